@@ -58,6 +58,17 @@ impl Model for StoreModel {
         }
     }
 
+    /// What was written stays a part of the value until that is replaced.
+    fn may_show(op: &Op, other: &Op, answer: Option<&Answer>) -> bool {
+        let (Op::Put(_, written) | Op::Append(_, written) | Op::Cas { new: written, .. }) = op else { return false };
+        let has_it = |value: &Value| value.text().contains(written.text());
+        match (other, answer) {
+            (_, Some(Answer::Value(found) | Answer::Differs(found))) => found.as_ref().is_some_and(has_it),
+            (Op::Cas { old, .. }, _) => has_it(old),
+            (_, answer) => matches!(answer, Some(Answer::Length(_))),
+        }
+    }
+
     fn heap_bytes(held: &Option<Value>) -> usize {
         held.as_ref().map_or(0, |value| value.text().len())
     }

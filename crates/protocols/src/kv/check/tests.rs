@@ -137,6 +137,24 @@ fn linearizable_checks_all_kinds_of_answers() {
     assert_eq!(clients.check(Linearizable::default()).1, "held");
 }
 
+/// A service that is down for long leaves many writes without an answer.
+#[test]
+fn writes_that_nobody_has_seen_hide_no_stale_read() {
+    for (last, expected) in [("new", "held"), ("new7,", "held"), ("old", IMPOSSIBLE)] {
+        let mut clients = HistoryBuilder::default();
+        for client in 0..40 {
+            let text = format!("{client},");
+            let place = clients.invoke(client, 1, if client % 2 == 0 { put(&text) } else { append(&text) });
+            clients.end(place, Ended::Info);
+        }
+        clients.run(100, 1, put("old"), Answer::Done);
+        clients.run(100, 2, put("new"), Answer::Done);
+        clients.run(100, 3, Op::Get(K), value(last));
+        let verdict = clients.check(Linearizable::default()).1;
+        assert!(verdict.starts_with(expected), "{last}: {verdict}");
+    }
+}
+
 /// Forty concurrent writes with unknown outcomes, and an answer that is impossible in any order.
 #[test]
 fn search_that_reaches_the_limit_is_unknown() {

@@ -7,7 +7,8 @@
 //! independent and checked separately.
 //!
 //! The search is limited in steps instead of time, so that the result is the same on every machine. If it reaches the
-//! limit for a part, and no other one violates the property, the result is unknown.
+//! limit for a part, it begins again with more steps, and without the operations with an unknown outcome that nothing
+//! shows. If that is not enough, and no other part violates the property, the result is unknown.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -31,6 +32,9 @@ impl<S> Default for Linearizable<S> {
 /// Number of search steps for each part of the state, plus a number for each of its operations.
 const BASE_STEPS: u64 = 20_000;
 const STEPS_PER_CALL: u64 = 20;
+
+/// How many times as many steps the second search has.
+const SECOND_EFFORT: u64 = 20;
 
 /// Maximum number of possible states shown as evidence.
 const MAX_POSSIBLE_VALUES: usize = 4;
@@ -76,6 +80,34 @@ impl<'a, S: Model> linearizability::Model for PartModel<'a, S> {
 struct PartCalls<'a, S: Model> {
     places: Vec<usize>,
     calls: Vec<Call<Observed<'a, S>>>,
+}
+
+impl<S: Model> PartCalls<'_, S> {
+    /// Searches for an order. A counterexample refers to the calls that are left afterwards.
+    fn judge(&mut self) -> linearizability::Verdict {
+        let steps = BASE_STEPS + self.calls.len() as u64 * STEPS_PER_CALL;
+        match self.search(steps) {
+            linearizability::Verdict::Unknown => {
+                self.drop_unseen();
+                self.search(steps * SECOND_EFFORT)
+            }
+            verdict => verdict,
+        }
+    }
+
+    fn search(&self, steps: u64) -> linearizability::Verdict {
+        linearizability::check(&PartModel::<S>(PhantomData), &self.calls, Limits { steps, ..Limits::default() }).0
+    }
+
+    /// Leaves out the calls with an unknown outcome that no other may show. Each of them multiplies the orders to try.
+    fn drop_unseen(&mut self) {
+        let is_shown = |call: &Call<Observed<'_, S>>| {
+            let mut later = self.calls.iter().filter(|other| other.returned.is_none_or(|at| at > call.invoked));
+            later.any(|other| S::may_show(call.op.0, other.op.0, other.op.1))
+        };
+        let kept = self.places.iter().zip(&self.calls).filter(|(_, call)| call.returned.is_some() || is_shown(call));
+        (self.places, self.calls) = kept.map(|(&place, call)| (place, call.clone())).unzip();
+    }
 }
 
 /// Groups the calls by part, without those that definitely did not happen.
@@ -156,10 +188,8 @@ where
     fn on_history(&mut self, now: Time, history: &History<P::Op, P::Reply>) -> (Time, Evaluation) {
         let mut evaluation = Evaluation::Skip;
         let mut broken: Option<(Time, Evidence)> = None;
-        for (part, part_calls) in calls_by_part::<S, _>(history) {
-            let steps = BASE_STEPS + part_calls.calls.len() as u64 * STEPS_PER_CALL;
-            let limits = Limits { steps, ..Limits::default() };
-            match linearizability::check(&PartModel::<S>(PhantomData), &part_calls.calls, limits).0 {
+        for (part, mut part_calls) in calls_by_part::<S, _>(history) {
+            match part_calls.judge() {
                 linearizability::Verdict::Linearizable if matches!(evaluation, Evaluation::Skip) => {
                     evaluation = Evaluation::Held;
                 }

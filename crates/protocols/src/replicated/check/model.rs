@@ -17,7 +17,7 @@ pub type ModelAnswer<S> = <<S as Model>::Machine as StateMachine>::Answer;
 /// mistake in the machine does not also hide it.
 ///
 /// Each operation concerns one part of the state, such as a key, so that a history can be checked part by part. The
-/// last four functions only speed that up, as those of the same names in
+/// last five functions only speed that up, most of them as those of the same names in
 /// [`linearizability::Model`](seedstorm_history::linearizability::Model).
 pub trait Model: Debug + 'static {
     /// The machine that it judges.
@@ -56,6 +56,12 @@ pub trait Model: Debug + 'static {
 
     /// Whether a part of the state may be lost by an operation with this answer.
     fn may_lose_state(_op: &ModelOp<Self>, _answer: Option<&ModelAnswer<Self>>) -> bool {
+        true
+    }
+
+    /// Whether `other` may show, by this answer or by what it does, that `op` took effect before it. An operation with
+    /// an unknown outcome that no other one may show counts as one that did not happen.
+    fn may_show(_op: &ModelOp<Self>, _other: &ModelOp<Self>, _answer: Option<&ModelAnswer<Self>>) -> bool {
         true
     }
 
