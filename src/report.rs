@@ -8,6 +8,7 @@ pub mod chart;
 pub mod files;
 pub mod history;
 pub(crate) mod html;
+mod ledger;
 pub mod listing;
 pub mod perfetto;
 mod phrases;

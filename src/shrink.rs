@@ -6,7 +6,7 @@
 //! passes are:
 //!
 //! 1. Cut off the run after the violation.
-//! 2. Remove faults: each kind as a whole, then halves, then single ones.
+//! 2. Remove faults: each kind as a whole, then halves, then single ones. Switch fault points off.
 //! 3. Reset settings of the environment, then remove clients, operations and nodes.
 //! 4. Make the network deterministic: a constant delay and no loss, except for single messages that matter.
 //! 5. Make faults shorter, earlier and rounder, and let them affect fewer nodes.
@@ -17,6 +17,7 @@
 
 mod deterministic_network;
 mod elements;
+mod liveness;
 mod minimality;
 mod passes;
 mod point_of_no_return;
@@ -178,6 +179,7 @@ fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.halve_operations(tries.div_ceil(3));
     search.drop_faults(tries.min(6));
     search.until(50);
+    search.drop_points(tries.min(6));
     search.drop_faults(tries);
     search.until(56);
     search.simplify_environment(tries);
@@ -216,15 +218,19 @@ fn why(needed: &[RequiredPart], is_complete: bool, point_of_no_return: Option<Ti
     let of = |kind: &str| {
         needed.iter().filter(|part| part.what.kind() == kind).map(|part| part.what.to_string()).collect::<Vec<String>>()
     };
-    let (faults, messages) = (of("fault"), of("message"));
+    let [faults, points, messages] = ["fault", "point", "message"].map(of);
     let listed = |parts: &[String], one: &str, many: &str| match parts {
         [] => None,
         [part] => Some(format!("1 {one} ({part})")),
         parts => Some(format!("{} {many} ({})", parts.len(), parts.join(", "))),
     };
-    let parts = [listed(&faults, "fault", "faults"), listed(&messages, "fixed message", "fixed messages")];
+    let parts = [
+        listed(&faults, "fault", "faults"),
+        listed(&points, "fault point", "fault points"),
+        listed(&messages, "fixed message", "fixed messages"),
+    ];
     let parts: Vec<String> = parts.into_iter().flatten().collect();
-    let count = faults.len() + messages.len();
+    let count = faults.len() + points.len() + messages.len();
     let first = match parts.as_slice() {
         [] if is_complete => "no fault is needed".to_owned(),
         [] => "the required parts are unknown".to_owned(),

@@ -10,6 +10,7 @@ use super::run::Job;
 use super::seen;
 use super::tally::Tally;
 use seedstorm_base::json;
+use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
 use seedstorm_model::fault::FaultKind;
 use seedstorm_model::property::PropertyInfo;
@@ -28,6 +29,13 @@ pub enum CoverageGap {
         attempted: u64,
         /// Number of faults that a budget suppressed.
         suppressed: u64,
+    },
+    /// A fault point to which the scenario gives odds was never hit.
+    Point {
+        /// The name of the point.
+        name: String,
+        /// How often it was reached.
+        reached: u64,
     },
     /// A property was only checked vacuously.
     Property {
@@ -120,6 +128,10 @@ impl fmt::Display for CoverageGap {
                 "{kind} is configured and never took effect: {planned} planned, {attempted} attempted, \
                  {suppressed} suppressed by a budget"
             ),
+            Self::Point { name, reached: 0 } => {
+                write!(f, "the fault point {name:?} was never reached; does the code have one of this name?")
+            }
+            Self::Point { name, .. } => write!(f, "the fault point {name:?} was reached, but never hit"),
             Self::Property { name, after } if after.is_empty() => write!(f, "{name} was only checked vacuously"),
             Self::Property { name, after } => {
                 write!(f, "{name} was only checked vacuously, although {after} was reported")
@@ -168,6 +180,7 @@ impl CoverageGap {
             attempted: line.attempted,
             suppressed: line.suppressed,
         }));
+        missing.extend(idle_points(job, tally));
         let expected = expected_violation(&job.document);
         // A run that ends with the expected violation need not get as far as the other checks.
         if expected.is_none() {
@@ -185,6 +198,7 @@ impl CoverageGap {
     fn seen_as(&self) -> Option<String> {
         match self {
             Self::Fault { kind, .. } => Some(seen::fault(*kind)),
+            Self::Point { name, .. } => Some(seen::point(name)),
             Self::Property { name, .. } => Some(seen::check(name)),
             Self::Situation { fact } => Some(seen::fact(fact)),
             Self::Violation { .. } => Some(seen::VIOLATED.to_owned()),
@@ -257,6 +271,14 @@ fn required_facts(job: &Job<'_>) -> Vec<String> {
     })
 }
 
+/// Returns the fault points that the scenario switches on, and that no run has hit.
+fn idle_points(job: &Job<'_>, tally: &Tally) -> Vec<CoverageGap> {
+    let stated = &job.document.value()["faults"]["points"];
+    let is_on = |name: &str| stated.get(name).is_some_and(|odds| json::from_value(odds).ok() != Some(Ratio::NEVER));
+    let idle = tally.points.iter().filter(|(name, counts)| counts.hit == 0 && is_on(name));
+    idle.map(|(name, counts)| CoverageGap::Point { name: name.clone(), reached: counts.reached }).collect()
+}
+
 fn expected_violation(document: &Document) -> Option<String> {
     let expect = document.value().get("expect")?;
     match json::from_value(expect).ok()? {
@@ -275,7 +297,7 @@ fn vacuous_properties(job: &Job<'_>, tally: &Tally) -> Vec<CoverageGap> {
     let infos = job.runner.properties();
     let unevaluated = infos.iter().filter(|info| tally.evaluated.get(info.name) == Some(&0));
     let named = job.document.value().get("checks").and_then(serde_json::Value::as_array);
-    let asks = job.document.value().get("workload").is_some();
+    let asks = job.document.value().get("workload").is_some_and(|workload| workload["clients"] != 0);
     let is_named = |name: &str| named.is_some_and(|named| named.iter().any(|check| check == name));
     let is_relevant = |info: &&PropertyInfo| {
         let needed = info.needs.is_empty() || info.needs.iter().any(configured);

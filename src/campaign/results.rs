@@ -74,6 +74,9 @@ pub struct ScenarioResults {
     /// What never happened, and is usually too rare for this number of runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub too_few: Vec<TooFewRuns>,
+    /// What no run of its protocol can show.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blind_spot: Option<String>,
 }
 
 impl ScenarioResults {

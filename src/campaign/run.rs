@@ -1,5 +1,6 @@
 //! One seed of a scenario, run as part of a campaign.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use crate::runner::{DrawnRun, RunOptions, Runner, prepare, runner_for};
@@ -11,6 +12,7 @@ use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, own_
 use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, Outcome, PANIC};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::process::PointCounts;
 use seedstorm_model::protocol::BugInfo;
 
 /// A scenario to be run under many seeds.
@@ -45,6 +47,8 @@ pub struct SeedResult {
     pub converged: Option<Span>,
     /// Which faults were planned, and which took effect.
     pub ledger: FaultCoverage,
+    /// How often each fault point was reached and hit.
+    pub points: BTreeMap<String, PointCounts>,
     /// How often each enabled property was checked non-vacuously.
     pub evaluated: Vec<(&'static str, u64)>,
     /// How often the check of a property was given up because it took too long. Only properties for which that
@@ -160,6 +164,7 @@ impl SeedResult {
                 _ => None,
             },
             ledger: outcome.ledger.clone(),
+            points: outcome.points.clone(),
             evaluated: outcome.properties.iter().map(|line| (line.info.name, line.evaluated)).collect(),
             unknown: unknown.map(|line| (line.info.name, line.unknown)).collect(),
             facts: outcome.facts.clone(),
@@ -186,6 +191,7 @@ impl SeedResult {
             refused: false,
             converged: None,
             ledger: FaultCoverage::default(),
+            points: BTreeMap::new(),
             evaluated: Vec::new(),
             unknown: Vec::new(),
             facts: Vec::new(),

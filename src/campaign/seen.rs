@@ -18,6 +18,10 @@ pub(super) fn fault(kind: FaultKind) -> String {
     format!("fault {kind}")
 }
 
+pub(super) fn point(name: &str) -> String {
+    format!("point {name}")
+}
+
 pub(super) fn check(property: &str) -> String {
     format!("check {property}")
 }
@@ -82,6 +86,7 @@ pub(super) fn phrase(what: &str) -> String {
         (REFUSED, _) => "runs in which a node refused to run".to_owned(),
         (VIOLATED, _) => "runs with the expected violation".to_owned(),
         (_, Some(("fault", kind))) => format!("{kind} took effect"),
+        (_, Some(("point", name))) => format!("the fault point {name:?} was hit"),
         (_, Some(("check", property))) => format!("{property} was checked non-vacuously"),
         (_, Some(("fact", name))) => format!("{name} was reported"),
         _ => what.to_owned(),
@@ -91,6 +96,7 @@ pub(super) fn phrase(what: &str) -> String {
 /// What a run counts for, and whether it happened.
 pub(super) fn in_run(run: &SeedResult) -> impl Iterator<Item = (String, bool)> + '_ {
     let faults = run.ledger.used().map(|line| (fault(line.kind), line.took_effect > 0));
+    let points = run.points.iter().map(|(name, counts)| (point(name), counts.hit > 0));
     let checks = run.evaluated.iter().map(|&(name, count)| (check(name), count > 0));
     let facts = run.facts.iter().map(|(name, count)| (fact(name), *count > 0));
     let violated = matches!(run.verdict, SeedVerdict::AsExpected(_)).then(|| (VIOLATED.to_owned(), true));
@@ -102,7 +108,7 @@ pub(super) fn in_run(run: &SeedResult) -> impl Iterator<Item = (String, bool)> +
     let reached = numbers.flat_map(|(what, number)| {
         levels(number).map(move |(level, is_reached)| (format!("{what}{REACHED}{level}"), is_reached))
     });
-    faults.chain(checks).chain(facts).chain(violated).chain(nothing).chain(reached)
+    faults.chain(points).chain(checks).chain(facts).chain(violated).chain(nothing).chain(reached)
 }
 
 #[cfg(test)]

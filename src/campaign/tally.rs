@@ -10,6 +10,7 @@ use super::seen;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::process::PointCounts;
 
 /// The merged results of many runs. Tallies can be merged in any order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +30,9 @@ pub struct Tally {
     pub slowest: Option<Slowest>,
     /// Which faults were planned in all runs together, and which took effect.
     pub ledger: FaultCoverage,
+    /// How often each fault point was reached and hit.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub points: BTreeMap<String, PointCounts>,
     /// How often each property was checked non-vacuously.
     pub evaluated: BTreeMap<String, u64>,
     /// How often the check of a property was given up because it took too long. Only properties for which that
@@ -92,6 +96,7 @@ impl Tally {
         self.empty += u64::from(run.empty);
         self.merge_slowest(run.converged.map(|after| Slowest { after, seed: run.seed }));
         self.ledger.add(&run.ledger);
+        self.add_points(&run.points);
         run.evaluated.iter().for_each(|&(name, count)| add(&mut self.evaluated, name, count));
         run.unknown.iter().for_each(|&(name, count)| add(&mut self.unknown, name, count));
         run.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
@@ -109,12 +114,21 @@ impl Tally {
         self.empty += other.empty;
         self.merge_slowest(other.slowest);
         self.ledger.add(&other.ledger);
+        self.add_points(&other.points);
         other.evaluated.iter().for_each(|(name, count)| add(&mut self.evaluated, name, *count));
         other.unknown.iter().for_each(|(name, count)| add(&mut self.unknown, name, *count));
         other.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
         other.seen.iter().for_each(|(what, runs)| add(&mut self.seen, what, *runs));
         self.merge_expected(other.expected);
         finding::merge(&mut self.findings, other.findings);
+    }
+
+    fn add_points(&mut self, points: &BTreeMap<String, PointCounts>) {
+        for (name, more) in points {
+            let counts = self.points.entry(name.clone()).or_default();
+            counts.reached += more.reached;
+            counts.hit += more.hit;
+        }
     }
 
     fn merge_slowest(&mut self, other: Option<Slowest>) {

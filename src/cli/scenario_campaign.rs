@@ -62,6 +62,7 @@ impl ScenarioCampaign<'_> {
             recheck,
             missing: Vec::new(),
             too_few: Vec::new(),
+            blind_spot: job.runner.blind_spot().map(str::to_owned),
         };
         // What is missing in one shard may be present in another.
         if !self.is_shard && !interrupted {

@@ -1,5 +1,6 @@
 //! Reports of campaigns: findings and coverage for a terminal, GitHub and JUnit; the kill matrix; shrunk scenarios.
 
+mod caveats;
 pub mod github;
 #[cfg(feature = "junit")]
 pub mod junit;

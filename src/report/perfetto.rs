@@ -92,7 +92,7 @@ impl TraceFormat for Perfetto {
             RecordKind::Reconnect => {
                 self.write_instant(process, &format!("connected to {} again", record.peer), record, "t", out)?;
             }
-            RecordKind::Dropped | RecordKind::Idle | RecordKind::Flap => {
+            RecordKind::Dropped | RecordKind::Idle | RecordKind::Flap | RecordKind::Point => {
                 self.write_instant(process, &record.detail, record, "t", out)?;
             }
             RecordKind::Phase => self.write_instant(process, &format!("phase: {}", record.detail), record, "g", out)?,

@@ -33,6 +33,8 @@ pub enum Element {
     Loss,
     /// The network duplicates messages.
     Duplicates,
+    /// A fault point that is hit, by its name.
+    Point(String),
 }
 
 /// The size of a scenario.
@@ -111,6 +113,7 @@ impl Element {
             Self::Node(node) => return without_node(scenario, *node, groups),
             Self::Loss => without.network.loss = Ratio::NEVER,
             Self::Duplicates => without.network.duplicate = Ratio::NEVER,
+            Self::Point(name) => _ = without.faults.points.insert(name.clone(), Ratio::NEVER),
         }
         Some(without)
     }
@@ -134,6 +137,7 @@ impl Element {
             Self::Node(_) => "node",
             Self::Loss => "loss",
             Self::Duplicates => "duplicates",
+            Self::Point(_) => "point",
         }
     }
 }
@@ -299,6 +303,7 @@ impl fmt::Display for Element {
             Self::Node(node) => write!(f, "node {node}"),
             Self::Loss => f.write_str("message loss"),
             Self::Duplicates => f.write_str("message duplication"),
+            Self::Point(name) => write!(f, "{name:?}"),
         }
     }
 }

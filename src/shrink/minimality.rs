@@ -47,7 +47,7 @@ impl Search<'_> {
         let groups = self.runner.groups();
         let mut minimality = Minimality { needed: Vec::new(), is_complete: true };
         let mut is_smaller = false;
-        for what in Element::all(&self.best.scenario, groups) {
+        for what in self.best.points.clone().into_iter().chain(Element::all(&self.best.scenario, groups)) {
             if self.is_at_limit() {
                 minimality.is_complete = false;
                 break;

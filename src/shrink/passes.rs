@@ -85,6 +85,15 @@ impl Search<'_> {
         self.cut_tail();
     }
 
+    /// Switches fault points off, one by one.
+    pub(super) fn drop_points(&mut self, tries: u32) {
+        for point in self.best.points.clone() {
+            if let Some(without) = point.without(&self.best.scenario, self.runner.groups()) {
+                self.attempt(&without, tries);
+            }
+        }
+    }
+
     /// Simplifies the settings of the environment one after another. The fault budgets stay, because the protocol does
     /// not promise to survive more faults.
     pub(super) fn simplify_environment(&mut self, tries: u32) {

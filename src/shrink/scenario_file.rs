@@ -23,6 +23,7 @@ pub(super) fn with_explicit_plan(reproducer: &Reproducer) -> Scenario {
         messages: plan.messages.clone(),
         draws: plan.draws.clone(),
         omit: plan.omit.clone(),
+        points: plan.points.clone(),
         noise: plan.noise,
         seeds: SeedOverrides {
             plan: Some(of_plan),

@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use super::{ShrinkBudget, ShrinkError, ShrinkListener};
+use super::liveness;
+use super::{Element, ShrinkBudget, ShrinkError, ShrinkListener};
 use crate::campaign::FailureSignature;
 use crate::runner::{RunOptions, RunResult, Runner, runner_for};
 use seedstorm_base::ddmin::ddmin;
@@ -52,6 +53,8 @@ pub(super) struct Case {
     pub(super) failure: Failure,
     pub(super) digest: Digest,
     pub(super) plan: FaultPlan,
+    /// The fault points that its run hits.
+    pub(super) points: Vec<Element>,
 }
 
 /// The result of trying a candidate.
@@ -88,6 +91,7 @@ impl<'a> Search<'a> {
                 failure: failure.clone(),
                 digest: Digest::default(),
                 plan: outcome,
+                points: Vec::new(),
             },
             budget,
             began: Instant::now(),
@@ -106,6 +110,7 @@ impl<'a> Search<'a> {
         // An older version may have described the evidence in other words.
         if let Some(same) = first.as_ref().and_then(Outcome::failure).filter(|now| now.is_same(failure)) {
             search.signature = FailureSignature::of(&same);
+            search.best.failure = same;
         }
         match first {
             Some(outcome) if search.reproduces(&outcome) => search.set_best(scenario.clone(), outcome),
@@ -172,6 +177,7 @@ impl<'a> Search<'a> {
             if self.reproduces(&outcome)
                 && !is_longer
                 && (!self.has_injected_bug || self.correct_code_passes(&scenario))
+                && !self.is_stuck_by_itself(&scenario)
             {
                 self.set_best(scenario, outcome);
                 return AttemptResult::Reproduced;
@@ -222,13 +228,17 @@ impl<'a> Search<'a> {
 
     fn set_best(&mut self, scenario: Scenario, outcome: Outcome) {
         let Some(failure) = outcome.failure() else { return };
-        self.best = Case { scenario, failure, digest: outcome.digest, plan: outcome.plan };
+        let hit = outcome.points.into_iter().filter(|(_, counts)| counts.hit > 0);
+        let points = hit.map(|(name, _)| Element::Point(name)).collect();
+        self.best = Case { scenario, failure, digest: outcome.digest, plan: outcome.plan, points };
         self.listener.shrunk(self.best.scenario.faults.timeline.len(), self.runs);
     }
 
     /// Returns whether a run fails with the required signature.
     fn reproduces(&self, outcome: &Outcome) -> bool {
-        outcome.failure().is_some_and(|failure| FailureSignature::of(&failure) == self.signature)
+        outcome.failure().is_some_and(|failure| {
+            FailureSignature::of(&failure) == self.signature && liveness::has_same_reason(&failure, &self.best.failure)
+        })
     }
 
     /// Runs a scenario. Returns `None` if it cannot be run, or if interrupted.

@@ -124,7 +124,7 @@ fn unknown_roles_facts_and_messages() {
 fn a_reserved_kind_of_fault() {
     let entry = r#"{ "id": "a", "at": "1s", "kind": { "point": { "name": "early-flush", "nth": 1 } } }"#;
     let said = error_of(&calm_with(&format!(r#""faults": {{ "timeline": [{entry}] }}"#)));
-    assert!(said.contains("faults.timeline[0].kind: \"point\" is reserved for fault points"), "{said}");
+    assert!(said.contains("faults.timeline[0].kind: fault points have their odds under"), "{said}");
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod commitment;
 mod compose;
 mod elections;
 mod failure_detectors;
+mod fault_points;
 mod golden;
 mod in_a_test;
 mod injected_bugs;
@@ -20,6 +21,7 @@ mod raft_cluster;
 mod raft_members;
 mod services;
 mod shrink;
+mod stuck;
 mod swim;
 mod together;
 

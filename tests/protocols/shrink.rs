@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use seedstorm::campaign::{Job, SeedVerdict};
+use seedstorm::protocol::Protocol;
 use seedstorm::rng::{Seed, Seeds};
-use seedstorm::runner::{BUILT_IN, RunOptions};
+use seedstorm::runner::{BUILT_IN, ProtocolRunner, RunOptions};
 use seedstorm::scenario::{Document, FORMAT, Reproducer, Scenario};
 use seedstorm::shrink::{Element, NoListener, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario, shrink, text};
 use seedstorm::sim::Failure;
@@ -38,6 +39,14 @@ fn reproducer(job: &Job<'_>, seed: Seed) -> Option<Reproducer> {
         digest: Some(outcome.digest),
         events: Some(outcome.events),
     })
+}
+
+/// Shrinks the first failure of a scenario.
+pub(crate) fn first_failure_shrunk<P: Protocol>(scenario: &str) -> ShrunkScenario {
+    let job = Job::new(&[ProtocolRunner::<P>::NEW], Document::parse(scenario).unwrap()).unwrap();
+    let failed = (0..50).find_map(|seed| reproducer(&job, Seed(seed))).expect("a seed fails");
+    shrink(job.runner, &failed, ShrinkBudget { tries: 10, ..ShrinkBudget::default() }, &NEVER_STOPPED, &NoListener)
+        .unwrap()
 }
 
 fn median(mut list: Vec<f64>) -> f64 {

@@ -149,6 +149,11 @@ pub trait Runner: Sync {
         1
     }
 
+    /// What no run of this protocol can show, although one might expect it. `gate` says so in a note.
+    fn blind_spot(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Why this machine can't run a valid scenario, such as a program that is not installed. `gate` then skips it, if
     /// it finds it in a folder.
     fn missing(&self, _scenario: &Scenario) -> Option<String> {

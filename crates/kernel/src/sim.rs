@@ -65,7 +65,7 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed, Seeds, content_hash};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{FaultPlan, MessageOverride, Reseed};
 use seedstorm_model::process::turn::Input;
-use seedstorm_model::process::{ClusterLayout, Outbox, Process};
+use seedstorm_model::process::{ClusterLayout, FaultPoints, Outbox, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, PropertyResults, Violation, WorldEvent};
 use seedstorm_model::workload::{ClientPolicy, Workload};
 use trace::{EventLog, Kinds};
@@ -226,6 +226,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             plan,
         };
         sim.outbox.rng.key = RngKey::new(sim.plan.seeds.node);
+        sim.outbox.points = FaultPoints::new(sim.plan.seeds, &sim.plan.points);
         sim.begin();
         sim
     }
@@ -251,6 +252,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.network.reseed(seeds.network);
         self.clients.reseed(seeds.workload);
         self.outbox.rng.key = RngKey::new(seeds.node);
+        self.outbox.points.reseed(seeds.node);
         self.service_rng_key = service_rng_key(seeds.node);
     }
 

@@ -13,6 +13,8 @@ mod overrides;
 pub mod spec;
 mod target;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -54,6 +56,9 @@ pub struct FaultPlan {
     /// Operations of clients that are left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omit: Vec<OpId>,
+    /// Fault points whose odds are fixed, by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub points: BTreeMap<String, Ratio>,
     /// Replaces the random draws from an instant on, to find out what else could have happened from there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reseed: Option<Reseed>,
@@ -85,6 +90,7 @@ impl FaultPlan {
             messages: Vec::new(),
             draws: Vec::new(),
             omit: Vec::new(),
+            points: BTreeMap::new(),
             reseed: None,
         }
     }
@@ -185,8 +191,7 @@ const fn is_first(nth: &u64) -> bool {
     *nth == 1
 }
 
-/// What a fault does. The kind `point` is reserved for fault points in a protocol's own code, such as `{"point":
-/// {"name": "early-flush", "nth": 1}}`; so far it is rejected.
+/// What a fault does.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]

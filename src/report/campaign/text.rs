@@ -1,11 +1,14 @@
 //! The report of a campaign as text.
 
+use std::slice::from_ref;
+
+use super::caveats;
 use crate::campaign::stats::interval;
 use crate::campaign::{Artifacts, Finding};
 use crate::campaign::{CampaignVerdict, Results, ScenarioResults};
 use crate::campaign::{CorpusCase, CorpusStatus};
-use crate::report::TextFormat;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
+use crate::report::{TextFormat, ledger};
 use seedstorm_kernel::sim::FailureKind;
 
 /// Formats the results of one scenario in full: faults, checks, determinism, coverage gaps and findings.
@@ -14,11 +17,13 @@ pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> Strin
     let mut out = TextReport::new(format);
     out.heading(&scenario_title(scenario));
     add_runs(&mut out, scenario);
-    add_faults(&mut out, scenario);
+    ledger::add_faults(&mut out, scenario.tally.ledger.used());
+    ledger::add_points(&mut out, &scenario.tally.points);
     add_checks(&mut out, scenario);
     add_determinism(&mut out, scenario);
     scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
     scenario.too_few.iter().for_each(|few| out.row_in(TextStyle::Aside, "too few seeds", &few.to_string()));
+    caveats::add_notes(&mut out, from_ref(scenario));
     add_findings(&mut out, scenario);
     let (style, line) = scenario_verdict(scenario);
     out.raw("");
@@ -68,6 +73,7 @@ pub fn campaign_table(results: &Results, format: TextFormat) -> String {
         out.table("", &table);
         out.row_in(TextStyle::Aside, "rate below", "upper bound on the failure rate, at 95% confidence");
         add_too_few(&mut out, results);
+        caveats::add_notes(&mut out, &results.scenarios);
     }
     for unusable in &results.unusable {
         out.row_in(TextStyle::Bad, "unusable", &unusable.error);
@@ -169,21 +175,6 @@ fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
 
 fn seed_range(from: u64, to: u64) -> String {
     if to == from + 1 { from.to_string() } else { format!("{from} to {}", to - 1) }
-}
-
-fn add_faults(out: &mut TextReport, scenario: &ScenarioResults) {
-    let columns = ["<kind", "planned", "attempted", "took effect", "suppressed", "during client requests"];
-    let mut table = Table::new(&columns);
-    for line in scenario.tally.ledger.used() {
-        let numbers = [line.planned, line.attempted, line.took_effect, line.suppressed, line.overlapped];
-        let cells = [line.kind.to_string()].into_iter().chain(numbers.map(count)).collect();
-        table.row(if line.took_effect == 0 { TextStyle::Warning } else { TextStyle::Plain }, cells);
-    }
-    if table.is_empty() {
-        out.row("faults", "none");
-    } else {
-        out.table("faults", &table);
-    }
 }
 
 fn add_checks(out: &mut TextReport, scenario: &ScenarioResults) {
@@ -299,7 +290,7 @@ fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
         (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
         _ => format!("{word}: {}", confidence_text(tally.failures(), tally.runs)),
     };
-    (style, line)
+    caveats::with_undecided((style, line), from_ref(scenario))
 }
 
 /// States the confidence interval of the failure rate in one sentence.
@@ -366,7 +357,7 @@ fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     if results.interrupted {
         line += "; interrupted";
     }
-    (style, line)
+    caveats::with_undecided((style, line), &results.scenarios)
 }
 
 #[cfg(test)]

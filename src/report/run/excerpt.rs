@@ -164,7 +164,7 @@ impl ExcerptRecorder {
         }
         if strikes {
             push_bounded(&mut self.fault_records, MAX_FAULTS, self.records_seen, record);
-        } else if record.what == RecordKind::Fact {
+        } else if matches!(record.what, RecordKind::Fact | RecordKind::Point) {
             self.observe_fact(concerned, record);
         } else if concerned && is_step(record.what) {
             self.observe_step(record);
@@ -268,6 +268,7 @@ pub(in crate::report) fn describe_record(record: &Record, similar: &str) -> Stri
         RecordKind::Invoke => format!("asks {peer}: {detail}"),
         RecordKind::Return => format!("completes {detail}"),
         RecordKind::Fault => format!("fault {detail}"),
+        RecordKind::Point => format!("hits the fault point {detail:?}"),
         RecordKind::Idle => format!("no effect: {detail}"),
         RecordKind::End => format!("fault ends: {detail}"),
         RecordKind::Crash => with_detail("crashes"),

@@ -1,9 +1,9 @@
 //! The results of a run as text: faults, client operations, messages, and how often each invariant was checked.
 
-use crate::report::phrases;
 use crate::report::terminal::{
     Table, TextFormat, TextReport, TextStyle, count, plural, share, short_duration, unknown_note,
 };
+use crate::report::{ledger, phrases};
 use crate::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{
@@ -22,7 +22,8 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     let mut out = TextReport::new(format);
     out.raw("");
     out.line(TextStyle::Heading, "Results");
-    add_faults(&mut out, outcome);
+    ledger::add_faults(&mut out, outcome.ledger.used().filter(|line| line.planned > 0));
+    ledger::add_points(&mut out, &outcome.points);
     add_facts(&mut out, runner, outcome);
     add_clients(&mut out, outcome);
     add_messages(&mut out, &outcome.counters);
@@ -64,22 +65,6 @@ pub fn notes(outcome: &Outcome) -> Vec<String> {
         notes.push(format!("{} in the plan matched nothing in this run", plural(count as u64, what)));
     }
     notes
-}
-
-fn add_faults(out: &mut TextReport, outcome: &Outcome) {
-    let columns = ["<kind", "planned", "attempted", "took effect", "suppressed", "during client requests"];
-    let mut table = Table::new(&columns);
-    for line in outcome.ledger.used().filter(|line| line.planned > 0) {
-        let numbers = [line.planned, line.attempted, line.took_effect, line.suppressed, line.overlapped];
-        let mut cells = vec![line.kind.to_string()];
-        cells.extend(numbers.map(count));
-        table.row(if line.took_effect == 0 { TextStyle::Warning } else { TextStyle::Plain }, cells);
-    }
-    if table.is_empty() {
-        out.row("faults", "none");
-    } else {
-        out.table("faults", &table);
-    }
 }
 
 fn add_facts(out: &mut TextReport, runner: &dyn Runner, outcome: &Outcome) {

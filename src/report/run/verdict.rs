@@ -86,7 +86,12 @@ pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (T
         RunVerdict::Holds if outcome.empty.is_some() => {
             (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults were healed".to_owned())
         }
-        RunVerdict::Holds => (TextStyle::Good, format!("HOLDS: {}", success_text(outcome))),
+        RunVerdict::Holds => match outcome.properties.iter().find(|line| line.unknown > 0) {
+            Some(line) => {
+                (TextStyle::Warning, format!("HOLDS as far as it was checked: {} gave up its search", line.info.name))
+            }
+            None => (TextStyle::Good, format!("HOLDS: {}", success_text(outcome))),
+        },
         RunVerdict::Broke { kind: FailureKind::Safety, property } => {
             (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
         }

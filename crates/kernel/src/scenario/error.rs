@@ -141,8 +141,7 @@ fn rewrite_serde_error(text: &str, at: Option<&Value>) -> String {
     if let Some(rest) = text.strip_prefix("unknown variant `") {
         let (word, known) = split_expected(rest);
         if word == "point" && known.contains(&"sync_fail") {
-            return "\"point\" is reserved for fault points in a protocol's own code, which this version does not have"
-                .to_owned();
+            return r#"fault points have their odds under "faults": "points": { "flush early": "10%" }"#.to_owned();
         }
         return unknown_name(&format!("unknown value {word:?}"), word, known);
     }

@@ -15,6 +15,7 @@ use super::node::Status;
 use super::trace::RecordKind;
 pub(super) use progress::{AffectedNode, Faults};
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
+use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
 use seedstorm_model::fault::budget::unavailable;
 use seedstorm_model::fault::draw::Targets;
@@ -238,6 +239,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             let about = describe(self.faults.resolved(entry).unwrap_or(self.entry(entry)));
             self.trace_entry(RecordKind::Fault, node, entry, &about);
         }
+    }
+
+    #[cold]
+    pub(super) fn point_hit(&mut self, node: NodeId, name: String) {
+        self.log.record(self.now, RecordKind::Point, node.0.into(), content_hash(&name), 0);
+        self.trace(RecordKind::Point, Endpoint::Node(node), None, || name);
     }
 
     pub(super) fn no_effect(&mut self, entry: u32, why: &str) {

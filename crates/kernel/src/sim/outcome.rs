@@ -1,5 +1,7 @@
 //! The result of a run: plain data, without the protocol's types.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::measures::availability::Availability;
@@ -11,7 +13,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
-use seedstorm_model::process::Process;
+use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{Evidence, Phase, Properties, PropertyInfo, Violation};
 use seedstorm_model::workload::Workload;
@@ -37,6 +39,9 @@ pub struct Outcome {
     pub properties: Vec<PropertyCounts>,
     /// How many faults of each kind were planned, and how many of them took effect.
     pub ledger: FaultCoverage,
+    /// How often each fault point was reached and hit.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub points: BTreeMap<String, PointCounts>,
     /// Numbers of messages, timers, writes and crashes.
     pub counters: Counters,
     /// Measurements of the properties, and of leadership.
@@ -135,6 +140,7 @@ impl Outcome {
             empty: None,
             properties: Vec::new(),
             ledger: FaultCoverage::default(),
+            points: BTreeMap::new(),
             counters: Counters::default(),
             measures: Vec::new(),
             operations: 0,
@@ -262,6 +268,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             empty: self.phase_state.empty.clone(),
             properties: lines.collect(),
             ledger: self.faults.coverage.clone(),
+            points: self.outbox.points.counts(),
             counters: self.counters,
             measures: self.measures(),
             operations: self.answered_operations(),

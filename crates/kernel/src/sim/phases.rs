@@ -119,6 +119,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     fn heal(&mut self) {
+        self.outbox.points.end();
         self.checkpoint();
         let missing = self.hooks.progress_facts.iter().find(|fact| self.facts.count_of(fact) == 0);
         self.phase_state.empty = missing.map(|fact| format!("no {fact:?} fact was reported before the heal"));

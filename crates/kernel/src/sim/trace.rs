@@ -190,6 +190,8 @@ pub enum RecordKind {
     Flap,
     /// A node was told that the connection from another one is new.
     Reconnect,
+    /// A fault point in a node's code was hit.
+    Point,
 }
 
 /// A text whose `Debug` output is the text itself, for [`kind_of`].
@@ -240,7 +242,7 @@ impl Record {
     /// The kind of the message, timer, write or fact in the detail.
     #[must_use]
     pub fn kind(&self) -> String {
-        kind_of(&Verbatim(&self.detail))
+        if self.what == RecordKind::Point { self.detail.clone() } else { kind_of(&Verbatim(&self.detail)) }
     }
 
     /// The entry of the fault plan or the client's operation with which the detail begins, and the rest of it.

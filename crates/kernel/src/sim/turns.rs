@@ -404,6 +404,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 return Flow::Stop;
             }
             Effect::WriteRefused => self.write_refused(node),
+            Effect::PointHit(name) => self.point_hit(node, name),
         }
         Flow::Next
     }

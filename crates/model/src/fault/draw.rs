@@ -71,6 +71,7 @@ pub fn draw(seeds: Seeds, faults: &Faults, context: &PlanContext<'_>) -> FaultPl
     plan.messages.clone_from(&faults.messages);
     plan.draws.clone_from(&faults.draws);
     plan.omit.clone_from(&faults.omit);
+    plan.points.clone_from(&faults.points);
     let seed = plan.seeds.plan;
     plan.clients = (0..context.clients).map(|client| place_client(seed, ClientId(client), context)).collect();
     plan.budgets = Budgets {

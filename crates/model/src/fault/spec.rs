@@ -7,6 +7,8 @@
 mod budget;
 mod kind_spec;
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -103,6 +105,10 @@ pub struct Faults {
     /// Operations of clients that are left out.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omit: Vec<OpId>,
+    /// Odds of fault points in the code (`maybe`), by their names. They hold in every run, and `"0%"` switches a point
+    /// off. All other points are on in half of the runs, with the odds that the code states.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub points: BTreeMap<String, Ratio>,
     /// The source of loss, duplication and latency of ordinary messages.
     #[serde(skip_serializing_if = "Noise::is_scenario")]
     pub noise: Noise,

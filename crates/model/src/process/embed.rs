@@ -58,6 +58,7 @@ impl<P: Process> Io<'_, P> {
             effects: VecDeque::new(),
             last_write: self.outbox.last_write,
             rng: std::mem::take(&mut self.outbox.rng),
+            points: std::mem::take(&mut self.outbox.points),
         };
         let result = inner(&mut Io {
             disk_is_full: self.disk_is_full,
@@ -71,6 +72,7 @@ impl<P: Process> Io<'_, P> {
         });
         self.outbox.last_write = outbox.last_write;
         self.outbox.rng = outbox.rng;
+        self.outbox.points = outbox.points;
         self.outbox.effects.extend(outbox.effects.into_iter().filter_map(|effect| convert_effect(embedding, effect)));
         result
     }
@@ -90,6 +92,7 @@ fn convert_effect<W: Embed>(embedding: &mut W, effect: Effect<W::Inner>) -> Opti
         Effect::Fact(fact) => Effect::Fact(embedding.fact(fact)?),
         Effect::Refuse(why) => Effect::Refuse(why),
         Effect::WriteRefused => Effect::WriteRefused,
+        Effect::PointHit(name) => Effect::PointHit(name),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::{ClusterLayout, Durable, Process, TurnRng, WriteId};
+use super::{ClusterLayout, Durable, FaultPoints, Process, TurnRng, WriteId};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::time::{MonotonicTime, Span, Time, WallTime};
 
@@ -58,6 +58,8 @@ pub enum Effect<P: Process> {
     Refuse(String),
     /// Notes that the node has been told of its full disk, and not only by a failed sync.
     WriteRefused,
+    /// Notes that the fault point of this name was hit.
+    PointHit(String),
 }
 
 /// Collects the effects of a turn, and provides its random draws. One outbox is reused for all turns.
@@ -69,11 +71,18 @@ pub struct Outbox<P: Process> {
     pub last_write: WriteId,
     /// The node's random draws.
     pub rng: TurnRng,
+    /// The fault points of the run.
+    pub points: FaultPoints,
 }
 
 impl<P: Process> Default for Outbox<P> {
     fn default() -> Self {
-        Self { effects: VecDeque::new(), last_write: WriteId(0), rng: TurnRng::default() }
+        Self {
+            effects: VecDeque::new(),
+            last_write: WriteId(0),
+            rng: TurnRng::default(),
+            points: FaultPoints::default(),
+        }
     }
 }
 
@@ -267,6 +276,26 @@ impl<'a, P: Process> Io<'a, P> {
     /// Refuses to run, usually in [`Process::boot`] because of what is on the disk. The node stops, and stays down.
     pub fn refuse(&mut self, why: impl Into<String>) {
         self.outbox.effects.push_back(Effect::Refuse(why.into()));
+    }
+
+    /// A fault point: whether to do something now that is allowed but rare, as in `if io.maybe("flush early", "10%")`.
+    /// In half of all runs it is `true` with these odds until the heal, and in the others never. Reports count the
+    /// hits, and shrinking switches off the points that a failure does not need.
+    ///
+    /// # Panics
+    /// If `odds` is no probability, such as `"10%"` or `"1/1000"`.
+    #[must_use]
+    #[track_caller]
+    pub fn maybe(&mut self, name: &str, odds: &str) -> bool {
+        let (me, odds) = (self.me, FaultPoints::odds(name, odds));
+        self.with_points(|points| points.reach(me, name, odds))
+    }
+
+    /// Lends the fault points to an adapter, for code that has no `Io`.
+    pub fn with_points<T>(&mut self, act: impl FnOnce(&mut FaultPoints) -> T) -> T {
+        let result = act(&mut self.outbox.points);
+        self.outbox.effects.extend(self.outbox.points.take_hits().into_iter().map(Effect::PointHit));
+        result
     }
 
     /// Returns a uniform random number below `n`; 0 if `n` is 0.

@@ -390,8 +390,9 @@ class Diagram {
       const y = this.y.get(run.lane[i]);
       if (y === undefined) continue;
       const x = this.x(run.at[i]);
-      // Facts of a rare kind are drawn even if the window is dense.
-      if (dense && !rare.has(what) && !(what === "fact" && run.kinds[run.kind[i]].count < 200)) continue;
+      const is_labelled = what === "fact" || what === "point";
+      // Facts and fault points of a rare kind are drawn even if the window is dense.
+      if (dense && !rare.has(what) && !(is_labelled && run.kinds[run.kind[i]].count < 200)) continue;
       if (dense) {
         const key = run.lane[i] * 32 + sign, place = Math.round(x / 3);
         if (taken.get(key) === place) continue;
@@ -400,7 +401,7 @@ class Diagram {
       c.globalAlpha = this.is_past(i) ? 1 : 0.25;
       this.draw_symbol(what, x, y);
       this.glyphs.push([x, y, i]);
-      if (what === "fact" && !dense) facts.set(run.lane[i], [...(facts.get(run.lane[i]) ?? []), [x, y, run.kinds[run.kind[i]].name]]);
+      if (is_labelled && !dense) facts.set(run.lane[i], [...(facts.get(run.lane[i]) ?? []), [x, y, run.kinds[run.kind[i]].name]]);
     }
     c.globalAlpha = 1;
     facts.forEach((list) => this.draw_fact_labels(list));
@@ -433,7 +434,7 @@ class Diagram {
     const { context: c, colour } = this;
     c.beginPath();
     switch (what) {
-      case "fact": c.fillStyle = colour.ink; c.moveTo(x, y - 5); c.lineTo(x + 4.5, y); c.lineTo(x, y + 5); c.lineTo(x - 4.5, y); c.fill(); break;
+      case "fact": case "point": c.fillStyle = what === "fact" ? colour.ink : colour.bad; c.moveTo(x, y - 5); c.lineTo(x + 4.5, y); c.lineTo(x, y + 5); c.lineTo(x - 4.5, y); c.fill(); break;
       case "timer": c.strokeStyle = colour.dim; c.lineWidth = 1.4; c.moveTo(x, y - 9); c.lineTo(x, y); c.stroke(); break;
       case "persist": case "write": c.fillStyle = colour.dim; c.rect(x - 2.5, y + 3, 5, 5); c.fill(); break;
       case "boot": c.fillStyle = colour.ink; c.moveTo(x, y - 6); c.lineTo(x + 5, y + 4); c.lineTo(x - 5, y + 4); c.fill(); break;
@@ -497,4 +498,4 @@ class Diagram {
 }
 
 /** The types of records that are drawn on a lane, each with a number. */
-const SYMBOLS = { fact: 1, timer: 2, persist: 3, write: 4, boot: 5, crash: 6, refuse: 7, dropped: 8, deliver: 9, request: 10 };
+const SYMBOLS = { fact: 1, timer: 2, persist: 3, write: 4, boot: 5, crash: 6, refuse: 7, dropped: 8, deliver: 9, request: 10, point: 11 };

@@ -36,7 +36,7 @@ const count = (n) => String(n).replace(/\B(?=(\d{3})+$)/g, ",");
 /** The group of each type of record in the menu of kinds. */
 const GROUPS = { deliver: "messages", send: "messages", lost: "messages", cut: "messages", held: "messages", twice: "messages",
   dropped: "messages", timer: "timers", arm: "timers", disarm: "timers", request: "clients", reply: "clients", invoke: "clients",
-  return: "clients", persist: "disk", write: "disk", synced: "disk", fact: "facts", boot: "faults", refuse: "faults",
+  return: "clients", persist: "disk", write: "disk", synced: "disk", fact: "facts", point: "faults", boot: "faults", refuse: "faults",
   fault: "faults", idle: "faults", end: "faults", crash: "faults", phase: "faults", flap: "faults",
   reconnect: "messages" };
 
@@ -140,7 +140,7 @@ class Run {
       const what = this.whats[this.what[i]], group = GROUPS[what] ?? "other";
       let text = this.text[i];
       if (text < 0 && this.sending[i] >= 0) text = this.text[this.sending[i]];
-      let name = what;
+      let name = what === "point" ? this.detail(i) : what;
       if (group === "messages" || group === "timers" || group === "facts") {
         if (text >= 0) {
           if (!of_text.has(text)) of_text.set(text, kind_of(this.texts[text]));
@@ -302,6 +302,7 @@ class Run {
       case "invoke": return `asks ${peer}: ${detail}`;
       case "return": return `completes ${detail}`;
       case "fault": return `fault ${detail}`;
+      case "point": return `hits the fault point "${detail}"`;
       case "idle": return `no effect: ${detail}`;
       case "end": return `fault ends: ${detail}`;
       case "crash": return with_detail("crashes");
