@@ -10,7 +10,7 @@
 //! extern crate seedstorm_tokio as tokio;
 //! ```
 //!
-//! Without the feature `sim`, this crate is tokio itself, and [`fact`], [`show`] and [`bug`] do nothing.
+//! Without the feature `sim`, this crate is tokio itself, and [`fact`], [`show`], [`bug`] and [`maybe`] do nothing.
 #![cfg_attr(feature = "sim", doc = include_str!("guide.md"))]
 
 #[cfg(all(feature = "sim", not(all(target_os = "linux", target_env = "gnu", target_pointer_width = "64"))))]
@@ -18,19 +18,23 @@ compile_error!(
     "seedstorm-tokio simulates services on 64-bit Linux with glibc only; build without its feature \"sim\" elsewhere"
 );
 
+#[cfg(all(feature = "sim", any(target_feature = "crt-static", target_arch = "powerpc64")))]
+compile_error!(
+    "seedstorm-tokio takes the place of functions of glibc, which it can't do with \"crt-static\" or on PowerPC; link \
+     dynamically, or build without its feature \"sim\""
+);
+
 pub use ::tokio::*;
 
 mod report;
-pub use report::{RaftEvent, View, bug, fact, show};
+pub use report::{RaftEvent, View, bug, fact, maybe, show};
 
 #[cfg(feature = "sim")]
 mod sim;
 #[cfg(feature = "sim")]
 pub use sim::fs;
 #[cfg(feature = "sim")]
-pub use sim::node::{Fact, Node};
-#[cfg(feature = "sim")]
-pub use sim::order::spawn;
+pub use sim::node::{Config, Fact, Node};
 #[cfg(feature = "sim")]
 pub use sim::service::{Cluster, Exit, Service, check, cli, runner};
 
@@ -39,7 +43,8 @@ pub use sim::service::{Cluster, Exit, Service, check, cli, runner};
 pub mod task {
     pub use ::tokio::task::*;
 
-    pub use crate::sim::order::{JoinSet, spawn, spawn_local};
+    pub use crate::sim::blocking::block_in_place;
+    pub use crate::sim::order::spawn_local;
 }
 
 #[cfg(feature = "programs")]

@@ -120,3 +120,22 @@ pub fn bug(name: &str) -> bool {
         false
     }
 }
+
+/// A fault point: whether to do something now that is allowed but rare, as in `if maybe("flush early", "10%")`. In half
+/// of all runs it is `true` with these odds until the heal, and in the others never. Outside of a simulation it is
+/// always `false`, and without the feature `sim` the compiler removes it.
+///
+/// # Panics
+/// With the feature `sim`, if `odds` is no probability, such as `"10%"` or `"1/1000"`.
+#[inline(always)]
+#[must_use]
+#[track_caller]
+pub fn maybe(name: &str, odds: &str) -> bool {
+    #[cfg(feature = "sim")]
+    return crate::sim::host::is_hit(name, seedstorm::process::FaultPoints::odds(name, odds));
+    #[cfg(not(feature = "sim"))]
+    {
+        let _ = (name, odds);
+        false
+    }
+}

@@ -1,5 +1,6 @@
 //! The simulation of services.
 
+pub(crate) mod blocking;
 pub mod fs;
 pub(crate) mod host;
 #[cfg(feature = "programs")]
@@ -14,6 +15,7 @@ mod place;
 mod process;
 mod protocol;
 mod raft;
+mod run_queue;
 mod runtime;
 pub(crate) mod service;
 mod tasks;

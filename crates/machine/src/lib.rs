@@ -2,5 +2,6 @@
 
 pub mod alarm;
 pub mod files;
+pub mod hosts;
 pub mod net;
 pub mod syncs;

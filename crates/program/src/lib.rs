@@ -24,4 +24,4 @@ pub use node::Node;
 pub use protocol::RUNNER;
 pub use server::{Program, Server};
 pub use settings::{Injected, Settings};
-pub use world::REPORT_PREFIX;
+pub use world::{POINT_PREFIX, REPORT_PREFIX};

@@ -7,6 +7,7 @@ use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::Files;
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
 use seedstorm_protocols::kv::{Op, Reply};
@@ -22,6 +23,7 @@ use crate::world::Surroundings;
 pub struct Config {
     pub(crate) settings: Settings,
     pub(crate) layout: ClusterLayout,
+    pub(crate) hosts: Hosts,
 }
 
 /// What a node waits for besides messages.
@@ -82,14 +84,14 @@ impl Process for Node {
     type Fact = ();
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
-        let (Config { settings, layout }, me) = (io.config(), io.me());
+        let (Config { settings, layout, hosts }, me) = (io.config(), io.me());
         let role = if layout.group_of(me) == 0 {
             let surroundings = Surroundings::new((me, layout.len()), io.choose(u64::MAX), disk.seen.clone());
             Role::Clients(Box::new(surroundings), Requests::default())
         } else {
             let program = settings.program(me, layout);
             let program = program.unwrap_or_else(|why| give_up(ScenarioError::new("params", why.message)));
-            Role::Server(Server::boot(program, disk, io))
+            Role::Server(Server::boot(program, hosts, disk, io))
         };
         let mut node = Self { role, alarm: Alarm::default() };
         node.turn(io);

@@ -5,6 +5,7 @@ use seedstorm_base::rng::{Digest, RandomSource, Seeds};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::runner::{FirstDifference, ProtocolRunner, RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Segment;
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::Voters;
@@ -41,8 +42,8 @@ impl Protocol for AnyProgram {
     const GROUPS: &'static [&'static str] = &["client", "server"];
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
-    /// Clients go by their own.
-    const SHARED_PARAMS: &'static [&'static str] = &["client", "port"];
+    /// Clients go by their own, and all machines must agree on their names.
+    const SHARED_PARAMS: &'static [&'static str] = &["client", "port", "names"];
 
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
@@ -71,7 +72,7 @@ impl Protocol for AnyProgram {
         for server in servers(&layout) {
             settings.program(server, &layout)?;
         }
-        Ok(Config { settings, layout })
+        Ok(Config { hosts: Hosts::new(&layout, &settings.names)?, settings, layout })
     }
 
     /// A majority of the servers, and the clients.

@@ -6,9 +6,10 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::files::{Files, Tree};
-use seedstorm_machine::net::{Segment, Sockets, address_of};
+use seedstorm_machine::hosts::Hosts;
+use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
-use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
+use seedstorm_model::process::{DiskError, Io, Process, WriteId};
 use seedstorm_supervisor::{Clocks, Command, Machine};
 
 use crate::world::Surroundings;
@@ -86,12 +87,6 @@ pub struct Server {
     ended: Option<String>,
 }
 
-/// The name of a machine: that of its group, and its number there, from 0.
-fn host_name(layout: &ClusterLayout, node: NodeId) -> String {
-    let group = &layout.groups()[layout.group_of(node)];
-    format!("{}{}", group.name, node.0 - group.members.start)
-}
-
 /// Starts the program.
 fn start(program: &Program, mut surroundings: Surroundings) -> Box<Machine<Surroundings>> {
     program.files.iter().for_each(|(path, text)| surroundings.provide(path, text));
@@ -101,15 +96,9 @@ fn start(program: &Program, mut surroundings: Surroundings) -> Box<Machine<Surro
 
 impl Server {
     /// Switches the machine on.
-    pub fn boot<P: Process>(program: Program, disk: &Files, io: &mut Io<'_, P>) -> Self {
+    pub fn boot<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
         let mut surroundings = Surroundings::new((io.me(), io.layout().len()), io.choose(u64::MAX), disk.seen.clone());
-        for node in io.layout().nodes() {
-            let name = host_name(io.layout(), node);
-            surroundings.hosts += &format!("{} {name}\n", address_of(node, 0).ip());
-            if node == io.me() {
-                surroundings.name = name;
-            }
-        }
+        (surroundings.name, surroundings.hosts) = (hosts.name_of(io.me()).to_owned(), hosts.to_string());
         Self {
             machine: start(&program, surroundings),
             listens_by: program.port.map(|_| io.now().0 + LISTENS_WITHIN),
@@ -142,7 +131,13 @@ impl Server {
         let mut wakes_at = self.restarts_at;
         if self.restarts_at.is_none() {
             let clocks = Clocks { wall: START.saturating_add_signed(io.wall().0), boot: UPTIME + now };
-            wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| end_run(unknown));
+            let turned = io.with_points(|points| {
+                self.machine.world.points = std::mem::take(points);
+                let turned = self.machine.turn(now, clocks);
+                *points = std::mem::take(&mut self.machine.world.points);
+                turned
+            });
+            wakes_at = turned.unwrap_or_else(|unknown| end_run(unknown));
             self.ended = self.machine.ended();
         }
         self.check_port(now);

@@ -55,6 +55,10 @@ pub struct Settings {
     #[serde(deserialize_with = "texts")]
     #[cfg_attr(feature = "schema", schemars(with = "BTreeMap<String, Parts>"))]
     pub files: BTreeMap<String, String>,
+    /// More names of each server, besides `server0`, `server1` and so on. In them, `{index}` is its number; a name
+    /// without it stands for all servers.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub names: Vec<String>,
     /// How clients ask.
     pub client: ClientKind,
     /// The port that clients ask.
@@ -76,6 +80,7 @@ impl Default for Settings {
             command: String::new(),
             env: BTreeMap::new(),
             files: BTreeMap::new(),
+            names: Vec::new(),
             client: ClientKind::default(),
             port: 0,
             processors: PROCESSORS,

@@ -7,6 +7,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_machine::files::{Change, FileId, Tree};
 use seedstorm_machine::net::{Segment, Sockets};
+use seedstorm_model::process::FaultPoints;
 use seedstorm_supervisor::World;
 
 /// Number of bytes of a node's output that are kept. It may print more.
@@ -14,6 +15,10 @@ const KEPT: usize = 16 << 10;
 
 /// With these bytes begins what a program prints for the simulation, in one system call.
 pub const REPORT_PREFIX: &[u8] = b"\0seedstorm ";
+
+/// A program has reached a fault point if it prints these bytes, the odds, a space and the point's name. The system
+/// call returns 1 if the point is hit, and otherwise 0.
+pub const POINT_PREFIX: &[u8] = b"\0maybe ";
 
 /// System calls, each with its time.
 pub(crate) type Calls = Vec<(u64, String)>;
@@ -51,6 +56,8 @@ pub(crate) struct Surroundings {
     printed: VecDeque<u8>,
     /// What was printed for the simulation.
     pub(crate) reports: Vec<Vec<u8>>,
+    /// The fault points of the run, while programs run.
+    pub(crate) points: FaultPoints,
 }
 
 impl Surroundings {
@@ -69,6 +76,7 @@ impl Surroundings {
             processors: 1,
             printed: VecDeque::new(),
             reports: Vec::new(),
+            points: FaultPoints::default(),
         }
     }
 
@@ -159,6 +167,11 @@ impl World for Surroundings {
     fn record_call(&mut self, now: u64, call: String) {
         let me = self.sockets.me();
         CALLS.with_borrow_mut(|calls| calls.iter_mut().for_each(|calls| calls.push((now, format!("{me} {call}")))));
+    }
+
+    fn answer(&mut self, printed: &[u8]) -> Option<usize> {
+        let (odds, name) = str::from_utf8(printed.strip_prefix(POINT_PREFIX)?).ok()?.split_once(' ')?;
+        Some(self.points.reach(self.sockets.me(), name, odds.parse().ok()?).into())
     }
 
     fn print(&mut self, bytes: &[u8]) {

@@ -53,6 +53,11 @@ pub trait World {
     /// A program has made a system call at this time, or has read or written data.
     fn record_call(&mut self, _now: u64, _call: String) {}
 
+    /// If what a program prints is a question to the world: the answer, which the system call returns.
+    fn answer(&mut self, _printed: &[u8]) -> Option<usize> {
+        None
+    }
+
     /// A program has printed something.
     fn print(&mut self, bytes: &[u8]);
 }

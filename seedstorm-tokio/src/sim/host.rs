@@ -10,15 +10,18 @@ use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use seedstorm::process::{MonotonicTime, NodeId, RandomSource, WallTime};
+use seedstorm::process::{FaultPoints, MonotonicTime, NodeId, RandomSource, Ratio, WallTime};
 use seedstorm::rng::{RngKey, Seed, Stream};
 use seedstorm::runner::panic_text;
 use seedstorm_machine::files::{Change, Tree};
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Sockets;
 
 use crate::report::View;
+use crate::sim::blocking::{NEEDS_THREADS, Pool};
 use crate::sim::fs::{Writes, end_writes};
-use crate::sim::node::Fact;
+use crate::sim::node::{Config, Fact};
+use crate::sim::os::refusals::{IN_PROCESSES, refuse};
 use crate::sim::process;
 
 /// What the monotonic clock shows at the start, since libraries subtract from it.
@@ -37,6 +40,10 @@ pub(crate) struct Host {
     pub(crate) me: NodeId,
     /// Whether its runtime exists.
     pub(crate) is_running: Cell<bool>,
+    pub(crate) pool: Pool,
+    pub(crate) hosts: Arc<Hosts>,
+    /// The fault points of the run, while its code runs.
+    pub(crate) points: RefCell<FaultPoints>,
     bug: Option<&'static str>,
     /// What its clocks show, since boot and since 1970.
     clocks: Cell<[Duration; 2]>,
@@ -55,8 +62,9 @@ pub(crate) struct Host {
     facts: RefCell<Vec<Fact>>,
     shown: RefCell<Vec<Show>>,
     panic: RefCell<Option<[String; 2]>>,
-    /// Who is woken when all tasks wait, and for how many milliseconds they do.
-    idle: RefCell<Option<Waker>>,
+    /// Who is woken after each task.
+    between_tasks: RefCell<Option<Waker>>,
+    /// For how many milliseconds all tasks wait, if they do.
     waits: Cell<Option<i32>>,
 }
 
@@ -80,8 +88,8 @@ pub(crate) fn with<T>(act: impl FnOnce(&Rc<Host>) -> T) -> Option<T> {
     CURRENT.try_with(|current| current.borrow().as_ref().map(act)).ok().flatten()
 }
 
-/// Something that happens once, with or without an error, and wakes the task that waits for it. It is `Send` since tasks
-/// that wait must be.
+/// Something that happens once, with or without an error, and wakes the task that waits for it. It is `Send` since
+/// tasks that wait must be.
 pub(crate) struct Signal {
     /// The number of `errno`, or 0.
     result: AtomicI32,
@@ -117,17 +125,20 @@ impl Signal {
 }
 
 impl Host {
-    pub(crate) fn new((me, nodes): (NodeId, u32), bug: Option<&'static str>, seed: u64, files: Tree) -> Rc<Self> {
+    pub(crate) fn new(me: NodeId, config: &Config, seed: u64, files: Tree) -> Rc<Self> {
         static HOOK: Once = Once::new();
         HOOK.call_once(record_panics);
         Rc::new(Self {
             me,
             is_running: Cell::new(false),
-            bug,
+            pool: Pool::default(),
+            hosts: Arc::clone(&config.hosts),
+            points: RefCell::default(),
+            bug: config.bug,
             clocks: Cell::default(),
             random: RefCell::new(RngKey::new(Seed(seed)).stream()),
             order: RefCell::new(RngKey::new(Seed(seed)).fold_in_str("order").stream()),
-            sockets: RefCell::new(Sockets::new(me, nodes)),
+            sockets: RefCell::new(Sockets::new(me, config.layout.len())),
             files: RefCell::new(files),
             changes: RefCell::default(),
             writes: RefCell::default(),
@@ -136,7 +147,7 @@ impl Host {
             facts: RefCell::default(),
             shown: RefCell::default(),
             panic: RefCell::default(),
-            idle: RefCell::default(),
+            between_tasks: RefCell::default(),
             waits: Cell::default(),
         })
     }
@@ -165,15 +176,21 @@ impl Host {
         self.order.borrow_mut().next() & 1 == 0
     }
 
-    /// Wakes this when all tasks wait.
-    pub(crate) fn wake_when_idle(&self, waker: &Waker) {
-        self.idle.replace(Some(waker.clone()));
+    /// Which of this many tasks runs next.
+    pub(crate) fn choose_task(&self, ready: usize) -> usize {
+        self.order.borrow_mut().below(ready as u64) as usize
     }
 
-    /// All tasks wait: for this number of milliseconds, or for ever if it is negative.
-    pub(crate) fn set_idle(&self, milliseconds: i32) {
-        if let Some(waker) = self.idle.take() {
-            self.waits.set(Some(milliseconds));
+    /// Wakes this when the runtime looks for events next.
+    pub(crate) fn wake_between_tasks(&self, waker: Option<&Waker>) {
+        self.between_tasks.replace(waker.cloned());
+    }
+
+    /// The runtime has looked for events. If all tasks wait, `waits` says for how many milliseconds; a negative number
+    /// stands for ever.
+    pub(crate) fn end_poll(&self, waits: Option<i32>) {
+        if let Some(waker) = self.between_tasks.take() {
+            self.waits.set(waits);
             waker.wake();
         }
     }
@@ -234,6 +251,9 @@ fn record_panics() {
     panic::set_hook(Box::new(move |info| {
         if let Some(me) = with(|host| host.me) {
             let [place, message] = panic_text(info);
+            if message.contains(NEEDS_THREADS) {
+                refuse::<()>(|| "calls tokio's own `block_in_place`, which needs threads".to_owned(), IN_PROCESSES);
+            }
             if cfg!(panic = "abort") {
                 let message = message.lines().next().unwrap_or_default();
                 process::end_run(&format!("{me} panicked at {place}: {message}"), "");
@@ -265,4 +285,13 @@ pub(crate) fn has_bug(name: &str) -> bool {
         return true;
     }
     with(|host| host.bug == Some(name)).unwrap_or(false)
+}
+
+/// [`maybe`](crate::maybe)
+pub(crate) fn is_hit(name: &str, odds: Ratio) -> bool {
+    #[cfg(feature = "programs")]
+    if super::own::is_hit(name, odds) {
+        return true;
+    }
+    with(|host| host.points.borrow_mut().reach(host.me, name, odds)).unwrap_or(false)
 }

@@ -35,7 +35,7 @@ impl Installed {
             }
             None => return None,
         };
-        Some(Self(Server::boot(program, disk, io)))
+        Some(Self(Server::boot(program, &config.hosts, disk, io)))
     }
 }
 

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
+use std::sync::Arc;
 
 use seedstorm::process::{ClusterLayout, DiskError, Io, NodeId, NodeStatus, OpId, Process, Voters, WriteId};
 use seedstorm::protocol::kv::{Op, Reply};
@@ -11,6 +12,7 @@ use seedstorm::protocol::raft::RaftConfig;
 use seedstorm::sim::kind_of;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::Files;
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 
 use crate::report::{RaftEvent, View};
@@ -73,6 +75,7 @@ pub struct Config {
     pub(crate) service: &'static Service,
     pub(crate) bug: Option<&'static str>,
     pub(crate) layout: ClusterLayout,
+    pub(crate) hosts: Arc<Hosts>,
 }
 
 /// What a node waits for besides messages.

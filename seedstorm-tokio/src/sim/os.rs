@@ -6,14 +6,17 @@
 
 mod address;
 mod messages;
+mod names;
+pub(super) mod refusals;
 mod sockets;
 mod threads;
 
 use std::ffi::{c_int, c_long, c_uint, c_void};
+use std::rc::Rc;
 
 use libc::{clockid_t, epoll_event, time_t, timespec, timeval};
 
-use crate::sim::{host, process};
+use crate::sim::{blocking, host, process};
 
 /// Defines a function that takes the place of the C library's. After `=>` follows the answer; `None` passes the call
 /// on.
@@ -111,7 +114,8 @@ answer! {
 
     /// Where tokio sleeps. It gets the events that are due. If there are none, the node has nothing more to do now.
     fn epoll_wait(poll: c_int, events: *mut epoll_event, most: c_int, milliseconds: c_int) -> c_int =>
-        host::with(|host| {
+        host::with(Rc::clone).map(|host| {
+            let is_idle = milliseconds != 0 && !blocking::run_thread(&host, true);
             let mut sockets = host.sockets.borrow_mut();
             let mut count = 0;
             while count < most && let Some((events_now, u64)) = sockets.next_event() {
@@ -120,9 +124,7 @@ answer! {
                 count += 1;
             }
             drop(sockets);
-            if count == 0 && milliseconds != 0 {
-                host.set_idle(milliseconds);
-            }
+            host.end_poll((is_idle && count == 0).then_some(milliseconds));
             count
         });
 
@@ -131,7 +133,8 @@ answer! {
         match number {
             // SAFETY: the arguments are those of `getrandom`.
             libc::SYS_getrandom => unsafe { fill_randomly(a as *mut c_void, b) }.map(|()| b as c_long),
-            libc::SYS_futex => threads::refuse_to_wait(b as c_int),
+            // SAFETY: the arguments are those of `futex`.
+            libc::SYS_futex => unsafe { threads::wait(b as c_int, d as *const timespec) },
             _ => None,
         };
 }

@@ -1,5 +1,5 @@
-//! A server of the service as a process of its own: this program, started again, whose system calls are answered. It has
-//! threads, `std::fs` and a runtime as in production.
+//! A server of the service as a process of its own: this program, started again, whose system calls are answered. It
+//! has threads, `std::fs` and a runtime as in production.
 
 use std::any::Any;
 use std::env;
@@ -8,8 +8,8 @@ use std::fmt::Debug;
 use std::sync::OnceLock;
 
 use libc::{c_char, c_int};
-use seedstorm::process::{ClusterLayout, NodeId};
-use seedstorm_program::{Program, REPORT_PREFIX};
+use seedstorm::process::{ClusterLayout, NodeId, Ratio};
+use seedstorm_program::{POINT_PREFIX, Program, REPORT_PREFIX};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Builder;
 
@@ -82,7 +82,17 @@ pub(crate) fn report<T: Debug + 'static>(fact: &T) {
         Some(event) => Report::Raft(event.clone()),
         None => Report::Fact(format!("{fact:?}")),
     };
-    let message = [REPORT_PREFIX, &serde_json::to_vec(&report).expect("it consists of numbers and texts")].concat();
+    tell(REPORT_PREFIX, &serde_json::to_vec(&report).expect("it consists of numbers and texts"));
+}
+
+/// Whether this is such a process, and hits this fault point.
+pub(crate) fn is_hit(name: &str, odds: Ratio) -> bool {
+    BUG.get().is_some() && tell(POINT_PREFIX, format!("{odds} {name}").as_bytes()) == 1
+}
+
+/// Prints something for the simulation, and returns its answer.
+fn tell(prefix: &[u8], text: &[u8]) -> isize {
+    let message = [prefix, text].concat();
     // SAFETY: the buffer is valid. One call makes one message, whatever other threads print.
-    unsafe { libc::write(2, message.as_ptr().cast(), message.len()) };
+    unsafe { libc::write(2, message.as_ptr().cast(), message.len()) }
 }

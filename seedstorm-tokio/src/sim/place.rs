@@ -6,6 +6,7 @@ use crate::sim::host::Inside;
 
 /// Functions of these crates are not part of the service.
 const LIBRARIES: &[&str] = &[
+    "__rustc",
     "alloc",
     "axum",
     "core",
@@ -15,6 +16,8 @@ const LIBRARIES: &[&str] = &[
     "hyper_util",
     "mio",
     "seedstorm",
+    "seedstorm_kernel",
+    "seedstorm_model",
     "seedstorm_tokio",
     "socket2",
     "std",

@@ -14,14 +14,16 @@ use seedstorm::runner::remote::{RunMessage, RunRequest};
 use seedstorm::runner::{FirstDifference, ProtocolRunner, RunOptions, RunResult, Runner};
 use seedstorm::scenario::{ProtocolSchema, Scenario, ScenarioError};
 use seedstorm::sim::Record;
-use seedstorm::workload::NoParams;
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Segment;
+use serde::{Deserialize, Serialize};
 
 use crate::sim::invariants::{Invariant, Invariants};
 use crate::sim::node::{Config, Node};
 use crate::sim::process::Run;
 #[cfg(feature = "programs")]
 use crate::sim::process::ServiceAddress;
+use crate::sim::run_queue::RunQueue;
 use crate::sim::service::Service;
 
 /// What a healed cluster may take besides the time that segments wait until they are sent again.
@@ -45,6 +47,15 @@ pub(crate) fn current_address() -> ServiceAddress {
     ServiceAddress::of(DESCRIBED_BY.get().expect("this process serves a run"))
 }
 
+/// The settings under `params`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct Params {
+    /// More [names](Hosts::new) of each server.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    names: Vec<String>,
+}
+
 /// Any service.
 struct AnyService;
 
@@ -52,16 +63,17 @@ impl Protocol for AnyService {
     type Node = Node;
     type Checks = Invariants;
     type Workload = Requests;
-    type Params = NoParams;
+    type Params = Params;
 
     const NAME: &'static str = "service";
     const ABOUT: &'static str = "a service on tokio";
+    const SHARED_PARAMS: &'static [&'static str] = &["names"];
 
     fn voters(node: &Node) -> Option<Voters> {
         Some(node.servers())
     }
 
-    fn config(setup: &Setup<'_, NoParams>) -> Result<Config, ParamError> {
+    fn config(setup: &Setup<'_, Params>) -> Result<Config, ParamError> {
         match setup.layout.groups() {
             [clients, servers] if !clients.members.is_empty() && !servers.members.is_empty() => {}
             _ => {
@@ -72,7 +84,8 @@ impl Protocol for AnyService {
         let params = RaftParams { snapshot_every: None, ..RaftParams::default() };
         let mut raft = RaftConfig::new(&Setup { params: &params, bug: None, layout: setup.layout })?;
         raft.initial = Membership::of(setup.layout.groups()[1].members.clone().map(NodeId).collect());
-        Ok(Config { raft, service: current(), bug: setup.bug, layout: setup.layout.clone() })
+        let hosts = Hosts::new(setup.layout, &setup.params.names)?.into();
+        Ok(Config { raft, hosts, service: current(), bug: setup.bug, layout: setup.layout.clone() })
     }
 
     /// A majority of the servers, and the clients.
@@ -190,6 +203,25 @@ impl Runner for ServiceRunner {
 
     fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
         self.with(|typed| typed.check(scenario))
+    }
+
+    fn event_cost(&self) -> u64 {
+        #[cfg(feature = "programs")]
+        if !self.service.shares_process() {
+            return seedstorm_program::RUNNER.event_cost();
+        }
+        1
+    }
+
+    fn blind_spot(&self) -> Option<&'static str> {
+        let text = if RunQueue::can_be_found() {
+            "tasks take turns only where they wait, so races between threads stay hidden; Service::in_processes looks \
+             for these"
+        } else {
+            "races between tasks stay hidden: the seed can't decide their order with this version of tokio, or without \
+             /proc; Service::in_processes looks for them"
+        };
+        self.service.shares_process().then_some(text)
     }
 
     fn params(&self, scenario: &Scenario) -> Result<serde_json::Value, ScenarioError> {

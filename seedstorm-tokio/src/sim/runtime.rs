@@ -1,15 +1,20 @@
 //! A tokio runtime that never sleeps: when all its tasks wait, it says for how long, and returns.
 //!
 //! Where it would sleep, tokio calls `epoll_wait` with the time until its next timer. The simulation answers that call
-//! ([`os`](crate::sim::os)), remembers the time, and wakes the future that keeps the runtime busy.
+//! ([`os`](crate::sim::os)), remembers the time, and wakes the future that keeps the runtime busy. Tokio also
+//! makes that call after each task, so the same future can choose the next one.
 
 use std::future::poll_fn;
+use std::pin::pin;
+use std::rc::Rc;
 use std::task::Poll;
 
 use tokio::runtime::{self, Builder};
 use tokio::task::{LocalSet, yield_now};
 
-use crate::sim::host::{self, Host};
+use crate::sim::blocking::{Pool, run_thread};
+use crate::sim::host;
+use crate::sim::run_queue::RunQueue;
 
 /// Tokio's timers count milliseconds from the start of the runtime.
 const TICK: u64 = 1_000_000;
@@ -18,34 +23,42 @@ const TICK: u64 = 1_000_000;
 #[derive(Default)]
 pub(crate) struct Runtime {
     tokio: Option<(LocalSet, runtime::Runtime)>,
+    queue: Option<RunQueue>,
     started: u64,
 }
 
 impl Runtime {
     /// Must be called inside of the node.
     pub(crate) fn new(now: u64) -> Self {
-        let tokio = Builder::new_current_thread().enable_all().build().expect("a runtime needs a few descriptors");
-        Self { tokio: Some((LocalSet::new(), tokio)), started: now }
+        let tokio = Pool::configure(Builder::new_current_thread().enable_all().event_interval(1))
+            .build()
+            .expect("a runtime needs a few descriptors");
+        Self { queue: RunQueue::of(&tokio), tokio: Some((LocalSet::new(), tokio)), started: now }
     }
 
     /// Handles an input: runs until every task waits. `now` is the node's clock, and `wakes_at` what the last call has
     /// returned: when the next timer is due.
     pub(crate) fn turn(&mut self, now: u64, wakes_at: Option<u64>, input: impl FnOnce()) -> Option<u64> {
         let (local, tokio) = self.tokio.as_ref()?;
-        let wait = tokio.block_on(local.run_until(async {
+        let mut until_idle = pin!(local.run_until(async {
             if wakes_at.is_some_and(|at| at <= now) {
                 // Timers that are due go first.
                 yield_now().await;
             }
             input();
-            poll_fn(|context| match host::with(|host| host.take_wait()).flatten() {
-                Some(wait) => Poll::Ready(wait),
-                None => {
-                    host::with(|host| Host::wake_when_idle(host, context.waker()));
-                    Poll::Pending
+            poll_fn(|_| host::with(|host| host.take_wait()).flatten().map_or(Poll::Pending, Poll::Ready)).await
+        }));
+        let wait = tokio.block_on(poll_fn(|context| {
+            let wait = until_idle.as_mut().poll(context);
+            if let Some(host) = host::with(Rc::clone) {
+                run_thread(&host, false);
+                host.wake_between_tasks(wait.is_pending().then(|| context.waker()));
+                if let Some(queue) = &self.queue {
+                    // SAFETY: this is the future of `block_on`, and the queue is that of its runtime.
+                    unsafe { queue.choose_next(|ready| host.choose_task(ready)) };
                 }
-            })
-            .await
+            }
+            wait
         }));
         let ticks = (now - self.started) / TICK;
         u64::try_from(wait).ok().map(|wait| self.started + (ticks + wait) * TICK)
@@ -57,7 +70,8 @@ impl Runtime {
             let inside = tokio.enter();
             drop(local);
             drop(inside);
-            drop(tokio);
+            // It must not wait for threads that have never started.
+            tokio.shutdown_background();
         }
     }
 }

@@ -125,6 +125,15 @@ impl Service {
         self
     }
 
+    /// Whether its servers run in the process of the run.
+    pub(crate) fn shares_process(&self) -> bool {
+        #[cfg(feature = "programs")]
+        if self.has_processes || self.program.is_some() {
+            return false;
+        }
+        true
+    }
+
     /// Sets what a client does for one operation. It returns `None` if it does not know whether the operation took
     /// effect.
     #[must_use]

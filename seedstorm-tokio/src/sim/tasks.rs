@@ -12,11 +12,12 @@ use seedstorm::runner::fail;
 use seedstorm_machine::files::Files;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
-use tokio::task::{JoinError, spawn_local};
+use tokio::task::JoinError;
 
 use crate::report::RaftEvent;
 use crate::sim::host::{Host, Inside, Signal};
 use crate::sim::node::{Node, Resident, Shown};
+use crate::sim::order::spawn_local;
 use crate::sim::process;
 use crate::sim::runtime::Runtime;
 use crate::sim::service::{Cluster, Service};
@@ -51,7 +52,7 @@ impl Tasks {
     /// Begins those of a node. A server's main function starts with the first turn.
     pub(crate) fn boot(cluster: Cluster, disk: &Files, io: &mut Io<'_, Node>) -> Self {
         let (config, layout) = (io.config(), io.layout());
-        let host = Host::new((io.me(), layout.len()), config.bug, io.choose(u64::MAX), disk.seen.clone());
+        let host = Host::new(io.me(), config, io.choose(u64::MAX), disk.seen.clone());
         let serves = layout.group_of(io.me()) > 0;
         let mut tasks = Self {
             runtime: Runtime::default(),
@@ -108,7 +109,7 @@ impl Tasks {
     /// Starts the process again, on the same machine.
     fn restart(&mut self, shown: &mut Shown, io: &mut Io<'_, Node>) {
         let (config, files) = (io.config(), self.host.files.take());
-        let host = Host::new((io.me(), io.layout().len()), config.bug, io.choose(u64::MAX), files);
+        let host = Host::new(io.me(), config, io.choose(u64::MAX), files);
         host.sockets.swap(&self.host.sockets);
         self.host = host;
         self.restarts_at = None;
@@ -117,18 +118,21 @@ impl Tasks {
     }
 
     /// Lets the code run, unless it would not notice.
-    fn run(&mut self, io: &Io<'_, Node>, shown: &mut Shown) {
+    fn run(&mut self, io: &mut Io<'_, Node>, shown: &mut Shown) {
         let is_due = self.wakes_at.is_some_and(|at| at <= io.now().0);
         if self.input.is_none() && !is_due && !self.host.sockets.borrow().has_events() {
             return;
         }
         let input = self.input.take().unwrap_or_else(|| Box::new(|| ()));
         process::begin_turn(io.true_time(), io.me());
-        {
+        let now = io.now().0;
+        io.with_points(|points| {
             let _inside = Inside::of(Some(&self.host));
-            self.wakes_at = self.runtime.turn(io.now().0, self.wakes_at, input);
+            self.host.points.replace(std::mem::take(points));
+            self.wakes_at = self.runtime.turn(now, self.wakes_at, input);
+            *points = self.host.points.take();
             shown.view = self.host.view();
-        }
+        });
         process::end_turn();
     }
 }

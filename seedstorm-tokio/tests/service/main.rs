@@ -12,6 +12,8 @@ mod grpc;
 mod installed;
 mod lab;
 mod messages;
+mod names;
 mod order;
+mod points;
 mod refusals;
 mod sockets;

@@ -1,79 +1,106 @@
-//! Races between the tasks of one node.
+//! Races between the tasks of one node. They use tokio itself, as libraries do.
 
-extern crate seedstorm_tokio as tokio;
-
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::future::pending;
-use std::rc::Rc;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::time::Duration;
 
+use seedstorm_tokio::task::{block_in_place, spawn_local};
 use seedstorm_tokio::{Service, fact};
-use tokio::sync::Notify;
-use tokio::task::{JoinSet, spawn_local};
+use tokio::spawn;
+use tokio::sync::{Mutex, watch};
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::sleep;
 
 use super::lab::facts;
 
-type Log = Arc<Mutex<String>>;
+const MOMENT: Duration = Duration::from_millis(5);
 
-/// Two tasks that nothing orders.
-async fn spawned(log: &Log) {
-    let tasks = ['a', 'b'].map(|name| {
-        let log = Arc::clone(log);
-        tokio::spawn(async move { log.lock().unwrap().push(name) })
-    });
-    for task in tasks {
-        task.await.unwrap();
-    }
-}
-
-async fn in_a_set(log: &Log) {
-    let mut tasks = JoinSet::new();
-    for name in ['a', 'b'] {
-        let log = Arc::clone(log);
-        tasks.spawn(async move { log.lock().unwrap().push(name) });
-    }
-    tasks.join_all().await;
-}
-
-/// Two tasks that wait for the same event.
-async fn woken(log: &Log) {
-    let (event, seen) = (Rc::new(Notify::new()), Rc::new(RefCell::new(String::new())));
-    let tasks = ['a', 'b'].map(|name| {
-        let (event, seen) = (Rc::clone(&event), Rc::clone(&seen));
-        spawn_local(async move {
-            event.notified().await;
-            seen.borrow_mut().push(name);
+/// Asserts that within ten seeds, each of the facts 0 and 1 that this code reports comes first.
+macro_rules! assert_race {
+    ($code:expr) => {
+        assert_both_orders(|| {
+            Service::new("test", "a race").server(|cluster| async move {
+                if cluster.index() == 0 {
+                    let _kept = $code;
+                    pending::<()>().await;
+                }
+                pending::<()>().await;
+            })
         })
-    });
-    // Both wait by then.
-    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
-    event.notify_waiters();
-    for task in tasks {
-        task.await.unwrap();
-    }
-    log.lock().unwrap().push_str(&seen.borrow());
+    };
 }
 
-fn racer() -> Service {
-    Service::new("test", "three races").server(|cluster| async move {
-        if cluster.index() == 0 {
-            let logs: [Log; 3] = Default::default();
-            spawned(&logs[0]).await;
-            in_a_set(&logs[1]).await;
-            woken(&logs[2]).await;
-            fact(logs.map(|log| log.lock().unwrap().clone()));
-        }
-        pending::<()>().await;
-    })
+#[track_caller]
+fn assert_both_orders(service: fn() -> Service) {
+    let orders = || (0..10).map(|seed| facts(service, "", seed).concat().replace("n1: ", "")).collect::<Vec<String>>();
+    let seen = orders();
+    assert_eq!(BTreeSet::from_iter(seen.iter().map(String::as_str)), BTreeSet::from(["01", "10"]));
+    assert_eq!(orders(), seen);
+}
+
+async fn report(number: u8) {
+    fact(number);
+}
+
+/// Two tasks that report when what they wait for has happened.
+async fn two_waiting<F: Future + Send + 'static>(wait: impl Fn() -> F) {
+    for number in [0, 1] {
+        let wait = wait();
+        spawn(async move {
+            let _held = wait.await;
+            fact(number);
+        });
+        // They begin to wait in one order.
+        sleep(MOMENT).await;
+    }
 }
 
 #[test]
-fn the_seed_decides_in_which_order_tasks_run() {
-    let orders: Vec<String> = (0..10).map(|seed| facts(racer, "", seed).concat()).collect();
-    for race in 0..3 {
-        let seen: BTreeSet<&str> = orders.iter().map(|fact| fact.split('"').nth(2 * race + 1).unwrap()).collect();
-        assert_eq!(seen, BTreeSet::from(["ab", "ba"]), "race {race}: {orders:?}");
-    }
-    assert_eq!(facts(racer, "", 3).concat(), orders[3]);
+fn new_tasks_run_in_any_order() {
+    assert_race!([spawn(report(0)), spawn(report(1))]);
+    assert_race!(JoinSet::from_iter([report(0), report(1)]));
+    assert_race!([spawn_local(report(0)), spawn_local(report(1))]);
+    assert_race!([spawn(report(0)), spawn_local(report(1))]);
+}
+
+#[test]
+fn tasks_that_are_woken_together_run_in_any_order() {
+    assert_race!({
+        let (sender, receiver) = watch::channel(());
+        two_waiting(|| {
+            let mut receiver = receiver.clone();
+            async move { receiver.changed().await }
+        })
+        .await;
+        sender.send(())
+    });
+    assert_race!({
+        let at = tokio::time::Instant::now() + 10 * MOMENT;
+        two_waiting(|| tokio::time::sleep_until(at)).await;
+        at
+    });
+}
+
+#[test]
+fn either_task_gets_a_lock_first() {
+    assert_race!({
+        let lock = Arc::new(Mutex::new(()));
+        [0, 1].map(|number| {
+            let lock = Arc::clone(&lock);
+            spawn(async move {
+                let _held = lock.lock().await;
+                sleep(MOMENT).await;
+                fact(number);
+            })
+        })
+    });
+}
+
+#[test]
+fn blocking_code_runs_between_tasks() {
+    assert_race!({
+        let number = spawn_blocking(|| block_in_place(|| 0)).await.unwrap();
+        [spawn_blocking(move || fact(number)), spawn(report(1))]
+    });
 }

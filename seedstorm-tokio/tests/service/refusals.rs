@@ -1,6 +1,5 @@
 //! What no seed can decide ends the run, with the place in the service.
 
-use std::net::ToSocketAddrs;
 use std::time::Duration;
 
 use seedstorm_tokio::{Service, fact};
@@ -44,9 +43,11 @@ fn assert_refused(service: fn() -> Service, what: &str) {
 fn threads_are_refused() {
     let thread = "starts a thread";
     assert_refused(service!(std::thread::spawn(|| ())), thread);
-    assert_refused(service!(tokio::task::spawn_blocking(|| ()).await.unwrap()), thread);
     assert_refused(service!(tokio::runtime::Builder::new_multi_thread().worker_threads(2).build()), thread);
-    assert_refused(service!(TcpStream::connect("example.org:80").await), thread);
+    assert_refused(service!(tokio::runtime::Runtime::new()), "starts a second runtime");
+    assert_refused(service!(tokio::task::block_in_place(|| ())), "`block_in_place`, which needs threads");
+    let sleeps = service!(tokio::task::spawn_blocking(|| std::thread::sleep(Duration::from_secs(1))).await);
+    assert_refused(sleeps, "to sleep");
 }
 
 #[test]
@@ -59,6 +60,8 @@ fn blocking_is_refused() {
         let _second = lock.lock();
     });
     assert_refused(locks_twice, "waits for another thread");
+    let polls = service!(std::net::TcpStream::connect_timeout(&([127, 0, 0, 1], 80).into(), Duration::from_secs(1)));
+    assert_refused(polls, "calls `poll`");
     let accepts = service!(std::net::TcpListener::bind("0.0.0.0:80").unwrap().accept());
     assert_refused(accepts, "to wait for a socket");
 }
@@ -69,16 +72,16 @@ fn what_only_the_real_system_has_is_refused() {
     assert_refused(service!(std::fs::write("/tmp/seedstorm-refused", "")), "/tmp/seedstorm-refused");
     assert_refused(service!(std::fs::remove_file("/tmp/seedstorm-refused")), "/tmp/seedstorm-refused");
     assert_refused(service!(std::process::Command::new("true").status()), "starts a process");
-    assert_refused(service!("example.org:80".to_socket_addrs()), "looks for a host by name");
-    assert_refused(service!(tokio::net::UnixStream::pair()), "outside of the simulation");
+    assert_refused(service!(tokio::net::UnixStream::pair()), "a Unix socket, which is outside");
+    assert_refused(service!(tokio::net::unix::pipe::pipe()), "a pipe, which is outside");
     assert_refused(service!(TcpListener::bind("10.0.0.3:80").await), "10.0.0.3:80, which is not its own address");
     assert_refused(service!(TcpStream::connect("10.0.0.99:80").await), "10.0.0.99:80, which is the address of no node");
     assert_refused(service!(TcpStream::connect("192.0.2.1:80").await), "192.0.2.1:80, which is the address of no node");
-    let binds_twice = service!({
-        let _first = TcpListener::bind("0.0.0.0:80").await.unwrap();
-        TcpListener::bind("0.0.0.0:80").await
+    let reads_around = service!({
+        seedstorm_tokio::fs::write("/own", "").await.unwrap();
+        std::fs::read("/own")
     });
-    assert_refused(binds_twice, "binds port 80 twice");
+    assert_refused(reads_around, "its own disk in the real file \"/own\"");
 }
 
 #[expect(unconditional_recursion, reason = "it overflows the stack")]

@@ -20,7 +20,7 @@ fn limit_of(resource: u64) -> u64 {
 
 /// Files under `/proc`, `/sys` and `/etc` that tell about the machine, as they are here.
 const TEXTS: &[(&str, &str)] = &[
-    ("/etc/host.conf", ""),
+    ("/etc/host.conf", "multi on\n"),
     ("/etc/mtab", "/dev/sda / ext4 rw 0 0\n"),
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n"),
     ("/etc/resolv.conf", ""),

@@ -299,10 +299,10 @@ impl<W: World> Machine<W> {
     fn put(&mut self, object: usize, bytes: &[u8], at: Option<u64>) -> Moved {
         match &mut self.objects[object].kind {
             Kind::Nothing | Kind::Random => Moved::Count(bytes.len()),
-            Kind::Output => {
+            Kind::Output => Moved::Count(self.world.answer(bytes).unwrap_or_else(|| {
                 self.world.print(bytes);
-                Moved::Count(bytes.len())
-            }
+                bytes.len()
+            })),
             Kind::File(open) if !open.writes => Moved::Error(libc::EBADF),
             Kind::File(open) => {
                 let end = self.world.files().data.get(&open.file).map_or(0, |data| data.len());

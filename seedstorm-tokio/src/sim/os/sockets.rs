@@ -4,12 +4,10 @@ use std::ffi::{c_int, c_ulong, c_void};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicI32, Ordering};
 
-use libc::{
-    EADDRINUSE, EADDRNOTAVAIL, EAGAIN, EBADF, EINPROGRESS, EINVAL, ENETUNREACH, iovec, sockaddr, socklen_t, ssize_t,
-};
+use libc::{EADDRNOTAVAIL, EAGAIN, EBADF, EINPROGRESS, EINVAL, ENETUNREACH, iovec, sockaddr, socklen_t, ssize_t};
 
 use super::address::{read_address, write_address};
-use super::threads::refuse;
+use super::refusals::{IN_PROCESSES, refuse};
 use super::{answer, result};
 use crate::sim::host::{self, Host};
 use seedstorm_machine::net::{Answer, FIRST_DESCRIPTOR, Failure, Family, Sockets};
@@ -83,14 +81,10 @@ unsafe fn bind_to(fd: c_int, address: *const sockaddr, length: socklen_t) -> Opt
             mistake = Some(format!("binds {address}, which is not its own address"));
             return Err(EADDRNOTAVAIL);
         }
-        let bound = sockets.bind_at(fd, address);
-        if bound == Err(EADDRINUSE) {
-            mistake = Some(format!("binds port {} twice", address.port()));
-        }
-        bound.map(|()| 0)
+        sockets.bind_at(fd, address).map(|()| 0)
     });
     match mistake {
-        Some(mistake) => refuse(|| mistake, "every node has one address, which `Cluster` knows, with its own ports"),
+        Some(mistake) => refuse(|| mistake, "every node has one address, which `Cluster` knows"),
         None => answer,
     }
 }
@@ -246,8 +240,14 @@ fn control(fd: c_int, command: c_int, argument: usize) -> Option<c_int> {
 /// `epoll` for a descriptor of the operating system. Tokio's own are watched when its runtime starts.
 fn watch_real(fd: c_int) -> Option<c_int> {
     host::with(|host| host.is_running.get()).filter(|&is_running| is_running)?;
-    let instead = "processes, pipes and Unix sockets are not simulated; use TCP over IP";
-    refuse(|| format!("waits for something outside of the simulation (descriptor {fd})"), instead)
+    let link = std::fs::read_link(format!("/proc/self/fd/{fd}")).unwrap_or_default();
+    let what = match link.to_string_lossy().split_once(':') {
+        Some(("pipe", _)) => "a pipe".to_owned(),
+        Some(("socket", _)) => "a Unix socket".to_owned(),
+        Some(("anon_inode", kind)) => format!("`{}`", kind.trim_matches(['[', ']'])),
+        _ => format!("{link:?}"),
+    };
+    refuse(|| format!("waits for {what}, which is outside of the simulation"), IN_PROCESSES)
 }
 
 answer! {
