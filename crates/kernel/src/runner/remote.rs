@@ -15,6 +15,7 @@ use crate::scenario::{Scenario, ScenarioError};
 use crate::sim::{Course, Outcome, Record, Tracer, Verbatim};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::intern::intern;
+use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Time;
 use seedstorm_history as history;
@@ -26,7 +27,8 @@ use seedstorm_model::property::Evidence;
 /// A run that another process is asked for. Of what receives its records and states, it says only whether there is any.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct RunRequest {
-    scenario: Scenario,
+    /// The scenario as JSON: a reader for another format would take seconds to compile.
+    scenario: String,
     plan: FaultPlan,
     until: Option<Time>,
     nodes: Vec<NodeId>,
@@ -80,7 +82,7 @@ impl RunRequest {
         // The flag `stop` is in the memory of this process.
         let &RunOptions { until, ref nodes, ref tracer, ref observer, traffic, fates, history, print_panics, stop: _ } =
             options;
-        let (scenario, nodes) = (scenario.clone(), nodes.clone());
+        let (scenario, nodes) = (json::to_string(scenario), nodes.clone());
         let (tracer, observer) = (tracer.is_some(), observer.is_some());
         Self { scenario, plan, until, nodes, tracer, observer, traffic, fates, history, print_panics }
     }
@@ -109,12 +111,16 @@ impl RunRequest {
         });
         let stop = Some(stop);
         let options = RunOptions { until, nodes, tracer, observer, traffic, fates, history, print_panics, stop };
-        let last = match runner.run(&scenario, plan, options) {
+        let last = match runner.run(&read_scenario(&scenario), plan, options) {
             Ok(result) => RunMessage::Done(Box::new(Done::of(result))),
             Err(error) => RunMessage::Invalid(error.path, error.message),
         };
         send.borrow_mut()(&last);
     }
+}
+
+fn read_scenario(text: &str) -> Scenario {
+    json::from_str(text).expect("the other process wrote it")
 }
 
 impl RunMessage {
