@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
-use seedstorm_machine::files::{Change, FileId, Tree};
+use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Tree};
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_supervisor::World;
@@ -100,18 +100,23 @@ impl Surroundings {
 
     /// Puts a file on the disk, unless there is one.
     pub(crate) fn provide(&mut self, path: &str, text: &str) {
-        if self.files.files.contains_key(path) {
+        if self.files.at(path).is_some() {
             return;
         }
         for (end, _) in path.match_indices('/').skip(1) {
-            if !self.files.has_folder(&path[..end]) {
-                self.change(Change::MakeFolder { path: path[..end].to_owned() });
+            if self.files.at(&path[..end]).is_none() {
+                self.create(&path[..end], FileKind::Folder, 0o700);
             }
         }
-        let file = self.files.new_file();
-        self.change(Change::Link { path: path.to_owned(), file });
-        self.change(Change::Write { file, at: 0, data: text.as_bytes().into() });
+        let file = self.create(path, FileKind::File, 0o600);
+        self.change(Change::Write { file, at: 0, data: text.as_bytes().into(), time: INSTALLED_AT });
         self.sync(Some(file));
+    }
+
+    fn create(&mut self, path: &str, kind: FileKind, mode: u32) -> FileId {
+        let file = self.files.new_file();
+        self.change(Change::Create { path: path.to_owned(), file, kind, mode, time: INSTALLED_AT });
+        file
     }
 }
 

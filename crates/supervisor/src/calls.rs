@@ -6,10 +6,12 @@ mod folders;
 mod futex;
 mod info;
 mod links;
+mod names;
 mod paths;
 mod process;
 mod signals;
 mod sockets;
+mod status;
 mod time;
 mod transfer;
 mod waiting;
@@ -42,7 +44,6 @@ const REFUSED: &[c_long] = &[
     libc::SYS_clone3,
     libc::SYS_rseq,
     libc::SYS_io_uring_setup,
-    libc::SYS_statx,
     libc::SYS_openat2,
     libc::SYS_epoll_pwait2,
     libc::SYS_pidfd_open,
@@ -76,6 +77,8 @@ impl<W: World> Machine<W> {
             .or_else(|| self.call_process(thread, call))
             .or_else(|| self.call_signal(thread, call))
             .or_else(|| self.call_path(thread, call))
+            .or_else(|| self.call_name(thread, call))
+            .or_else(|| self.call_status(thread, call))
             .or_else(|| self.call_info(thread, call))
             .or_else(|| self.call_limits(thread, call))
             .unwrap_or_else(|| Answer::Unknown(call.name()))

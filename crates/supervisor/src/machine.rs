@@ -20,7 +20,7 @@ use std::fs::File;
 use std::rc::Rc;
 
 use libc::pid_t;
-use seedstorm_machine::files::FileId;
+use seedstorm_machine::files::{FileId, UMASK};
 
 use crate::clock::Clock;
 use crate::command::{Command, StartError};
@@ -65,8 +65,6 @@ pub struct Machine<W: World> {
     pub(crate) objects: Vec<Object>,
     /// Files that programs have opened, as the real kernel knows them.
     pub(crate) contents: BTreeMap<FileId, File>,
-    /// When files were changed, by their names, in seconds since 1970.
-    pub(crate) changed_at: BTreeMap<String, u64>,
     next_memory: usize,
     /// Sizes of System V shared memory.
     pub(crate) shared: Vec<u64>,
@@ -120,7 +118,6 @@ impl<W: World> Machine<W> {
             tables: Vec::new(),
             objects: Vec::new(),
             contents: BTreeMap::new(),
-            changed_at: BTreeMap::new(),
             next_memory: 0,
             shared: Vec::new(),
             next_id: 100,
@@ -162,6 +159,7 @@ impl<W: World> Machine<W> {
             restarts: [false; 65],
             patience: 0,
             folder: "/root".to_owned(),
+            umask: UMASK,
             program,
             alarms: 0,
             ended: None,

@@ -17,7 +17,7 @@ use super::lab::facts;
 #[expect(dead_code, reason = "the text is compared")]
 enum Event {
     Began(usize),
-    Refused(ErrorKind),
+    Refused(ErrorKind, Option<i32>),
     Failed(Option<i32>),
     Works,
 }
@@ -31,7 +31,7 @@ async fn keep_a_diary() -> io::Result<()> {
         tokio::time::sleep(Duration::from_millis(10)).await;
         let _ = diary.write_all(b"another line\n").await;
         let event = match diary.flush().await {
-            Err(error) => Event::Refused(error.kind()),
+            Err(error) => Event::Refused(error.kind(), error.raw_os_error()),
             Ok(()) => match diary.sync_all().await {
                 Err(error) => Event::Failed(error.raw_os_error()),
                 Ok(()) => Event::Works,
@@ -63,7 +63,7 @@ fn fault(kind: &str, lasts: &str) -> String {
 #[test]
 fn a_service_is_told_of_a_full_disk_and_goes_on() {
     let seen = facts(patient, &fault(r#"{ "disk_full": { "down": "0ms" } }"#, "300ms"), 0);
-    assert_eq!(seen, ["n1: Began(0)", "n1: Refused(StorageFull)", "n1: Works"]);
+    assert_eq!(seen, ["n1: Began(0)", &format!("n1: Refused(StorageFull, Some({}))", libc::ENOSPC), "n1: Works"]);
 }
 
 #[test]

@@ -1,8 +1,24 @@
 //! The disk of a node.
 
+use std::fs::Permissions;
+use std::io;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use seedstorm_tokio::{Service, fact};
+use tokio::io::AsyncWriteExt;
 
 use super::lab::facts;
+
+/// Makes calls, and notes each with its result.
+macro_rules! results {
+    ($($call:expr),* $(,)?) => {
+        vec![$({
+            let result = $call.map_err(|error: io::Error| (error.kind(), error.raw_os_error()));
+            format!("{}: {result:?}", stringify!($call))
+        }),*]
+    };
+}
 
 /// The same calls, compiled for tokio's files and for the simulated ones.
 macro_rules! use_files {
@@ -11,10 +27,102 @@ macro_rules! use_files {
             use std::io::SeekFrom;
             use std::path::Path;
 
-            use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
+            use tokio::io::{AsyncReadExt, AsyncSeekExt};
             use $files as fs;
 
-            pub(super) async fn use_files(root: &Path) -> std::io::Result<Vec<String>> {
+            use super::*;
+
+            pub(super) async fn use_files(root: &Path) -> io::Result<Vec<String>> {
+                Ok([data(root).await?, links(root).await?, permissions(root).await?, handles(root).await?].concat())
+            }
+
+            async fn links(root: &Path) -> io::Result<Vec<String>> {
+                let at = |name: &str| root.join("links").join(name);
+                fs::create_dir_all(at("a/b")).await?;
+                fs::write(at("a/file"), "text").await?;
+                let base = fs::canonicalize(at("")).await?;
+                let inode = fs::metadata(at("a/file")).await?.ino();
+                let mut seen = results![
+                    fs::hard_link(at("a/file"), at("hard")).await,
+                    fs::hard_link(at("a/file"), at("hard")).await,
+                    fs::hard_link(at("a"), at("other")).await,
+                    fs::symlink("a/b", at("soft")).await,
+                    fs::symlink(at("new"), at("dangling")).await,
+                    fs::symlink("loop", at("loop")).await,
+                    fs::metadata(at("hard")).await.map(|it| (it.nlink(), it.ino() == inode)),
+                    fs::symlink_metadata(at("soft")).await.map(|it| (it.is_symlink(), it.len(), it.mode())),
+                    fs::read_link(at("soft")).await,
+                    fs::read_link(at("hard")).await,
+                    fs::canonicalize(at("soft/../file")).await.map(|it| it == base.join("a/file")),
+                    fs::read(at("loop")).await,
+                    fs::read(at("hard/")).await,
+                    fs::read("").await,
+                    fs::try_exists(at("dangling")).await,
+                    fs::create_dir_all(at("dangling")).await,
+                    fs::create_dir_all(at("hard/x/y")).await,
+                    fs::create_dir_all(at("soft/x/y")).await,
+                    fs::File::create_new(at("dangling")).await.map(drop),
+                    fs::write(at("dangling"), "through").await,
+                    fs::read_to_string(at("new")).await,
+                    fs::File::options().read(true).custom_flags(libc::O_NOFOLLOW).open(at("soft")).await.map(drop),
+                    fs::remove_dir_all(at("hard")).await,
+                    fs::remove_dir_all(at("soft")).await,
+                    fs::try_exists(at("a/b/x/y")).await,
+                ];
+                let mut entries = fs::read_dir(at("")).await?;
+                while let Some(entry) = entries.next_entry().await? {
+                    let (kind, known): (std::fs::FileType, _) = (entry.file_type().await?, entry.metadata().await?);
+                    assert_eq!((known.file_type(), known.ino()), (kind, entry.ino()));
+                    seen.push(format!("{:?}", (entry.file_name(), kind.is_file(), kind.is_dir(), kind.is_symlink())));
+                }
+                seen.sort();
+                fs::remove_dir_all(at("")).await.map(|()| seen)
+            }
+
+            async fn permissions(root: &Path) -> io::Result<Vec<String>> {
+                let at = |name: &str| root.join("permissions").join(name);
+                fs::DirBuilder::new().recursive(true).mode(0o700).create(at("a")).await?;
+                let file = fs::File::options().write(true).create(true).mode(0o400).open(at("a/file")).await?;
+                Ok(results![
+                    fs::metadata(at("")).await.map(|it| it.mode()),
+                    file.metadata().await.map(|it| (it.permissions().readonly(), it.mode())),
+                    fs::write(at("a/file"), "").await,
+                    file.set_permissions(Permissions::from_mode(0o666)).await,
+                    fs::copy(at("a/file"), at("copy")).await,
+                    fs::copy(at("a"), at("copy")).await,
+                    fs::metadata(at("copy")).await.map(|it| it.mode()),
+                    fs::set_permissions(at("a"), Permissions::from_mode(0o100)).await,
+                    fs::read_dir(at("a")).await.map(drop),
+                    fs::remove_file(at("a/file")).await,
+                    fs::read(at("a/file")).await,
+                    fs::set_permissions(at("a"), Permissions::from_mode(0o700)).await,
+                ])
+            }
+
+            async fn handles(root: &Path) -> io::Result<Vec<String>> {
+                let mut file = fs::File::create(root.join("times")).await?;
+                let mut clone = file.try_clone().await?;
+                let made = file.metadata().await?.modified()?;
+                let early = UNIX_EPOCH - Duration::new(5, 6);
+                // The real kernel's times are coarse.
+                tokio::time::sleep(Duration::from_millis(30)).await;
+                file.set_max_buf_size(3);
+                Ok(results![
+                    file.write(b"text").await,
+                    file.flush().await,
+                    clone.stream_position().await,
+                    clone.read_u8().await,
+                    clone.seek(SeekFrom::Start(u64::MAX)).await,
+                    file.metadata().await?.modified().map(|time| made < time && time <= SystemTime::now()),
+                    file.set_modified(early).await,
+                    file.set_times(fs::FileTimes::new().set_accessed(UNIX_EPOCH)).await,
+                    file.metadata().await?.accessed(),
+                    fs::remove_file(root.join("times")).await,
+                    file.metadata().await.map(|it| (it.modified().ok(), it.mtime(), it.mtime_nsec(), it.nlink())),
+                ])
+            }
+
+            async fn data(root: &Path) -> io::Result<Vec<String>> {
                 let mut seen = Vec::new();
                 let mut note = |what: String| seen.push(what);
                 fs::create_dir_all(root.join("a/b")).await?;
@@ -66,7 +174,7 @@ macro_rules! use_files {
                     fs::read_dir(root.join("none")).await.map(|_| ()),
                     fs::metadata(root.join("c/one/x")).await.map(|_| ()),
                 ] {
-                    note(format!("{:?}", wrong.unwrap_err().kind()));
+                    note(results![wrong].concat());
                 }
                 fs::remove_file(root.join("c/one")).await?;
                 fs::remove_dir(root.join("c/b")).await?;
@@ -81,24 +189,65 @@ macro_rules! use_files {
 use_files!(real, tokio::fs);
 use_files!(ours, seedstorm_tokio::fs);
 
-#[derive(Debug)]
-#[expect(dead_code, reason = "read through `Debug`")]
-struct Used(Vec<String>);
-
 fn user() -> Service {
     Service::new("test", "uses files").server(|_| async {
-        fact(Used(ours::use_files("/".as_ref()).await.unwrap()));
+        ours::use_files("/".as_ref()).await.unwrap().into_iter().for_each(fact);
         std::future::pending::<()>().await;
     })
 }
 
-#[tokio::test]
-async fn simulated_files_behave_as_real_ones() {
+#[test]
+fn simulated_files_behave_as_real_ones() {
+    const NOBODY: u32 = 65_534;
     let root = std::env::temp_dir().join(format!("seedstorm-files-{}", std::process::id()));
-    let (first, second) = (root.join("first"), root.join("second"));
-    let real = real::use_files(&first).await.unwrap();
-    assert_eq!(ours::use_files(&second).await.unwrap(), real, "outside of a simulation");
-    tokio::fs::remove_dir_all(root).await.unwrap();
+    let mut builder = tokio::runtime::Builder::new_current_thread();
+    // Permissions do not count for root. For other users, this does nothing.
+    // SAFETY: a plain value, which concerns only the thread.
+    builder.enable_time().on_thread_start(|| _ = unsafe { libc::setfsuid(NOBODY) });
+    let runtime = builder.build().unwrap();
+    let real = runtime.block_on(real::use_files(&root.join("first"))).unwrap();
+    assert_eq!(runtime.block_on(ours::use_files(&root.join("second"))).unwrap(), real, "outside of a simulation");
+    std::fs::remove_dir_all(root).unwrap();
     let used = facts(user, "", 0);
-    assert!(used.contains(&format!("n1: {:?}", Used(real))), "{used:?}");
+    let used: Vec<&str> = used.iter().filter_map(|fact| fact.strip_prefix("n1: ")).collect();
+    used.iter().zip(&real).for_each(|(used, real)| assert_eq!(*used, format!("{real:?}")));
+    assert_eq!(used.len(), real.len());
+}
+
+/// Makes a file with links at its first boot, and says at each what it finds.
+async fn keep() -> io::Result<()> {
+    use seedstorm_tokio::fs;
+    if !fs::try_exists("/file").await? {
+        let mut file = fs::File::options().append(true).create(true).custom_flags(libc::O_SYNC).open("/file").await?;
+        fs::symlink("hard", "/soft").await?;
+        fs::hard_link("/file", "/hard").await?;
+        file.set_permissions(Permissions::from_mode(0o440)).await?;
+        tokio::time::sleep(Duration::from_millis(250)).await;
+        file.write_all(b"text").await?;
+        file.flush().await?;
+        fs::hard_link("/file", "/late").await?;
+    }
+    let known = fs::metadata("/soft").await?;
+    let tenths = known.modified()?.duration_since(known.created()?).unwrap().as_millis() / 100;
+    fact(format!("{} names, {:o}, {} bytes after 0.{tenths}s", known.nlink(), known.mode(), known.len()));
+    std::future::pending().await
+}
+
+fn keeper() -> Service {
+    Service::new("test", "keeps a file").server(|_| keep())
+}
+
+#[test]
+fn links_permissions_and_times_survive_as_far_as_they_are_synced() {
+    let faults = r#""faults": { "timeline": [
+        { "id": "kill", "at": "1s", "lasts": "10ms", "kind": { "kill": {} }, "who": [1] },
+        { "id": "power", "at": "2s", "lasts": "10ms", "kind": { "power": { "unsynced": "none" } }, "who": [1] }] }"#;
+    let check = |service: fn() -> Service| {
+        let mut seen = facts(service, faults, 0);
+        seen.retain(|fact| fact.starts_with("n1"));
+        assert_eq!(seen, [3, 3, 2].map(|names| format!(r#"n1: "{names} names, 100440, 4 bytes after 0.2s""#)));
+    };
+    check(keeper);
+    #[cfg(feature = "programs")]
+    check(|| keeper().in_processes());
 }

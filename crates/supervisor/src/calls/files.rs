@@ -1,70 +1,25 @@
-//! Open files: their data, status and locks.
+//! Open files: their data and locks.
 //!
 //! The data of a file is on the machine's disk, and once more in the memory of the real kernel, so that programs can
 //! map it.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Error;
 use std::os::fd::{AsRawFd, FromRawFd};
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::FileExt;
 
-use seedstorm_machine::files::{Change, FileId};
+use seedstorm_machine::files::{BLOCK, Change, DISK, FileId, FileTime};
 
 use super::{Call, DONE, failure};
-use crate::bytes::SECOND;
-use crate::machine::{Answer, Machine, USER, Wait};
+use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
 use crate::world::World;
-
-/// When everything was installed, in seconds since 1970.
-const INSTALLED_AT: u64 = 1_735_689_600;
-/// The size of the disk.
-const DISK: u64 = 64 << 30;
-/// The size of a block of the disk.
-const BLOCK: u64 = 4096;
-
-/// The result of `stat`.
-pub(super) struct Status {
-    inode: u64,
-    mode: u32,
-    length: u64,
-    changed_at: u64,
-}
-
-impl Status {
-    pub(super) fn new(path: &str, mode: u32, length: u64) -> Self {
-        // FNV-1a (Fowler, Noll and Vo, 1991).
-        let hash = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-        let inode = path.bytes().fold(0xcbf2_9ce4_8422_2325, hash) >> 16 | 1 << 40;
-        Self { inode, mode, length, changed_at: INSTALLED_AT }
-    }
-
-    pub(super) fn folder(path: &str) -> Self {
-        Self::new(path, libc::S_IFDIR | 0o700, BLOCK)
-    }
-
-    pub(super) fn installed(path: &str) -> Self {
-        let (mode, length) = fs::metadata(path).map_or((0, 0), |status| (status.mode(), status.size()));
-        Self::new(path, mode, length)
-    }
-
-    pub(super) fn bytes(&self) -> Vec<u8> {
-        let links = if self.mode & libc::S_IFMT == libc::S_IFDIR { 2 } else { 1 };
-        let mut words = vec![1, self.inode, links, u64::from(self.mode) | USER << 32, USER, 0];
-        words.extend([self.length, BLOCK, self.length.div_ceil(512)]);
-        // Read, written and changed.
-        (0..3).for_each(|_| words.extend([self.changed_at, 0]));
-        words.resize(18, 0);
-        words.into_iter().flat_map(u64::to_le_bytes).collect()
-    }
-}
 
 impl<W: World> Machine<W> {
     pub(super) fn call_file(&mut self, thread: usize, object: usize, call: Call) -> Option<Answer> {
         let [fd, b, c, d, ..] = call.args;
         Some(match call.number {
             libc::SYS_lseek => self.seek(object, b as i64, c as i32),
-            libc::SYS_fstat => self.store_status(thread, object, b),
             libc::SYS_fstatfs => self.store_disk(thread, b),
             libc::SYS_ftruncate if b as i64 > -1 => self.set_length(object, |_| b),
             libc::SYS_ftruncate => failure(libc::EINVAL),
@@ -74,7 +29,6 @@ impl<W: World> Machine<W> {
             libc::SYS_fallocate => failure(libc::EOPNOTSUPP),
             libc::SYS_fsync | libc::SYS_fdatasync => self.sync(thread, object),
             libc::SYS_sync_file_range | libc::SYS_fadvise64 | libc::SYS_readahead => DONE,
-            libc::SYS_fchmod | libc::SYS_fchown => DONE,
             // Locks of installed files would be those of the real machine.
             libc::SYS_flock if matches!(self.objects[object].kind, Kind::Installed(_)) => DONE,
             libc::SYS_flock => {
@@ -90,20 +44,23 @@ impl<W: World> Machine<W> {
                 DONE
             }
             libc::SYS_ioctl => self.control_device(thread, object, call),
-            libc::SYS_fgetxattr | libc::SYS_flistxattr => failure(libc::EOPNOTSUPP),
             libc::SYS_copy_file_range | libc::SYS_splice | libc::SYS_sendfile => failure(libc::EINVAL),
             _ => return None,
         })
     }
 
+    /// The time that files get now.
+    pub(super) fn file_time(&self) -> FileTime {
+        self.wall().cast_signed()
+    }
+
     /// Changes the disk, and what the real kernel knows of a file.
-    pub(super) fn change_data(&mut self, path: &str, change: Change) {
-        self.changed_at.insert(path.to_owned(), self.wall() / SECOND);
+    pub(super) fn change_disk(&mut self, change: Change) {
         let written = match &change {
-            Change::Write { file, at, data } => {
+            Change::Write { file, at, data, .. } => {
                 self.contents.get(file).map_or(Ok(()), |content| content.write_all_at(data, *at))
             }
-            Change::SetLength { file, length } => {
+            Change::SetLength { file, length, .. } => {
                 self.contents.get(file).map_or(Ok(()), |content| content.set_len(*length))
             }
             _ => Ok(()),
@@ -115,7 +72,7 @@ impl<W: World> Machine<W> {
     /// Frees what the real kernel knows of a file that has neither a name nor a descriptor any more.
     pub(crate) fn forget_content(&mut self, file: FileId) {
         let is_open = self.objects.iter().any(|object| matches!(&object.kind, Kind::File(open) if open.file == file));
-        if !is_open && !self.world.files().files.values().any(|&named| named == file) {
+        if !is_open && self.world.files().names_of(file).next().is_none() {
             self.contents.remove(&file);
         }
     }
@@ -138,14 +95,10 @@ impl<W: World> Machine<W> {
         format!("/proc/{}/fd/{}", std::process::id(), content.as_raw_fd())
     }
 
-    fn length_of(&self, file: FileId) -> u64 {
-        self.world.files().data.get(&file).map_or(0, |data| data.len())
-    }
-
     /// Whether the disk is too full for a file of this length.
     fn lacks_room(&mut self, object: usize, length: u64) -> bool {
         match &self.objects[object].kind {
-            Kind::File(open) => length > self.length_of(open.file) && self.world.is_full(),
+            Kind::File(open) => length > self.world.files().length(open.file) && self.world.is_full(),
             _ => false,
         }
     }
@@ -153,7 +106,7 @@ impl<W: World> Machine<W> {
     fn seek(&mut self, object: usize, by: i64, whence: i32) -> Answer {
         let (position, end) = match &self.objects[object].kind {
             Kind::Installed(_) => return Answer::Real,
-            Kind::File(open) => (open.position, self.length_of(open.file)),
+            Kind::File(open) => (open.position, self.world.files().length(open.file)),
             Kind::Text { bytes, position } => (*position as u64, bytes.len() as u64),
             Kind::Folder(open) => (open.next as u64, open.entries.len() as u64),
             Kind::Nothing | Kind::Random => return DONE,
@@ -184,14 +137,14 @@ impl<W: World> Machine<W> {
         if !open.writes {
             return failure(libc::EINVAL);
         }
-        let (file, path) = (open.file, open.path.clone());
-        let before = self.length_of(file);
+        let file = open.file;
+        let before = self.world.files().length(file);
         let length = new(before);
         if length > DISK {
             return failure(libc::EFBIG);
         }
         if length != before {
-            self.change_data(&path, Change::SetLength { file, length });
+            self.change_disk(Change::SetLength { file, length, time: self.file_time() });
         }
         DONE
     }
@@ -211,32 +164,6 @@ impl<W: World> Machine<W> {
             Some(0) => DONE,
             Some(error) => failure(error),
         }
-    }
-
-    pub(super) fn file_status(&self, file: FileId, path: &str) -> Status {
-        let changed_at = self.changed_at.get(path).copied().unwrap_or(INSTALLED_AT);
-        Status {
-            inode: u64::from(file) + 100,
-            changed_at,
-            ..Status::new(path, libc::S_IFREG | 0o600, self.length_of(file))
-        }
-    }
-
-    pub(super) fn store_status(&self, thread: usize, object: usize, to: u64) -> Answer {
-        let status = match &self.objects[object].kind {
-            Kind::File(open) => self.file_status(open.file, &open.path),
-            Kind::Folder(open) => Status::folder(&open.path),
-            Kind::Installed(path) => Status::installed(path),
-            Kind::Text { .. } => Status::new("text", libc::S_IFREG | 0o444, 0),
-            Kind::Nothing | Kind::Random => Status::new("device", libc::S_IFCHR | 0o666, 0),
-            Kind::Pipe(_) | Kind::Output => Status::new("pipe", libc::S_IFIFO | 0o600, 0),
-            Kind::Socket | Kind::Links(_) => Status::new("socket", libc::S_IFSOCK | 0o777, 0),
-            Kind::Epoll(_) | Kind::Counter { .. } | Kind::Timer { .. } | Kind::Signals { .. } | Kind::Closed => {
-                Status::new("other", 0o600, 0)
-            }
-        };
-        self.store(thread, to, &status.bytes());
-        DONE
     }
 
     /// The disk has 64 GiB, half of them free.

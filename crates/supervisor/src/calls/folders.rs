@@ -3,11 +3,16 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use seedstorm_machine::files::{FileKind, inode_of};
+
 use super::paths::{DESCRIPTORS, FOLDERS};
 use super::{Answer, failure};
 use crate::machine::Machine;
 use crate::object::{Kind, OpenFolder};
 use crate::world::World;
+
+/// The inode of entries that are not on the disk. Programs skip those with 0.
+const SOME_INODE: u64 = 7;
 
 impl<W: World> Machine<W> {
     /// A folder as it is now, in the order of names: real ones have none that repeats.
@@ -34,9 +39,13 @@ impl<W: World> Machine<W> {
             own.filter(|name| !name.is_empty() && !name.contains('/')).map(|name| (name.to_owned(), libc::DT_DIR)),
         );
         let tree = self.world.files();
-        for name in tree.entries(path) {
-            let is_folder = tree.folders.contains(&format!("{inside}{name}"));
-            entries.insert(name.to_owned(), if is_folder { libc::DT_DIR } else { libc::DT_REG });
+        for (name, file) in tree.entries(path) {
+            let kind = match tree.kind(file) {
+                Some(FileKind::Folder) => libc::DT_DIR,
+                Some(FileKind::Symlink(_)) => libc::DT_LNK,
+                _ => libc::DT_REG,
+            };
+            entries.insert(name.to_owned(), kind);
         }
         OpenFolder { path: path.to_owned(), entries: entries.into_iter().collect(), next: 0 }
     }
@@ -61,7 +70,8 @@ impl<W: World> Machine<W> {
             }
             open.next += 1;
             let end = bytes.len() + length;
-            bytes.extend(7_u64.to_le_bytes());
+            let file = self.world.files().at(&format!("{}/{name}", open.path.trim_end_matches('/')));
+            bytes.extend(file.map_or(SOME_INODE, inode_of).to_le_bytes());
             bytes.extend((open.next as u64).to_le_bytes());
             bytes.extend((length as u16).to_le_bytes());
             bytes.push(*kind);

@@ -139,6 +139,7 @@ impl<W: World> Machine<W> {
             handlers: it.handlers,
             restarts: it.restarts,
             folder,
+            umask: it.umask,
             program,
             alarms: 0,
             ended: None,

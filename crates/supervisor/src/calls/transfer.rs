@@ -1,6 +1,6 @@
 //! Reading and writing, whatever a descriptor stands for.
 
-use seedstorm_machine::files::Change;
+use seedstorm_machine::files::{Change, LARGEST};
 use seedstorm_machine::net::Failure;
 
 use super::{Call, failure};
@@ -11,8 +11,6 @@ use crate::world::World;
 
 /// At most as much is read or written at once.
 const MOST: usize = 1 << 24;
-/// Where files end.
-const LARGEST: u64 = 4 << 30;
 /// So many bytes are written to a pipe whole or not at all.
 const WHOLE: usize = 4096;
 
@@ -316,9 +314,9 @@ impl<W: World> Machine<W> {
                 if at.is_none() {
                     open.position = from + bytes.len() as u64;
                 }
-                let (file, path) = (open.file, open.path.clone());
+                let (file, time) = (open.file, self.file_time());
                 if !bytes.is_empty() {
-                    self.change_data(&path, Change::Write { file, at: from, data: bytes.into() });
+                    self.change_disk(Change::Write { file, at: from, data: bytes.into(), time });
                 }
                 Moved::Count(bytes.len())
             }

@@ -1,5 +1,7 @@
 //! The moment in which a process has loaded a program and has not begun it.
 
+use seedstorm_machine::files::OWNER;
+
 use super::Machine;
 use crate::bytes::word;
 use crate::guest;
@@ -9,7 +11,7 @@ use crate::world::World;
 const USERS: std::ops::RangeInclusive<u64> = libc::AT_UID..=libc::AT_EGID;
 
 /// Whom all programs run as. It must be the same on each machine.
-pub(crate) const USER: u64 = 1000;
+pub(crate) const USER: u64 = OWNER as u64;
 
 impl<W: World> Machine<W> {
     /// Takes away what would make the program differ from run to run.

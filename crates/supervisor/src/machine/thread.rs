@@ -110,6 +110,8 @@ pub(crate) struct Process {
     pub(crate) restarts: [bool; 65],
     /// The working directory.
     pub(crate) folder: String,
+    /// The permissions that its new files do not get.
+    pub(crate) umask: u32,
     /// The path of its program.
     pub(crate) program: String,
     /// Counts the alarms that were set, so that a late one is noticed.

@@ -81,6 +81,11 @@ fn calls_are_answered_as_the_real_kernel_does() {
 }
 
 #[test]
+fn links_permissions_and_times_are_those_of_the_real_kernel() {
+    compare("names");
+}
+
+#[test]
 fn sockets_answer_as_those_of_the_real_kernel() {
     compare("sockets");
 }

@@ -1,16 +1,28 @@
 //! Open files.
 
-use std::io::{self, ErrorKind, SeekFrom};
+use std::fs::Permissions;
+use std::io::{self, SeekFrom};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::task::{Context, Poll, ready};
+use std::time::SystemTime;
 
-use seedstorm_machine::files::{Change, FileId};
+use libc::{EBADF, EINVAL, c_int};
+use seedstorm_machine::files::{Change, DISK, FileId};
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
+use super::disk::{self, Disk, synced};
+use super::metadata::{FileTimes, Metadata};
+use super::options::OpenOptions;
 use super::writes::{self, FileNumber};
-use super::{absolute, error, folder_of, missing, suspend, synced};
 use crate::sim::host;
+
+/// How many bytes tokio moves in one read or write, unless it is told otherwise.
+const BUFFER: usize = 2 << 20;
 
 /// As [`tokio::fs::File`].
 #[derive(Debug)]
@@ -23,160 +35,61 @@ enum Kind {
 }
 
 /// An open file of a node.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 struct Handle {
     number: FileNumber,
-    /// `None` for a folder, which can only be synced.
-    file: Option<FileId>,
-    at: u64,
-    reads: bool,
-    writes: bool,
-    appends: bool,
-}
-
-/// As [`std::fs::Metadata`], of which there are no simulated ones.
-#[derive(Clone, Debug)]
-pub struct Metadata {
-    length: u64,
-    is_folder: bool,
-}
-
-impl Metadata {
-    pub(super) fn of_file(length: u64) -> Self {
-        Self { length, is_folder: false }
-    }
-
-    pub(super) fn of_folder() -> Self {
-        Self { length: 0, is_folder: true }
-    }
-
-    /// The length of the file in bytes.
-    #[must_use]
-    #[expect(clippy::len_without_is_empty, reason = "std's type has none either")]
-    pub fn len(&self) -> u64 {
-        self.length
-    }
-
-    /// Whether it is a file.
-    #[must_use]
-    pub fn is_file(&self) -> bool {
-        !self.is_folder
-    }
-
-    /// Whether it is a folder.
-    #[must_use]
-    pub fn is_dir(&self) -> bool {
-        self.is_folder
-    }
-}
-
-impl From<std::fs::Metadata> for Metadata {
-    fn from(real: std::fs::Metadata) -> Self {
-        Self { length: real.len(), is_folder: real.is_dir() }
-    }
-}
-
-/// As [`tokio::fs::OpenOptions`].
-#[derive(Clone, Debug, Default)]
-pub struct OpenOptions {
-    read: bool,
-    write: bool,
-    append: bool,
-    truncate: bool,
-    create: bool,
-    create_new: bool,
-}
-
-macro_rules! options {
-    ($($name:ident: $about:literal),*) => { $(
-        #[doc = $about]
-        pub fn $name(&mut self, $name: bool) -> &mut Self {
-            self.$name = $name;
-            self
-        }
-    )* };
-}
-
-impl OpenOptions {
-    /// Nothing is allowed.
-    #[must_use]
-    pub fn new() -> Self {
-        Self::default()
-    }
-
-    options! {
-        read: "Whether the file can be read.",
-        write: "Whether it can be written.",
-        append: "Whether all writes go to its end.",
-        truncate: "Whether it is emptied when it is opened.",
-        create: "Whether it is created if there is none.",
-        create_new: "Whether it must be created."
-    }
-
-    /// Opens a file.
-    ///
-    /// # Errors
-    /// As for [`tokio::fs::OpenOptions::open`].
-    pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        suspend().await;
-        if let Some(opened) = host::with(|host| self.open_on(host, &absolute(path.as_ref()))) {
-            return opened.map(|handle| File(Kind::Simulated(handle)));
-        }
-        let Self { read, write, append, truncate, create, create_new } = *self;
-        let mut real = tokio::fs::OpenOptions::new();
-        real.read(read).write(write).append(append).truncate(truncate).create(create).create_new(create_new);
-        real.open(path).await.map(|file| File(Kind::Real(file)))
-    }
-
-    fn open_on(&self, host: &host::Host, path: &str) -> io::Result<Handle> {
-        let writes = self.write || self.append;
-        let changes = self.truncate || self.create || self.create_new;
-        if !writes && (!self.read || changes) || self.append && self.truncate && !self.create_new {
-            return error(ErrorKind::InvalidInput);
-        }
-        let (known, is_folder, has_folder) = {
-            let tree = host.files.borrow();
-            (tree.files.get(path).copied(), tree.has_folder(path), tree.has_folder(folder_of(path)))
-        };
-        let number = host.writes.borrow_mut().open();
-        let handle = |file| Handle { number, file, at: 0, reads: self.read, writes, appends: self.append };
-        let file = match known {
-            Some(_) if self.create_new => return error(ErrorKind::AlreadyExists),
-            Some(file) => file,
-            None if is_folder && !writes => return Ok(handle(None)),
-            None if is_folder => return error(ErrorKind::IsADirectory),
-            None if !has_folder || !(self.create || self.create_new) => return Err(missing(host, path)),
-            None => {
-                let file = host.files.borrow().new_file();
-                host.change(Change::Link { path: path.to_owned(), file });
-                file
-            }
-        };
-        if self.truncate && known.is_some() {
-            host.change(Change::SetLength { file, length: 0 });
-        }
-        Ok(handle(Some(file)))
-    }
+    file: FileId,
+    /// The position, which clones share.
+    at: Arc<AtomicU64>,
+    /// The flags of `open`.
+    flags: c_int,
+    /// How many bytes one read or write moves at most.
+    buffer: usize,
 }
 
 impl Handle {
     /// Calls `act` on the file, as it is when this handle's last write has ended.
-    fn with<T>(self, act: impl FnOnce(&host::Host, FileId) -> T) -> io::Result<T> {
-        let file = self.file.ok_or(ErrorKind::IsADirectory)?;
-        // A `static` may have kept it beyond the life of its node.
-        let done = host::with(|host| {
-            writes::end(host, self.number);
-            act(host, file)
+    fn with<T>(&self, act: impl FnOnce(Disk<'_>, FileId) -> Result<T, c_int>) -> io::Result<T> {
+        let done = disk::with(|disk| {
+            writes::end(disk.0, self.number);
+            act(disk, self.file)
         });
-        done.ok_or_else(|| io::Error::other("a file of a node is used outside of it"))
+        // A `static` may have kept it beyond the life of its node.
+        done.unwrap_or_else(|| Err(io::Error::other("a file of a node is used outside of it")))
     }
 
-    fn length(self) -> io::Result<u64> {
-        self.with(|host, file| host.files.borrow().data.get(&file).map_or(0, |data| data.len()))
+    fn is_only_for(&self, access: c_int) -> bool {
+        self.flags & libc::O_ACCMODE == access
+    }
+
+    /// The result of its last write.
+    fn poll_written(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        host::with(|host| writes::poll_result(host, self.number, &self.at, context)).unwrap_or(Poll::Ready(Ok(())))
+    }
+}
+
+impl From<std::fs::File> for File {
+    fn from(file: std::fs::File) -> Self {
+        Self::from_std(file)
     }
 }
 
 impl File {
+    pub(super) fn real(file: tokio::fs::File) -> Self {
+        Self(Kind::Real(file))
+    }
+
+    pub(super) fn simulated(disk: Disk<'_>, file: FileId, flags: c_int) -> Self {
+        let number = disk.0.writes.borrow_mut().open();
+        Self(Kind::Simulated(Handle { number, file, at: Arc::default(), flags, buffer: BUFFER }))
+    }
+
+    /// A file that `std` has opened. It needs threads, so in a simulation only servers in processes can use it.
+    #[must_use]
+    pub fn from_std(file: std::fs::File) -> Self {
+        Self::real(file.into())
+    }
+
     /// Opens a file for reading.
     ///
     /// # Errors
@@ -215,8 +128,9 @@ impl File {
         match &self.0 {
             Kind::Real(file) => file.sync_all().await,
             Kind::Simulated(handle) => {
-                host::with(|host| writes::end(host, handle.number));
-                synced(handle.file).await
+                // What is synced of a folder are names.
+                let file = handle.with(|disk, file| Ok((!disk.tree().is_folder(file)).then_some(file)))?;
+                synced(file).await
             }
         }
     }
@@ -239,8 +153,11 @@ impl File {
     pub async fn set_len(&self, length: u64) -> io::Result<()> {
         match &self.0 {
             Kind::Real(file) => file.set_len(length).await,
-            Kind::Simulated(handle) if !handle.writes => error(ErrorKind::InvalidInput),
-            Kind::Simulated(handle) => handle.with(|host, file| host.change(Change::SetLength { file, length })),
+            Kind::Simulated(handle) => handle.with(|disk, file| match length {
+                _ if handle.is_only_for(libc::O_RDONLY) => Err(EINVAL),
+                0..=DISK => disk.change(|_, time| Ok(Change::SetLength { file, length, time })),
+                _ => Err(libc::EFBIG),
+            }),
         }
     }
 
@@ -251,8 +168,75 @@ impl File {
     pub async fn metadata(&self) -> io::Result<Metadata> {
         match &self.0 {
             Kind::Real(file) => file.metadata().await.map(Metadata::from),
-            Kind::Simulated(Handle { file: None, .. }) => Ok(Metadata::of_folder()),
-            Kind::Simulated(handle) => handle.length().map(Metadata::of_file),
+            Kind::Simulated(handle) => handle.with(Metadata::of),
+        }
+    }
+
+    /// Another handle of it, with which it shares its position.
+    ///
+    /// # Errors
+    /// Too many real files are open.
+    pub async fn try_clone(&self) -> io::Result<Self> {
+        match &self.0 {
+            Kind::Real(file) => file.try_clone().await.map(Self::real),
+            Kind::Simulated(handle) => {
+                let number = handle.with(|disk, _| Ok(disk.0.writes.borrow_mut().open()))?;
+                Ok(Self(Kind::Simulated(Handle { number, ..handle.clone() })))
+            }
+        }
+    }
+
+    /// Sets its permissions. What is open stays so.
+    ///
+    /// # Errors
+    /// A real file belongs to another user.
+    pub async fn set_permissions(&self, permissions: Permissions) -> io::Result<()> {
+        let mode = permissions.mode();
+        match &self.0 {
+            Kind::Real(file) => file.set_permissions(permissions).await,
+            Kind::Simulated(handle) => {
+                handle.with(|disk, file| disk.change(|_, time| Ok(Change::SetMode { file, mode, time })))
+            }
+        }
+    }
+
+    /// Sets its times.
+    ///
+    /// # Errors
+    /// A real file belongs to another user.
+    pub async fn set_times(&self, times: FileTimes) -> io::Result<()> {
+        match &self.0 {
+            Kind::Real(file) => {
+                // Not every version of tokio has this function.
+                let file = file.try_clone().await?.into_std().await;
+                tokio::task::spawn_blocking(move || file.set_times(times.real())).await?
+            }
+            Kind::Simulated(handle) => handle.with(|disk, file| disk.change(|_, now| Ok(times.change(file, now)))),
+        }
+    }
+
+    /// Sets when it counts as written.
+    ///
+    /// # Errors
+    /// As for [`set_times`](Self::set_times).
+    pub async fn set_modified(&self, time: SystemTime) -> io::Result<()> {
+        self.set_times(FileTimes::new().set_modified(time)).await
+    }
+
+    /// Sets how many bytes one read or write moves at most.
+    pub fn set_max_buf_size(&mut self, bytes: usize) {
+        match &mut self.0 {
+            Kind::Real(file) => file.set_max_buf_size(bytes),
+            Kind::Simulated(handle) => handle.buffer = bytes,
+        }
+    }
+
+    /// How many bytes one read or write moves at most.
+    #[must_use]
+    pub fn max_buf_size(&self) -> usize {
+        match &self.0 {
+            Kind::Real(file) => file.max_buf_size(),
+            Kind::Simulated(handle) => handle.buffer,
         }
     }
 }
@@ -263,17 +247,16 @@ impl AsyncRead for File {
             Kind::Real(file) => return Pin::new(file).poll_read(context, into),
             Kind::Simulated(handle) => handle,
         };
-        if !handle.reads {
-            return Poll::Ready(error(ErrorKind::PermissionDenied));
-        }
-        let read = handle.with(|host, file| {
-            let room = into.initialize_unfilled();
-            let length = host.files.borrow().data.get(&file).map_or(0, |data| data.read(handle.at, room));
+        Poll::Ready(handle.with(|disk, file| {
+            if handle.is_only_for(libc::O_WRONLY) {
+                return Err(EBADF);
+            }
+            let room = into.initialize_unfilled_to(into.remaining().min(handle.buffer));
+            let length = disk.tree().data.get(&file).ok_or(libc::EISDIR)?.read(handle.at.load(Relaxed), room);
             into.advance(length);
-            length as u64
-        })?;
-        handle.at += read;
-        Poll::Ready(Ok(()))
+            handle.at.fetch_add(length as u64, Relaxed);
+            Ok(())
+        }))
     }
 }
 
@@ -283,34 +266,32 @@ impl AsyncWrite for File {
             Kind::Real(file) => return Pin::new(file).poll_write(context, data),
             Kind::Simulated(handle) => handle,
         };
-        if !handle.writes {
-            return Poll::Ready(error(ErrorKind::PermissionDenied));
-        }
-        let (number, appends) = (handle.number, handle.appends);
-        host::with(|host| writes::result(host, number, &mut handle.at)).unwrap_or(Ok(()))?;
-        let at = if appends { handle.length()? } else { handle.at };
-        handle.with(|host, file| writes::begin(host, number, file, (!appends).then_some(at), data))?;
-        handle.at = at + data.len() as u64;
-        Poll::Ready(Ok(data.len()))
+        ready!(handle.poll_written(context))?;
+        Poll::Ready(handle.with(|disk, file| {
+            if handle.is_only_for(libc::O_RDONLY) {
+                return Err(EBADF);
+            }
+            let data = &data[..data.len().min(handle.buffer)];
+            let at = (handle.flags & libc::O_APPEND == 0).then(|| handle.at.load(Relaxed));
+            // `O_SYNC` contains it.
+            let syncs = handle.flags & libc::O_DSYNC != 0;
+            writes::begin(disk.0, handle.number, writes::Write { file, at, data: data.to_vec(), syncs });
+            handle.at.store(at.unwrap_or_else(|| disk.tree().length(file)) + data.len() as u64, Relaxed);
+            Ok(data.len())
+        }))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut self.0 {
             Kind::Real(file) => Pin::new(file).poll_flush(context),
-            Kind::Simulated(handle) => {
-                let number = handle.number;
-                Poll::Ready(host::with(|host| writes::result(host, number, &mut handle.at)).unwrap_or(Ok(())))
-            }
+            Kind::Simulated(handle) => handle.poll_written(context),
         }
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut self.0 {
             Kind::Real(file) => Pin::new(file).poll_shutdown(context),
-            Kind::Simulated(handle) => {
-                let number = handle.number;
-                Poll::Ready(host::with(|host| writes::result(host, number, &mut handle.at)).unwrap_or(Ok(())))
-            }
+            Kind::Simulated(handle) => handle.poll_written(context),
         }
     }
 }
@@ -323,17 +304,18 @@ impl AsyncSeek for File {
         };
         let at = match to {
             SeekFrom::Start(at) => Some(at),
-            SeekFrom::End(by) => handle.length()?.checked_add_signed(by),
-            SeekFrom::Current(by) => handle.at.checked_add_signed(by),
+            SeekFrom::End(by) => handle.with(|disk, file| Ok(disk.tree().length(file)))?.checked_add_signed(by),
+            SeekFrom::Current(by) => handle.at.load(Relaxed).checked_add_signed(by),
         };
-        handle.at = at.ok_or(ErrorKind::InvalidInput)?;
+        let at = at.filter(|&at| i64::try_from(at).is_ok()).ok_or(io::Error::from_raw_os_error(EINVAL))?;
+        handle.at.store(at, Relaxed);
         Ok(())
     }
 
     fn poll_complete(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<u64>> {
         match &mut self.0 {
             Kind::Real(file) => Pin::new(file).poll_complete(context),
-            Kind::Simulated(handle) => Poll::Ready(Ok(handle.at)),
+            Kind::Simulated(handle) => Poll::Ready(Ok(handle.at.load(Relaxed))),
         }
     }
 }

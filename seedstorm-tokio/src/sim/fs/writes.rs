@@ -2,20 +2,27 @@
 //! threads, a program that reads a file right after a write without `flush` may find it as it was.
 
 use std::collections::BTreeMap;
-use std::io::{self, ErrorKind};
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Poll, ready};
 
-use seedstorm_machine::files::{Change, FileId};
+use libc::c_int;
+use seedstorm_machine::files::{Change, FileId, LARGEST};
 
-use crate::sim::host::Host;
+use super::disk::Disk;
+use crate::sim::host::{Host, Signal};
 
 /// Stands for an open file.
 pub(super) type FileNumber = u64;
 
-struct Write {
-    file: FileId,
+pub(super) struct Write {
+    pub(super) file: FileId,
     /// `None` for the end of the file.
-    at: Option<u64>,
-    data: Vec<u8>,
+    pub(super) at: Option<u64>,
+    pub(super) data: Vec<u8>,
+    /// Whether it has a result only when it is on the disk.
+    pub(super) syncs: bool,
 }
 
 /// The writes of a node. An open file has one at a time.
@@ -24,7 +31,9 @@ pub(crate) struct Writes {
     opened: FileNumber,
     begun: BTreeMap<FileNumber, Write>,
     /// Errors that the program has not seen yet, with the places of the writes.
-    failed: BTreeMap<FileNumber, (ErrorKind, Option<u64>)>,
+    failed: BTreeMap<FileNumber, (c_int, Option<u64>)>,
+    /// Writes that wait for the disk.
+    syncing: BTreeMap<FileNumber, Arc<Signal>>,
 }
 
 impl Writes {
@@ -35,29 +44,46 @@ impl Writes {
 }
 
 /// Accepts a write. The one before has ended.
-pub(super) fn begin(host: &Host, number: FileNumber, file: FileId, at: Option<u64>, data: &[u8]) {
-    let write = Write { file, at, data: data.to_vec() };
+pub(super) fn begin(host: &Host, number: FileNumber, write: Write) {
     host.writes.borrow_mut().begun.insert(number, write);
 }
 
 /// Ends the write of an open file, if there is one.
 pub(super) fn end(host: &Host, number: FileNumber) {
-    let Some(Write { file, at, data }) = host.writes.borrow_mut().begun.remove(&number) else { return };
-    let length = host.files.borrow().data.get(&file).map_or(0, |data| data.len());
+    let Some(Write { file, at, data, syncs }) = host.writes.borrow_mut().begun.remove(&number) else { return };
+    let length = host.files.borrow().length(file);
     let from = at.unwrap_or(length);
-    if from + data.len() as u64 > length && !host.has_room() {
-        host.writes.borrow_mut().failed.insert(number, (ErrorKind::StorageFull, at));
+    let to = from + data.len() as u64;
+    if to > LARGEST || to > length && !host.has_room() {
+        let error = if to > LARGEST { libc::EFBIG } else { libc::ENOSPC };
+        host.writes.borrow_mut().failed.insert(number, (error, at));
         return;
     }
-    host.change(Change::Write { file, at: from, data: data.into() });
+    host.change(Change::Write { file, at: from, data: data.into(), time: Disk(host).now() });
+    if syncs {
+        host.writes.borrow_mut().syncing.insert(number, host.sync(Change::Sync { file: Some(file) }));
+    }
 }
 
-/// Ends it. If it has failed, `position` is again where it was to begin.
-pub(super) fn result(host: &Host, number: FileNumber, position: &mut u64) -> io::Result<()> {
+/// Ends it. If it was refused, `position` is again where it was to begin.
+pub(super) fn poll_result(
+    host: &Host,
+    number: FileNumber,
+    position: &AtomicU64,
+    context: &mut Context<'_>,
+) -> Poll<io::Result<()>> {
     end(host, number);
-    let Some((kind, at)) = host.writes.borrow_mut().failed.remove(&number) else { return Ok(()) };
-    *position = at.unwrap_or(*position);
-    Err(kind.into())
+    let mut writes = host.writes.borrow_mut();
+    if let Some(signal) = writes.syncing.get(&number) {
+        let result = ready!(signal.poll(context));
+        writes.syncing.remove(&number);
+        return Poll::Ready(result);
+    }
+    let Some((error, at)) = writes.failed.remove(&number) else { return Poll::Ready(Ok(())) };
+    if let Some(at) = at {
+        position.store(at, Ordering::Relaxed);
+    }
+    Poll::Ready(Err(io::Error::from_raw_os_error(error)))
 }
 
 /// Ends all writes, as they do while all tasks wait.

@@ -57,7 +57,7 @@ unsafe fn refuse_to_open(path: *const c_char, flags: c_int) -> Option<c_int> {
         return unsafe { refuse_file("writes to", path) };
     }
     let on_disk = format!("/{}", String::from_utf8_lossy(name).trim_start_matches("./").trim_start_matches('/'));
-    if host::with(|host| host.files.borrow().files.contains_key(&on_disk))? {
+    if host::with(|host| host.files.borrow().at(&on_disk).is_some_and(|file| !host.files.borrow().is_folder(file)))? {
         // SAFETY: as the caller guarantees.
         return unsafe { refuse_file("looks for what it has written to its own disk in", path) };
     }

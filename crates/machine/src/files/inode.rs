@@ -1,0 +1,103 @@
+//! What is known about a file besides its names and its data.
+
+use libc::{EACCES, c_int};
+
+/// Identifies a file, a folder or a symbolic link, whatever its name.
+pub type FileId = u32;
+
+/// What the wall clock of a node shows, in nanoseconds since 1970.
+pub type FileTime = i64;
+
+/// The user and the group that own all files, and whom all programs run as. It is not root, so permissions count.
+pub const OWNER: u32 = 1000;
+/// The permissions that new files do not get, unless a program says otherwise.
+pub const UMASK: u32 = 0o022;
+/// The size of a block of the disk, in bytes.
+pub const BLOCK: u64 = 4096;
+/// The time of all that exists from the start: the beginning of 2025.
+pub const INSTALLED_AT: FileTime = 1_735_689_600 * SECOND;
+
+/// The bits of a mode that are permissions.
+pub(super) const PERMISSIONS: u32 = 0o7777;
+const SECOND: FileTime = 1_000_000_000;
+
+/// A time as seconds and nanoseconds, of which only the seconds can be negative.
+#[must_use]
+pub fn timespec(time: FileTime) -> [i64; 2] {
+    [time.div_euclid(SECOND), time.rem_euclid(SECOND)]
+}
+
+/// The number by which programs know a file. They take small ones for special.
+#[must_use]
+pub fn inode_of(file: FileId) -> u64 {
+    100 + u64::from(file)
+}
+
+/// What a name can stand for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum FileKind {
+    /// A file with data.
+    File,
+    /// A folder.
+    Folder,
+    /// A symbolic link to this path.
+    Symlink(String),
+}
+
+/// The times of a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Times {
+    /// When it counts as read. Reading does not move it, as on a disk that is mounted with `noatime`.
+    pub accessed: FileTime,
+    /// When its data, or the names in a folder, were changed.
+    pub modified: FileTime,
+    /// When anything about it was changed.
+    pub changed: FileTime,
+    /// When it was created.
+    pub created: FileTime,
+}
+
+impl Times {
+    /// Those of a new file.
+    #[must_use]
+    pub fn all(time: FileTime) -> Self {
+        Self { accessed: time, modified: time, changed: time, created: time }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Inode {
+    pub(super) kind: FileKind,
+    pub(super) mode: u32,
+    pub(super) times: Times,
+}
+
+impl Inode {
+    /// Checks that its owner has these rights, as for `access`.
+    pub(super) fn allow(&self, rights: c_int) -> Result<(), c_int> {
+        if (self.mode >> 6) as c_int & rights == rights { Ok(()) } else { Err(EACCES) }
+    }
+}
+
+/// What `stat` tells.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Status {
+    /// The same for all names of a file.
+    pub inode: u64,
+    /// Its type and its permissions.
+    pub mode: u32,
+    /// The number of its names.
+    pub links: u64,
+    /// The number of its bytes.
+    pub length: u64,
+    /// Its times.
+    pub times: Times,
+}
+
+impl Status {
+    /// The room that it takes, in units of 512 bytes.
+    #[must_use]
+    pub fn blocks(&self) -> u64 {
+        self.length.div_ceil(512)
+    }
+}

@@ -1,0 +1,191 @@
+//! All files at one moment, and what a change does to them.
+
+use std::collections::BTreeMap;
+
+use libc::{ENOENT, c_int};
+
+use super::change::Change;
+use super::data::Data;
+use super::inode::{BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, Inode, PERMISSIONS, Status, Times, inode_of};
+
+/// Whether a path is in this folder, or is the folder itself. The folder is not the root.
+#[must_use]
+pub fn is_in(path: &str, folder: &str) -> bool {
+    path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// The folder that contains this path.
+#[must_use]
+pub fn folder_of(path: &str) -> &str {
+    match path.rsplit_once('/') {
+        Some(("", _)) | None => "/",
+        Some((folder, _)) => folder,
+    }
+}
+
+/// What becomes of a path when `from` is renamed.
+#[must_use]
+pub fn renamed(path: &str, from: &str, to: &str) -> String {
+    if is_in(path, from) { format!("{to}{}", &path[from.len()..]) } else { path.to_owned() }
+}
+
+/// Names, inodes and data. Its paths begin at the root, and lead through no symbolic link.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Tree {
+    pub(super) names: BTreeMap<String, FileId>,
+    inodes: BTreeMap<FileId, Inode>,
+    /// The data of each file that is neither a folder nor a symbolic link.
+    pub data: BTreeMap<FileId, Data>,
+}
+
+impl Default for Tree {
+    /// Only the root.
+    fn default() -> Self {
+        let root = Inode { kind: FileKind::Folder, mode: 0o755, times: Times::all(INSTALLED_AT) };
+        Self { names: [("/".to_owned(), 0)].into(), inodes: [(0, root)].into(), data: BTreeMap::new() }
+    }
+}
+
+impl Tree {
+    /// A number for a new file.
+    #[must_use]
+    pub fn new_file(&self) -> FileId {
+        self.inodes.last_key_value().map_or(1, |(last, _)| last + 1)
+    }
+
+    /// What has this name.
+    #[must_use]
+    pub fn at(&self, path: &str) -> Option<FileId> {
+        self.names.get(path).copied()
+    }
+
+    /// What a file is.
+    #[must_use]
+    pub fn kind(&self, file: FileId) -> Option<&FileKind> {
+        self.inodes.get(&file).map(|inode| &inode.kind)
+    }
+
+    /// Whether it is a folder.
+    #[must_use]
+    pub fn is_folder(&self, file: FileId) -> bool {
+        self.kind(file) == Some(&FileKind::Folder)
+    }
+
+    /// The number of bytes of its data.
+    #[must_use]
+    pub fn length(&self, file: FileId) -> u64 {
+        self.data.get(&file).map_or(0, Data::len)
+    }
+
+    /// All of its names.
+    pub fn names_of(&self, file: FileId) -> impl Iterator<Item = &str> {
+        self.names.iter().filter(move |(_, named)| **named == file).map(|(path, _)| path.as_str())
+    }
+
+    /// What is in a folder, in the order of the names.
+    pub fn entries(&self, folder: &str) -> impl Iterator<Item = (&str, FileId)> {
+        let inside = if folder == "/" { folder.to_owned() } else { format!("{folder}/") };
+        let later = self.names.range(inside.clone()..);
+        let below = later.map_while(move |(path, file)| Some((path.strip_prefix(&inside)?, *file)));
+        below.filter(|(name, _)| !name.is_empty() && !name.contains('/'))
+    }
+
+    /// Checks that the owner of a file has these rights: any of `R_OK`, `W_OK` and `X_OK`.
+    ///
+    /// # Errors
+    /// `EACCES` if one is missing.
+    pub fn allow(&self, file: FileId, rights: c_int) -> Result<(), c_int> {
+        self.inodes.get(&file).ok_or(ENOENT)?.allow(rights)
+    }
+
+    /// The same for the folder with this name. One that is not on the disk allows everything.
+    pub(super) fn allow_in(&self, folder: &str, rights: c_int) -> Result<(), c_int> {
+        self.at(folder).map_or(Ok(()), |folder| self.allow(folder, rights))
+    }
+
+    /// What `stat` tells about a file.
+    ///
+    /// # Errors
+    /// `ENOENT` if this disk has no such file.
+    pub fn status(&self, file: FileId) -> Result<Status, c_int> {
+        let Inode { kind, mode, times } = self.inodes.get(&file).ok_or(ENOENT)?;
+        let names = self.names_of(file);
+        // A folder is also called `.`, and `..` in each of its folders.
+        let of_folder = |path| 2 + self.entries(path).filter(|&(_, entry)| self.is_folder(entry)).count();
+        let (format, links, length) = match kind {
+            FileKind::File => (0o100_000, names.count(), self.length(file)),
+            FileKind::Folder => (0o040_000, names.map(of_folder).sum(), BLOCK),
+            FileKind::Symlink(target) => (0o120_000, names.count(), target.len() as u64),
+        };
+        Ok(Status { inode: inode_of(file), mode: format | mode, links: links as u64, length, times: *times })
+    }
+
+    /// Makes a change.
+    pub fn apply(&mut self, change: &Change) {
+        match *change {
+            Change::Create { ref path, file, ref kind, mode, time } => {
+                self.inodes
+                    .insert(file, Inode { kind: kind.clone(), mode: mode & PERMISSIONS, times: Times::all(time) });
+                if *kind == FileKind::File {
+                    self.data.entry(file).or_default();
+                }
+                self.set_name(path, Some(file), time);
+            }
+            Change::Link { ref path, file, time } => self.set_name(path, Some(file), time),
+            Change::Remove { ref path, time } => self.set_name(path, None, time),
+            Change::Rename { ref from, ref to, time } => {
+                let Some(file) = self.at(from) else { return };
+                self.set_name(from, None, time);
+                self.set_name(to, Some(file), time);
+                if self.is_folder(file) {
+                    self.names = self.names.iter().map(|(path, file)| (renamed(path, from, to), *file)).collect();
+                }
+            }
+            Change::SetMode { file, mode, time } => self.change(file, time, |inode| inode.mode = mode & PERMISSIONS),
+            Change::SetTimes { file, accessed, modified, time } => {
+                self.change(file, time, |Inode { times, .. }| {
+                    times.accessed = accessed.unwrap_or(times.accessed);
+                    times.modified = modified.unwrap_or(times.modified);
+                });
+            }
+            Change::Write { file, at, ref data, time } => {
+                self.data.entry(file).and_modify(|all| all.write(at, data));
+                self.modify(file, time);
+            }
+            Change::SetLength { file, length, time } => {
+                self.data.entry(file).and_modify(|all| all.set_length(length));
+                self.modify(file, time);
+            }
+            Change::Sync { .. } => {}
+        }
+    }
+
+    fn set_name(&mut self, path: &str, file: Option<FileId>, time: FileTime) {
+        let before = match file {
+            Some(file) => self.names.insert(path.to_owned(), file),
+            None => self.names.remove(path),
+        };
+        before.into_iter().chain(file).for_each(|file| self.change(file, time, |_| ()));
+        if let Some(folder) = self.at(folder_of(path)) {
+            self.modify(folder, time);
+        }
+    }
+
+    fn modify(&mut self, file: FileId, time: FileTime) {
+        self.change(file, time, |inode| inode.times.modified = time);
+    }
+
+    fn change(&mut self, file: FileId, time: FileTime, act: impl FnOnce(&mut Inode)) {
+        // A power failure may keep a write to a file whose creation it takes.
+        let Some(inode) = self.inodes.get_mut(&file) else { return };
+        // Data may reach the disk after a later change of names.
+        inode.times.changed = inode.times.changed.max(time);
+        act(inode);
+    }
+
+    /// Drops the files that have no name: nothing can reach them once no program has them open.
+    pub(super) fn drop_nameless(&mut self) {
+        self.inodes = self.names.values().filter_map(|file| self.inodes.remove_entry(file)).collect();
+        self.data.retain(|file, _| self.inodes.contains_key(file));
+    }
+}

@@ -1,0 +1,85 @@
+//! How calls reach the disk of the node whose code runs.
+
+use std::cell::Ref;
+use std::future::poll_fn;
+use std::io;
+use std::path::Path;
+
+use libc::c_int;
+use seedstorm_machine::files::{Change, FileId, FileTime, Found, Last, Tree};
+
+use super::writes;
+use crate::sim::host::{self, Host};
+
+/// The disk of a node. Its errors are numbers of `errno`.
+#[derive(Clone, Copy)]
+pub(super) struct Disk<'a>(pub(super) &'a Host);
+
+impl<'a> Disk<'a> {
+    pub(super) fn tree(self) -> Ref<'a, Tree> {
+        self.0.files.borrow()
+    }
+
+    /// The time that files get now.
+    pub(super) fn now(self) -> FileTime {
+        self.0.wall().as_nanos().try_into().unwrap_or(FileTime::MAX)
+    }
+
+    /// Where a path leads.
+    pub(super) fn find(self, path: &Path, last: Last) -> Result<Found, c_int> {
+        let path = path.to_string_lossy();
+        if path.contains('\0') {
+            return Err(libc::EINVAL);
+        }
+        self.tree().resolve("/", &path, last, |_| false)
+    }
+
+    /// Makes the change, if any, that a call comes to.
+    pub(super) fn change<C: Into<Option<Change>>>(
+        self,
+        call: impl FnOnce(&Tree, FileTime) -> Result<C, c_int>,
+    ) -> Result<(), c_int> {
+        let change = call(&self.tree(), self.now())?;
+        if let Some(change) = change.into() {
+            self.0.change(change);
+        }
+        Ok(())
+    }
+}
+
+/// Whether the code of a node runs.
+pub(super) fn is_simulated() -> bool {
+    host::with(|_| ()).is_some()
+}
+
+/// Calls `act` at once. Returns `None` outside of a simulation.
+pub(super) fn with<T>(act: impl FnOnce(Disk<'_>) -> Result<T, c_int>) -> Option<io::Result<T>> {
+    host::with(|host| act(Disk(host)).map_err(io::Error::from_raw_os_error))
+}
+
+/// The same after other tasks have had their turn.
+pub(super) async fn on_node<T>(act: impl FnOnce(Disk<'_>) -> Result<T, c_int>) -> Option<io::Result<T>> {
+    suspend().await;
+    with(act)
+}
+
+/// Lets other tasks run, as tokio's functions do while they wait for a thread.
+async fn suspend() {
+    let waits = host::with(|host| {
+        // Mostly, writes are faster than what comes after them.
+        if (0..3).any(|_| !host.lets_others_go()) {
+            writes::end_all(host);
+        }
+    });
+    if waits.is_some() {
+        tokio::task::yield_now().await;
+    }
+}
+
+/// Waits until everything up to here is on the disk. `file` is the one whose data matters.
+pub(super) async fn synced(file: Option<FileId>) -> io::Result<()> {
+    match host::with(|host| host.sync(Change::Sync { file })) {
+        Some(signal) => poll_fn(|context| signal.poll(context)).await,
+        None => Ok(()),
+    }
+}
