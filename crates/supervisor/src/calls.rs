@@ -6,6 +6,7 @@ mod folders;
 mod futex;
 mod info;
 mod links;
+mod mapped;
 mod names;
 mod paths;
 mod process;

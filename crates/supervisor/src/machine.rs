@@ -15,7 +15,7 @@ pub(crate) use exec::USER;
 pub(crate) use thread::{Answer, Descriptor, Next, Process, State, Thread, Wait};
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::fs::File;
 use std::rc::Rc;
 
@@ -65,6 +65,8 @@ pub struct Machine<W: World> {
     pub(crate) objects: Vec<Object>,
     /// Files that programs have opened, as the real kernel knows them.
     pub(crate) contents: BTreeMap<FileId, File>,
+    /// Those of them that programs can change through memory.
+    pub(crate) mapped: BTreeSet<FileId>,
     next_memory: usize,
     /// Sizes of System V shared memory.
     pub(crate) shared: Vec<u64>,
@@ -90,7 +92,8 @@ pub struct Machine<W: World> {
     stepped: u64,
     /// Whether the current system call has woken a thread.
     has_woken: bool,
-    unknown: Option<String>,
+    /// Why the machine cannot go on.
+    pub(crate) unknown: Option<String>,
     _seat: Rc<Seat>,
 }
 
@@ -118,6 +121,7 @@ impl<W: World> Machine<W> {
             tables: Vec::new(),
             objects: Vec::new(),
             contents: BTreeMap::new(),
+            mapped: BTreeSet::new(),
             next_memory: 0,
             shared: Vec::new(),
             next_id: 100,
@@ -197,6 +201,12 @@ impl<W: World> Machine<W> {
         self.now = self.now.max(now);
         self.clock.set_offsets(clocks.boot.wrapping_sub(now), clocks.wall.wrapping_sub(now));
         self.wake_for_world();
+        let wakes_at = self.run_threads()?;
+        self.note_all_writes();
+        self.unknown.take().map_or(Ok(wakes_at), Err)
+    }
+
+    fn run_threads(&mut self) -> Result<Option<u64>, String> {
         let end = self.now + SLICE;
         loop {
             while let Some(&Reverse((time, _, event))) = self.events.peek()

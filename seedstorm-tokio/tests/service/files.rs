@@ -214,6 +214,11 @@ fn simulated_files_behave_as_real_ones() {
     assert_eq!(used.len(), real.len());
 }
 
+/// The first server is killed, and later loses all that is not synced.
+const CRASHES: &str = r#""faults": { "timeline": [
+    { "id": "kill", "at": "1s", "lasts": "10ms", "kind": { "kill": {} }, "who": [1] },
+    { "id": "power", "at": "2s", "lasts": "10ms", "kind": { "power": { "unsynced": "none" } }, "who": [1] }] }"#;
+
 /// Makes a file with links at its first boot, and says at each what it finds.
 async fn keep() -> io::Result<()> {
     use seedstorm_tokio::fs;
@@ -239,15 +244,41 @@ fn keeper() -> Service {
 
 #[test]
 fn links_permissions_and_times_survive_as_far_as_they_are_synced() {
-    let faults = r#""faults": { "timeline": [
-        { "id": "kill", "at": "1s", "lasts": "10ms", "kind": { "kill": {} }, "who": [1] },
-        { "id": "power", "at": "2s", "lasts": "10ms", "kind": { "power": { "unsynced": "none" } }, "who": [1] }] }"#;
     let check = |service: fn() -> Service| {
-        let mut seen = facts(service, faults, 0);
+        let mut seen = facts(service, CRASHES, 0);
         seen.retain(|fact| fact.starts_with("n1"));
         assert_eq!(seen, [3, 3, 2].map(|names| format!(r#"n1: "{names} names, 100440, 4 bytes after 0.2s""#)));
     };
     check(keeper);
     #[cfg(feature = "programs")]
     check(|| keeper().in_processes());
+}
+
+/// Says what is in a file, and changes two bytes of it through memory: one before a sync, one after it.
+#[cfg(feature = "programs")]
+async fn map() -> io::Result<()> {
+    use std::os::fd::AsRawFd;
+    let file = std::fs::File::options().read(true).write(true).create(true).truncate(false).open("/mapped")?;
+    let found = std::fs::read("/mapped")?;
+    if found.is_empty() {
+        file.set_len(2)?;
+        // SAFETY: both bytes are mapped.
+        unsafe {
+            let memory = libc::mmap(std::ptr::null_mut(), 2, libc::PROT_WRITE, libc::MAP_SHARED, file.as_raw_fd(), 0);
+            assert_ne!(memory, libc::MAP_FAILED);
+            memory.cast::<u8>().write_volatile(1);
+            assert_eq!(libc::msync(memory, 2, libc::MS_SYNC), 0);
+            memory.cast::<u8>().add(1).write_volatile(2);
+        }
+    }
+    fact(found);
+    std::future::pending().await
+}
+
+#[cfg(feature = "programs")]
+#[test]
+fn writes_through_memory_survive_a_kill_and_need_a_sync_for_more() {
+    let mut seen = facts(|| Service::new("test", "maps a file").server(|_| map()).in_processes(), CRASHES, 0);
+    seen.retain(|fact| fact.starts_with("n1"));
+    assert_eq!(seen, ["n1: []", "n1: [1, 2]", "n1: [1, 0]"]);
 }

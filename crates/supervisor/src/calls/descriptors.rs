@@ -86,11 +86,8 @@ impl<W: World> Machine<W> {
                 self.copy(thread, call, closes)
             }
             libc::SYS_fcntl => self.control(thread, call),
-            // Only shared memory in which the program may write comes here.
-            libc::SYS_mmap => match self.object(thread, call.args[4]).map(|object| &self.objects[object].kind) {
-                Some(Kind::File(open)) => Answer::Unknown(format!("shared memory that changes the file {}", open.path)),
-                _ => Answer::Real,
-            },
+            libc::SYS_mmap => self.map(thread, call),
+            libc::SYS_msync => self.sync_mapped(thread, call),
             _ => return self.call_open(thread, call),
         })
     }
@@ -99,6 +96,9 @@ impl<W: World> Machine<W> {
     fn call_open(&mut self, thread: usize, call: Call) -> Option<Answer> {
         let object = self.object(thread, call.args[0]);
         let answer = |machine: &mut Self, object: usize| {
+            if let Kind::File(open) = &machine.objects[object].kind {
+                machine.note_writes(open.file);
+            }
             machine
                 .transfer(thread, object, call)
                 .or_else(|| machine.call_file(thread, object, call))

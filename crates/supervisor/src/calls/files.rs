@@ -28,6 +28,7 @@ impl<W: World> Machine<W> {
             libc::SYS_fallocate if b == 0 => self.set_length(object, |length| length.max(c.saturating_add(d))),
             libc::SYS_fallocate => failure(libc::EOPNOTSUPP),
             libc::SYS_fsync | libc::SYS_fdatasync => self.sync(thread, object),
+            // `sync_file_range` flushes neither the length of a file nor the disk's own cache: it promises nothing.
             libc::SYS_sync_file_range | libc::SYS_fadvise64 | libc::SYS_readahead => DONE,
             // Locks of installed files would be those of the real machine.
             libc::SYS_flock if matches!(self.objects[object].kind, Kind::Installed(_)) => DONE,
@@ -74,6 +75,7 @@ impl<W: World> Machine<W> {
         let is_open = self.objects.iter().any(|object| matches!(&object.kind, Kind::File(open) if open.file == file));
         if !is_open && self.world.files().names_of(file).next().is_none() {
             self.contents.remove(&file);
+            self.mapped.remove(&file);
         }
     }
 
@@ -156,10 +158,18 @@ impl<W: World> Machine<W> {
             Kind::Folder(_) => None,
             _ => return failure(libc::EINVAL),
         };
-        let sync = self.threads[thread].sync;
-        let sync = sync.unwrap_or_else(|| self.world.sync(file));
-        self.threads[thread].sync = Some(sync);
-        match self.world.sync_result(sync) {
+        self.sync_file(thread, file)
+    }
+
+    /// The same by its number, or for all names.
+    pub(super) fn sync_file(&mut self, thread: usize, file: Option<FileId>) -> Answer {
+        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(file));
+        self.await_sync(thread)
+    }
+
+    /// Waits for the sync that a thread has begun.
+    pub(super) fn await_sync(&self, thread: usize) -> Answer {
+        match self.threads[thread].sync.and_then(|sync| self.world.sync_result(sync)) {
             None => Answer::Block(Wait::Disk),
             Some(0) => DONE,
             Some(error) => failure(error),

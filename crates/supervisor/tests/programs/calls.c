@@ -83,6 +83,29 @@ static void files(void) {
     SHOW(write(99, "x", 1));
 }
 
+static void mapped_files(void) {
+    int file = open("mapped", O_RDWR | O_CREAT, 0600), writes = open("mapped", O_WRONLY);
+    SHOW(ftruncate(file, 100000));
+    SHOW(mmap(NULL, 1, PROT_WRITE, MAP_SHARED, writes, 0));
+    char *mapped = mmap(NULL, 1 << 20, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    memcpy(mapped + 4094, "abcd", 4);
+    SHOW(pwrite(writes, "B", 1, 4095));
+    SHOW(pread(file, buffer, 4, 4094) + memcmp(buffer, "aBcd", 4));
+    if (fork() == 0) {
+        mapped[99999] = 7;
+        _exit(0);
+    }
+    wait(NULL);
+    SHOW(msync(mapped, 100000, MS_SYNC));
+    SHOW(msync(mapped + 1, 1, MS_SYNC));
+    mapped[99998] = 8;
+    SHOW(munmap(mapped, 1 << 20));
+    SHOW(msync(mapped, 1, MS_SYNC));
+    SHOW(pread(file, buffer, 10, 99998));
+    SHOW(buffer[0] * buffer[1]);
+    SHOW(close(file) + close(writes) + unlink("mapped"));
+}
+
 static volatile int caught;
 
 static void on_signal(int number) {
@@ -250,6 +273,7 @@ int main(void) {
     SHOW(mkdtemp(folder) != NULL);
     SHOW(chdir(folder));
     files();
+    mapped_files();
     pipes();
     events();
     interfaces();
