@@ -14,6 +14,8 @@ use crate::world::World;
 
 /// Questions to a terminal, which there is none.
 const OF_TERMINALS: std::ops::RangeInclusive<u64> = 0x5401..=0x541a;
+/// `F_SET_RW_HINT`, which tells a disk how long data will live.
+const SET_WRITE_HINT: i32 = 1036;
 
 impl<W: World> Machine<W> {
     pub(crate) fn object(&self, thread: usize, fd: u64) -> Option<usize> {
@@ -195,6 +197,7 @@ impl<W: World> Machine<W> {
             {
                 DONE
             }
+            SET_WRITE_HINT => DONE,
             libc::F_GETLK | libc::F_OFD_GETLK => Answer::Real,
             libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
                 let (at_once, waits) = match command as i32 {

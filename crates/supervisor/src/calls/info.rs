@@ -110,6 +110,14 @@ impl<W: World> Machine<W> {
         Some(if is_absent { Told::Nothing } else { Told::Unknown })
     }
 
+    /// A line with a UUID of version 4.
+    pub(super) fn random_uuid(&mut self) -> String {
+        let mut bytes = self.random_bytes(16);
+        (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
+        let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &digits[group]).join("-") + "\n"
+    }
+
     /// What a file tells about the processors. Whatever their number, one thread runs at a time.
     fn processors(&self, path: &str) -> Option<String> {
         const USED: &str = "0 0 0 0 0 0 0 0 0 0\n";

@@ -27,6 +27,9 @@ pub(super) const FOLDERS: [&str; 13] = [
 /// The folder in which a process sees its descriptors.
 pub(super) const DESCRIPTORS: &str = "/proc/self/fd";
 
+/// A file that has another random UUID each time.
+const UUID: &str = "/proc/sys/kernel/random/uuid";
+
 /// A path as calls give it: the descriptor of the folder in which it begins, and the address of its text.
 pub(super) type PathAt = (u64, u64);
 
@@ -104,6 +107,10 @@ impl<W: World> Machine<W> {
             "/dev/null" => return Place::Nothing,
             "/dev/urandom" | "/dev/random" => return Place::Random,
             DESCRIPTORS => return Place::Folder,
+            // Its text is drawn when it is opened.
+            UUID => return Place::Text(Vec::new()),
+            // A thread names another one by writing there. Such names are not kept.
+            _ if path.starts_with("/proc/self/task/") && path.ends_with("/comm") => return Place::Nothing,
             _ => {}
         }
         if let Some(file) = found.file {
@@ -201,6 +208,7 @@ impl<W: World> Machine<W> {
                 }
                 return Ok(Answer::Return(fd));
             }
+            Place::Text(_) if path == UUID => Kind::Text { bytes: self.random_uuid().into_bytes(), position: 0 },
             Place::Text(bytes) => Kind::Text { bytes, position: 0 },
             Place::Nothing => Kind::Nothing,
             Place::Random => Kind::Random,

@@ -106,6 +106,27 @@ static void mapped_files(void) {
     SHOW(close(file) + close(writes) + unlink("mapped"));
 }
 
+static void *name_thread(void *other) {
+    SHOW(pthread_setname_np(*(pthread_t *)other, "named"));
+    return NULL;
+}
+
+// What RocksDB does when it begins.
+static void hints(void) {
+    pthread_t first = pthread_self(), second;
+    pthread_create(&second, NULL, name_thread, &first);
+    pthread_join(second, NULL);
+    for (int index = 0; index < 2; index++) {
+        int uuid = open("/proc/sys/kernel/random/uuid", O_RDONLY);
+        SHOW(read(uuid, buffer + 100 * index, 100));
+        close(uuid);
+    }
+    SHOW(memcmp(buffer, buffer + 100, 36) != 0 && memcmp(buffer + 13, "-4", 2) == 0);
+    int file = creat("hinted", 0600);
+    SHOW(fcntl(file, F_SET_RW_HINT, &(uint64_t){RWH_WRITE_LIFE_SHORT}));
+    SHOW(close(file) + unlink("hinted"));
+}
+
 static volatile int caught;
 
 static void on_signal(int number) {
@@ -274,6 +295,7 @@ int main(void) {
     SHOW(chdir(folder));
     files();
     mapped_files();
+    hints();
     pipes();
     events();
     interfaces();
