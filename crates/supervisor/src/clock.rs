@@ -9,7 +9,7 @@ use std::arch::global_asm;
 use std::ptr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::bytes::{half, word};
+use crate::bytes::word;
 use crate::guest;
 
 const PAGE: usize = 4096;
@@ -152,8 +152,9 @@ impl Clock {
             std::slice::from_raw_parts(start, first_segment(first).next_multiple_of(PAGE))
         };
         let target = |label: *const u8| PLACE + (PAGE + code(label)) as u64;
-        let jumps = symbols(library).into_iter().filter_map(|(name, at)| {
-            let label = match name.trim_start_matches("__vdso_") {
+        let functions = guest::library::functions(library).expect("the vDSO is a library");
+        let jumps = functions.into_iter().filter_map(|function| {
+            let label = match str::from_utf8(function.name).ok()?.trim_start_matches("__vdso_") {
                 "clock_gettime" => &raw const clock_code_time,
                 "gettimeofday" => &raw const clock_code_day,
                 "time" => &raw const clock_code_seconds,
@@ -161,7 +162,7 @@ impl Clock {
                 "getcpu" => &raw const clock_code_cpu,
                 _ => return None,
             };
-            Some((at, target(label)))
+            Some((function.at as u64, target(label)))
         });
         let mut jumps: Vec<_> = jumps.collect();
         jumps.sort_unstable();
@@ -243,35 +244,6 @@ impl Clock {
 fn first_segment(library: &[u8]) -> usize {
     let header = word(library, 32) as usize;
     word(library, header + 40) as usize
-}
-
-/// The names and places of a library's functions.
-fn symbols(library: &[u8]) -> Vec<(String, u64)> {
-    let header = word(library, 32) as usize;
-    let count = usize::from(u16::from_le_bytes([library[56], library[57]]));
-    let dynamic = (0..count).map(|index| header + index * 56).find(|&at| half(library, at) == 2);
-    let mut at = word(library, dynamic.expect("it has a table") + 16) as usize;
-    let (mut names, mut table) = (0, 0);
-    loop {
-        let value = word(library, at + 8) as usize;
-        match word(library, at) {
-            0 => break,
-            5 => names = value,
-            6 => table = value,
-            _ => {}
-        }
-        at += 16;
-    }
-    // The names come after the table.
-    let entries = library[table..names.max(table)].chunks_exact(24);
-    let entries = entries.filter(|entry| word(entry, 8) != 0 && entry[4] & 0xf == 2);
-    entries
-        .map(|entry| {
-            let name = &library[names + half(entry, 0) as usize..];
-            let end = name.iter().position(|&byte| byte == 0).unwrap_or(0);
-            (String::from_utf8_lossy(&name[..end]).into_owned(), word(entry, 8))
-        })
-        .collect()
 }
 
 impl Drop for Clock {

@@ -1,6 +1,7 @@
 //! The only module, with `clock` and `seat`, that talks to the real kernel about guests: it starts them, stops them
 //! at system calls, and reads and writes their registers and memory.
 
+pub(crate) mod library;
 mod start;
 
 use std::cell::Cell;

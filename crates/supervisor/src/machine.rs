@@ -67,6 +67,8 @@ pub struct Machine<W: World> {
     pub(crate) contents: BTreeMap<FileId, File>,
     /// Those of them that programs can change through memory.
     pub(crate) mapped: BTreeSet<FileId>,
+    /// What programs have got in place of installed files, by their paths.
+    pub(crate) replacements: BTreeMap<String, File>,
     next_memory: usize,
     /// Sizes of System V shared memory.
     pub(crate) shared: Vec<u64>,
@@ -122,6 +124,7 @@ impl<W: World> Machine<W> {
             objects: Vec::new(),
             contents: BTreeMap::new(),
             mapped: BTreeSet::new(),
+            replacements: BTreeMap::new(),
             next_memory: 0,
             shared: Vec::new(),
             next_id: 100,

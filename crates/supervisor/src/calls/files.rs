@@ -11,9 +11,27 @@ use std::os::unix::fs::FileExt;
 use seedstorm_machine::files::{BLOCK, Change, DISK, FileId, FileTime};
 
 use super::{Call, DONE, failure};
+use crate::guest::library;
 use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
 use crate::world::World;
+
+/// A file in the memory of the real kernel: these bytes, and zeros up to its length.
+fn in_memory(bytes: &[u8], length: u64) -> File {
+    // SAFETY: the name ends with a zero, and the descriptor is new.
+    let content = unsafe {
+        let fd = libc::memfd_create(c"file".as_ptr(), libc::MFD_CLOEXEC);
+        assert!(fd >= 0, "the data of a file: {}", Error::last_os_error());
+        File::from_raw_fd(fd)
+    };
+    content.write_all_at(bytes, 0).and_then(|()| content.set_len(length)).expect("there is memory for the file");
+    content
+}
+
+/// The path by which guests open it.
+fn path_of(content: &File) -> String {
+    format!("/proc/{}/fd/{}", std::process::id(), content.as_raw_fd())
+}
 
 impl<W: World> Machine<W> {
     pub(super) fn call_file(&mut self, thread: usize, object: usize, call: Call) -> Option<Answer> {
@@ -81,20 +99,18 @@ impl<W: World> Machine<W> {
 
     /// The path by which the real kernel knows the data of a file.
     pub(super) fn real_path(&mut self, file: FileId) -> String {
-        let content = self.contents.entry(file).or_insert_with(|| {
-            // SAFETY: the name ends with a zero, and the descriptor is new.
-            let content = unsafe {
-                let fd = libc::memfd_create(c"file".as_ptr(), libc::MFD_CLOEXEC);
-                assert!(fd >= 0, "the data of a file: {}", Error::last_os_error());
-                File::from_raw_fd(fd)
-            };
-            if let Some(data) = self.world.files().data.get(&file) {
-                let filled = content.write_all_at(data.written(), 0).and_then(|()| content.set_len(data.len()));
-                filled.expect("there is memory for the file");
-            }
-            content
-        });
-        format!("/proc/{}/fd/{}", std::process::id(), content.as_raw_fd())
+        let data = self.world.files().data.get(&file).cloned().unwrap_or_default();
+        path_of(self.contents.entry(file).or_insert_with(|| in_memory(data.written(), data.len())))
+    }
+
+    /// The same for an installed file.
+    pub(super) fn installed_path(&mut self, path: &str) -> String {
+        if !self.replacements.contains_key(path)
+            && let Some(bytes) = library::replacement(path)
+        {
+            self.replacements.insert(path.to_owned(), in_memory(&bytes, bytes.len() as u64));
+        }
+        self.replacements.get(path).map_or_else(|| path.to_owned(), path_of)
     }
 
     /// Whether the disk is too full for a file of this length.

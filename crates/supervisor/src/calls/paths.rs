@@ -201,7 +201,8 @@ impl<W: World> Machine<W> {
             Place::Folder => Kind::Folder(self.folder(thread, &path)),
             Place::Installed | Place::Text(_) if writes => return Err(libc::EROFS),
             Place::Installed => {
-                let fd = self.open_really(thread, &path, flags & libc::O_CLOEXEC);
+                let real = self.installed_path(&path);
+                let fd = self.open_really(thread, &real, flags & libc::O_CLOEXEC);
                 if fd >= 0 {
                     let object = self.add_object(Kind::Installed(path));
                     self.set_descriptor(thread, fd as i32, object, has(libc::O_CLOEXEC));

@@ -13,15 +13,16 @@ use world::run;
 fn compiled(name: &str, folder: &Path) -> Option<PathBuf> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs").join(name).with_extension("c");
     let program = folder.join(name);
-    let mut compiler = Command::new("cc");
-    match compiler.args(["-std=gnu11", "-O1", "-Wall", "-Werror", "-pthread", "-o"]).arg(&program).arg(source).status()
-    {
+    let (compiler, standard, source) =
+        if source.exists() { ("cc", "-std=gnu11", source) } else { ("c++", "-std=c++11", source.with_extension("cc")) };
+    let mut compiler = Command::new(compiler);
+    match compiler.args([standard, "-O1", "-Wall", "-Werror", "-pthread", "-o"]).arg(&program).arg(source).status() {
         Ok(status) => {
-            assert!(status.success(), "{name}.c can be compiled");
+            assert!(status.success(), "{name} can be compiled");
             Some(program)
         }
         Err(error) => {
-            println!("skipped: there is no C compiler: {error}");
+            println!("skipped: there is no compiler for {name}: {error}");
             None
         }
     }
@@ -101,6 +102,15 @@ fn a_seed_decides_everything() {
     assert_eq!(run(&[path], 1), first);
     assert_ne!(run(&[path], 2).printed, first.printed);
     assert!(first.at >= 3_600_000_000_000, "it sleeps for an hour");
+}
+
+#[test]
+fn a_seed_decides_the_random_device_of_cpp() {
+    let folder = tempfile::tempdir().unwrap();
+    let Some(program) = compiled("draws", folder.path()) else { return };
+    let [first, again, other] = [1, 1, 2].map(|seed| run(&[program.to_str().unwrap()], seed));
+    assert_eq!(first, again);
+    assert_ne!(first.printed, other.printed);
 }
 
 /// No system call is inside the race.

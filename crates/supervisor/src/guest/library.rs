@@ -1,0 +1,68 @@
+//! The functions of a shared library, and a copy of C++'s own in which the seed decides `std::random_device`.
+//!
+//! That class draws from the processor (`rdseed`), which no supervisor sees. RocksDB makes its identifiers with it.
+
+use std::ffi::CStr;
+use std::fs;
+
+use crate::bytes::{half, word};
+
+/// `std::random_device::_M_getval()`, from which all of its numbers come.
+const DRAWS: &[u8] = b"_ZNSt13random_device9_M_getvalEv";
+
+/// What replaces it: four bytes from `getrandom`.
+const ASKS_SYSTEM: &[&[u8]] = &[
+    &[0x6a, 0x00],                   // push 0
+    &[0x48, 0x89, 0xe7],             // mov rdi, rsp
+    &[0xbe, 0x04, 0x00, 0x00, 0x00], // mov esi, 4
+    &[0x31, 0xd2],                   // xor edx, edx
+    &[0xb8, 0x3e, 0x01, 0x00, 0x00], // mov eax, 318
+    &[0x0f, 0x05],                   // syscall
+    &[0x58],                         // pop rax
+    &[0xc3],                         // ret
+];
+
+/// A function that a library exports.
+pub(crate) struct Function<'a> {
+    pub(crate) name: &'a [u8],
+    /// Where its code is in the library's file, and how many bytes it has.
+    pub(crate) at: usize,
+    length: usize,
+}
+
+/// The functions of a library in the format ELF; `None` if it is none.
+pub(crate) fn functions(library: &[u8]) -> Option<Vec<Function<'_>>> {
+    const NAMES: u64 = 5;
+    const SYMBOLS: u64 = 6;
+    const FUNCTION: u8 = 2;
+    let header = library.get(..64).filter(|header| header.starts_with(b"\x7fELF\x02"))?;
+    let all = library.get(word(header, 32) as usize..)?.chunks_exact(56).take(half(header, 56) as usize & 0xffff);
+    let segments = |kind: u32| all.clone().filter(move |segment| half(segment, 0) == kind);
+    let loaded: Vec<[u64; 3]> =
+        segments(libc::PT_LOAD).map(|segment| [8, 16, 32].map(|at| word(segment, at))).collect();
+    let in_file = |address: u64| {
+        let [offset, start, _] = loaded.iter().find(|[_, start, length]| address.wrapping_sub(*start) < *length)?;
+        Some(offset.checked_add(address.checked_sub(*start)?)? as usize)
+    };
+    let facts = library.get(word(segments(libc::PT_DYNAMIC).next()?, 8) as usize..)?.chunks_exact(16);
+    let table = |kind: u64| in_file(word(facts.clone().find(|fact| word(fact, 0) == kind)?, 8));
+    let names = table(NAMES)?;
+    let function = |symbol: &[u8]| {
+        let name = CStr::from_bytes_until_nul(library.get(names + half(symbol, 0) as usize..)?).ok()?.to_bytes();
+        Some(Function { name, at: in_file(word(symbol, 8))?, length: word(symbol, 16) as usize })
+    };
+    // The names come after the symbols.
+    let symbols = library.get(table(SYMBOLS)?..names)?.chunks_exact(24);
+    Some(symbols.filter(|symbol| word(symbol, 8) != 0 && symbol[4] & 0xf == FUNCTION).filter_map(function).collect())
+}
+
+/// What programs get in place of an installed file; `None` if they get the file itself.
+pub(crate) fn replacement(path: &str) -> Option<Vec<u8>> {
+    if !path.ends_with("/libstdc++.so.6") {
+        return None;
+    }
+    let (mut library, code) = (fs::read(path).ok()?, ASKS_SYSTEM.concat());
+    let at = functions(&library)?.iter().find(|it| it.name == DRAWS && it.length >= code.len())?.at;
+    library.get_mut(at..)?.get_mut(..code.len())?.copy_from_slice(&code);
+    Some(library)
+}
