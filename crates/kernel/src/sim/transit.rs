@@ -24,7 +24,7 @@ impl<P: Process> MessageInfo for NodeMessage<'_, P> {
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, msg: P::Msg) {
         assert!(to.index() < self.nodes.0.len(), "{from} sends to {to}, which does not exist");
         let hash = content_hash(&msg);
@@ -52,7 +52,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Puts a message in transit, according to its fate. `event` returns the event of its arrival; the flag marks the
     /// second copy of a duplicated message.
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     pub(super) fn put_in_transit<M: Clone>(
         &mut self,
         envelope: &Envelope,

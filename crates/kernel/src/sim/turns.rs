@@ -1,6 +1,4 @@
 //! Turns: an input reaches a node, its handler runs, and its effects leave in the order in which it requested them.
-//!
-//! Only optimised builds inline a turn into its callers. In others, the copies would just take time to compile.
 
 use super::Sim;
 use super::event::Event;
@@ -26,7 +24,7 @@ pub(super) enum Flow {
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     pub(super) fn deliver(&mut self, to: NodeId, from: NodeId, hash: u64, msg: P::Msg, order: u64) {
         let (sender, receiver) = (Some(from), Some(to));
         if self.network.is_cut(sender, receiver) {
@@ -106,7 +104,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     /// Gives an input to a node: its turn begins, or the input waits, or it is dropped.
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     pub(super) fn input(&mut self, node: NodeId, input: Input<P>) {
         if self.nodes.0[node.index()].plain {
             self.turn(node, input);
@@ -151,7 +149,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.trace(RecordKind::Dropped, Endpoint::Node(node), None, || why.to_owned());
     }
 
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     fn turn(&mut self, node: NodeId, input: Input<P>) {
         self.prepare(node);
         self.call_handler(node, input);
@@ -169,7 +167,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     /// Passes the node's write ids and random draws to the outbox.
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     pub(super) fn prepare(&mut self, node: NodeId) {
         let slot = &self.nodes.0[node.index()];
         self.outbox.last_write = slot.last_write;
@@ -185,7 +183,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     fn call_handler(&mut self, node: NodeId, input: Input<P>) {
         let slot = &mut self.nodes.0[node.index()];
         let clocks = clocks(slot, self.now);
@@ -325,7 +323,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     /// Releases the effects in the outbox, up to the first barrier, crash or pause.
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     fn release_effects(&mut self, node: NodeId) {
         self.ordinals.new_turn();
         if self.nodes.0[node.index()].cold.as_ref().is_some_and(|cold| !cold.due_in_turn.is_empty()) {
@@ -375,7 +373,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     fn finish_turn(&mut self, node: NodeId) {
         let slot = &self.nodes.0[node.index()];
         let Some(state) = &slot.state else { return };
@@ -384,7 +382,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.properties.on_turn(at, view, &mut self.property_results);
     }
 
-    #[cfg_attr(not(debug_assertions), inline(always))]
+    #[inline(always)]
     fn release_effect(&mut self, node: NodeId, effect: Effect<P>) -> Flow {
         match effect {
             Effect::Send { to, msg } if to == node => return self.send_to_self(node, msg),
