@@ -20,6 +20,9 @@ pub(crate) struct Seat {
     processor: usize,
     /// Where the thread was allowed to be before.
     before: libc::cpu_set_t,
+    /// Whether it has changed from the usual policy of scheduling to that for batches. With that, a thread that is
+    /// woken does not interrupt the one that wakes it, which here is about to wait anyway.
+    is_batch: bool,
 }
 
 impl Seat {
@@ -49,14 +52,24 @@ impl Seat {
             let mut set: libc::cpu_set_t = std::mem::zeroed();
             libc::CPU_SET(processor, &mut set);
             libc::sched_setaffinity(0, size_of_val(&set), &raw const set);
-            Self { processor, before }
+            let is_batch = libc::sched_getscheduler(0) == libc::SCHED_OTHER && set_policy(libc::SCHED_BATCH);
+            Self { processor, before, is_batch }
         }
     }
+}
+
+/// Sets the policy of this thread. Returns whether that is allowed.
+fn set_policy(policy: i32) -> bool {
+    // SAFETY: zeros are valid parameters for a policy without priorities.
+    unsafe { libc::sched_setscheduler(0, policy, &std::mem::zeroed()) == 0 }
 }
 
 impl Drop for Seat {
     fn drop(&mut self) {
         guest::stop_ticks();
+        if self.is_batch {
+            set_policy(libc::SCHED_OTHER);
+        }
         let mut chosen = CHOSEN.lock().unwrap_or_else(PoisonError::into_inner);
         chosen.entry(self.processor).and_modify(|threads| *threads -= 1);
         // SAFETY: the size is that of the set.
