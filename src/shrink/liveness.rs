@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::Element;
 use super::search::Search;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{Failure, FailureKind};
@@ -33,6 +34,10 @@ impl Search<'_> {
 
     fn fails_without_faults(&mut self, mut scenario: Scenario) -> bool {
         scenario.faults.timeline.clear();
+        scenario.faults.messages.clear();
+        for part in self.best.points.iter().chain(&[Element::Loss, Element::Duplicates]) {
+            scenario = part.without(&scenario, self.runner.groups()).unwrap_or(scenario);
+        }
         self.run(&scenario, None).is_some_and(|outcome| outcome.violation.is_some())
     }
 }

@@ -419,6 +419,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let [node, _] = self.outbox.rng.node_and_boot;
         let is_its_turn = self.outbox.rng.instant == self.now.0;
         if let Some(node) = u32::try_from(node).ok().map(NodeId).filter(|_| is_its_turn) {
+            self.record_hits(node);
             evidence = evidence.node(node);
         }
         self.end_early(Ending::Panicked, PANIC, evidence);

@@ -26,7 +26,8 @@ impl Hosts {
     /// One of them is no name for a server.
     pub fn new(layout: &ClusterLayout, of_servers: &[String]) -> Result<Self, ParamError> {
         let filled = |name: &String, index: u32| name.replace("{index}", &index.to_string()).to_ascii_lowercase();
-        let is_wrong = |name: &&String| !is_host_name(&filled(name, 0)) || filled(name, 0) == "localhost";
+        let is_wrong =
+            |name: &&String| !is_host_name(&filled(name, 0)) || ["localhost", "client0"].contains(&&*filled(name, 0));
         if let Some(name) = of_servers.iter().find(is_wrong) {
             let message = format!("{name:?} is no name for a server; write one such as \"db-{{index}}.internal\"");
             return Err(ParamError::new("names", message));

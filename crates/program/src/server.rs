@@ -131,13 +131,9 @@ impl Server {
         let mut wakes_at = self.restarts_at;
         if self.restarts_at.is_none() {
             let clocks = Clocks { wall: START.saturating_add_signed(io.wall().0), boot: UPTIME + now };
-            let turned = io.with_points(|points| {
-                self.machine.world.points = std::mem::take(points);
-                let turned = self.machine.turn(now, clocks);
-                *points = std::mem::take(&mut self.machine.world.points);
-                turned
-            });
-            wakes_at = turned.unwrap_or_else(|unknown| end_run(unknown));
+            self.machine.world.points = std::mem::take(io.points());
+            wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| end_run(unknown));
+            *io.points() = std::mem::take(&mut self.machine.world.points);
             self.ended = self.machine.ended();
         }
         self.check_port(now);

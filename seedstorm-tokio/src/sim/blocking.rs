@@ -29,6 +29,8 @@ pub(crate) struct Pool {
 impl Pool {
     /// Makes a runtime announce its threads, and end them when their work is done.
     pub(super) fn configure(builder: &mut Builder) -> &mut Builder {
+        // Tasks that a thread wakes have a queue of their own, which would otherwise come last nearly always.
+        builder.global_queue_interval(2);
         builder.max_blocking_threads(1).thread_keep_alive(Duration::ZERO).thread_name_fn(|| {
             host::with(|host| host.pool.is_asking.set(true));
             "blocking".to_owned()

@@ -5,8 +5,10 @@
 //! calls the C library's, unless it concerns a node.
 
 mod address;
+mod interfaces;
 mod messages;
 mod names;
+mod real_files;
 pub(super) mod refusals;
 mod sockets;
 mod threads;

@@ -219,7 +219,7 @@ impl Runner for ServiceRunner {
              for these"
         } else {
             "races between tasks stay hidden: the seed can't decide their order with this version of tokio, or without \
-             /proc; Service::in_processes looks for them"
+             /proc/self/mem; Service::in_processes looks for them"
         };
         self.service.shares_process().then_some(text)
     }

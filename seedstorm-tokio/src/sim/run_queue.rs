@@ -62,6 +62,8 @@ impl RunQueue {
     pub(super) unsafe fn choose_next(&self, choose: impl FnOnce(usize) -> usize) {
         // SAFETY: the queue is in a box that lives as long as its runtime. Tokio does not use it while it polls that
         // future, which may itself add to it by waking a task. Its fields were seen to be where those of this type are.
+        // Rust's rules of aliasing do not cover a pointer that was found like this one; it works because the compiler
+        // must expect the queue to change during that poll in any case.
         let tasks = unsafe { &mut *self.0 };
         if tasks.len() > 1 {
             tasks.swap(0, choose(tasks.len()));

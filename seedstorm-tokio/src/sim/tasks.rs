@@ -125,14 +125,13 @@ impl Tasks {
         }
         let input = self.input.take().unwrap_or_else(|| Box::new(|| ()));
         process::begin_turn(io.true_time(), io.me());
-        let now = io.now().0;
-        io.with_points(|points| {
+        {
             let _inside = Inside::of(Some(&self.host));
-            self.host.points.replace(std::mem::take(points));
-            self.wakes_at = self.runtime.turn(now, self.wakes_at, input);
-            *points = self.host.points.take();
+            self.host.points.replace(std::mem::take(io.points()));
+            self.wakes_at = self.runtime.turn(io.now().0, self.wakes_at, input);
+            *io.points() = self.host.points.take();
             shown.view = self.host.view();
-        });
+        }
         process::end_turn();
     }
 }

@@ -54,6 +54,14 @@ async fn exchange(cluster: Cluster) {
         seedstorm_tokio::time::sleep(std::time::Duration::from_secs(1)).await;
         socket.ready(Interest::READABLE).await.unwrap();
         fact(receive(&socket));
+        // SAFETY: no memory needs no address.
+        let moved = unsafe {
+            [
+                libc::recv(socket.as_raw_fd(), std::ptr::null_mut(), 0, 0),
+                libc::writev(socket.as_raw_fd(), std::ptr::null(), 0),
+            ]
+        };
+        assert_eq!(moved, [-1, 0]);
     }
     pending::<()>().await;
 }

@@ -1,5 +1,6 @@
 //! Names of hosts.
 
+use std::ffi::CStr;
 use std::future::pending;
 use std::io::{self, ErrorKind};
 
@@ -43,4 +44,23 @@ fn nodes_have_the_names_of_the_scenario_and_no_other_name_is_found() {
     assert_found(service);
     #[cfg(feature = "programs")]
     assert_found(|| service().in_processes());
+}
+
+async fn introduce(_: Cluster) {
+    let (mut name, mut list) = ([0; 16], std::ptr::null_mut());
+    // SAFETY: there is room for the name, and the list is read before it is freed.
+    unsafe {
+        assert_eq!([libc::gethostname(name.as_mut_ptr(), name.len()), libc::getifaddrs(&raw mut list)], [0, 0]);
+        let all = std::iter::successors(list.as_ref(), |it| it.ifa_next.as_ref());
+        let addresses = Vec::from_iter(all.map(|it| (*it.ifa_addr).sa_data).map(|data| data[2..6].to_vec()));
+        fact((CStr::from_ptr(name.as_ptr()).to_owned(), addresses));
+        libc::freeifaddrs(list);
+    }
+    pending::<()>().await;
+}
+
+#[test]
+fn a_node_knows_its_own_name_and_addresses() {
+    let said = facts(|| Service::new("test", "says who it is").server(introduce), "", 0);
+    assert_eq!(said[1], r#"n2: ("server1", [[127, 0, 0, 1], [10, 0, 0, 3]])"#);
 }

@@ -77,6 +77,11 @@ fn what_only_the_real_system_has_is_refused() {
     assert_refused(service!(TcpListener::bind("10.0.0.3:80").await), "10.0.0.3:80, which is not its own address");
     assert_refused(service!(TcpStream::connect("10.0.0.99:80").await), "10.0.0.99:80, which is the address of no node");
     assert_refused(service!(TcpStream::connect("192.0.2.1:80").await), "192.0.2.1:80, which is the address of no node");
+    assert_refused(service!(std::os::unix::fs::symlink("a", "/none/b")), "creates the real file");
+    assert_refused(service!(std::fs::hard_link("/none/a", "/none/b")), "creates the real file");
+    // A library has tokio's own files, which another thread writes.
+    let in_library = failure(service!(tokio::fs::write("/none/a", "").await), "");
+    assert!(in_library.evidence.kind.contains("writes to the real file"), "{in_library:?}");
     let reads_around = service!({
         seedstorm_tokio::fs::write("/own", "").await.unwrap();
         std::fs::read("/own")

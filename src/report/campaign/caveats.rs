@@ -17,18 +17,17 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     blind_spots.into_iter().for_each(|text| out.row_in(TextStyle::Aside, "note", text));
 }
 
-/// Adds to a verdict how often a check has given up.
-pub(super) fn with_undecided(
-    (mut style, mut line): (TextStyle, String),
-    scenarios: &[ScenarioResults],
-) -> (TextStyle, String) {
-    for (property, times) in sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown)) {
-        line += &format!("; but {property} gave up {}, and says nothing about those runs", plural(times, "time"));
-        if style == TextStyle::Good {
-            style = TextStyle::Warning;
-        }
-    }
-    (style, line)
+/// What follows a verdict if checks have given up; otherwise nothing.
+pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
+    let given_up = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
+    let sentence = |(name, times)| format!("; but {name} gave up {}, and says nothing there", plural(times, "time"));
+    given_up.into_iter().map(sentence).collect()
+}
+
+/// Adds to a verdict how often checks have given up.
+pub(super) fn with_undecided((style, line): (TextStyle, String), scenarios: &[ScenarioResults]) -> (TextStyle, String) {
+    let caveat = undecided(scenarios);
+    (if style == TextStyle::Good && !caveat.is_empty() { TextStyle::Warning } else { style }, line + &caveat)
 }
 
 fn sums<'a>(counts: impl Iterator<Item = (&'a String, &'a u64)>) -> BTreeMap<&'a String, u64> {

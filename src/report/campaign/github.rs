@@ -72,8 +72,9 @@ pub fn summary(results: &Results) -> String {
             | CampaignVerdict::Safety
             | CampaignVerdict::Liveness => "**fails**",
         };
+        let caveat = escape_cell(&super::caveats::undecided(std::slice::from_ref(scenario)));
         text += &format!(
-            "| {} | {} | {} | {verdict} |\n",
+            "| {} | {} | {} | {verdict}{caveat} |\n",
             escape_cell(&scenario_name(scenario)),
             scenario.tally.runs,
             scenario.tally.failures()

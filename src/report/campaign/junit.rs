@@ -85,7 +85,11 @@ fn property_case(scenario: &ScenarioResults, name: &str, evaluated: u64) -> Test
         status.set_message("only checked vacuously");
         status
     });
-    TestCase::new(name, status)
+    let mut case = TestCase::new(name, status);
+    if let Some(&times) = scenario.tally.unknown.get(name) {
+        case.set_system_out(crate::report::terminal::unknown_note(times));
+    }
+    case
 }
 
 /// Returns a failure with all findings of this property, or `None` if there are none.

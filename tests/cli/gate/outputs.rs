@@ -64,3 +64,17 @@ fn every_reproducer_has_a_page_that_all_outputs_mention() {
     assert_eq!(gate(&lab, "scenarios/cut-off.json --seeds 6 --no-shrink --no-reports --out bare").code, 1);
     assert!(lab.files_in("bare").iter().all(|file| file.ends_with(".reproducer.json")), "{:?}", lab.files_in("bare"));
 }
+
+#[test]
+fn a_verdict_says_what_was_not_looked_at() {
+    let lab = sandbox_with_scenarios();
+    assert_eq!(gate(&lab, "scenarios/calm.json --seeds 3 --results part.json").code, 0);
+    let mut results = lab.json("part.json");
+    results["scenarios"][0]["unknown"] = serde_json::json!({ "linearizable": 2 });
+    results["scenarios"][0]["points"] =
+        serde_json::json!({ "idle": { "reached": 9, "hit": 0 }, "busy": { "reached": 9, "hit": 1 } });
+    lab.write("part.json", &results.to_string());
+    let said = lab.run(&["merge", "part.json"]).out;
+    assert!(said.contains("fault points that were never hit: \"idle\"\n"), "{said}");
+    assert!(said.replace('\n', " ").contains("confidence; but linearizable gave up 2 times"), "{said}");
+}

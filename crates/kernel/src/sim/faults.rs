@@ -241,10 +241,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    /// Records the fault points that a handler has hit. They are no effects, which a crash could cut off.
     #[cold]
-    pub(super) fn point_hit(&mut self, node: NodeId, name: String) {
-        self.log.record(self.now, RecordKind::Point, node.0.into(), content_hash(&name), 0);
-        self.trace(RecordKind::Point, Endpoint::Node(node), None, || name);
+    pub(super) fn record_hits(&mut self, node: NodeId) {
+        for name in std::mem::take(&mut self.outbox.points.hits) {
+            self.log.record(self.now, RecordKind::Point, node.0.into(), content_hash(&name), 0);
+            self.trace(RecordKind::Point, Endpoint::Node(node), None, || name);
+        }
     }
 
     pub(super) fn no_effect(&mut self, entry: u32, why: &str) {

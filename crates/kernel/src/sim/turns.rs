@@ -197,6 +197,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         slot.last_write = self.outbox.last_write;
         slot.draws = u32::try_from(self.outbox.rng.since_boot).unwrap_or(u32::MAX);
+        if !self.outbox.points.hits.is_empty() {
+            self.record_hits(node);
+        }
     }
 
     /// Boots a node that is down, at its first start and at every restart.
@@ -229,6 +232,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         slot.last_write = self.outbox.last_write;
         slot.draws = u32::try_from(self.outbox.rng.since_boot).unwrap_or(u32::MAX);
         slot.update_plain();
+        self.record_hits(node);
         self.world_event(&WorldEvent::Boot { node, life });
         self.start_service(node);
         self.handle_waiting_inputs(node);
@@ -404,7 +408,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 return Flow::Stop;
             }
             Effect::WriteRefused => self.write_refused(node),
-            Effect::PointHit(name) => self.point_hit(node, name),
         }
         Flow::Next
     }

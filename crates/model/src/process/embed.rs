@@ -92,7 +92,6 @@ fn convert_effect<W: Embed>(embedding: &mut W, effect: Effect<W::Inner>) -> Opti
         Effect::Fact(fact) => Effect::Fact(embedding.fact(fact)?),
         Effect::Refuse(why) => Effect::Refuse(why),
         Effect::WriteRefused => Effect::WriteRefused,
-        Effect::PointHit(name) => Effect::PointHit(name),
     })
 }
 

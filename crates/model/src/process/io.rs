@@ -58,8 +58,6 @@ pub enum Effect<P: Process> {
     Refuse(String),
     /// Notes that the node has been told of its full disk, and not only by a failed sync.
     WriteRefused,
-    /// Notes that the fault point of this name was hit.
-    PointHit(String),
 }
 
 /// Collects the effects of a turn, and provides its random draws. One outbox is reused for all turns.
@@ -287,15 +285,12 @@ impl<'a, P: Process> Io<'a, P> {
     #[must_use]
     #[track_caller]
     pub fn maybe(&mut self, name: &str, odds: &str) -> bool {
-        let (me, odds) = (self.me, FaultPoints::odds(name, odds));
-        self.with_points(|points| points.reach(me, name, odds))
+        self.outbox.points.reach(self.me, name, FaultPoints::odds(name, odds))
     }
 
-    /// Lends the fault points to an adapter, for code that has no `Io`.
-    pub fn with_points<T>(&mut self, act: impl FnOnce(&mut FaultPoints) -> T) -> T {
-        let result = act(&mut self.outbox.points);
-        self.outbox.effects.extend(self.outbox.points.take_hits().into_iter().map(Effect::PointHit));
-        result
+    /// The fault points of the run, for an adapter whose code has no `Io`.
+    pub fn points(&mut self) -> &mut FaultPoints {
+        &mut self.outbox.points
     }
 
     /// Returns a uniform random number below `n`; 0 if `n` is 0.

@@ -22,7 +22,11 @@ pub struct PointCounts {
 
 /// The fault points of a run. By default, none is ever hit.
 #[derive(Debug, Default)]
-pub struct FaultPoints(Option<Box<Points>>);
+pub struct FaultPoints {
+    /// The points that were hit and are not yet in the trace, in order.
+    pub hits: Vec<String>,
+    run: Option<Box<Points>>,
+}
 
 #[derive(Debug)]
 struct Points {
@@ -32,8 +36,6 @@ struct Points {
     calls: RngKey,
     has_ended: bool,
     known: BTreeMap<String, Point>,
-    /// The points that were hit and are not yet in the trace.
-    hits: Vec<String>,
 }
 
 #[derive(Debug, Default)]
@@ -54,7 +56,7 @@ impl FaultPoints {
     pub fn new(seeds: Seeds, fixed: &BTreeMap<String, Ratio>) -> Self {
         let known = fixed.iter().map(|(name, &odds)| (name.clone(), Point { odds: Some(odds), ..Point::default() }));
         let (plan, calls) = (key(seeds.plan), key(seeds.node));
-        Self(Some(Box::new(Points { plan, calls, has_ended: false, known: known.collect(), hits: Vec::new() })))
+        Self { hits: Vec::new(), run: Some(Box::new(Points { plan, calls, has_ended: false, known: known.collect() })) }
     }
 
     /// Reads the odds that code states for a point.
@@ -72,7 +74,7 @@ impl FaultPoints {
 
     /// A node has reached a point. Returns whether it is hit.
     pub fn reach(&mut self, node: NodeId, name: &str, odds: Ratio) -> bool {
-        let Some(points) = self.0.as_mut().filter(|points| !points.has_ended) else { return false };
+        let Some(points) = self.run.as_mut().filter(|points| !points.has_ended) else { return false };
         let point = match points.known.get_mut(name) {
             Some(point) => point,
             None => {
@@ -87,31 +89,26 @@ impl FaultPoints {
         let is_hit = point.odds.unwrap_or(odds).hit(drawn.bits());
         if is_hit {
             point.hit += 1;
-            points.hits.push(name.to_owned());
+            self.hits.push(name.to_owned());
         }
         is_hit
     }
 
-    /// The points that were hit since the last call, in order.
-    pub(super) fn take_hits(&mut self) -> Vec<String> {
-        self.0.as_mut().map(|points| std::mem::take(&mut points.hits)).unwrap_or_default()
-    }
-
     /// Later calls are decided by another seed of the nodes.
     pub fn reseed(&mut self, seed: Seed) {
-        self.0.iter_mut().for_each(|points| points.calls = key(seed));
+        self.run.iter_mut().for_each(|points| points.calls = key(seed));
     }
 
     /// No point is hit from now on.
     pub fn end(&mut self) {
-        self.0.iter_mut().for_each(|points| points.has_ended = true);
+        self.run.iter_mut().for_each(|points| points.has_ended = true);
     }
 
     /// All points that were reached or have fixed odds, by their names.
     #[must_use]
     pub fn counts(&self) -> BTreeMap<String, PointCounts> {
         let counts = |point: &Point| PointCounts { reached: point.calls_by_node.values().sum(), hit: point.hit };
-        self.0.iter().flat_map(|points| &points.known).map(|(name, point)| (name.clone(), counts(point))).collect()
+        self.run.iter().flat_map(|points| &points.known).map(|(name, point)| (name.clone(), counts(point))).collect()
     }
 }
 

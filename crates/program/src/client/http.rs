@@ -67,7 +67,7 @@ fn whole_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, ()> {
             Ok(httparse::Status::Partial) => return Ok(None),
             Err(_) => return Err(()),
         };
-        let Some(chunk) = rest.get(from..from + length as usize) else { return Ok(None) };
+        let Some(chunk) = rest[from..].get(..length as usize) else { return Ok(None) };
         if length == 0 {
             return Ok(Some(body));
         }

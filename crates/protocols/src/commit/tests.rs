@@ -86,7 +86,6 @@ impl<P: CommitNode + Protocol<Node = P>> Cluster<P> {
                 | Effect::Disarm(_)
                 | Effect::Refuse(_)
                 | Effect::WriteRefused
-                | Effect::PointHit(_)
                 | Effect::Invoke { .. }
                 | Effect::Return { .. } => {}
             }

@@ -20,9 +20,11 @@ fn limit_of(resource: u64) -> u64 {
 
 /// Files under `/proc`, `/sys` and `/etc` that tell about the machine, as they are here.
 const TEXTS: &[(&str, &str)] = &[
+    ("/etc/group", "root:x:0:\nuser:x:1000:\nnogroup:x:65534:\n"),
     ("/etc/host.conf", "multi on\n"),
     ("/etc/mtab", "/dev/sda / ext4 rw 0 0\n"),
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n"),
+    ("/etc/passwd", "root:x:0:0::/root:/bin/sh\nuser:x:1000:1000::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"),
     ("/etc/resolv.conf", ""),
     ("/proc/filesystems", "\text4\n"),
     ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),

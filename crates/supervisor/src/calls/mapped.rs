@@ -70,6 +70,8 @@ impl<W: World> Machine<W> {
         match files[..] {
             [] => DONE,
             [file] => {
+                // `mprotect` may have made the memory writable, which is not seen.
+                self.mapped.insert(file);
                 self.note_writes(file);
                 self.sync_file(thread, Some(file))
             }

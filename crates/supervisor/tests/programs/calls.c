@@ -99,6 +99,14 @@ static void mapped_files(void) {
     SHOW(msync(mapped, 100000, MS_SYNC));
     SHOW(msync(mapped + 1, 1, MS_SYNC));
     mapped[99998] = 8;
+    int late = open("late", O_RDWR | O_CREAT, 0600);
+    SHOW(ftruncate(late, 1));
+    char *guarded = mmap(NULL, 1, PROT_READ, MAP_SHARED, late, 0);
+    SHOW(mprotect(guarded, 1, PROT_WRITE));
+    *guarded = 9;
+    SHOW(msync(guarded, 1, MS_SYNC));
+    SHOW(pread(late, buffer, 1, 0));
+    SHOW(buffer[0]);
     SHOW(munmap(mapped, 1 << 20));
     SHOW(msync(mapped, 1, MS_SYNC));
     SHOW(pread(file, buffer, 10, 99998));

@@ -1,9 +1,9 @@
 //! Calls that a node must not make: no seed decides what another thread or process does, and a node has only one thread
 //! to stop. They end the run with the place in the service.
 
-use std::ffi::{CStr, c_char, c_int, c_void};
+use std::ffi::{c_char, c_int, c_void};
 
-use libc::{clockid_t, mode_t, nfds_t, pid_t, pollfd, timespec};
+use libc::{clockid_t, nfds_t, pid_t, pollfd, timespec};
 use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
 use super::answer;
@@ -27,41 +27,6 @@ fn refuse_to_sleep() -> Option<c_int> {
 
 fn refuse_process<T>() -> Option<T> {
     refuse(|| "starts a process, which no seed decides".to_owned(), IN_PROCESSES)
-}
-
-/// # Safety
-/// `path` must be a C string.
-unsafe fn refuse_file(does: &str, path: *const c_char) -> Option<c_int> {
-    let what = || {
-        // SAFETY: as the caller guarantees.
-        let path = unsafe { CStr::from_ptr(path) };
-        format!("{does} the real file {:?}", path.to_string_lossy())
-    };
-    refuse(what, "use `tokio::fs` with `extern crate seedstorm_tokio as tokio`, or `Service::in_processes`")
-}
-
-/// Reading real files, such as certificates, does no harm.
-///
-/// # Safety
-/// `path` must be a C string.
-unsafe fn refuse_to_open(path: *const c_char, flags: c_int) -> Option<c_int> {
-    // SAFETY: as the caller guarantees.
-    let name = unsafe { CStr::from_ptr(path) }.to_bytes();
-    if name == b"/dev/urandom" || name == b"/dev/random" {
-        // SAFETY: as the caller guarantees.
-        return unsafe { refuse_file("takes random numbers from", path) };
-    }
-    let writes = flags & (libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC) != 0;
-    if writes && !name.starts_with(b"/dev/") {
-        // SAFETY: as the caller guarantees.
-        return unsafe { refuse_file("writes to", path) };
-    }
-    let on_disk = format!("/{}", String::from_utf8_lossy(name).trim_start_matches("./").trim_start_matches('/'));
-    if host::with(|host| host.files.borrow().at(&on_disk).is_some_and(|file| !host.files.borrow().is_folder(file)))? {
-        // SAFETY: as the caller guarantees.
-        return unsafe { refuse_file("looks for what it has written to its own disk in", path) };
-    }
-    None
 }
 
 answer! {
@@ -99,34 +64,4 @@ answer! {
 
     /// The number of the process, which differs from run to run: the nodes have numbers of their own.
     fn getpid() -> pid_t => host::with(|host| 100 + host.me.0.cast_signed());
-
-    /// Opens a file.
-    fn open64(path: *const c_char, flags: c_int, mode: mode_t) -> c_int =>
-        // SAFETY: the caller passes a C string.
-        unsafe { refuse_to_open(path, flags) };
-
-    /// Removes a file.
-    fn unlink(path: *const c_char) -> c_int =>
-        // SAFETY: the caller passes a C string.
-        unsafe { refuse_file("removes", path) };
-
-    /// Removes a file or a folder.
-    fn unlinkat(folder: c_int, path: *const c_char, flags: c_int) -> c_int =>
-        // SAFETY: the caller passes a C string.
-        unsafe { refuse_file("removes", path) };
-
-    /// Removes a folder.
-    fn rmdir(path: *const c_char) -> c_int =>
-        // SAFETY: the caller passes a C string.
-        unsafe { refuse_file("removes", path) };
-
-    /// Creates a folder.
-    fn mkdir(path: *const c_char, mode: mode_t) -> c_int =>
-        // SAFETY: the caller passes a C string.
-        unsafe { refuse_file("creates", path) };
-
-    /// Renames a file.
-    fn rename(from: *const c_char, to: *const c_char) -> c_int =>
-        // SAFETY: the caller passes a C string.
-        unsafe { refuse_file("renames", from) };
 }
