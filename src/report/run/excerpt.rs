@@ -48,6 +48,8 @@ pub struct ExcerptRecorder {
     fault_records: VecDeque<KeptRecord>,
     /// The faults that have begun and not ended, by their ids.
     lasting: BTreeMap<String, KeptRecord>,
+    /// The last hit of each fault point.
+    last_hits: BTreeMap<String, KeptRecord>,
     facts: BTreeMap<String, FactsOfKind>,
     step_records: VecDeque<KeptRecord>,
 }
@@ -135,6 +137,7 @@ impl ExcerptRecorder {
             records_seen: 0,
             fault_records: VecDeque::new(),
             lasting: BTreeMap::new(),
+            last_hits: BTreeMap::new(),
             facts: BTreeMap::new(),
             step_records: VecDeque::new(),
         }
@@ -164,7 +167,9 @@ impl ExcerptRecorder {
         }
         if strikes {
             push_bounded(&mut self.fault_records, MAX_FAULTS, self.records_seen, record);
-        } else if matches!(record.what, RecordKind::Fact | RecordKind::Point) {
+        } else if record.what == RecordKind::Point {
+            self.last_hits.insert(record.detail.clone(), (self.records_seen, record.clone(), 1));
+        } else if record.what == RecordKind::Fact {
             self.observe_fact(concerned, record);
         } else if concerned && is_step(record.what) {
             self.observe_step(record);
@@ -195,7 +200,8 @@ impl ExcerptRecorder {
     #[must_use]
     pub fn excerpt(&self) -> Excerpt {
         let facts = self.facts.values().flat_map(FactsOfKind::selected);
-        let mut notable: Vec<&KeptRecord> = self.fault_records.iter().chain(facts).collect();
+        let mut notable: Vec<&KeptRecord> =
+            self.fault_records.iter().chain(self.last_hits.values()).chain(facts).collect();
         notable.sort_by_key(|(line, ..)| *line);
         let mut lasting: Vec<&KeptRecord> = self.lasting.values().collect();
         lasting.sort_by_key(|(line, ..)| *line);
