@@ -217,6 +217,10 @@ fn crates_and_modules_import_only_those_before_them() {
                     source.code[n + 1..].iter().map(|line| code_of(line)).take_while(|line| line.trim() != "};"),
                 );
             }
+            // In the file of a module that stands on the map, these are the same.
+            if source.name.ends_with(&format!("src/{module}.rs")) {
+                line = line.replace("super::", "crate::");
+            }
             for (theirs, imported) in imports(folder, &line) {
                 let objection = map.objection((folder, module), (&theirs, &imported));
                 problems.extend(objection.map(|why| format!("{}:{}: {why}", source.name, n + 1)));

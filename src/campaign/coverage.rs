@@ -297,7 +297,10 @@ fn vacuous_properties(job: &Job<'_>, tally: &Tally) -> Vec<CoverageGap> {
     let infos = job.runner.properties();
     let unevaluated = infos.iter().filter(|info| tally.evaluated.get(info.name) == Some(&0));
     let named = job.document.value().get("checks").and_then(serde_json::Value::as_array);
-    let asks = job.document.value().get("workload").is_some_and(|workload| workload["clients"] != 0);
+    let asks = job.document.value().get("workload").is_some_and(|workload| {
+        // A number that the seed draws counts, too.
+        workload.get("clients").is_some_and(|clients| clients != 0) || workload.get("script").is_some()
+    });
     let is_named = |name: &str| named.is_some_and(|named| named.iter().any(|check| check == name));
     let is_relevant = |info: &&PropertyInfo| {
         let needed = info.needs.is_empty() || info.needs.iter().any(configured);

@@ -21,7 +21,7 @@ use seedstorm::runner::BUILT_IN;
 use tempfile::TempDir;
 
 /// A command is interrupted after this time, as by Ctrl-C. A long run is no mistake.
-const PATIENCE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 10 } else { 1 });
+const PATIENCE: Duration = Duration::from_millis(10);
 /// It must end within this time after that, on a busy machine too.
 const GRACE: Duration = Duration::from_secs(60);
 /// Maximum size of the process.

@@ -68,8 +68,83 @@ fn three_members_of_etcd_survive_crashes_and_partitions() {
     if cfg!(not(debug_assertions)) {
         let power = scenario.with_file_name("etcd-power.json");
         let said = gate(&Sandbox::new(), &power, "--bug no-fsync --seeds 4 --no-shrink");
-        assert_eq!(said.code, 1, "{}{}", said.out, said.err);
+        assert!(said.code == 1 && said.out.contains("VIOLATED: "), "{}{}", said.out, said.err);
     }
+}
+
+/// Compiles a file of the sandbox. Returns `false`, and says so, if there is no compiler.
+fn compile(lab: &Sandbox, name: &str, source: &str, options: &[&str]) -> bool {
+    lab.write("source.c", source);
+    let compiled = Command::new("cc").args(["source.c", "-o", name]).args(options).current_dir(lab.path("")).status();
+    compiled.inspect(|status| assert!(status.success())).inspect_err(|_| println!("skipped: no C compiler")).is_ok()
+}
+
+#[test]
+fn a_missing_library_is_named() {
+    let lab = Sandbox::new();
+    if !compile(&lab, "libgone.so", "int gone(void) { return 0; }", &["-shared"])
+        || !compile(&lab, "needs", "int gone(void);\nint main(void) { return gone(); }", &["-L.", "-lgone"])
+    {
+        return;
+    }
+    lab.write("scenario.json", &scenario(lab.path("needs").to_str().unwrap()));
+    let said = lab.run(&["run", "scenario.json"]);
+    assert!(
+        said.code == 2 && said.err.contains("needs the library libgone.so; install it"),
+        "{}{}",
+        said.out,
+        said.err
+    );
+}
+
+/// Runs its other arguments, and refuses them the system call with the number of the first, as containers do.
+const FORBIDS: &str = r"
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+int main(int count, char **arguments) {
+    struct sock_filter filter[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), BPF_JUMP(BPF_JMP | BPF_JEQ, atoi(arguments[1]), 0, 1),
+        BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | EPERM), BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW)};
+    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &(struct sock_fprog){4, filter});
+    return execv(arguments[2], arguments + 2);
+}";
+
+#[test]
+fn a_system_that_forbids_tracing_is_told_what_to_allow() {
+    let lab = Sandbox::new();
+    if !compile(&lab, "forbids", FORBIDS, &[]) {
+        return;
+    }
+    lab.write("scenario.json", &scenario("sleep 100"));
+    // `ptrace` and `personality`.
+    for call in ["101", "135"] {
+        let args = [call, env!("CARGO_BIN_EXE_seedstorm"), "run", "scenario.json"];
+        let said = Command::new(lab.path("forbids")).args(args).current_dir(lab.path("")).output().unwrap();
+        let error = String::from_utf8_lossy(&said.stderr);
+        assert!(said.status.code() == Some(2) && error.contains("seccomp=unconfined"), "{call}: {error}");
+    }
+}
+
+#[test]
+fn a_replay_says_that_another_version_is_installed() {
+    let lab = Sandbox::new();
+    let install = |version: u32| {
+        lab.write("server", &format!("#!/bin/sh\necho server {version}\n[ \"$1\" = --version ]\n"));
+        Command::new("chmod").arg("+x").arg(lab.path("server")).status().unwrap();
+    };
+    install(1);
+    lab.write("scenario.json", &scenario(lab.path("server").to_str().unwrap()));
+    let said = lab.run(&["run", "scenario.json"]);
+    install(2);
+    let replayed = lab.run(&["replay", said.row("reproducer")]);
+    let all = replayed.out + &replayed.err;
+    assert!(all.contains("server 1 (") && all.contains("server 2 ("), "{all}");
 }
 
 /// What a program draws from the processor itself, the seed cannot decide.
@@ -78,10 +153,8 @@ fn the_first_system_call_that_differs_is_named() {
     let lab = Sandbox::new();
     let source = "#include <immintrin.h>\n#include <stdio.h>\n#include <unistd.h>\nint main(void) {\n  unsigned long long drawn = 0;\n  \
                   _rdrand64_step(&drawn);\n  printf(\"%llx\\n\", drawn);\n  fflush(stdout);\n  for (;;) pause();\n}\n";
-    lab.write("draws.c", source);
-    let compiled = Command::new("cc").args(["-mrdrnd", "-o"]).arg(lab.path("draws")).arg(lab.path("draws.c")).status();
-    if !compiled.is_ok_and(|status| status.success()) {
-        return println!("skipped: there is no C compiler");
+    if !compile(&lab, "draws", source, &["-mrdrnd"]) {
+        return;
     }
     lab.write("scenario.json", &scenario(lab.path("draws").to_str().unwrap()));
     let said = lab.run(&["gate", "scenario.json", "--seeds", "1", "--no-shrink", "--no-reports"]);
@@ -134,6 +207,18 @@ fn servers_can_run_different_commands() {
     assert!(lost.code == 1 && lost.out.contains("impossible with a single store"), "{}{}", lost.out, lost.err);
     let own = run("params_of", json!({ "server": { "command": "no-such-program" } }));
     assert!(own.code == 2 && own.err.contains("no-such-program is not installed"), "{}{}", own.out, own.err);
+}
+
+#[test]
+fn an_upgrade_brings_other_files() {
+    let lab = Sandbox::new();
+    let mut scenario: serde_json::Value = serde_json::from_str(&scenario("sh /root/start")).unwrap();
+    scenario["params"]["files"] = json!({ "/root/start": "sleep 1000" });
+    let params = json!({ "files": { "/root/start": "exit 7" } });
+    scenario["faults"]["upgrade"] = json!({ "every": "100ms", "down": "10ms", "params": params });
+    lab.write("scenario.json", &scenario.to_string());
+    let said = lab.run(&["run", "scenario.json"]);
+    assert!(said.out.contains("sh has ended with code 7"), "{}{}", said.out, said.err);
 }
 
 /// A program that ends is a node that refuses to run, and says why.
@@ -204,20 +289,21 @@ fn descendants(process: u32) -> Vec<u32> {
 #[test]
 fn nothing_is_left_of_a_killed_campaign() {
     let lab = Sandbox::new();
-    lab.write("scenario.json", &scenario("sleep 1000000"));
-    let mut command = lab.command(&["gate", "scenario.json", "--seeds", "1000000", "--no-shrink", "--no-reports"]);
-    let mut campaign = command.spawn().unwrap();
+    // It computes for seconds, and has a child that waits.
+    lab.write("scenario.json", &scenario("sh -c 'sleep 1000000 & sleep 1; while :; do :; done'"));
+    let mut campaign = lab.command(&["gate", "scenario.json", "--seeds", "1", "--no-shrink"]).spawn().unwrap();
     let deadline = Instant::now() + Duration::from_secs(60);
+    let command = |process: &u32| std::fs::read(format!("/proc/{process}/cmdline")).unwrap_or_default();
     let started = loop {
         let started = descendants(campaign.id());
-        if !started.is_empty() {
+        if started.iter().map(command).any(|command| command == b"sleep\x001000000\0") {
             break started;
         }
         assert!(Instant::now() < deadline, "a program was started");
     };
     campaign.kill().unwrap();
     campaign.wait().unwrap();
-    while started.iter().any(|process| Path::new(&format!("/proc/{process}")).exists()) {
+    while started.iter().any(|process| !command(process).is_empty()) {
         assert!(Instant::now() < deadline, "the programs end with the campaign");
         thread::sleep(Duration::from_millis(10));
     }
@@ -281,6 +367,10 @@ fn a_server_in_another_language_is_asked_by_http() {
     let said = lab.run(&["run", "scenario.json"]);
     assert_eq!(said.code, 2, "{}{}", said.out, said.err);
     assert!(said.err.contains("clients ask port 81, but the program listens on 80"), "{}", said.err);
+    scenario["params"]["files"]["/root/server.py"] = STORE.replace(r#"("", 80)"#, r#"("127.0.0.1", 81)"#).into();
+    lab.write("scenario.json", &scenario.to_string());
+    let said = lab.run(&["run", "scenario.json"]);
+    assert!(said.code == 2 && said.err.contains("127.0.0.1:81, which no client reaches"), "{}", said.err);
 }
 
 /// A program that writes to a file without syncing it, and ends once the disk was full and has room again.

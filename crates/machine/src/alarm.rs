@@ -5,6 +5,9 @@ use seedstorm_model::process::{Io, Process};
 
 use crate::net::{Segment, Sockets};
 
+/// How long it takes until a node's code sees what it has sent to itself, in nanoseconds.
+const LOOPBACK: u64 = 20_000;
+
 /// The only timer of a node, which stands for all that its code waits for.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Alarm {
@@ -18,7 +21,7 @@ impl Alarm {
     }
 
     /// Sends what the sockets have to send. `timer` then fires when a segment has to be sent again, or when the node's
-    /// code goes on by itself.
+    /// code goes on by itself. What a node sends to itself does not meet the network and its faults.
     pub fn end_turn<P: Process<Msg = Segment>>(
         &mut self,
         sockets: &mut Sockets,
@@ -26,10 +29,19 @@ impl Alarm {
         timer: P::Timer,
         io: &mut Io<'_, P>,
     ) {
-        for (to, segment) in sockets.take_sent() {
-            io.send(to, segment);
+        let (mut sent, mut hears_at) = (sockets.take_sent(), None);
+        while !sent.is_empty() {
+            for (to, segment) in sent {
+                if to == io.me() {
+                    sockets.receive(to, segment, || io.choose(u64::MAX));
+                    hears_at = Some(io.now().0 + LOOPBACK);
+                } else {
+                    io.send(to, segment);
+                }
+            }
+            sent = sockets.take_sent();
         }
-        let next = wakes_at.into_iter().chain(sockets.resend_at()).min();
+        let next = wakes_at.into_iter().chain(hears_at).chain(sockets.resend_at()).min();
         if next != self.armed {
             self.armed = next;
             match next {

@@ -1,8 +1,8 @@
 //! The disk of a node. The operating system keeps changes in memory until they are synced, so a power failure loses a
 //! part of them: of each file some of the last changes to its data, and some of the last changes to names.
 //!
-//! Changes to names and permissions become durable in their order. A sync of a folder covers all of them, and a sync of
-//! a file those up to the last one that has given it a name or its permissions.
+//! Changes to names and permissions become durable in their order, as in the journal of ext4. A sync covers those up to
+//! the last one that has given the file a name or its permissions, or, for a folder, that has changed a name in it.
 
 mod calls;
 mod change;
@@ -56,14 +56,18 @@ impl Debug for Files {
 }
 
 impl Files {
-    /// Whether this change has given a file a name or its permissions.
+    /// Whether this change has given a file a name or its permissions, or has changed a name in this folder.
     fn is_about(&self, change: &Change, file: FileId) -> bool {
+        let holds = |path: &str| self.seen.at(folder_of(path)) == Some(file);
         match change {
-            Change::Create { file: it, .. } | Change::Link { file: it, .. } | Change::SetMode { file: it, .. } => {
-                *it == file
+            Change::Create { path, file: it, .. } | Change::Link { path, file: it, .. } => *it == file || holds(path),
+            Change::SetMode { file: it, .. } => *it == file,
+            Change::SetTimes { file: it, .. } => *it == file && self.seen.is_folder(file),
+            Change::Remove { path, .. } => holds(path),
+            Change::Rename { from, to, .. } => {
+                holds(from) || holds(to) || self.seen.names_of(file).any(|path| is_in(path, to))
             }
-            Change::Rename { to, .. } => self.seen.names_of(file).any(|path| is_in(path, to)),
-            _ => false,
+            Change::Write { .. } | Change::SetLength { .. } | Change::Sync { .. } => false,
         }
     }
 }
@@ -201,6 +205,23 @@ mod tests {
         };
         assert_eq!([kept(0, 511), kept(0, 999), kept(0, 1_000)], [0, 512, 1_000]);
         assert_eq!([kept(500, 11), kept(500, 12), kept(500, 600)], [0, 12, 524]);
+    }
+
+    #[test]
+    fn a_sync_of_the_wrong_folder_covers_nothing() {
+        let folder = |path: &str, file| Change::Create {
+            path: path.to_owned(),
+            file,
+            kind: FileKind::Folder,
+            mode: 0o755,
+            time: 1,
+        };
+        let sync = |file| Change::Sync { file: Some(file) };
+        let left = |synced| {
+            after_power_failure([folder("/a", 1), folder("/b", 2), sync(0), create("/a/log", 3), sync(synced)])
+        };
+        assert_eq!([left(0), left(2)], [["/a", "/b"]; 2]);
+        assert_eq!(left(1), ["/a", "/a/log", "/b"]);
     }
 
     #[test]

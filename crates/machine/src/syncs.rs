@@ -8,17 +8,20 @@ use seedstorm_model::process::{DiskError, WriteId};
 /// After which time a process is started again that has ended because of a bad disk, as service managers do it.
 pub const RESTARTS_AFTER: u64 = 1_000_000_000;
 
+/// For how long after an error of the disk a process may end because of it.
+const EXCUSES_FOR: u64 = 5_000_000_000;
+
 /// The syncs of a machine. Each has a `T` that learns the result.
 #[derive(Debug)]
 pub struct Syncs<T> {
     waiting: VecDeque<(WriteId, T)>,
-    /// Whether the disk has failed, and has not worked since. A process may end because of that.
-    pub has_failed: bool,
+    /// When the disk has failed last, unless a sync has worked since.
+    failed_at: Option<u64>,
 }
 
 impl<T> Default for Syncs<T> {
     fn default() -> Self {
-        Self { waiting: VecDeque::new(), has_failed: false }
+        Self { waiting: VecDeque::new(), failed_at: None }
     }
 }
 
@@ -31,13 +34,24 @@ impl<T> Syncs<T> {
     /// The disk has finished all writes up to this one. Returns the syncs among them.
     pub fn finish(&mut self, upto: WriteId) -> Vec<T> {
         let count = self.waiting.partition_point(|(write, _)| *write <= upto);
-        self.has_failed &= count == 0;
+        self.failed_at.take_if(|_| count > 0);
         self.waiting.drain(..count).map(|(_, sync)| sync).collect()
     }
 
+    /// The disk has refused data.
+    pub fn refuse(&mut self, now: u64) {
+        self.failed_at = Some(now);
+    }
+
+    /// Whether a process that ends now may do so because of the disk.
+    #[must_use]
+    pub fn excuses(&self, now: u64) -> bool {
+        self.failed_at.is_some_and(|at| now <= at + EXCUSES_FOR)
+    }
+
     /// A write has failed. Returns its sync, and the error as a number of `errno`.
-    pub fn fail(&mut self, failed: WriteId, error: DiskError) -> Option<(T, c_int)> {
-        self.has_failed = true;
+    pub fn fail(&mut self, failed: WriteId, error: DiskError, now: u64) -> Option<(T, c_int)> {
+        self.refuse(now);
         let at = self.waiting.iter().position(|(write, _)| *write == failed)?;
         let (_, sync) = self.waiting.remove(at)?;
         Some((sync, if error == DiskError::Full { ENOSPC } else { EIO }))

@@ -194,7 +194,8 @@ pub trait Process: Sized + Debug + 'static {
     /// [`last_messages`](Process::last_messages) and [`answer_for_dead`](Process::answer_for_dead).
     const OUTLIVED_BY_MACHINE: bool = false;
 
-    /// The process is killed. Returns what its operating system then sends, such as the ends of its connections.
+    /// The process is killed. Returns what its operating system then sends, such as the ends of its connections. For
+    /// about three minutes, each message is sent again until it has arrived.
     fn last_messages(&mut self) -> Vec<(NodeId, Self::Msg)> {
         Vec::new()
     }

@@ -35,7 +35,7 @@ pub enum Timer {
 
 enum Role {
     Clients(Box<Surroundings>, Requests),
-    Server(Server),
+    Server(Box<Server>),
 }
 
 impl Role {
@@ -91,7 +91,7 @@ impl Process for Node {
         } else {
             let program = settings.program(me, layout);
             let program = program.unwrap_or_else(|why| give_up(ScenarioError::new("params", why.message)));
-            Role::Server(Server::boot(program, hosts, disk, io))
+            Role::Server(Box::new(Server::boot(program, hosts, disk, io)))
         };
         let mut node = Self { role, alarm: Alarm::default() };
         node.turn(io);
@@ -141,7 +141,7 @@ impl Process for Node {
 
     fn on_sync_failed(&mut self, failed: WriteId, error: DiskError, io: &mut Io<'_, Self>) {
         if let Role::Server(server) = &mut self.role {
-            server.sync_failed(failed, error);
+            server.sync_failed(failed, error, io.now().0);
         }
         self.turn(io);
     }

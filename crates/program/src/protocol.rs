@@ -1,5 +1,8 @@
 //! Clusters of programs as a protocol of seedstorm.
 
+use std::collections::BTreeSet;
+use std::path::Path;
+
 use seedstorm_base::ids::NodeSet;
 use seedstorm_base::rng::{Digest, RandomSource, Seeds};
 use seedstorm_base::time::{Span, Time};
@@ -13,6 +16,7 @@ use seedstorm_model::property::{ClusterView, PropertyInfo};
 use seedstorm_model::protocol::{HealedTiming, ParamError, Protocol, ProtocolInfo, Setup};
 use seedstorm_protocols::kv;
 use seedstorm_protocols::kv::check::Linearizable;
+use seedstorm_supervisor::Command;
 use serde_json::Value;
 
 use crate::node::{Config, Node};
@@ -100,6 +104,19 @@ impl Programs {
     }
 }
 
+/// The command of the servers, and those of single nodes and of upgrades.
+fn commands(scenario: &Scenario) -> Vec<Command> {
+    let command = |changed: &Params| {
+        let layout = scenario.nodes.layout(AnyProgram::GROUPS).ok()?;
+        let mut params = scenario.params.clone();
+        params.extend(changed.clone());
+        let settings: Settings = parse_settings(&Value::Object(params), "params").ok()?;
+        Some(settings.program(*servers(&layout).first()?, &layout).ok()?.command)
+    };
+    let upgrades = scenario.faults.upgrade.iter().map(|upgrade| &upgrade.params);
+    [&Params::new()].into_iter().chain(scenario.params_of.values()).chain(upgrades).filter_map(command).collect()
+}
+
 /// Runs a plan twice more, and finds the first system call that differs.
 fn first_call(scenario: &Scenario, plan: &FaultPlan) -> Option<FirstDifference> {
     let run = || _ = Programs::typed().run(scenario, plan.clone(), RunOptions::default());
@@ -134,25 +151,20 @@ impl Runner for Programs {
         50
     }
 
-    /// Looks for the programs of all nodes, also for those that upgrades start.
     fn missing(&self, scenario: &Scenario) -> Option<String> {
-        let layout = scenario.nodes.layout(AnyProgram::GROUPS).ok()?;
-        let first = *servers(&layout).first()?;
-        let upgrades = scenario.faults.upgrade.iter().map(|upgrade| &upgrade.params);
-        let mut others = scenario.params_of.values().chain(upgrades);
-        let missing = |changed: &Params| {
-            let mut params = scenario.params.clone();
-            params.extend(changed.clone());
-            let settings: Settings = parse_settings(&Value::Object(params), "params").ok()?;
-            settings.program(first, &layout).ok()?.command.find().err().map(|why| why.to_string())
-        };
-        missing(&Params::new()).or_else(|| others.find_map(missing))
+        commands(scenario).iter().find_map(|command| {
+            let absent = command.read_only.iter().find(|path| !Path::new(path).exists());
+            let absent = absent.map(|path| format!("there is no {path}, which \"read_only\" names"));
+            command.find().err().map(|why| why.to_string()).or(absent)
+        })
     }
 
     fn installed(&self, scenario: &Scenario) -> Option<String> {
-        let settings: Settings = parse_settings(&Value::Object(scenario.params.clone()), "params").ok()?;
-        let layout = scenario.nodes.layout(AnyProgram::GROUPS).ok()?;
-        version_of(&settings.program(*servers(&layout).first()?, &layout).ok()?.command)
+        let mut commands = commands(scenario);
+        let mut known = BTreeSet::new();
+        commands.retain(|command| known.insert(command.program.clone()));
+        let versions: Vec<String> = commands.iter().filter_map(version_of).collect();
+        (!versions.is_empty()).then(|| versions.join("; "))
     }
 
     fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {

@@ -41,7 +41,7 @@ impl Program {
     /// A program with its arguments. It sees two processors.
     pub fn new<T: Into<String>>(program: impl Into<String>, args: impl IntoIterator<Item = T>) -> Self {
         let args = args.into_iter().map(Into::into).collect();
-        let command = Command { program: program.into(), args, env: Vec::new() };
+        let command = Command { program: program.into(), args, ..Command::default() };
         Self { command, files: Vec::new(), processors: PROCESSORS, port: None }
     }
 
@@ -56,6 +56,13 @@ impl Program {
     #[must_use]
     pub fn file(mut self, path: impl Into<String>, text: impl Into<String>) -> Self {
         self.files.push((path.into(), text.into()));
+        self
+    }
+
+    /// Lets it read a real file or folder, by its absolute path, as it reads the installed system.
+    #[must_use]
+    pub fn read_only(mut self, path: impl Into<String>) -> Self {
+        self.command.read_only.push(path.into());
         self
     }
 
@@ -135,13 +142,14 @@ impl Server {
             wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| end_run(unknown));
             *io.points() = std::mem::take(&mut self.machine.world.points);
             self.ended = self.machine.ended();
+            self.check_libraries();
         }
         self.check_port(now);
         if std::mem::take(&mut self.machine.world.has_refused_write) {
-            self.syncs.has_failed = true;
+            self.syncs.refuse(now);
             io.write_refused();
         }
-        if self.ended.is_some() && self.syncs.has_failed {
+        if self.ended.is_some() && self.syncs.excuses(now) {
             self.restarts_at = Some(now + RESTARTS_AFTER);
             (wakes_at, self.ended) = (self.restarts_at, None);
         }
@@ -164,19 +172,39 @@ impl Server {
     /// Ends the run if the program listens elsewhere, because clients would get no answer.
     fn check_port(&mut self, now: u64) {
         let Some((by, port)) = self.listens_by.zip(self.program.port) else { return };
-        let ports: Vec<u16> = self.sockets().listened().collect();
-        if ports.contains(&port) {
+        let ports: Vec<(u16, bool)> = self.sockets().listened().collect();
+        if ports.contains(&(port, true)) {
             self.listens_by = None;
+        } else if now > by && ports.contains(&(port, false)) {
+            end_run(format!(
+                "the program listens on 127.0.0.1:{port}, which no client reaches: let it listen on {{address}} or 0.0.0.0"
+            ));
         } else if now > by && !ports.is_empty() {
-            let ports = ports.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+            let ports = ports.iter().map(|(port, _)| port.to_string()).collect::<Vec<_>>().join(", ");
             end_run(format!(
                 "clients ask port {port}, but the program listens on {ports}: change \"port\" or the command"
             ));
         }
     }
 
+    /// Ends the run if the program has never begun, which is no fault of its own.
+    fn check_libraries(&self) {
+        // What the loader of glibc says.
+        const LACKS: &str = ": error while loading shared libraries: ";
+        let printed = self.ended.as_ref().map(|_| self.printed()).unwrap_or_default();
+        if let Some((program, why)) = printed.lines().last().and_then(|line| line.split_once(LACKS)) {
+            let library = why.split(':').next().unwrap_or_default();
+            end_run(format!(
+                "{program} needs the library {library}; install it, or name its folder under \"read_only\" and in \
+                 LD_LIBRARY_PATH"
+            ));
+        }
+    }
+
     /// Starts the program again, on the same machine.
     fn restart<P: Process>(&mut self, io: &Io<'_, P>) {
+        // Children may have outlived it, with their sockets.
+        self.machine.kill();
         let empty = Surroundings::new((io.me(), 0), 0, Tree::default());
         let surroundings = std::mem::replace(&mut self.machine.world, empty);
         self.machine = start(&self.program, surroundings);
@@ -191,8 +219,8 @@ impl Server {
     }
 
     /// A write has failed. The program gets an error for it.
-    pub fn sync_failed(&mut self, failed: WriteId, error: DiskError) {
-        if let Some((sync, error)) = self.syncs.fail(failed, error) {
+    pub fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
+        if let Some((sync, error)) = self.syncs.fail(failed, error, now) {
             self.machine.world.end_sync(sync, error);
         }
     }

@@ -55,6 +55,10 @@ pub struct Settings {
     #[serde(deserialize_with = "texts")]
     #[cfg_attr(feature = "schema", schemars(with = "BTreeMap<String, Parts>"))]
     pub files: BTreeMap<String, String>,
+    /// Real files and folders that servers can read besides the installed system, such as one with scripts or archives,
+    /// by their absolute paths.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub read_only: Vec<String>,
     /// More names of each server, besides `server0`, `server1` and so on. In them, `{index}` is its number; a name
     /// without it stands for all servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -80,6 +84,7 @@ impl Default for Settings {
             command: String::new(),
             env: BTreeMap::new(),
             files: BTreeMap::new(),
+            read_only: Vec::new(),
             names: Vec::new(),
             client: ClientKind::default(),
             port: 0,
@@ -151,8 +156,13 @@ impl Settings {
             return Err(ParamError::new("command", message));
         };
         let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));
-        let command =
-            Command { program: program.clone(), args: args.to_vec(), env: env.collect::<Result<_, ParamError>>()? };
+        let env = env.collect::<Result<_, ParamError>>()?;
+        let is_plain = |path: &str| path.starts_with('/') && path != "/" && path.split('/').all(|part| part != "..");
+        if let Some(path) = self.read_only.iter().find(|path| !is_plain(path)) {
+            let message = format!("{path:?} must be an absolute path below the root, such as \"/home/me/app\"");
+            return Err(ParamError::new("read_only", message));
+        }
+        let command = Command { program: program.clone(), args: args.to_vec(), env, read_only: self.read_only.clone() };
         let files = self.files.iter().map(|(path, text)| {
             let field = format!("files.{path}");
             if !path.starts_with('/') || path.ends_with('/') {

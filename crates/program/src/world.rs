@@ -98,10 +98,14 @@ impl Surroundings {
         self.synced.insert(sync, result);
     }
 
-    /// Puts a file on the disk, unless there is one.
+    /// Puts a file on the disk. One that is there stays if a program has changed it, or if it has this text.
     pub(crate) fn provide(&mut self, path: &str, text: &str) {
-        if self.files.at(path).is_some() {
-            return;
+        if let Some(file) = self.files.at(path) {
+            let is_untouched = self.files.status(file).is_ok_and(|status| status.times.modified == INSTALLED_AT);
+            if !is_untouched || self.files.data.get(&file).is_none_or(|data| data.written() == text.as_bytes()) {
+                return;
+            }
+            self.change(Change::Remove { path: path.to_owned(), time: INSTALLED_AT });
         }
         for (end, _) in path.match_indices('/').skip(1) {
             if self.files.at(&path[..end]).is_none() {

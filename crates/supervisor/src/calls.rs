@@ -8,8 +8,10 @@ mod info;
 mod links;
 mod mapped;
 mod names;
+mod pairs;
 mod paths;
 mod process;
+mod shared;
 mod signals;
 mod sockets;
 mod status;
@@ -100,7 +102,7 @@ impl<W: World> Machine<W> {
         let (id, args) = (*id, [r.rdi, r.rsi, r.rdx, r.r10]);
         let number = r.orig_rax;
         if self.world.records_calls() {
-            let program = self.processes[*process].program.rsplit('/').next().unwrap_or_default();
+            let program = self.processes[*process].name();
             let name = Sysno::new(number as usize).map_or("?", |number| number.name());
             let args = args.map(|arg| format!("{arg:x}")).join(", ");
             let result = result.map_or_else(String::new, |result| format!(" = {result}"));
@@ -110,8 +112,9 @@ impl<W: World> Machine<W> {
         words.into_iter().chain(args).for_each(|word| self.fold(word));
     }
 
-    /// Notes data that a thread has read or written.
+    /// Notes data that a thread has read or written. Each byte takes a nanosecond, so a flood ends its turn, too.
     fn note_data(&mut self, thread: usize, what: &str, bytes: &[u8]) {
+        self.now += bytes.len() as u64;
         if self.world.records_calls() {
             let id = self.threads[thread].id;
             let shown = bytes[..bytes.len().min(80)].escape_ascii();

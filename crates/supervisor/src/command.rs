@@ -11,14 +11,16 @@ use crate::guest::{self, Failure, Stop};
 use crate::seat::Seat;
 
 /// A program with its arguments and environment.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Command {
     /// Its name, or its path.
     pub program: String,
     /// The arguments behind the name.
     pub args: Vec<String>,
-    /// `NAME=VALUE`, in addition to what every program gets.
+    /// `NAME=VALUE`, in addition to what every program gets, or instead.
     pub env: Vec<String>,
+    /// Real files and folders that it can read besides the installed system, by their absolute paths.
+    pub read_only: Vec<String>,
 }
 
 /// Why a program can't run here.
@@ -41,12 +43,14 @@ impl fmt::Display for StartError {
         match self {
             Self::Missing(name) if name.contains('/') => write!(f, "there is no program {name}"),
             Self::Missing(name) => write!(f, "{name} is not installed; install it, or name its path"),
-            Self::Foreign(path) => write!(f, "{} is no program for 64-bit x86 Linux", path.display()),
+            Self::Foreign(path) => {
+                write!(f, "{} is no program for 64-bit x86 Linux; install a build for that", path.display())
+            }
             Self::ZeroByte => write!(f, "a command must not contain zero bytes"),
             Self::Forbidden => write!(
                 f,
-                "this system forbids to trace programs; in a container, allow ptrace (docker run --cap-add SYS_PTRACE), \
-                 and set /proc/sys/kernel/yama/ptrace_scope to at most 2"
+                "this system forbids to trace programs or to fix their addresses; in a container, allow both (docker run \
+                 --security-opt seccomp=unconfined), and set /proc/sys/kernel/yama/ptrace_scope to at most 1"
             ),
             Self::Refused(path, reason) => write!(f, "{} does not start: {reason}", path.display()),
         }
@@ -75,7 +79,11 @@ impl Command {
             folders.map(|folder| folder.join(name)).find(|path| is_program(path))
         };
         let found = found.ok_or_else(|| StartError::Missing(self.program.clone()))?;
-        let found = std::path::absolute(&found).unwrap_or(found);
+        // Without `..`, but with its own name: some programs are links, and do what their name says.
+        let absolute = std::path::absolute(&found).unwrap_or(found);
+        let folder = absolute.parent().and_then(|folder| folder.canonicalize().ok());
+        let found =
+            folder.zip(absolute.file_name()).map_or_else(|| absolute.clone(), |(folder, name)| folder.join(name));
         let mut start = [0; 20];
         // A shorter file is no program either.
         let _ = File::open(&found).and_then(|mut file| file.read(&mut start));
@@ -114,7 +122,9 @@ impl Command {
         let args =
             std::iter::once(&self.program).chain(&self.args).map(|arg| text(arg)).collect::<Result<Vec<_>, _>>()?;
         let always = ["PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/root", "LANG=C", "TZ=UTC"];
-        let env = always.into_iter().chain(self.env.iter().map(String::as_str));
+        let name = |variable: &str| variable.split('=').next().map(str::to_owned);
+        let is_kept = |usual: &&str| self.env.iter().all(|own| name(own) != name(usual));
+        let env = always.into_iter().filter(is_kept).chain(self.env.iter().map(String::as_str));
         let env = env.map(text).collect::<Result<Vec<_>, _>>()?;
         let program = text(&path.to_string_lossy())?;
         match guest::start(&program, &args, &env) {

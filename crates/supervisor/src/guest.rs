@@ -240,6 +240,22 @@ pub(crate) fn blocked_signals(thread: pid_t) -> u64 {
     mask
 }
 
+/// What a thread is told about a signal: a `siginfo_t`.
+pub(crate) type SignalInfo = [u8; 128];
+
+/// What a thread that has stopped before a signal will be told about it.
+pub(crate) fn signal_info(thread: pid_t) -> SignalInfo {
+    let mut info = [0; size_of::<SignalInfo>()];
+    // SAFETY: `info` has the size of a `siginfo_t`.
+    unsafe { libc::ptrace(libc::PTRACE_GETSIGINFO, thread, 0, info.as_mut_ptr()) };
+    info
+}
+
+pub(crate) fn set_signal_info(thread: pid_t, info: &SignalInfo) {
+    // SAFETY: as above.
+    unsafe { libc::ptrace(libc::PTRACE_SETSIGINFO, thread, 0, info.as_ptr()) };
+}
+
 /// The signals that wait for a thread until it takes them.
 pub(crate) fn pending_signals(thread: pid_t) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();

@@ -11,6 +11,7 @@
 //! | what a descriptor stands for | `object` |
 //! | clocks that programs read without a system call | `clock` |
 //! | all that is asked of the real kernel | `guest` |
+//! | which real files programs see | `installed` |
 //! | on which processor a run stays | `seat` |
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -20,6 +21,7 @@ mod calls;
 mod clock;
 mod command;
 mod guest;
+mod installed;
 mod machine;
 mod object;
 mod seat;

@@ -12,7 +12,7 @@ mod spin;
 mod thread;
 
 pub(crate) use exec::USER;
-pub(crate) use thread::{Answer, Descriptor, Next, Process, State, Thread, Wait};
+pub(crate) use thread::{Alarm, Answer, Descriptor, Next, Process, Shared, State, Thread, Wait};
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -25,6 +25,7 @@ use seedstorm_machine::files::{FileId, UMASK};
 use crate::clock::Clock;
 use crate::command::{Command, StartError};
 use crate::guest;
+use crate::installed::Installed;
 use crate::object::{Kind, Object};
 use crate::seat::Seat;
 use crate::world::World;
@@ -40,7 +41,7 @@ const SLICE: u64 = 10_000_000;
 pub(crate) enum Event {
     Timeout { thread: usize, wait: u64 },
     Timer { object: usize, set: u64 },
-    Alarm { process: usize, set: u64, every: u64 },
+    Alarm { process: usize, set: u64 },
 }
 
 /// What the clocks of a machine show, in nanoseconds.
@@ -57,7 +58,10 @@ pub struct Machine<W: World> {
     /// What its programs see of the world.
     pub world: W,
     pub(crate) now: u64,
+    /// When the current turn ends at the latest.
+    turn_ends: u64,
     pub(crate) clock: Clock,
+    pub(crate) installed: Installed,
     pub(crate) processes: Vec<Process>,
     pub(crate) threads: Vec<Thread>,
     /// The descriptors of each table.
@@ -70,8 +74,10 @@ pub struct Machine<W: World> {
     /// What programs have got in place of installed files, by their paths.
     pub(crate) replacements: BTreeMap<String, File>,
     next_memory: usize,
-    /// Sizes of System V shared memory.
-    pub(crate) shared: Vec<u64>,
+    /// System V shared memory, by its number from 1.
+    pub(crate) shared: Vec<Shared>,
+    /// How many bytes its programs have printed.
+    pub(crate) printed: u64,
     next_id: u32,
     pub(crate) ready: Vec<usize>,
     /// Threads that could run, but have lost their processor until all others wait.
@@ -117,7 +123,9 @@ impl<W: World> Machine<W> {
         let mut machine = Self {
             world,
             now: 0,
+            turn_ends: 0,
             clock: Clock::new(),
+            installed: Installed::new(&program, &command.read_only),
             processes: Vec::new(),
             threads: Vec::new(),
             tables: Vec::new(),
@@ -127,6 +135,7 @@ impl<W: World> Machine<W> {
             replacements: BTreeMap::new(),
             next_memory: 0,
             shared: Vec::new(),
+            printed: 0,
             next_id: 100,
             ready: Vec::new(),
             away: Vec::new(),
@@ -164,11 +173,13 @@ impl<W: World> Machine<W> {
             threads: Vec::new(),
             handlers: [0; 65],
             restarts: [false; 65],
+            senders: [0; 65],
+            limits: BTreeMap::new(),
             patience: 0,
             folder: "/root".to_owned(),
             umask: UMASK,
             program,
-            alarms: 0,
+            alarm: Alarm::default(),
             ended: None,
             is_reaped: false,
         });
@@ -210,7 +221,7 @@ impl<W: World> Machine<W> {
     }
 
     fn run_threads(&mut self) -> Result<Option<u64>, String> {
-        let end = self.now + SLICE;
+        self.turn_ends = self.now + SLICE;
         loop {
             while let Some(&Reverse((time, _, event))) = self.events.peek()
                 && time <= self.now
@@ -224,9 +235,13 @@ impl<W: World> Machine<W> {
                 self.busy_since = None;
                 break;
             }
-            if self.now > end {
+            if self.now > self.turn_ends {
                 if self.now - *self.busy_since.get_or_insert(self.now) > BUSY {
-                    return Err("the program works without ever waiting, which never ends in virtual time".to_owned());
+                    return Err(format!(
+                        "{} works without ever waiting, which never ends in virtual time; turn off its busy polling, \
+                         or look for an endless loop",
+                        self.processes[self.threads[self.ready[0]].process].name()
+                    ));
                 }
                 return Ok(Some(self.now));
             }
@@ -296,7 +311,7 @@ impl<W: World> Machine<W> {
                 }
             }
             Event::Timer { object, set } => self.expire(object, set),
-            Event::Alarm { process, set, every } => self.ring(process, set, every),
+            Event::Alarm { process, set } => self.ring(process, set),
         }
     }
 
@@ -327,7 +342,7 @@ impl<W: World> Machine<W> {
             written: 0,
             restarts: false,
             has_waited: false,
-            awaits: 0,
+            awaits: None,
             is_signalled: false,
             spins_at: None,
         };
@@ -364,6 +379,7 @@ impl<W: World> Machine<W> {
         self.returns_after = self.returns_after.saturating_sub(1);
         let comes_back = !self.away.is_empty() && self.returns_after == 0;
         is_due
+            || self.now > self.turn_ends
             || comes_back
             || self.looks_again()
             || (!self.ready.is_empty() && self.world.random().is_multiple_of(SWITCH))

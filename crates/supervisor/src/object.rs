@@ -16,13 +16,43 @@ pub(crate) struct Watch {
     pub(crate) told: Option<u64>,
 }
 
+/// What two ends have between them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Channel {
+    Pipe,
+    /// A pair of sockets of this type.
+    Sockets(i32),
+}
+
+impl Channel {
+    /// Whether each read returns what one write has sent.
+    pub(crate) fn has_messages(self) -> bool {
+        !matches!(self, Self::Pipe | Self::Sockets(libc::SOCK_STREAM))
+    }
+}
+
 /// One end of a pipe or of a pair of sockets. What arrives is in `inbox`.
 #[derive(Debug)]
 pub(crate) struct Pipe {
+    pub(crate) channel: Channel,
     pub(crate) peer: usize,
     pub(crate) inbox: VecDeque<u8>,
+    /// The lengths of the messages in the inbox, if the channel has messages.
+    pub(crate) lengths: VecDeque<usize>,
     pub(crate) can_write: bool,
+    /// Whether nothing more will arrive.
     pub(crate) has_end: bool,
+}
+
+impl Pipe {
+    /// How many bytes can be read at once.
+    pub(crate) fn unread(&self) -> usize {
+        self.lengths.front().copied().unwrap_or(self.inbox.len())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.inbox.is_empty() && self.lengths.is_empty()
+    }
 }
 
 /// An open file of the machine.
@@ -62,6 +92,8 @@ pub(crate) enum Kind {
         position: usize,
     },
     Random,
+    /// `/dev/zero`.
+    Zeros,
     /// A socket of the machine.
     Socket,
     /// A socket that asks about the network, with the answers that wait.

@@ -14,7 +14,9 @@ use crate::sim::host::{self, Host, Inside};
 use crate::sim::process;
 
 /// What tokio's panic says if a library calls `block_in_place` on the runtime of a node.
-pub(super) const NEEDS_THREADS: &str = "can call blocking only when running on the multi-threaded runtime";
+const NEEDS_THREADS: &str = "can call blocking only when running on the multi-threaded runtime";
+/// What it says if a task calls `block_on`.
+const IS_NESTED: &str = "Cannot start a runtime from within a runtime";
 
 /// The main function of a thread, with its argument.
 pub(super) type Start = (extern "C" fn(*mut c_void) -> *mut c_void, *mut c_void);
@@ -23,6 +25,8 @@ pub(super) type Start = (extern "C" fn(*mut c_void) -> *mut c_void, *mut c_void)
 #[derive(Default)]
 pub(crate) struct Pool {
     is_asking: Cell<bool>,
+    /// Whether a task is in [`block_in_place`].
+    is_in_place: Cell<bool>,
     waiting: RefCell<Vec<Start>>,
 }
 
@@ -35,6 +39,14 @@ impl Pool {
             host::with(|host| host.pool.is_asking.set(true));
             "blocking".to_owned()
         })
+    }
+
+    /// What a service has done, if tokio panics with this message only because the node has one thread.
+    pub(super) fn lacks_threads(&self, message: &str) -> Option<&'static str> {
+        if message.contains(NEEDS_THREADS) {
+            return Some("calls tokio's own `block_in_place`");
+        }
+        (self.is_in_place.take() && message.contains(IS_NESTED)).then_some("calls `block_on` in `block_in_place`")
     }
 
     /// Keeps a new thread for later, if it is the one that the runtime has announced.
@@ -70,5 +82,10 @@ pub(super) fn run_thread(host: &Rc<Host>, is_idle: bool) -> bool {
 /// As tokio's `block_in_place`. On a node that shares its process, `act` may compute, but not wait.
 #[track_caller]
 pub fn block_in_place<F: FnOnce() -> R, R>(act: F) -> R {
-    if host::with(|_| ()).is_some() { act() } else { tokio::task::block_in_place(act) }
+    let Some(before) = host::with(|host| host.pool.is_in_place.replace(true)) else {
+        return tokio::task::block_in_place(act);
+    };
+    let result = act();
+    host::with(|host| host.pool.is_in_place.set(before));
+    result
 }

@@ -18,8 +18,8 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Sockets;
 
 use crate::report::View;
-use crate::sim::blocking::{NEEDS_THREADS, Pool};
-use crate::sim::fs::{Writes, end_writes};
+use crate::sim::blocking::Pool;
+use crate::sim::fs::Writes;
 use crate::sim::node::{Config, Fact};
 use crate::sim::os::refusals::{IN_PROCESSES, refuse};
 use crate::sim::process;
@@ -220,7 +220,6 @@ impl Host {
     }
 
     pub(crate) fn take_changes(&self) -> Vec<(Change, Option<Arc<Signal>>)> {
-        end_writes(self);
         self.changes.take()
     }
 
@@ -251,8 +250,8 @@ fn record_panics() {
     panic::set_hook(Box::new(move |info| {
         if let Some(me) = with(|host| host.me) {
             let [place, message] = panic_text(info);
-            if message.contains(NEEDS_THREADS) {
-                refuse::<()>(|| "calls tokio's own `block_in_place`, which needs threads".to_owned(), IN_PROCESSES);
+            if let Some(what) = with(|host| host.pool.lacks_threads(&message)).flatten() {
+                refuse::<()>(|| format!("{what}, which needs threads"), IN_PROCESSES);
             }
             if cfg!(panic = "abort") {
                 let message = message.lines().next().unwrap_or_default();

@@ -56,8 +56,8 @@ impl Resident for Installed {
         true
     }
 
-    fn sync_failed(&mut self, failed: WriteId, error: DiskError) {
-        self.0.sync_failed(failed, error);
+    fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
+        self.0.sync_failed(failed, error, now);
     }
 
     fn turn(&mut self, shown: &mut Shown, io: &mut Io<'_, Node>) -> Option<u64> {

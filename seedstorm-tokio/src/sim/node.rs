@@ -100,7 +100,7 @@ pub(crate) trait Resident {
         false
     }
     /// A write has failed.
-    fn sync_failed(&mut self, _failed: WriteId, _error: DiskError) {}
+    fn sync_failed(&mut self, _failed: WriteId, _error: DiskError, _now: u64) {}
     /// Lets it run, and passes on what it has done, except for what its sockets send. Returns when it goes on by
     /// itself.
     fn turn(&mut self, shown: &mut Shown, io: &mut Io<'_, Node>) -> Option<u64>;
@@ -222,7 +222,7 @@ impl Process for Node {
     }
 
     fn on_sync_failed(&mut self, failed: WriteId, error: DiskError, io: &mut Io<'_, Self>) {
-        self.resident.sync_failed(failed, error);
+        self.resident.sync_failed(failed, error, io.now().0);
         self.turn(io);
     }
 

@@ -117,7 +117,7 @@ impl Service {
     /// Runs the [main function](Self::server) of each server in a process of its own, on tokio's runtime with several
     /// threads, as in production. So a server can have threads and blocking code, `std::fs`, storage engines, and
     /// `static`s that no other node sees; the seed decides which thread runs next. It [reports](crate::fact) facts, but
-    /// [shows](crate::show) nothing. Runs take several times as long. This needs 64-bit x86 Linux.
+    /// [shows](crate::show) nothing. Runs take much longer. This needs 64-bit x86 Linux.
     #[cfg(feature = "programs")]
     #[must_use]
     pub fn in_processes(mut self) -> Self {

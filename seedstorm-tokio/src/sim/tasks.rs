@@ -15,6 +15,7 @@ use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use tokio::task::JoinError;
 
 use crate::report::RaftEvent;
+use crate::sim::fs::end_writes;
 use crate::sim::host::{Host, Inside, Signal};
 use crate::sim::node::{Node, Resident, Shown};
 use crate::sim::order::spawn_local;
@@ -134,6 +135,20 @@ impl Tasks {
         }
         process::end_turn();
     }
+
+    /// Tells the disk what has changed in the files.
+    fn pass_on_changes(&mut self, io: &mut Io<'_, Node>) {
+        for (change, sync) in self.host.take_changes() {
+            let write = io.write(change);
+            if let Some(sync) = sync {
+                self.syncs.add(write, sync);
+            }
+        }
+        if self.host.has_refused_write.take() {
+            self.syncs.refuse(io.now().0);
+            io.write_refused();
+        }
+    }
 }
 
 impl Resident for Tasks {
@@ -168,8 +183,8 @@ impl Resident for Tasks {
         true
     }
 
-    fn sync_failed(&mut self, failed: WriteId, error: DiskError) {
-        if let Some((signal, error)) = self.syncs.fail(failed, error) {
+    fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
+        if let Some((signal, error)) = self.syncs.fail(failed, error, now) {
             self.input = Some(Box::new(move || signal.set(error)));
         }
     }
@@ -182,18 +197,10 @@ impl Resident for Tasks {
         self.host.has_full_disk.set(io.disk_is_full());
         self.run(io, shown);
         // First, since a crash in the middle of a turn must not lose what an answer promises.
-        for (change, sync) in self.host.take_changes() {
-            let write = io.write(change);
-            if let Some(sync) = sync {
-                self.syncs.add(write, sync);
-            }
-        }
-        if self.host.has_refused_write.take() {
-            self.syncs.has_failed = true;
-            io.write_refused();
-        }
+        self.pass_on_changes(io);
+        let is_excused = self.syncs.excuses(io.now().0);
         let panic = self.host.take_panic().filter(|_| !self.service.expects_panics);
-        if let Some([place, message]) = panic.as_ref().filter(|_| !self.syncs.has_failed) {
+        if let Some([place, message]) = panic.as_ref().filter(|_| !is_excused) {
             fail(Evidence::new(&format!("panicked at {place}")).node(io.me()).text("message", message.clone()));
         }
         // Before the messages, for the same reason: others must not act on what was never reported.
@@ -204,7 +211,7 @@ impl Resident for Tasks {
             }
         }
         match self.main.take() {
-            ended if self.syncs.has_failed && (ended.is_some() || panic.is_some()) => {
+            ended if is_excused && (ended.is_some() || panic.is_some()) => {
                 self.end();
                 *shown = Shown::new(io.config());
                 self.restarts_at = Some(io.now().0 + RESTARTS_AFTER);
@@ -219,6 +226,9 @@ impl Resident for Tasks {
         for (id, reply) in self.replies.take() {
             io.reply(id, reply);
         }
+        // Writes that no task has waited for come last, so a kill can lose them although an answer has left.
+        end_writes(&self.host);
+        self.pass_on_changes(io);
         if let Some(reason) = self.exit.take() {
             io.refuse(reason);
         }

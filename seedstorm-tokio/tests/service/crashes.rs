@@ -100,6 +100,16 @@ fn a_killed_server_closes_its_connections() {
     assert!(silent.iter().all(|fact| !fact.contains("Ended(98")), "{silent:?}");
 }
 
+#[test]
+fn the_end_of_a_connection_outlasts_a_partition() {
+    let faults = r#""faults": { "timeline": [
+        { "id": "cut", "at": "900ms", "lasts": "2s", "who": [1], "kind": { "partition": { "links": { "cut": [{ "from": [1], "to": [2] }] } } } },
+        { "id": "kill", "at": "1s", "lasts": "15s", "who": [1], "kind": { "kill": {} } } ] }"#;
+    let seen = facts(|| Service::new("test", "watches a connection").server(watch), faults, 1);
+    // It is sent again after 0.2, 0.6, 1.4 and 3 seconds.
+    assert!(seen[0].contains("Ended(3.98"), "{seen:?}");
+}
+
 fn counters() -> Service {
     Service::new("test", "counts in a file").server(count)
 }

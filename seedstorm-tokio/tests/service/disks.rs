@@ -11,7 +11,7 @@ use seedstorm_tokio::{Service, fact};
 use tokio::fs::{self, OpenOptions};
 use tokio::io::{AsyncSeekExt, AsyncWriteExt};
 
-use super::lab::facts;
+use super::lab::{facts, failure};
 
 #[derive(Debug)]
 #[expect(dead_code, reason = "the text is compared")]
@@ -120,6 +120,57 @@ fn anxious() -> Service {
 fn a_service_that_gives_up_on_a_bad_disk_is_started_again() {
     let seen = facts(anxious, &fault(r#"{ "sync_fail": {} }"#, "100ms"), 0);
     assert_eq!(seen, ["n1: Began(0)", "n1: Began(1)"]);
+}
+
+#[test]
+fn a_full_disk_does_not_excuse_a_later_panic() {
+    let service = || {
+        Service::new("test", "has a bug of its own").server(|cluster| async move {
+            for _ in 0..100 {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                let _ = fs::write("/note", "text").await;
+            }
+            assert_ne!(cluster.index(), 0, "its own bug");
+            pending::<()>().await;
+        })
+    };
+    let failure = failure(service, &fault(r#"{ "disk_full": { "down": "0ms" } }"#, "300ms"));
+    assert!(failure.evidence.to_string().contains("its own bug"), "{failure:?}");
+}
+
+/// The first server counts in a file, and tells each number to the second.
+async fn count_aloud(cluster: seedstorm_tokio::Cluster, flushes: bool) -> io::Result<()> {
+    let socket = tokio::net::UdpSocket::bind(cluster.address(1)).await?;
+    let mut number = [0];
+    while cluster.index() == 1 {
+        socket.recv(&mut number).await?;
+        fact(("told", number[0]));
+    }
+    let mut file = OpenOptions::new().append(true).create(true).open("/count").await?;
+    let found = file.metadata().await?.len() as u8;
+    for number in found + 1..=u8::MAX {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        file.write_all(b".").await?;
+        if flushes {
+            file.flush().await?;
+        }
+        socket.send_to(&[number], cluster.servers(1)[1]).await?;
+    }
+    pending().await
+}
+
+#[test]
+fn a_kill_loses_a_write_without_flush() {
+    let kills = r#""faults": { "kill": { "every": "500ms", "down": "10ms", "strike": "either", "who": [1] } }"#;
+    // What was lost is told a second time.
+    let loses = |service: fn() -> Service, seed| {
+        let told: Vec<String> = facts(service, kills, seed).into_iter().filter(|fact| fact.contains("told")).collect();
+        told.windows(2).any(|pair| pair[0] == pair[1])
+    };
+    let hasty = || Service::new("test", "does not flush").server(|cluster| count_aloud(cluster, false));
+    let careful = || Service::new("test", "flushes").server(|cluster| count_aloud(cluster, true));
+    assert!((0..3).any(|seed| loses(hasty, seed)));
+    assert!(!(0..3).any(|seed| loses(careful, seed)));
 }
 
 /// Says what it reads right after a write, without `flush` and with it.

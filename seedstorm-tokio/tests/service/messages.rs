@@ -72,3 +72,26 @@ fn messages_have_headers() {
     let received = Received { count: 2, lengths: [9, 9], text: "two parts".to_owned() };
     assert_eq!(facts(service, "", 0), [format!("n2: {received:?}")]);
 }
+
+/// Sends itself datagrams, and tries what Linux does not allow.
+async fn stay_at_home(cluster: Cluster) {
+    let socket = UdpSocket::bind("127.0.0.1:80").await.unwrap();
+    for _ in 0..100 {
+        socket.send_to(b"hello", "127.0.0.1:80").await.unwrap();
+        socket.recv(&mut [0; 5]).await.unwrap();
+    }
+    let away = socket.send_to(b"hello", cluster.servers(80)[1 - cluster.index()]).await;
+    // SAFETY: the value has this size.
+    let batches = unsafe {
+        libc::setsockopt(socket.as_raw_fd(), libc::SOL_UDP, libc::UDP_SEGMENT, std::ptr::from_ref(&1200).cast(), 4)
+    };
+    fact((away.unwrap_err().kind(), batches));
+    pending::<()>().await;
+}
+
+#[test]
+fn the_loopback_interface_loses_nothing_and_leads_nowhere_else() {
+    let service = || Service::new("test", "talks to itself").server(stay_at_home);
+    let seen = facts(service, r#""network": { "latency": "1s", "loss": "50%" }"#, 0);
+    assert_eq!(seen, ["n1: (InvalidInput, -1)", "n2: (InvalidInput, -1)"]);
+}

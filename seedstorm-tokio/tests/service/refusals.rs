@@ -46,6 +46,9 @@ fn threads_are_refused() {
     assert_refused(service!(tokio::runtime::Builder::new_multi_thread().worker_threads(2).build()), thread);
     assert_refused(service!(tokio::runtime::Runtime::new()), "starts a second runtime");
     assert_refused(service!(tokio::task::block_in_place(|| ())), "`block_in_place`, which needs threads");
+    let nested =
+        service!(seedstorm_tokio::task::block_in_place(|| tokio::runtime::Handle::current().block_on(async {})));
+    assert_refused(nested, "`block_on` in `block_in_place`, which needs threads");
     let sleeps = service!(tokio::task::spawn_blocking(|| std::thread::sleep(Duration::from_secs(1))).await);
     assert_refused(sleeps, "to sleep");
 }
@@ -79,6 +82,10 @@ fn what_only_the_real_system_has_is_refused() {
     assert_refused(service!(TcpStream::connect("192.0.2.1:80").await), "192.0.2.1:80, which is the address of no node");
     assert_refused(service!(std::os::unix::fs::symlink("a", "/none/b")), "creates the real file");
     assert_refused(service!(std::fs::hard_link("/none/a", "/none/b")), "creates the real file");
+    assert_refused(service!(std::fs::write("/dev/shm/none/a", "")), "writes to the real file");
+    assert_refused(service!(std::os::unix::fs::chown("/none/a", None, None)), "changes the real file");
+    let touches = service!(std::fs::File::open("/dev/null").unwrap().set_times(std::fs::FileTimes::new()));
+    assert_refused(touches, "changes a real file");
     // A library has tokio's own files, which another thread writes.
     let in_library = failure(service!(tokio::fs::write("/none/a", "").await), "");
     assert!(in_library.evidence.kind.contains("writes to the real file"), "{in_library:?}");

@@ -243,7 +243,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             (_, 0) => String::new(),
             (kept, total) => format!("{kept} of {total} unsynced records survive"),
         });
-        last_messages.into_iter().for_each(|(to, msg)| self.send(node, to, msg));
+        if P::OUTLIVED_BY_MACHINE {
+            self.leave_messages(node, last_messages);
+        }
         self.world_event(&WorldEvent::Crash { node, lost_disk: crash.lost_disk });
     }
 

@@ -81,6 +81,8 @@ pub(crate) struct ColdState<P: Process> {
     pub(crate) has_lost_disk: bool,
     /// While the node is down: whether only its process crashed and its machine is still up.
     pub(crate) machine_is_up: bool,
+    /// What the operating system has sent for a killed process, and to whom, until it has arrived.
+    pub(crate) last_messages: Vec<(NodeId, P::Msg)>,
     /// While the node is down: the earliest time of its restart.
     pub(crate) down_until: Time,
     /// The restart waits until the writes of the crashed process are synced.
@@ -149,6 +151,7 @@ impl<P: Process> Default for ColdState<P> {
             latent_error: None,
             has_lost_disk: false,
             machine_is_up: false,
+            last_messages: Vec::new(),
             down_until: Time::ZERO,
             boot_when_synced: false,
         }

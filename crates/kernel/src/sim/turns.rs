@@ -47,11 +47,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if P::NOTICES_RECONNECTS {
             self.reconnect_if_broken(to, from);
         }
-        if P::OUTLIVED_BY_MACHINE
-            && self.nodes.0[to.index()].is_only_process_down()
-            && let Some(answer) = P::answer_for_dead(&msg)
-        {
-            self.send(to, from, answer);
+        if P::OUTLIVED_BY_MACHINE {
+            self.reach_machine([from, to], hash, &msg);
         }
         self.input(to, Input::Message { from, msg });
     }

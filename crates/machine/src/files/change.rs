@@ -87,7 +87,7 @@ pub enum Change {
         /// When it happens.
         time: FileTime,
     },
-    /// Makes all earlier changes to this file durable, with its name.
+    /// Makes all earlier changes to this file or folder durable, with its name.
     Sync {
         /// The file; `None` stands for all names.
         file: Option<FileId>,

@@ -77,6 +77,12 @@ impl Tree {
         self.data.get(&file).map_or(0, Data::len)
     }
 
+    /// How many bytes of data all files hold in memory.
+    #[must_use]
+    pub fn held(&self) -> u64 {
+        self.data.values().map(|data| data.written().len() as u64).sum()
+    }
+
     /// All of its names.
     pub fn names_of(&self, file: FileId) -> impl Iterator<Item = &str> {
         self.names.iter().filter(move |(_, named)| **named == file).map(|(path, _)| path.as_str())

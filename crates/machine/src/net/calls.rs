@@ -128,10 +128,10 @@ impl Sockets {
         Ok(())
     }
 
-    /// The ports on which programs accept connections.
-    pub fn listened(&self) -> impl Iterator<Item = u16> {
+    /// The ports on which programs accept connections, and whether other nodes can reach each.
+    pub fn listened(&self) -> impl Iterator<Item = (u16, bool)> {
         self.sockets.values().filter_map(|socket| match socket.kind {
-            Kind::Listener { port, .. } => Some(port),
+            Kind::Listener { port, .. } => Some((port, socket.hears(None))),
             _ => None,
         })
     }
@@ -163,7 +163,11 @@ impl Sockets {
             self.streams.remove(&key);
             self.connections.remove(&key);
         }
+        let is_own = node == self.me;
         let socket = self.socket(fd)?;
+        if !socket.reaches(is_own) {
+            return Err(EINVAL.into());
+        }
         let (tuning, port) = match socket.kind {
             Kind::Datagrams(_) => return Ok(self.connect_datagrams(fd, to, node)?),
             Kind::Idle(port) => (socket.options.tuning(), port),
@@ -192,6 +196,28 @@ impl Sockets {
         let read = connection.read(into, peeks);
         self.touch(key);
         now_or_wait(read).map(|length| (length, None))
+    }
+
+    /// Whether it is a socket for datagrams.
+    #[must_use]
+    pub fn has_datagrams(&self, fd: c_int) -> bool {
+        self.sockets.get(&fd).is_some_and(|socket| matches!(socket.kind, Kind::Datagrams(_)))
+    }
+
+    /// How many bytes can be read at once: all that have arrived of a stream, or the next datagram.
+    #[must_use]
+    pub fn unread(&self, fd: c_int) -> usize {
+        match self.sockets.get(&fd).map(|socket| &socket.kind) {
+            Some(Kind::Datagrams(it)) => it.waiting.front().map_or(0, |(_, bytes)| bytes.0.len()),
+            Some(Kind::Stream(key)) => self.connections.get(key).map_or(0, |connection| connection.unread()),
+            _ => 0,
+        }
+    }
+
+    /// For how many nanoseconds a call may wait, by the option `SO_RCVTIMEO` or `SO_SNDTIMEO`.
+    #[must_use]
+    pub fn timeout(&self, fd: c_int, option: c_int) -> Option<u64> {
+        self.sockets.get(&fd)?.options.timeout(option)
     }
 
     /// Sends data.

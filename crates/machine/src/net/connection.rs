@@ -282,6 +282,11 @@ impl Connection {
         self.incoming.has_data() || self.has_read_end()
     }
 
+    /// The number of bytes that have arrived, and were not read.
+    pub(super) fn unread(&self) -> usize {
+        self.incoming.held
+    }
+
     /// Whether reading returns no more than what has arrived.
     pub(super) fn has_read_end(&self) -> bool {
         self.incoming.has_ended() || self.is_broken || self.is_read_closed

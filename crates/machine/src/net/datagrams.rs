@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, c_int};
 use seedstorm_base::ids::NodeId;
 
-use super::address::{Family, address_by, local_family};
+use super::address::{Family, address_by, local_family, node_at};
 use super::segment::{Bytes, Segment};
 use super::socket::{Datagrams, Kind};
 use super::{Answer, Failure, Sockets};
@@ -17,14 +17,17 @@ const DATAGRAMS_WAITING: usize = 256;
 
 impl Sockets {
     /// The socket for datagrams that have come from `source` to this port. One that is connected to the source comes
-    /// first.
+    /// first; others with `SO_REUSEPORT` share the sources.
     fn receiver(&mut self, port: u16, source: SocketAddr, local: Option<Family>) -> Option<(c_int, &mut Datagrams)> {
         let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(local));
         let fits = fits.filter_map(|(&fd, socket)| match &mut socket.kind {
             Kind::Datagrams(it) if it.port == Some(port) && it.peer.is_none_or(|peer| peer == source) => Some((fd, it)),
             _ => None,
         });
-        fits.min_by_key(|(_, it)| it.peer.is_none())
+        let mut fits: Vec<_> = fits.collect();
+        let connected = fits.iter().position(|(_, it)| it.peer.is_some());
+        let sender = usize::from(source.port()) + node_at(source.ip(), self.me).map_or(0, NodeId::index);
+        Some(fits.swap_remove(connected.or(sender.checked_rem(fits.len()))?))
     }
 
     pub(super) fn receive_datagram(
@@ -116,8 +119,12 @@ impl Sockets {
         if let Some(error) = socket.error.take() {
             return Err(error);
         }
+        let node = self.node_at(to.ip());
+        if !self.sockets[&fd].reaches(node == Some(self.me)) {
+            return Err(EINVAL);
+        }
         let port = self.bind_datagrams(fd)?;
-        if let Some(node) = self.node_at(to.ip()) {
+        if let Some(node) = node {
             let (ports, local) = ([port, to.port()], local_family(to.ip()));
             self.sent.push((node, Segment::Datagram { ports, local, bytes: Bytes(from.into()) }));
         }

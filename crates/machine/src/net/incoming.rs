@@ -13,7 +13,7 @@ pub(super) struct Incoming {
     /// What the program has not read: a part of the first piece may be read, and `held` is the number of bytes.
     unread: VecDeque<Bytes>,
     read_from: usize,
-    held: usize,
+    pub(super) held: usize,
     /// Number of bytes that have room.
     pub(super) capacity: usize,
     has_ended: bool,

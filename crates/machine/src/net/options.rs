@@ -29,13 +29,15 @@ enum Form {
     Buffer(c_int),
     /// Whether to linger, and for how many seconds.
     Linger,
+    /// Seconds and microseconds; none stand for ever.
+    Timeout,
     /// It can only be read.
     Fixed,
 }
 
 /// An option's form and default. `None` if it is not known.
 fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
-    use Form::{Buffer, Fixed, Flag, Linger, Number};
+    use Form::{Buffer, Fixed, Flag, Linger, Number, Timeout};
     let either = |stream, datagrams| if is_stream { stream } else { datagrams };
     Some(match name {
         (SOL_SOCKET, libc::SO_TYPE) => (Fixed, either(libc::SOCK_STREAM, libc::SOCK_DGRAM)),
@@ -44,6 +46,7 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
         (SOL_SOCKET, SO_RCVBUF) => (Buffer(2_304), either(131_072, LARGEST_BUFFER)),
         (SOL_SOCKET, SO_SNDBUF) => (Buffer(4_608), either(16_384, LARGEST_BUFFER)),
         (SOL_SOCKET, libc::SO_LINGER) => (Linger, 0),
+        (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => (Timeout, 0),
         (SOL_SOCKET, libc::SO_PRIORITY) => (Number(0, 6), 0),
         (
             SOL_SOCKET,
@@ -82,14 +85,28 @@ fn number(value: &[u8]) -> Option<c_int> {
     value.first_chunk().copied().map(c_int::from_ne_bytes)
 }
 
+/// The size of a `timeval`.
+const TIMEVAL: usize = 16;
+
+/// The seconds and microseconds that a value begins with.
+fn timeval(value: &[u8]) -> Option<[i64; 2]> {
+    let (seconds, rest) = value.split_first_chunk()?;
+    Some([*seconds, *rest.first_chunk()?].map(i64::from_ne_bytes))
+}
+
 impl Options {
     pub(super) fn new(family: Family, is_stream: bool) -> Self {
         Self { family, is_stream, set: BTreeMap::new() }
     }
 
-    /// Whether the socket can have options of this level.
+    /// Whether the socket can have options of this level. Those of UDP let one call carry several datagrams; programs
+    /// ask for them first, and do without.
     fn has_level(&self, level: c_int) -> bool {
-        (level != IPPROTO_TCP || self.is_stream) && (level != IPPROTO_IPV6 || self.family == Family::V6)
+        match level {
+            IPPROTO_TCP => self.is_stream,
+            IPPROTO_IPV6 => self.family == Family::V6,
+            level => level != libc::IPPROTO_UDP,
+        }
     }
 
     /// Sets an option. One that is not known has no effect.
@@ -109,6 +126,13 @@ impl Options {
             Form::Flag => vec![c_int::from(given != 0)],
             // As on Linux, a negative number asks for the most.
             Form::Buffer(least) => vec![(given.cast_unsigned().min(LARGEST_BUFFER as u32) as c_int * 2).max(least)],
+            Form::Timeout => {
+                let [_, micros] = timeval(value).ok_or(EINVAL)?;
+                if !(0..1_000_000).contains(&micros) {
+                    return Err(libc::EDOM);
+                }
+                value[..TIMEVAL].chunks(4).filter_map(number).collect()
+            }
             Form::Linger => {
                 let seconds = value.get(4..).and_then(number).ok_or(EINVAL)?;
                 vec![c_int::from(given != 0), if given == 0 { self.linger().1 } else { seconds }]
@@ -127,7 +151,11 @@ impl Options {
             return Ok(value.clone());
         }
         Ok(known(name, self.family, self.is_stream).map_or(Vec::new(), |(form, default)| {
-            let size = if matches!(form, Form::Linger) { 8 } else { 4 };
+            let size = match form {
+                Form::Linger => 8,
+                Form::Timeout => TIMEVAL,
+                _ => 4,
+            };
             let mut value = default.to_ne_bytes().to_vec();
             value.resize(size, 0);
             value
@@ -143,6 +171,12 @@ impl Options {
     pub(super) fn number(&self, name: Name) -> c_int {
         let set = self.set.get(&name).and_then(|value| number(value));
         set.or_else(|| known(name, self.family, self.is_stream).map(|(_, default)| default)).unwrap_or(0)
+    }
+
+    /// The value of `SO_RCVTIMEO` or `SO_SNDTIMEO` in nanoseconds, unless it stands for ever.
+    pub(super) fn timeout(&self, option: c_int) -> Option<u64> {
+        let [seconds, micros] = timeval(self.set.get(&(SOL_SOCKET, option))?).filter(|&time| time != [0, 0])?;
+        Some(u64::try_from(seconds.saturating_mul(1_000_000_000).saturating_add(micros * 1_000)).unwrap_or(0))
     }
 
     fn linger(&self) -> (bool, c_int) {

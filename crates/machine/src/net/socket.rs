@@ -74,6 +74,11 @@ impl Socket {
             && self.address.is_none_or(|address| local_family(address) == local)
     }
 
+    /// Whether it can send to its own node, or to another. One on the loopback interface reaches no other.
+    pub(super) fn reaches(&self, is_own: bool) -> bool {
+        is_own || self.address.and_then(local_family).is_none()
+    }
+
     /// Whether both cannot have the same port, if this one is bound to `address`.
     pub(super) fn excludes(&self, address: Option<IpAddr>, other: &Self) -> bool {
         let is_near = address.is_none() || other.address.is_none() || address == other.address;

@@ -9,7 +9,7 @@ use super::links::ABOUT_INTERFACES;
 use super::{Call, DONE, failure};
 use crate::bytes::{half, word};
 use crate::machine::{Answer, Descriptor, Machine, Wait};
-use crate::object::{Kind, Pipe};
+use crate::object::{Channel, Kind, socket_of};
 use crate::world::World;
 
 /// Questions to a terminal, which there is none.
@@ -53,9 +53,9 @@ impl<W: World> Machine<W> {
         Some(match call.number {
             libc::SYS_pipe | libc::SYS_pipe2 => {
                 let flags = if call.number == libc::SYS_pipe { 0 } else { b as i32 };
-                self.open_pair(thread, true, a, flags)
+                self.open_pair(thread, Channel::Pipe, a, flags)
             }
-            libc::SYS_socketpair => self.open_pair(thread, false, d, b as i32),
+            libc::SYS_socketpair => self.open_sockets(thread, call),
             libc::SYS_eventfd | libc::SYS_eventfd2 => {
                 let flags = if call.number == libc::SYS_eventfd { 0 } else { b as i32 };
                 let is_semaphore = flags & libc::EFD_SEMAPHORE != 0;
@@ -111,22 +111,6 @@ impl<W: World> Machine<W> {
             None if takes_descriptor(call.number) => Some(failure(libc::EBADF)),
             None => None,
         }
-    }
-
-    fn open_pair(&mut self, thread: usize, one_way: bool, to: u64, flags: i32) -> Answer {
-        let ends = [self.objects.len(), self.objects.len() + 1];
-        for (index, peer) in [(0, ends[1]), (1, ends[0])] {
-            let can_write = !one_way || index == 1;
-            self.add_object(Kind::Pipe(Pipe { peer, inbox: VecDeque::new(), can_write, has_end: false }));
-        }
-        for (index, object) in ends.into_iter().enumerate() {
-            let fd = self.open_object(thread, object, flags);
-            if fd < 0 {
-                return Answer::Return(fd);
-            }
-            self.store(thread, to + 4 * index as u64, &(fd as i32).to_le_bytes());
-        }
-        DONE
     }
 
     fn close(&mut self, thread: usize, fd: i32) -> Answer {
@@ -198,7 +182,7 @@ impl<W: World> Machine<W> {
                 DONE
             }
             SET_WRITE_HINT => DONE,
-            libc::F_GETLK | libc::F_OFD_GETLK => Answer::Real,
+            libc::F_GETLK | libc::F_OFD_GETLK => self.tell_lock(thread, object, call),
             libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
                 let (at_once, waits) = match command as i32 {
                     libc::F_SETLKW => (libc::F_SETLK, true),
@@ -210,6 +194,23 @@ impl<W: World> Machine<W> {
             }
             command => Answer::Unknown(format!("the command {command} of fcntl")),
         }
+    }
+
+    /// Tells which lock is in the way of another, and whose it is.
+    fn tell_lock(&mut self, thread: usize, object: usize, call: Call) -> Answer {
+        // Its place in a `flock`.
+        const HOLDER: u64 = 24;
+        let lock = call.args[2];
+        if matches!(self.objects[object].kind, Kind::Installed(_)) {
+            self.store(thread, lock, &(libc::F_UNLCK as i16).to_le_bytes());
+            return DONE;
+        }
+        let result = self.real_call(thread, call.number, call.args);
+        let id = self.id_of(half(&self.load(thread, lock + HOLDER, 4), 0));
+        if id != 0 {
+            self.store(thread, lock + HOLDER, &id.to_le_bytes());
+        }
+        Answer::Return(result)
     }
 
     /// A lock was asked for, or given back.
@@ -234,6 +235,7 @@ impl<W: World> Machine<W> {
                     };
                     access | if file.appends { libc::O_APPEND } else { 0 }
                 }
+                Kind::Pipe(pipe) if pipe.channel != Channel::Pipe => libc::O_RDWR,
                 Kind::Pipe(pipe) if pipe.can_write => libc::O_WRONLY,
                 Kind::Folder(_) | Kind::Installed(_) | Kind::Text { .. } | Kind::Pipe(_) => libc::O_RDONLY,
                 Kind::Output => libc::O_WRONLY,
@@ -262,8 +264,8 @@ impl<W: World> Machine<W> {
             }
             libc::FIONREAD => {
                 let count = match &self.objects[object].kind {
-                    Kind::Pipe(pipe) => pipe.inbox.len() as u32,
-                    Kind::Socket => return Answer::Unknown("FIONREAD of a socket".to_owned()),
+                    Kind::Pipe(pipe) => pipe.unread() as u32,
+                    Kind::Socket => self.world.sockets().unread(socket_of(object)) as u32,
                     _ => return failure(libc::ENOTTY),
                 };
                 self.store(thread, to, &count.to_le_bytes());

@@ -127,7 +127,7 @@ impl<W: World> Machine<W> {
             Kind::File(open) => (open.position, self.world.files().length(open.file)),
             Kind::Text { bytes, position } => (*position as u64, bytes.len() as u64),
             Kind::Folder(open) => (open.next as u64, open.entries.len() as u64),
-            Kind::Nothing | Kind::Random => return DONE,
+            Kind::Nothing | Kind::Random | Kind::Zeros => return DONE,
             _ => return failure(libc::ESPIPE),
         };
         let base = match whence {
@@ -171,7 +171,7 @@ impl<W: World> Machine<W> {
     fn sync(&mut self, thread: usize, object: usize) -> Answer {
         let file = match &self.objects[object].kind {
             Kind::File(open) => Some(open.file),
-            Kind::Folder(_) => None,
+            Kind::Folder(open) => self.world.files().at(&open.path),
             _ => return failure(libc::EINVAL),
         };
         self.sync_file(thread, file)
@@ -192,10 +192,11 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// The disk has 64 GiB, half of them free.
-    pub(super) fn store_disk(&self, thread: usize, to: u64) -> Answer {
+    /// The disk has 64 GiB, half of them free unless it is full.
+    pub(super) fn store_disk(&mut self, thread: usize, to: u64) -> Answer {
         const EXT4: u64 = 0xef53;
-        let words = [EXT4, BLOCK, 16 << 20, 8 << 20, 8 << 20, 4 << 20, 4 << 20, 0, 255, BLOCK, 0, 0, 0, 0, 0];
+        let free = if self.world.is_full() { 0 } else { 8 << 20 };
+        let words = [EXT4, BLOCK, 16 << 20, free, free, 4 << 20, 4 << 20, 0, 255, BLOCK, 0, 0, 0, 0, 0];
         self.store(thread, to, &words.map(u64::to_le_bytes).concat());
         DONE
     }

@@ -5,7 +5,7 @@ use std::fs;
 
 use seedstorm_machine::files::{FileKind, inode_of};
 
-use super::paths::{DESCRIPTORS, FOLDERS};
+use super::paths::DESCRIPTORS;
 use super::{Answer, failure};
 use crate::machine::Machine;
 use crate::object::{Kind, OpenFolder};
@@ -23,7 +23,7 @@ impl<W: World> Machine<W> {
             entries.extend(table.keys().map(|fd| (fd.to_string(), libc::DT_LNK)));
             return OpenFolder { path: path.to_owned(), entries: entries.into_iter().collect(), next: 0 };
         }
-        if self.is_installed(path) {
+        if self.installed.has(path) {
             for entry in fs::read_dir(path).into_iter().flatten().flatten() {
                 let kind = match entry.file_type() {
                     Ok(kind) if kind.is_dir() => libc::DT_DIR,
@@ -33,11 +33,9 @@ impl<W: World> Machine<W> {
                 entries.insert(entry.file_name().to_string_lossy().into_owned(), kind);
             }
         }
-        let inside = if path == "/" { path.to_owned() } else { format!("{path}/") };
-        let own = FOLDERS.iter().filter_map(|folder| folder.strip_prefix(&inside));
-        entries.extend(
-            own.filter(|name| !name.is_empty() && !name.contains('/')).map(|name| (name.to_owned(), libc::DT_DIR)),
-        );
+        for (name, is_folder) in self.installed.entries(path) {
+            entries.entry(name.to_owned()).or_insert(if is_folder { libc::DT_DIR } else { libc::DT_REG });
+        }
         let tree = self.world.files();
         for (name, file) in tree.entries(path) {
             let kind = match tree.kind(file) {

@@ -1,7 +1,7 @@
 //! What a program asks about its machine. The answers are the same on every real machine.
 
 use super::{Call, DONE, failure};
-use crate::bytes::{SECOND, half};
+use crate::bytes::{SECOND, half, word};
 use crate::machine::{Answer, Machine, USER};
 use crate::world::World;
 
@@ -100,7 +100,7 @@ impl<W: World> Machine<W> {
             return Some(Told::Text(format!("{}.00 0.00\n", self.boot() / SECOND).into_bytes()));
         }
         if path == "/proc/self/stat" {
-            let name = process.program.rsplit('/').next().unwrap_or_default();
+            let name = process.name();
             let (before, after) = ("0 ".repeat(18), "0 ".repeat(28));
             let text = format!("{} ({name}) S 1 {before}100000000 2000 {after}\n", process.id);
             return Some(Told::Text(text.into_bytes()));
@@ -215,18 +215,27 @@ impl<W: World> Machine<W> {
             libc::SYS_getpriority => Answer::Return(20),
             libc::SYS_membarrier if a == 0 => DONE,
             libc::SYS_membarrier => failure(libc::EINVAL),
-            libc::SYS_getrlimit => {
-                self.store(thread, b, &[limit_of(a); 2].map(u64::to_le_bytes).concat());
-                DONE
-            }
-            libc::SYS_prlimit64 => {
-                if d != 0 {
-                    self.store(thread, d, &[limit_of(b); 2].map(u64::to_le_bytes).concat());
-                }
-                DONE
-            }
-            libc::SYS_setrlimit => DONE,
+            libc::SYS_getrlimit => self.limit(thread, a, 0, b),
+            libc::SYS_setrlimit => self.limit(thread, a, b, 0),
+            libc::SYS_prlimit64 => self.limit(thread, b, c, d),
             _ => return None,
         })
+    }
+
+    /// Tells a limit at the address `old`, and sets the one at `new`, unless they are 0. It is only remembered.
+    fn limit(&mut self, thread: usize, resource: u64, new: u64, old: u64) -> Answer {
+        let process = self.threads[thread].process;
+        let before = self.processes[process].limits.get(&resource).copied().unwrap_or([limit_of(resource); 2]);
+        if new != 0 {
+            let given = self.load(thread, new, 16);
+            match [word(&given, 0), word(&given, 8)] {
+                [soft, hard] if soft > hard => return failure(libc::EINVAL),
+                limits => self.processes[process].limits.insert(resource, limits),
+            };
+        }
+        if old != 0 {
+            self.store(thread, old, &before.map(u64::to_le_bytes).concat());
+        }
+        DONE
     }
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use seedstorm_machine::files::{Found, Last, renamed};
 
-use super::paths::{FOLDERS, HERE, PathAt, Place};
+use super::paths::{HERE, PathAt, Place};
 use super::{Call, DONE, failure};
 use crate::machine::{Answer, Machine};
 use crate::object::{Kind, OpenFile, OpenFolder};
@@ -50,7 +50,7 @@ impl<W: World> Machine<W> {
     fn old_name(&self, thread: usize, path: PathAt) -> Result<Found, i32> {
         let found = self.find(thread, path, Last::Name)?;
         match self.place(thread, &found) {
-            _ if FOLDERS.contains(&found.path.as_str()) => Err(libc::EBUSY),
+            _ if self.installed.has_own_folder(&found.path) => Err(libc::EBUSY),
             Place::Disk(_) => Ok(found),
             Place::Free | Place::Absent => Err(libc::ENOENT),
             _ => Err(libc::EROFS),
@@ -139,7 +139,7 @@ impl<W: World> Machine<W> {
                 Place::Disk(_) => self.world.files().read_link(&found)?.to_owned(),
                 Place::Unknown => return Ok(Answer::Unknown(format!("the file {path}"))),
                 Place::Free | Place::Absent => return Err(libc::ENOENT),
-                Place::Installed | Place::Folder if self.is_installed(path) => {
+                Place::Installed | Place::Folder if self.installed.has(path) => {
                     fs::read_link(path).map_err(|_| libc::EINVAL)?.to_string_lossy().into_owned()
                 }
                 _ => return Err(libc::EINVAL),

@@ -4,7 +4,6 @@
 //! which is read-only, and of what the system says about itself.
 
 use std::fs;
-use std::path::Path;
 
 use seedstorm_machine::files::{Change, DISK, FileId, Found, Last, folder_of, is_in};
 
@@ -12,17 +11,8 @@ use super::info::Told;
 use super::{Call, DONE, failure};
 use crate::command::{Command, StartError};
 use crate::machine::{Answer, Machine};
-use crate::object::{Kind, OpenFile};
+use crate::object::{Channel, Kind, OpenFile, Pipe};
 use crate::world::World;
-
-/// Where programs are installed, with all that they bring.
-const INSTALLED: [&str; 9] = ["/usr", "/lib", "/lib32", "/lib64", "/bin", "/sbin", "/etc", "/opt", "/nix"];
-
-/// Folders that exist from the start.
-pub(super) const FOLDERS: [&str; 13] = [
-    "/", "/dev", "/dev/shm", "/home", "/proc", "/root", "/run", "/srv", "/tmp", "/var", "/var/lib", "/var/log",
-    "/var/run",
-];
 
 /// The folder in which a process sees its descriptors.
 pub(super) const DESCRIPTORS: &str = "/proc/self/fd";
@@ -46,6 +36,7 @@ pub(super) enum Place {
     Text(Vec<u8>),
     Nothing,
     Random,
+    Zeros,
     /// There is nothing, but there could be.
     Free,
     /// There is nothing, and nothing can be created.
@@ -69,7 +60,11 @@ impl<W: World> Machine<W> {
             let Kind::Folder(open) = &self.objects[object].kind else { return Err(libc::ENOTDIR) };
             &open.path
         };
-        let found = self.world.files().resolve(base, &path, last, |folder| self.is_mounted(folder))?;
+        let mut found = self.world.files().resolve(base, &path, last, |folder| self.is_mounted(folder))?;
+        let standard = ["/dev/stdin", "/dev/stdout", "/dev/stderr"].iter().position(|name| *name == found.path);
+        if let Some(fd) = standard.map(|fd| fd.to_string()).or(found.path.strip_prefix("/dev/fd/").map(str::to_owned)) {
+            found.path = format!("{DESCRIPTORS}/{fd}");
+        }
         let open = self.descriptor_at(thread, &found.path).filter(|_| last == Last::Target);
         Ok(open.and_then(|object| self.find_open(object)).unwrap_or(found))
     }
@@ -86,19 +81,8 @@ impl<W: World> Machine<W> {
 
     /// Whether a path through this folder may lead to something that is not on the disk.
     fn is_mounted(&self, folder: &str) -> bool {
-        let is_of_system = FOLDERS.contains(&folder) || is_in(folder, "/proc") || is_in(folder, "/sys");
-        is_of_system || self.is_installed(folder) || is_in(&self.processes[0].program, folder)
-    }
-
-    /// Whether something at this place belongs to what is installed.
-    pub(super) fn is_installed(&self, path: &str) -> bool {
-        // A program that is elsewhere brings the libraries beside it.
-        let program = &self.processes[0].program;
-        let is_beside = || {
-            let folder = Path::new(program).parent().and_then(Path::parent);
-            folder.is_some_and(|folder| Path::new(path).starts_with(folder.join("lib")))
-        };
-        INSTALLED.iter().any(|folder| is_in(path, folder)) || path == program || is_beside()
+        let is_of_system = is_in(folder, "/proc") || is_in(folder, "/sys") || folder == "/dev/fd";
+        is_of_system || self.installed.has(folder) || self.installed.has_own_folder(folder)
     }
 
     pub(super) fn place(&self, thread: usize, found: &Found) -> Place {
@@ -106,6 +90,7 @@ impl<W: World> Machine<W> {
         match path {
             "/dev/null" => return Place::Nothing,
             "/dev/urandom" | "/dev/random" => return Place::Random,
+            "/dev/zero" => return Place::Zeros,
             DESCRIPTORS => return Place::Folder,
             // Its text is drawn when it is opened.
             UUID => return Place::Text(Vec::new()),
@@ -116,7 +101,7 @@ impl<W: World> Machine<W> {
         if let Some(file) = found.file {
             return Place::Disk(file);
         }
-        if FOLDERS.contains(&path) {
+        if self.installed.has_own_folder(path) {
             return Place::Folder;
         }
         // It may have been closed since its folder was read.
@@ -130,11 +115,11 @@ impl<W: World> Machine<W> {
             Some(Told::Unknown) => return Place::Unknown,
             None => {}
         }
-        if !self.is_installed(path) {
+        if !self.installed.has(path) {
             return Place::Free;
         }
         // A link may lead to what is not installed.
-        let real = fs::canonicalize(path).ok().filter(|real| self.is_installed(&real.to_string_lossy()));
+        let real = fs::canonicalize(path).ok().filter(|real| self.installed.has(&real.to_string_lossy()));
         match real.map(fs::metadata) {
             Some(Ok(status)) if status.is_dir() => Place::Folder,
             Some(Ok(_)) => Place::Installed,
@@ -172,7 +157,7 @@ impl<W: World> Machine<W> {
                 self.store(thread, a, folder.as_bytes());
                 Ok(Answer::Return(folder.len() as i64))
             }
-            libc::SYS_statfs => Ok(self.store_disk(thread, b)),
+            libc::SYS_statfs => self.tell_disk(thread, a, b),
             libc::SYS_truncate => self.truncate(thread, a, b),
             _ => return None,
         };
@@ -184,6 +169,9 @@ impl<W: World> Machine<W> {
         let path = found.path.clone();
         let has = |flag: i32| flags & flag == flag && flag != 0;
         let writes = flags & libc::O_ACCMODE != libc::O_RDONLY;
+        if let Some(object) = self.descriptor_at(thread, &path) {
+            return self.open_again(thread, object, flags);
+        }
         let kind = match self.place(thread, &found) {
             Place::Unknown => return Ok(Answer::Unknown(format!("the file {path}"))),
             Place::Absent if has(libc::O_CREAT) => return Err(libc::EROFS),
@@ -202,12 +190,11 @@ impl<W: World> Machine<W> {
             Place::Installed | Place::Text(_) if writes => return Err(libc::EROFS),
             Place::Installed => {
                 let real = self.installed_path(&path);
-                let fd = self.open_really(thread, &real, flags & libc::O_CLOEXEC);
-                if fd >= 0 {
-                    let object = self.add_object(Kind::Installed(path));
-                    self.set_descriptor(thread, fd as i32, object, has(libc::O_CLOEXEC));
-                }
-                return Ok(Answer::Return(fd));
+                return Ok(self.open_as(thread, Kind::Installed(path), &real, flags & libc::O_CLOEXEC));
+            }
+            // Programs map it, too.
+            Place::Zeros => {
+                return Ok(self.open_as(thread, Kind::Zeros, &path, libc::O_RDWR | flags & libc::O_CLOEXEC));
             }
             Place::Text(_) if path == UUID => Kind::Text { bytes: self.random_uuid().into_bytes(), position: 0 },
             Place::Text(bytes) => Kind::Text { bytes, position: 0 },
@@ -240,28 +227,40 @@ impl<W: World> Machine<W> {
         let access = flags & libc::O_ACCMODE;
         let real = self.real_path(file);
         let real_access = if access == libc::O_RDONLY { libc::O_RDONLY } else { libc::O_RDWR };
-        let fd = self.open_really(thread, &real, real_access | flags & libc::O_CLOEXEC);
+        let open = OpenFile {
+            file,
+            path: path.to_owned(),
+            position: 0,
+            reads: has_data && access != libc::O_WRONLY,
+            writes: has_data && access != libc::O_RDONLY,
+            appends: flags & libc::O_APPEND != 0,
+            // `O_SYNC` contains it.
+            syncs: flags & libc::O_DSYNC != 0,
+        };
+        self.open_as(thread, Kind::File(open), &real, real_access | flags & libc::O_CLOEXEC)
+    }
+
+    /// Makes an object whose stand-in is this real file.
+    fn open_as(&mut self, thread: usize, kind: Kind, real: &str, flags: i32) -> Answer {
+        let real = self.clock.lend(0, format!("{real}\0").as_bytes());
+        let fd = self.real_call(thread, libc::SYS_openat, [libc::AT_FDCWD as u64, real, flags as u64, 0, 0, 0]);
         if fd >= 0 {
-            let open = OpenFile {
-                file,
-                path: path.to_owned(),
-                position: 0,
-                reads: has_data && access != libc::O_WRONLY,
-                writes: has_data && access != libc::O_RDONLY,
-                appends: flags & libc::O_APPEND != 0,
-                // `O_SYNC` contains it.
-                syncs: flags & libc::O_DSYNC != 0,
-            };
-            let object = self.add_object(Kind::File(open));
+            let object = self.add_object(kind);
             self.set_descriptor(thread, fd as i32, object, flags & libc::O_CLOEXEC != 0);
         }
         Answer::Return(fd)
     }
 
-    /// Lets a thread open a real file.
-    fn open_really(&mut self, thread: usize, path: &str, flags: i32) -> i64 {
-        let path = self.clock.lend(0, format!("{path}\0").as_bytes());
-        self.real_call(thread, libc::SYS_openat, [libc::AT_FDCWD as u64, path, flags as u64, 0, 0, 0])
+    /// Opens what a descriptor stands for that has no name, as by `/dev/stdout`.
+    fn open_again(&mut self, thread: usize, object: usize, flags: i32) -> Result<Answer, i32> {
+        match self.objects[object].kind {
+            _ if flags & libc::O_NOFOLLOW != 0 => Err(libc::ELOOP),
+            Kind::Output | Kind::Nothing | Kind::Pipe(Pipe { channel: Channel::Pipe, .. }) => {
+                let patience = if self.objects[object].is_patient { 0 } else { libc::O_NONBLOCK };
+                Ok(Answer::Return(self.open_object(thread, object, patience | flags & libc::O_CLOEXEC)))
+            }
+            _ => Err(libc::ENXIO),
+        }
     }
 
     fn truncate(&mut self, thread: usize, path: u64, length: u64) -> Result<Answer, i32> {
@@ -277,6 +276,14 @@ impl<W: World> Machine<W> {
             Place::Free | Place::Absent => Err(libc::ENOENT),
             Place::Folder => Err(libc::EISDIR),
             _ => Err(libc::EROFS),
+        }
+    }
+
+    fn tell_disk(&mut self, thread: usize, path: u64, to: u64) -> Result<Answer, i32> {
+        let found = self.find(thread, (HERE, path), Last::Target)?;
+        match self.place(thread, &found) {
+            Place::Free | Place::Absent | Place::Unknown => Err(libc::ENOENT),
+            _ => Ok(self.store_disk(thread, to)),
         }
     }
 
@@ -297,7 +304,7 @@ impl<W: World> Machine<W> {
         let found = self.find(thread, (HERE, path), Last::Target).map_err(failure)?;
         let path = found.path.clone();
         match self.place(thread, &found) {
-            Place::Installed => match (Command { program: path, args: Vec::new(), env: Vec::new() }).find() {
+            Place::Installed => match (Command { program: path, ..Command::default() }).find() {
                 Ok(path) => Ok(path.to_string_lossy().into_owned()),
                 Err(StartError::Missing(_)) => Err(failure(libc::EACCES)),
                 Err(_) => Err(failure(libc::ENOEXEC)),

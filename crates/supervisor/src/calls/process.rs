@@ -4,7 +4,7 @@ use libc::pid_t;
 
 use super::{Call, DONE, failure};
 use crate::guest::{self, Stop};
-use crate::machine::{Answer, Machine, Next, Process, State, USER, Wait};
+use crate::machine::{Alarm, Answer, Machine, Next, Process, State, USER, Wait};
 use crate::world::World;
 
 /// What a thread may do to its process by `prctl`: nothing that the simulation would have to know.
@@ -32,7 +32,7 @@ impl<W: World> Machine<W> {
             libc::SYS_futex => self.futex(thread, call),
             libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => self.fork(thread, call),
             libc::SYS_execve => self.execute(thread, call),
-            libc::SYS_exit => self.exit(thread),
+            libc::SYS_exit => self.exit(thread, (a as i32 & 0xff) << 8),
             libc::SYS_exit_group => {
                 guest::go(self.threads[thread].real, 0);
                 self.end_process(process, (a as i32 & 0xff) << 8);
@@ -138,10 +138,12 @@ impl<W: World> Machine<W> {
             threads: Vec::new(),
             handlers: it.handlers,
             restarts: it.restarts,
+            senders: [0; 65],
+            limits: it.limits.clone(),
             folder,
             umask: it.umask,
             program,
-            alarms: 0,
+            alarm: Alarm::default(),
             ended: None,
             is_reaped: false,
         });
@@ -168,12 +170,12 @@ impl<W: World> Machine<W> {
     }
 
     /// A thread ends, and its process goes on.
-    fn exit(&mut self, thread: usize) -> Answer {
+    fn exit(&mut self, thread: usize, status: i32) -> Answer {
         let process = self.threads[thread].process;
         let real = self.threads[thread].real;
         if self.processes[process].threads.len() == 1 {
             guest::go(real, 0);
-            self.end_process(process, 0);
+            self.end_process(process, status);
             return Answer::End;
         }
         self.clear_word(thread);
@@ -296,25 +298,8 @@ impl<W: World> Machine<W> {
         answer
     }
 
-    /// System V shared memory: new memory that children inherit. Others cannot attach to it.
-    fn share(&mut self, thread: usize, call: Call) -> Answer {
-        let [a, b, c, ..] = call.args;
-        match call.number {
-            libc::SYS_shmget => {
-                self.shared.push(b);
-                Answer::Return(self.shared.len() as i64)
-            }
-            libc::SYS_shmat => {
-                let Some(&size) = self.shared.get((a as usize).wrapping_sub(1)) else { return failure(libc::EINVAL) };
-                let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
-                let args = [b, size, access as u64, flags as u64, u64::MAX, 0];
-                Answer::Return(self.real_call(thread, libc::SYS_mmap, args))
-            }
-            libc::SYS_shmctl if b as i32 == libc::IPC_STAT => {
-                self.store(thread, c, &[0; 112]);
-                DONE
-            }
-            _ => DONE,
-        }
+    /// The id of the process that the real kernel knows by this one.
+    pub(super) fn id_of(&self, real: u32) -> u32 {
+        self.processes.iter().rfind(|process| process.real.cast_unsigned() == real).map_or(0, |process| process.id)
     }
 }

@@ -1,9 +1,9 @@
 //! Signals: who gets them, and whom they interrupt. The real kernel runs the handlers.
 
 use super::{Call, DONE, failure};
-use crate::bytes::{SECOND, nanoseconds, word};
-use crate::guest;
-use crate::machine::{Answer, Machine, Next, State, Thread, Wait};
+use crate::bytes::{SECOND, half, nanoseconds, word};
+use crate::guest::{self, SignalInfo};
+use crate::machine::{Answer, Machine, Next, State, Thread, USER, Wait};
 use crate::object::Kind;
 use crate::world::World;
 
@@ -39,6 +39,7 @@ fn is_signal(call: Call) -> bool {
 impl<W: World> Machine<W> {
     pub(super) fn call_signal(&mut self, thread: usize, call: Call) -> Option<Answer> {
         let [a, b, c, ..] = call.args;
+        let own = self.processes[self.threads[thread].process].id;
         Some(match call.number {
             libc::SYS_rt_sigaction => {
                 if b != 0 && (a as usize) < 65 {
@@ -50,14 +51,11 @@ impl<W: World> Machine<W> {
                 Answer::Real
             }
             libc::SYS_kill | libc::SYS_tgkill | libc::SYS_tkill if !is_signal(call) => failure(libc::EINVAL),
-            libc::SYS_kill if a as i32 > 0 => self.signal(a as u32, None, b as i32),
+            libc::SYS_kill if a as i32 > 0 => self.signal(own, (a as u32, None), b as i32),
             libc::SYS_kill => self.signal_group(thread, a as i32, b as i32),
-            libc::SYS_tgkill => self.signal(a as u32, Some(b as u32), c as i32),
-            libc::SYS_tkill => self.signal(0, Some(a as u32), b as i32),
-            libc::SYS_pause => {
-                self.threads[thread].awaits = 0;
-                Answer::Block(Wait::Signal)
-            }
+            libc::SYS_tgkill => self.signal(own, (a as u32, Some(b as u32)), c as i32),
+            libc::SYS_tkill => self.signal(own, (0, Some(a as u32)), b as i32),
+            libc::SYS_pause => Answer::Block(Wait::Signal),
             libc::SYS_rt_sigsuspend | libc::SYS_rt_sigtimedwait => self.await_signal(thread, call),
             _ => return None,
         })
@@ -69,7 +67,7 @@ impl<W: World> Machine<W> {
         let suspends = call.number == libc::SYS_rt_sigsuspend;
         let awaited = if suspends { !given } else { given };
         if guest::pending_signals(self.threads[thread].real) & awaited != 0 {
-            return Answer::Real;
+            return if suspends { Answer::Real } else { self.take_signal(thread, call) };
         }
         let timeout = if suspends { 0 } else { call.args[2] };
         if timeout != 0 {
@@ -78,11 +76,56 @@ impl<W: World> Machine<W> {
                 return failure(libc::EAGAIN);
             }
         }
-        self.threads[thread].awaits = awaited;
+        self.threads[thread].awaits = Some(awaited);
         Answer::Block(Wait::Signal)
     }
 
-    fn signal(&mut self, process: u32, thread: Option<u32>, signal: i32) -> Answer {
+    /// `sigtimedwait`, when one of its signals is there.
+    fn take_signal(&mut self, thread: usize, call: Call) -> Answer {
+        let (result, to) = (self.real_call(thread, call.number, call.args), call.args[1]);
+        if result > 0 && to != 0 {
+            let mut info = self.load(thread, to, size_of::<SignalInfo>());
+            self.name_sender(self.threads[thread].process, &mut info);
+            self.store(thread, to, &info);
+        }
+        Answer::Return(result)
+    }
+
+    /// Waits for descriptors. Meanwhile, the thread blocks the signals at the address `mask`, unless that is 0.
+    pub(super) fn await_files(&mut self, thread: usize, mask: u64) -> Answer {
+        if mask != 0 {
+            let awaited = !word(&self.load(thread, mask, 8), 0);
+            if guest::pending_signals(self.threads[thread].real) & awaited != 0 {
+                // So the real kernel runs the handler, and then restores the mask.
+                self.real_call(thread, libc::SYS_rt_sigsuspend, [mask, 8, 0, 0, 0, 0]);
+                return failure(libc::EINTR);
+            }
+            self.threads[thread].awaits = Some(awaited);
+        }
+        Answer::Block(Wait::Files)
+    }
+
+    /// Replaces what the real kernel tells a process about the origin of a signal.
+    pub(crate) fn name_sender(&self, process: usize, info: &mut [u8]) {
+        // Places in a `siginfo_t`.
+        const CODE: usize = 8;
+        const PROCESS: usize = 16;
+        const OWNER: usize = 20;
+        const TIMES: usize = 32;
+        let (signal, code) = (half(info, 0) as i32, half(info, CODE) as i32);
+        let sender = match code {
+            libc::SI_USER | libc::SI_TKILL => self.processes[process].senders[signal as usize],
+            _ if signal == libc::SIGCHLD => {
+                info[TIMES..].fill(0);
+                self.id_of(half(info, PROCESS))
+            }
+            _ => return,
+        };
+        info[PROCESS..][..4].copy_from_slice(&sender.to_le_bytes());
+        info[OWNER..][..4].copy_from_slice(&(USER as u32).to_le_bytes());
+    }
+
+    fn signal(&mut self, sender: u32, (process, thread): (u32, Option<u32>), signal: i32) -> Answer {
         let found = (0..self.processes.len()).find_map(|index| {
             let process_here = &self.processes[index];
             let is_it = process_here.ended.is_none() && (process_here.id == process || thread.is_some());
@@ -95,7 +138,7 @@ impl<W: World> Machine<W> {
         match found {
             None => failure(libc::ESRCH),
             Some(_) if signal == 0 => DONE,
-            Some((process, target)) => Answer::Return(self.send_signal(process, target, signal)),
+            Some((process, target)) => Answer::Return(self.send_signal(sender, (process, target), signal)),
         }
     }
 
@@ -118,12 +161,15 @@ impl<W: World> Machine<W> {
         if found.is_empty() {
             return failure(libc::ESRCH);
         }
-        found.into_iter().filter(|_| signal != 0).for_each(|process| _ = self.send_signal(process, None, signal));
+        for process in found.into_iter().filter(|_| signal != 0) {
+            self.send_signal(self.processes[own].id, (process, None), signal);
+        }
         DONE
     }
 
-    /// Sends a signal to a process, or to one of its threads.
-    pub(crate) fn send_signal(&mut self, process: usize, thread: Option<usize>, signal: i32) -> i64 {
+    /// Sends a signal to a process, or to one of its threads. `sender` is the id of a process, or 0 for the kernel.
+    pub(crate) fn send_signal(&mut self, sender: u32, (process, thread): (usize, Option<usize>), signal: i32) -> i64 {
+        self.processes[process].senders[signal as usize] = sender;
         let taker = thread.or_else(|| self.taker(process, signal));
         let Some(target) = taker.or(self.processes[process].threads.first().copied()) else {
             return -i64::from(libc::ESRCH);
@@ -153,11 +199,13 @@ impl<W: World> Machine<W> {
 
     /// A signal has been sent to this thread: wakes it if it will notice.
     pub(super) fn interrupt(&mut self, process: usize, thread: usize, signal: i32) {
+        let Thread { awaits, registers, .. } = &self.threads[thread];
+        let takes = registers.orig_rax as i64 == libc::SYS_rt_sigtimedwait;
         if self.awaits_signal(thread, signal) {
             return self.wake(thread, Next::Call);
         }
-        let is_suspended = self.threads[thread].registers.orig_rax as i64 == libc::SYS_rt_sigsuspend;
-        if is_suspended && self.threads[thread].state == State::Blocked(Wait::Signal) {
+        if awaits.is_some() && !takes && matches!(self.threads[thread].state, State::Blocked(_)) {
+            // Its call blocks this one.
             return;
         }
         let handler = self.processes[process].handlers[signal as usize];
@@ -195,7 +243,7 @@ impl<W: World> Machine<W> {
     /// Whether a thread has asked for this signal, and waits.
     fn awaits_signal(&self, thread: usize, signal: i32) -> bool {
         let Thread { state, awaits, .. } = &self.threads[thread];
-        *state == State::Blocked(Wait::Signal) && awaits >> (signal - 1) & 1 != 0
+        matches!(state, State::Blocked(_)) && awaits.is_some_and(|awaited| awaited >> (signal - 1) & 1 != 0)
     }
 
     fn blocks_signal(&self, thread: usize, signal: i32) -> bool {

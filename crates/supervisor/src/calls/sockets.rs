@@ -8,7 +8,7 @@ use seedstorm_machine::net::{Failure, Family};
 use super::{Call, DONE, failure};
 use crate::bytes::half;
 use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Kind, socket_of};
+use crate::object::{Channel, Kind, Pipe, socket_of};
 use crate::world::World;
 
 /// Largest number of bytes of an option's value that matter.
@@ -74,6 +74,9 @@ impl<W: World> Machine<W> {
         match self.objects[object].kind {
             Kind::Socket => {}
             Kind::Links(_) => return Some(self.call_link_socket(thread, call)),
+            Kind::Pipe(Pipe { channel: Channel::Sockets(kind), .. }) => {
+                return Some(self.call_pair(thread, (object, kind), call));
+            }
             _ => return Some(failure(libc::ENOTSOCK)),
         }
         let socket = socket_of(object);
@@ -101,6 +104,19 @@ impl<W: World> Machine<W> {
         })
     }
 
+    /// Stores as much of a value as the number at `length` allows, and there how much that is.
+    pub(super) fn store_value(&self, thread: usize, [to, length]: [u64; 2], value: &[u8]) {
+        let value = &value[..value.len().min(half(&self.load(thread, length, 4), 0) as usize)];
+        self.store(thread, to, value);
+        self.store(thread, length, &(value.len() as u32).to_le_bytes());
+    }
+
+    /// Waits for an object, unless it is a socket that has waited for as long as this option allows.
+    pub(super) fn await_object(&mut self, thread: usize, object: usize, option: c_int, error: c_int) -> Answer {
+        let timeout = self.world.sockets().timeout(socket_of(object), option);
+        if self.has_expired(thread, timeout) { failure(error) } else { Answer::Block(Wait::Files) }
+    }
+
     /// Sets an option, or returns it.
     fn socket_option(&mut self, thread: usize, socket: c_int, call: Call) -> Answer {
         let [_, level, option, value, length, _] = call.args;
@@ -113,10 +129,8 @@ impl<W: World> Machine<W> {
             return self.world.sockets().set_option(socket, name, &given).map_or_else(failure, |()| DONE);
         }
         match self.world.sockets().option(socket, name) {
-            Ok(mut found) => {
-                found.truncate(half(&self.load(thread, length, 4), 0) as usize);
-                self.store(thread, value, &found);
-                self.store(thread, length, &(found.len() as u32).to_le_bytes());
+            Ok(found) => {
+                self.store_value(thread, [value, length], &found);
                 DONE
             }
             Err(error) => failure(error),
@@ -126,7 +140,9 @@ impl<W: World> Machine<W> {
     fn accept(&mut self, thread: usize, object: usize, to: u64, length: u64, flags: i32) -> Answer {
         let new = self.objects.len();
         match self.world.sockets().accept(socket_of(object), socket_of(new), true) {
-            Err(Failure::Wait) if self.objects[object].is_patient => Answer::Block(Wait::Files),
+            Err(Failure::Wait) if self.objects[object].is_patient => {
+                self.await_object(thread, object, libc::SO_RCVTIMEO, libc::EAGAIN)
+            }
             Err(Failure::Wait) => failure(libc::EAGAIN),
             Err(Failure::Error(error)) => failure(error),
             Ok(from) => {
@@ -147,16 +163,17 @@ impl<W: World> Machine<W> {
         let (socket, sockets) = (socket_of(object), self.world.sockets());
         let Some(node) = sockets.node_at(address.ip()) else { return failure(libc::ENETUNREACH) };
         match sockets.connect(socket, address, node, drawn) {
-            Ok(()) => DONE,
-            Err(Failure::Error(libc::EINPROGRESS)) if is_patient => Answer::Block(Wait::Files),
+            Ok(()) => return DONE,
+            Err(Failure::Error(libc::EINPROGRESS)) if is_patient => {}
             // This is asked again after each news.
             Err(Failure::Error(libc::EISCONN)) if is_patient && has_waited => match sockets.take_error(socket) {
-                Ok(error) if error != 0 => failure(error),
-                _ if sockets.ready(socket) & libc::EPOLLOUT as u32 != 0 => DONE,
-                _ => Answer::Block(Wait::Files),
+                Ok(error) if error != 0 => return failure(error),
+                _ if sockets.ready(socket) & libc::EPOLLOUT as u32 != 0 => return DONE,
+                _ => {}
             },
-            Err(Failure::Error(error)) => failure(error),
-            Err(Failure::Wait) => Answer::Block(Wait::Files),
+            Err(Failure::Error(error)) => return failure(error),
+            Err(Failure::Wait) => {}
         }
+        self.await_object(thread, object, libc::SO_SNDTIMEO, libc::EINPROGRESS)
     }
 }

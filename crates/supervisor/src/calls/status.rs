@@ -8,11 +8,11 @@ use seedstorm_machine::files::{
     BLOCK, Change, FileId, FileKind, FileTime, Found, INSTALLED_AT, Last, Status, Times, timespec,
 };
 
-use super::paths::{FOLDERS, HERE, PathAt, Place};
+use super::paths::{HERE, PathAt, Place};
 use super::{Call, DONE, failure};
 use crate::bytes::{SECOND, word};
 use crate::machine::{Answer, Machine, USER};
-use crate::object::Kind;
+use crate::object::{Channel, Kind, Pipe};
 use crate::world::World;
 
 /// The permissions of the system's folders. Databases refuse a folder that others can read.
@@ -100,7 +100,9 @@ impl<W: World> Machine<W> {
             return Err(libc::EFAULT);
         }
         let last = if flags & AT_SYMLINK_NOFOLLOW == 0 { Last::Target } else { Last::Link };
-        self.find(thread, (folder, path), last).map(Subject::Named)
+        let found = self.find(thread, (folder, path), last)?;
+        let open = self.descriptor_at(thread, &found.path).filter(|_| last == Last::Target);
+        Ok(open.map_or(Subject::Named(found), Subject::Object))
     }
 
     fn answer_about(&mut self, thread: usize, subject: &Subject, call: Call) -> Result<Answer, i32> {
@@ -143,7 +145,7 @@ impl<W: World> Machine<W> {
             Place::Folder => (libc::S_IFDIR | FOLDER_MODE, BLOCK),
             Place::Installed => fs::metadata(&found.path).map_or((0, 0), |status| (status.mode(), status.size())),
             Place::Text(_) => (libc::S_IFREG | 0o444, 0),
-            Place::Nothing | Place::Random => (libc::S_IFCHR | 0o666, 0),
+            Place::Nothing | Place::Random | Place::Zeros => (libc::S_IFCHR | 0o666, 0),
         };
         Ok(Some(of_system(&found.path, mode, length)))
     }
@@ -151,9 +153,11 @@ impl<W: World> Machine<W> {
     fn object_status(&self, object: usize) -> Status {
         match self.objects[object].kind {
             Kind::Text { .. } => of_system("text", libc::S_IFREG | 0o444, 0),
-            Kind::Nothing | Kind::Random => of_system("device", libc::S_IFCHR | 0o666, 0),
-            Kind::Pipe(_) | Kind::Output => of_system("pipe", libc::S_IFIFO | 0o600, 0),
-            Kind::Socket | Kind::Links(_) => of_system("socket", libc::S_IFSOCK | 0o777, 0),
+            Kind::Nothing | Kind::Random | Kind::Zeros => of_system("device", libc::S_IFCHR | 0o666, 0),
+            Kind::Pipe(Pipe { channel: Channel::Pipe, .. }) | Kind::Output => {
+                of_system("pipe", libc::S_IFIFO | 0o600, 0)
+            }
+            Kind::Socket | Kind::Links(_) | Kind::Pipe(_) => of_system("socket", libc::S_IFSOCK | 0o777, 0),
             _ => of_system("other", 0o600, 0),
         }
     }
@@ -175,7 +179,7 @@ impl<W: World> Machine<W> {
 
     /// The file whose status is to be changed. A folder that exists from the start comes onto the disk for that.
     fn on_disk(&mut self, found: &Found) -> Result<FileId, i32> {
-        if found.file.is_some() || !FOLDERS.contains(&found.path.as_str()) {
+        if found.file.is_some() || !self.installed.has_own_folder(&found.path) {
             return found.file.ok_or(libc::EROFS);
         }
         let (path, file) = (found.path.clone(), self.world.files().new_file());

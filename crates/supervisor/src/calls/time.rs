@@ -2,7 +2,7 @@
 
 use super::{Call, DONE, failure};
 use crate::bytes::{SECOND, nanoseconds, word};
-use crate::machine::{Answer, Event, Machine, Wait};
+use crate::machine::{Alarm, Answer, Event, Machine, Wait};
 use crate::world::World;
 
 /// By how much a wait takes longer than it should, as Linux' timers do by default.
@@ -39,7 +39,7 @@ impl<W: World> Machine<W> {
     }
 
     /// Stores seconds, and the rest in this unit.
-    fn store_time(&self, thread: usize, to: u64, time: u64, unit: u64) {
+    pub(super) fn store_time(&self, thread: usize, to: u64, time: u64, unit: u64) {
         if to != 0 {
             let words = [time / SECOND, time % SECOND / unit];
             self.store(thread, to, &words.map(u64::to_le_bytes).concat());
@@ -109,16 +109,31 @@ impl<W: World> Machine<W> {
 
     fn call_alarm(&mut self, thread: usize, call: Call) -> Option<Answer> {
         let [a, b, c, ..] = call.args;
+        let process = self.threads[thread].process;
+        let Alarm { at, every, .. } = self.processes[process].alarm;
+        let left = at.saturating_sub(self.now);
+        let tell = |machine: &Self, to: u64| {
+            if to != 0 {
+                machine.store_time(thread, to, every, 1000);
+                machine.store_time(thread, to + 16, left, 1000);
+            }
+        };
         Some(match call.number {
-            libc::SYS_alarm => self.set_alarm(thread, a.saturating_mul(SECOND), 0),
+            libc::SYS_alarm => {
+                self.set_alarm(process, a.saturating_mul(SECOND), 0);
+                Answer::Return(((left + SECOND / 2) / SECOND).max((left > 0).into()) as i64)
+            }
             libc::SYS_setitimer if a as i32 == libc::ITIMER_REAL => {
                 let spec = self.load(thread, b, 32);
                 let part = |at: usize, unit: u64| word(&spec, at).saturating_mul(unit);
                 let time = |at: usize| part(at, SECOND).saturating_add(part(at + 8, 1000));
-                if c != 0 {
-                    self.store(thread, c, &[0; 32]);
-                }
-                self.set_alarm(thread, time(16), time(0))
+                tell(self, c);
+                self.set_alarm(process, time(16), time(0));
+                DONE
+            }
+            libc::SYS_getitimer if a as i32 == libc::ITIMER_REAL => {
+                tell(self, b);
+                DONE
             }
             // Profilers of the process, which have nothing to tell here.
             libc::SYS_setitimer => failure(libc::EINVAL),
@@ -127,25 +142,21 @@ impl<W: World> Machine<W> {
     }
 
     /// Sends the signal of an alarm after this time, or never for 0, and then again and again.
-    fn set_alarm(&mut self, thread: usize, after: u64, every: u64) -> Answer {
-        let process = self.threads[thread].process;
-        self.processes[process].alarms += 1;
-        let set = self.processes[process].alarms;
+    fn set_alarm(&mut self, process: usize, after: u64, every: u64) {
+        let set = self.processes[process].alarm.set + 1;
+        let at = if after > 0 { self.now.saturating_add(after).min(i64::MAX as u64) } else { 0 };
+        self.processes[process].alarm = Alarm { set, at, every };
         if after > 0 {
-            self.at(self.now.saturating_add(after), Event::Alarm { process, set, every });
+            self.at(at, Event::Alarm { process, set });
         }
-        DONE
     }
 
-    /// An alarm is due.
-    pub(crate) fn ring(&mut self, process: usize, set: u64, every: u64) {
-        let it = &self.processes[process];
-        if it.ended.is_some() || it.alarms != set {
-            return;
-        }
-        self.send_signal(process, None, libc::SIGALRM);
-        if every > 0 {
-            self.at(self.now.saturating_add(every), Event::Alarm { process, set, every });
+    /// An alarm is due, unless it was set anew.
+    pub(crate) fn ring(&mut self, process: usize, when_set: u64) {
+        let Alarm { set, every, .. } = self.processes[process].alarm;
+        if self.processes[process].ended.is_none() && set == when_set {
+            self.send_signal(0, (process, None), libc::SIGALRM);
+            self.set_alarm(process, every, every);
         }
     }
 }

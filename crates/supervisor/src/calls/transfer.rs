@@ -6,23 +6,38 @@ use seedstorm_machine::net::Failure;
 use super::{Call, failure};
 use crate::bytes::word;
 use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Kind, PIPE, socket_of};
+use crate::object::{Channel, Kind, socket_of};
 use crate::world::World;
 
 /// At most as much is read or written at once.
 const MOST: usize = 1 << 24;
-/// So many bytes are written to a pipe whole or not at all.
-const WHOLE: usize = 4096;
+/// How many bytes the programs of a machine may print.
+const PRINTED: u64 = 64 << 20;
+/// How many bytes its files may hold. The simulation keeps three copies of them in memory.
+const HELD: u64 = 512 << 20;
+
+/// The flags of messages that are answered. The last four change nothing here.
+const FLAGS: i32 = libc::MSG_DONTWAIT
+    | libc::MSG_NOSIGNAL
+    | libc::MSG_PEEK
+    | libc::MSG_TRUNC
+    | libc::MSG_WAITALL
+    | libc::MSG_CMSG_CLOEXEC
+    | libc::MSG_CONFIRM
+    | libc::MSG_EOR
+    | libc::MSG_MORE;
 
 /// The event of a socket that reads no more.
 const ENDED: u32 = libc::EPOLLRDHUP as u32;
 
 /// The result of a read or write.
-enum Moved {
+pub(super) enum Moved {
     Bytes(Vec<u8>),
     Count(usize),
     Wait,
     Error(i32),
+    /// As [`Answer::TooMuch`].
+    TooMuch(String),
 }
 
 /// A read or write.
@@ -59,8 +74,8 @@ impl<W: World> Machine<W> {
         };
         let is_message =
             matches!(call.number, libc::SYS_recvfrom | libc::SYS_sendto | libc::SYS_recvmsg | libc::SYS_sendmsg);
-        if is_message && !matches!(self.objects[object].kind, Kind::Socket | Kind::Pipe(_) | Kind::Links(_)) {
-            return Some(failure(libc::ENOTSOCK));
+        if let Some(refusal) = is_message.then(|| self.refuse_message(thread, object, call, flags)).flatten() {
+            return Some(refusal);
         }
         if at.is_some_and(|at| at as i64 <= -1) {
             return Some(failure(libc::EINVAL));
@@ -85,39 +100,101 @@ impl<W: World> Machine<W> {
         })
     }
 
-    fn answer(&self, object: usize, moved: Moved, flags: i32) -> Answer {
-        match moved {
-            Moved::Bytes(bytes) => Answer::Return(bytes.len() as i64),
-            Moved::Count(count) => Answer::Return(count as i64),
+    /// The answer to a call for messages that cannot be made.
+    fn refuse_message(&self, thread: usize, object: usize, call: Call, flags: i32) -> Option<Answer> {
+        // The place of `msg_controllen`.
+        let has_control = || call.number == libc::SYS_sendmsg && word(&self.load(thread, call.args[1] + 40, 8), 0) > 0;
+        match &self.objects[object].kind {
+            Kind::Pipe(pipe) if pipe.channel == Channel::Pipe => Some(failure(libc::ENOTSOCK)),
+            Kind::Pipe(_) if has_control() => Some(Answer::Unknown("descriptors in a message (SCM_RIGHTS)".to_owned())),
+            Kind::Socket | Kind::Pipe(_) | Kind::Links(_) => {
+                (flags & !FLAGS != 0).then(|| Answer::Unknown(format!("the flag {:#x} of a message", flags & !FLAGS)))
+            }
+            _ => Some(failure(libc::ENOTSOCK)),
+        }
+    }
+
+    /// Whether a call with these flags waits for this object.
+    fn waits(&self, object: usize, flags: i32) -> bool {
+        self.objects[object].is_patient && flags & libc::MSG_DONTWAIT == 0
+    }
+
+    /// The answer to a call that may have moved bytes before it had to wait. `option` limits the wait of a socket.
+    fn answer(&mut self, (thread, object): (usize, usize), moved: Moved, flags: i32, option: i32) -> Answer {
+        let before = self.threads[thread].written;
+        let answer = match moved {
+            Moved::Bytes(bytes) => Answer::Return((before + bytes.len()) as i64),
+            Moved::Count(count) => Answer::Return((before + count) as i64),
             Moved::Error(error) => failure(error),
-            Moved::Wait if flags & libc::MSG_DONTWAIT != 0 || !self.objects[object].is_patient => failure(libc::EAGAIN),
-            Moved::Wait => Answer::Block(Wait::Files),
+            Moved::TooMuch(what) => Answer::TooMuch(what),
+            Moved::Wait if self.waits(object, flags) => self.await_object(thread, object, option, libc::EAGAIN),
+            Moved::Wait => failure(libc::EAGAIN),
+        };
+        match answer {
+            // The error comes with the next call.
+            Answer::Return(..0) if before > 0 => Answer::Return(before as i64),
+            answer => answer,
+        }
+    }
+
+    /// The length of the next message, if the object keeps messages apart.
+    fn next_message(&mut self, object: usize) -> Option<usize> {
+        match &self.objects[object].kind {
+            Kind::Socket => {
+                let (sockets, socket) = (self.world.sockets(), socket_of(object));
+                sockets.has_datagrams(socket).then(|| sockets.unread(socket))
+            }
+            Kind::Pipe(pipe) => pipe.channel.has_messages().then(|| pipe.unread()),
+            Kind::Links(answers) => Some(answers.front().map_or(0, Vec::len)),
+            _ => None,
         }
     }
 
     fn read(&mut self, thread: usize, object: usize, call: Call, transfer: &Transfer) -> Answer {
-        let most = transfer.parts.iter().map(|&(_, length)| length).sum::<usize>().min(MOST);
-        let moved = match self.objects[object].kind {
+        let (before, has) = (self.threads[thread].written, |flag: i32| transfer.flags & flag != 0);
+        let most = transfer.parts.iter().map(|&(_, length)| length).sum::<usize>().min(MOST) - before;
+        let message = self.next_message(object);
+        let mut moved = match self.objects[object].kind {
             Kind::Socket => self.receive(thread, object, call, most, transfer.flags),
             Kind::Links(_) => self.take_link(thread, object, call, (most, transfer.flags)),
+            Kind::Pipe(_) => self.take_from_pair(object, most, has(libc::MSG_PEEK)),
             _ => self.take(object, most, transfer.at),
         };
         if let Moved::Bytes(bytes) = &moved {
             self.note_data(thread, "reads", bytes);
-            let mut rest = &bytes[..];
-            for &(to, length) in &transfer.parts {
-                let (part, after) = rest.split_at(length.min(rest.len()));
-                self.store(thread, to, part);
-                rest = after;
+            self.scatter(thread, &transfer.parts, before, bytes);
+            if call.number == libc::SYS_recvmsg {
+                // No control data, and whether the message was cut.
+                let flags = if message.is_some_and(|whole| whole > most) { libc::MSG_TRUNC } else { 0 };
+                self.store(thread, call.args[1] + 40, &[0, 0, flags].map(i32::to_le_bytes).concat());
+            }
+            match message {
+                Some(whole) if has(libc::MSG_TRUNC) => moved = Moved::Count(whole),
+                None if has(libc::MSG_WAITALL) && !has(libc::MSG_PEEK) && (1..most).contains(&bytes.len()) => {
+                    self.threads[thread].written += bytes.len();
+                    // The end or an error may be there already.
+                    return self.read(thread, object, call, transfer);
+                }
+                _ => {}
             }
         }
-        self.answer(object, moved, transfer.flags)
+        self.answer((thread, object), moved, transfer.flags, libc::SO_RCVTIMEO)
+    }
+
+    /// Stores bytes in these parts of memory, of which the first `filled` bytes stay.
+    fn scatter(&self, thread: usize, parts: &[(u64, usize)], mut filled: usize, mut bytes: &[u8]) {
+        for &(to, length) in parts {
+            let skipped = filled.min(length);
+            let (part, rest) = bytes.split_at((length - skipped).min(bytes.len()));
+            self.store(thread, to + skipped as u64, part);
+            (filled, bytes) = (filled - skipped, rest);
+        }
     }
 
     /// Reads from a socket, and stores the sender of a datagram.
     fn receive(&mut self, thread: usize, object: usize, call: Call, most: usize, flags: i32) -> Moved {
         let mut bytes = vec![0; most];
-        let waits = self.objects[object].is_patient && flags & libc::MSG_DONTWAIT == 0;
+        let waits = self.waits(object, flags);
         let read = self.world.sockets().read(socket_of(object), &mut bytes, flags & libc::MSG_PEEK != 0);
         let (length, from) = match read {
             Ok(read) => read,
@@ -140,8 +217,6 @@ impl<W: World> Machine<W> {
         match call.number {
             libc::SYS_recvfrom if to != 0 => Some((to, length)),
             libc::SYS_recvmsg => {
-                // No further data about it, and no flags.
-                self.store(thread, message + 40, &[0; 12]);
                 Some((word(&self.load(thread, message, 8), 0), message + 8)).filter(|&(to, _)| to != 0)
             }
             _ => None,
@@ -154,10 +229,6 @@ impl<W: World> Machine<W> {
         let looks = flags & libc::MSG_PEEK != 0;
         let next = if looks { answers.front().cloned() } else { answers.pop_front() };
         let Some(mut bytes) = next else { return Moved::Wait };
-        if most == 0 && flags & libc::MSG_TRUNC != 0 {
-            // How much room it will need.
-            return Moved::Count(bytes.len());
-        }
         bytes.truncate(most);
         if let Some((to, length)) = self.sender_place(thread, call) {
             self.store_link_address(thread, to, length, true);
@@ -183,19 +254,6 @@ impl<W: World> Machine<W> {
                 Moved::Bytes(bytes)
             }
             Kind::Folder(_) => Moved::Error(libc::EISDIR),
-            Kind::Pipe(pipe) if pipe.inbox.is_empty() => {
-                if pipe.has_end {
-                    Moved::Bytes(Vec::new())
-                } else {
-                    Moved::Wait
-                }
-            }
-            Kind::Pipe(pipe) => {
-                let peer = pipe.peer;
-                let bytes = pipe.inbox.drain(..most.min(pipe.inbox.len())).collect();
-                self.changed(peer);
-                Moved::Bytes(bytes)
-            }
             Kind::Counter { value: 0, .. } | Kind::Timer { expired: 0, .. } => Moved::Wait,
             Kind::Counter { .. } | Kind::Timer { .. } if most < 8 => Moved::Error(libc::EINVAL),
             Kind::Counter { value, is_semaphore } => {
@@ -220,10 +278,9 @@ impl<W: World> Machine<W> {
                 }
                 None => Moved::Wait,
             },
+            Kind::Zeros => Moved::Bytes(vec![0; most]),
             Kind::Random => Moved::Bytes(self.random_bytes(most)),
-            Kind::Output | Kind::Installed(_) | Kind::Socket | Kind::Links(_) | Kind::Epoll(_) | Kind::Closed => {
-                Moved::Error(libc::EINVAL)
-            }
+            _ => Moved::Error(libc::EINVAL),
         }
     }
 
@@ -255,34 +312,26 @@ impl<W: World> Machine<W> {
                 true => Moved::Count(bytes.len()),
                 false => return Answer::Unknown("a request about the network".to_owned()),
             },
+            (Kind::Pipe(_), _) => self.put_into_pair(object, &bytes),
             _ => self.put(object, &bytes, transfer.at),
         };
-        let (is_patient, waits) =
-            (self.objects[object].is_patient && transfer.flags & libc::MSG_DONTWAIT == 0, matches!(moved, Moved::Wait));
-        if let Moved::Count(count) = moved {
-            self.threads[thread].written = before + count;
-            if let Kind::File(open) = &self.objects[object].kind
-                && open.syncs
-            {
-                let file = open.file;
-                self.threads[thread].sync = Some(self.world.sync(Some(file)));
+        let moved = match (moved, &self.objects[object].kind) {
+            (Moved::Count(count), Kind::File(open)) if open.syncs => {
+                self.threads[thread].written = count;
+                self.threads[thread].sync = Some(self.world.sync(Some(open.file)));
                 return self.written(thread);
             }
-            let is_stream = matches!(self.objects[object].kind, Kind::Pipe(_) | Kind::Socket);
-            if is_stream && is_patient && count < bytes.len() {
-                return Answer::Block(Wait::Files);
+            (Moved::Count(count), Kind::Pipe(_) | Kind::Socket) if count < bytes.len() => {
+                self.threads[thread].written += count;
+                Moved::Wait
             }
-            return Answer::Return((before + count) as i64);
-        }
-        if before > 0 && !(waits && is_patient) {
-            // The error comes with the next call.
-            return Answer::Return(before as i64);
-        }
-        if matches!(moved, Moved::Error(libc::EPIPE)) && transfer.flags & libc::MSG_NOSIGNAL == 0 {
+            (moved, _) => moved,
+        };
+        if matches!(moved, Moved::Error(libc::EPIPE)) && before == 0 && transfer.flags & libc::MSG_NOSIGNAL == 0 {
             let process = self.threads[thread].process;
-            self.send_signal(process, Some(thread), libc::SIGPIPE);
+            self.send_signal(self.processes[process].id, (process, Some(thread)), libc::SIGPIPE);
         }
-        self.answer(object, moved, transfer.flags)
+        self.answer((thread, object), moved, transfer.flags, libc::SO_SNDTIMEO)
     }
 
     /// The answer to a write that waits for the disk.
@@ -296,8 +345,12 @@ impl<W: World> Machine<W> {
 
     fn put(&mut self, object: usize, bytes: &[u8], at: Option<u64>) -> Moved {
         match &mut self.objects[object].kind {
-            Kind::Nothing | Kind::Random => Moved::Count(bytes.len()),
+            Kind::Nothing | Kind::Random | Kind::Zeros => Moved::Count(bytes.len()),
+            Kind::Output if self.printed > PRINTED => {
+                Moved::TooMuch(format!("has printed more than {} MiB; let it log less", PRINTED >> 20))
+            }
             Kind::Output => Moved::Count(self.world.answer(bytes).unwrap_or_else(|| {
+                self.printed += bytes.len() as u64;
                 self.world.print(bytes);
                 bytes.len()
             })),
@@ -311,6 +364,13 @@ impl<W: World> Machine<W> {
                 if from + bytes.len() as u64 > end && self.world.is_full() {
                     return Moved::Error(libc::ENOSPC);
                 }
+                let tree = self.world.files();
+                let held = tree.data.get(&open.file).map_or(0, |data| data.written().len());
+                let more = (from + bytes.len() as u64).saturating_sub(held as u64);
+                if more > 0 && tree.held() + more > HELD {
+                    let limit = HELD >> 20;
+                    return Moved::TooMuch(format!("fills files with more than {limit} MiB; let it keep less data"));
+                }
                 if at.is_none() {
                     open.position = from + bytes.len() as u64;
                 }
@@ -320,20 +380,6 @@ impl<W: World> Machine<W> {
                 }
                 Moved::Count(bytes.len())
             }
-            Kind::Pipe(pipe) => {
-                let (peer, can_write) = (pipe.peer, pipe.can_write);
-                if !can_write {
-                    return Moved::Error(libc::EBADF);
-                }
-                let Kind::Pipe(other) = &mut self.objects[peer].kind else { return Moved::Error(libc::EPIPE) };
-                let count = bytes.len().min(PIPE.saturating_sub(other.inbox.len()));
-                if count < bytes.len().min(WHOLE) {
-                    return Moved::Wait;
-                }
-                other.inbox.extend(&bytes[..count]);
-                self.changed(peer);
-                Moved::Count(count)
-            }
             Kind::Counter { .. } if bytes.len() < 8 => Moved::Error(libc::EINVAL),
             Kind::Counter { value, .. } => {
                 *value = value.saturating_add(word(bytes, 0));
@@ -341,9 +387,7 @@ impl<W: World> Machine<W> {
                 Moved::Count(8)
             }
             Kind::Folder(_) | Kind::Installed(_) | Kind::Text { .. } | Kind::Links(_) => Moved::Error(libc::EBADF),
-            Kind::Socket | Kind::Epoll(_) | Kind::Timer { .. } | Kind::Signals { .. } | Kind::Closed => {
-                Moved::Error(libc::EINVAL)
-            }
+            _ => Moved::Error(libc::EINVAL),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Call, DONE, failure};
 use crate::bytes::{SECOND, half, nanoseconds, word};
-use crate::machine::{Answer, Event, Machine, Wait};
+use crate::machine::{Answer, Event, Machine};
 use crate::object::{Kind, Watch};
 use crate::world::World;
 
@@ -86,7 +86,10 @@ impl<W: World> Machine<W> {
             return Answer::Return(events.len() as i64 / 12);
         }
         let timeout = u64::try_from(timeout as i32).ok().map(|milliseconds| milliseconds * 1_000_000);
-        if self.has_expired(thread, timeout) { DONE } else { Answer::Block(Wait::Files) }
+        if self.has_expired(thread, timeout) {
+            return DONE;
+        }
+        self.await_files(thread, if call.number == libc::SYS_epoll_pwait { call.args[4] } else { 0 })
     }
 
     fn poll(&mut self, thread: usize, call: Call) -> Answer {
@@ -113,11 +116,11 @@ impl<W: World> Machine<W> {
             self.store(thread, list, &entries);
             return Answer::Return(found);
         }
-        Answer::Block(Wait::Files)
+        self.await_files(thread, if call.number == libc::SYS_ppoll { call.args[3] } else { 0 })
     }
 
     fn select(&mut self, thread: usize, call: Call) -> Answer {
-        let [count, read, write, other, timeout, _] = call.args;
+        let [count, read, write, other, limit, signals] = call.args;
         let count = count.min(1024) as usize;
         let (mut found, mut sets) = (0, Vec::new());
         let readable = (libc::EPOLLIN | libc::EPOLLHUP | libc::EPOLLERR) as u32;
@@ -141,15 +144,19 @@ impl<W: World> Machine<W> {
             sets.push((set, bits));
         }
         let unit = if call.number == libc::SYS_select { 1000 } else { 1 };
-        let timeout = (timeout != 0).then(|| {
-            let time = self.load(thread, timeout, 16);
+        let timeout = (limit != 0).then(|| {
+            let time = self.load(thread, limit, 16);
             word(&time, 0).saturating_mul(SECOND).saturating_add(word(&time, 8).saturating_mul(unit))
         });
-        if found > 0 || self.has_expired(thread, timeout) {
+        if self.has_expired(thread, timeout) || found > 0 {
             sets.into_iter().for_each(|(set, bits)| self.store(thread, set, &bits));
+            // As on Linux, the limit then says how much of it is left.
+            let left = self.threads[thread].deadline.unwrap_or(0).saturating_sub(self.now);
+            self.store_time(thread, limit, left.min(timeout.unwrap_or(0)), unit);
             return Answer::Return(found);
         }
-        Answer::Block(Wait::Files)
+        let has_mask = call.number == libc::SYS_pselect6 && signals != 0;
+        self.await_files(thread, if has_mask { word(&self.load(thread, signals, 8), 0) } else { 0 })
     }
 
     fn set_timer(&mut self, thread: usize, call: Call) -> Answer {

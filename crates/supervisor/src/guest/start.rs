@@ -133,11 +133,12 @@ unsafe fn become_guest(program: &CStr, args: &[*const c_char], env: &[*const c_c
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL, 0, 0, 0);
         // A signal for this program's group, as from a terminal, must not reach guests.
         libc::setpgid(0, 0);
-        if libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0) != 0 {
+        if libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0) != 0
+            || libc::personality(NO_RANDOM_ADDRESSES) < 0
+            || libc::prctl(libc::PR_SET_TSC, TSC_FAULTS) != 0
+        {
             libc::_exit(IS_FORBIDDEN);
         }
-        libc::personality(NO_RANDOM_ADDRESSES);
-        libc::prctl(libc::PR_SET_TSC, TSC_FAULTS);
         libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
         for (kind, limit) in [(libc::RLIMIT_STACK, 8 << 20), (libc::RLIMIT_CORE, 0), (libc::RLIMIT_NOFILE, 65_536)] {
             libc::setrlimit(kind, &libc::rlimit { rlim_cur: limit, rlim_max: limit });

@@ -1,9 +1,9 @@
 //! What happens to the objects that descriptors stand for, and when `epoll` and `poll` find them ready.
 
-use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT};
+use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 
 use super::{Event, Machine};
-use crate::object::{Kind, Object, PIPE, socket_of};
+use crate::object::{Channel, Kind, Object, PIPE, socket_of};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
@@ -24,10 +24,14 @@ impl<W: World> Machine<W> {
                     _ => None,
                 };
                 let has_room = peer.is_none_or(|peer| peer.inbox.len() < PIPE);
-                when(!pipe.inbox.is_empty(), EPOLLIN)
-                    | when(pipe.has_end, EPOLLHUP)
-                    | when(pipe.can_write && has_room, EPOLLOUT)
-                    | when(pipe.can_write && peer.is_none(), EPOLLERR)
+                let ends = match pipe.channel {
+                    Channel::Pipe => when(pipe.has_end, EPOLLHUP) | when(pipe.can_write && peer.is_none(), EPOLLERR),
+                    Channel::Sockets(_) => {
+                        when(pipe.has_end, EPOLLIN | EPOLLRDHUP)
+                            | when(pipe.has_end && peer.is_none_or(|peer| peer.has_end), EPOLLHUP)
+                    }
+                };
+                ends | when(!pipe.is_empty(), EPOLLIN) | when(pipe.can_write && has_room, EPOLLOUT)
             }
             Kind::Epoll(watches) => {
                 let watched: Vec<(usize, u32)> =
@@ -39,9 +43,13 @@ impl<W: World> Machine<W> {
             Kind::Signals { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
             Kind::Links(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),
             Kind::Output => EPOLLOUT,
-            Kind::Nothing | Kind::File(_) | Kind::Folder(_) | Kind::Installed(_) | Kind::Text { .. } | Kind::Random => {
-                EPOLLIN | EPOLLOUT
-            }
+            Kind::Nothing
+            | Kind::File(_)
+            | Kind::Folder(_)
+            | Kind::Installed(_)
+            | Kind::Text { .. }
+            | Kind::Random
+            | Kind::Zeros => EPOLLIN | EPOLLOUT,
         };
         events as u32
     }
@@ -57,7 +65,7 @@ impl<W: World> Machine<W> {
     pub(crate) fn changed(&mut self, object: usize) {
         self.objects[object].changes += 1;
         if let Some(process) = self.objects[object].told {
-            self.send_signal(process, None, libc::SIGIO);
+            self.send_signal(0, (process, None), libc::SIGIO);
         }
         self.wake_for_files();
     }
@@ -75,7 +83,7 @@ impl<W: World> Machine<W> {
             }
             Kind::Pipe(pipe) => {
                 if let Kind::Pipe(other) = &mut self.objects[pipe.peer].kind {
-                    other.has_end = pipe.can_write;
+                    other.has_end |= pipe.can_write && pipe.channel != Channel::Sockets(libc::SOCK_DGRAM);
                     self.changed(pipe.peer);
                 }
             }

@@ -33,7 +33,7 @@ impl<W: World> Machine<W> {
                     self.now += CALL;
                     let thread = &mut self.threads[index];
                     thread.registers = guest::registers(real);
-                    (thread.is_behind_call, thread.has_waited) = (false, false);
+                    (thread.is_behind_call, thread.has_waited, thread.awaits) = (false, false, None);
                     if self.should_switch() {
                         return self.put_back(index, Next::Call);
                     }
@@ -48,6 +48,9 @@ impl<W: World> Machine<W> {
                 Stop::Signal(libc::SIGSEGV) if self.read_time_stamp(index) => {}
                 Stop::Signal(number) => {
                     self.threads[index].is_signalled = false;
+                    let mut info = guest::signal_info(real);
+                    self.name_sender(process, &mut info);
+                    guest::set_signal_info(real, &info);
                     signal = number;
                 }
                 Stop::Gone(status) => return self.end_process(process, status),
@@ -91,13 +94,17 @@ impl<W: World> Machine<W> {
             }
             Some(Answer::End) => return false,
             Some(Answer::Unknown(what)) => {
-                let program = &self.processes[self.threads[index].process].program;
-                let name = program.rsplit('/').next().unwrap_or_default();
-                self.unknown = Some(format!("{name} uses {what}, which the simulation does not know yet"));
-                return false;
+                return self.give_up(index, &format!("uses {what}, which the simulation does not know yet"));
             }
+            Some(Answer::TooMuch(what)) => return self.give_up(index, &what),
         }
         true
+    }
+
+    /// Ends the run, because of what this thread's program does. The thread does not go on.
+    fn give_up(&mut self, index: usize, does: &str) -> bool {
+        self.unknown = Some(format!("{} {does}", self.processes[self.threads[index].process].name()));
+        false
     }
 
     fn block(&mut self, index: usize, wait: Wait) {

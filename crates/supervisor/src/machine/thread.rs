@@ -1,5 +1,7 @@
 //! Threads and processes: what they are doing, and what they wait for.
 
+use std::collections::BTreeMap;
+
 use libc::{pid_t, user_regs_struct};
 
 use super::spin::Place;
@@ -17,6 +19,8 @@ pub(crate) enum Answer {
     End,
     /// The simulation does not know this, which ends the run.
     Unknown(String),
+    /// The program has done this, which is more than a run can take.
+    TooMuch(String),
 }
 
 /// What a thread waits for.
@@ -39,7 +43,6 @@ pub(crate) enum Wait {
     Borrower(usize),
 }
 
-/// How a thread goes on when its turn comes.
 impl Wait {
     /// Whether a signal ends it. The disk and a child that borrows memory are waited for in any case.
     pub(crate) fn ends_by_signals(self) -> bool {
@@ -47,6 +50,7 @@ impl Wait {
     }
 }
 
+/// How a thread goes on when its turn comes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Next {
     Run,
@@ -82,14 +86,14 @@ pub(crate) struct Thread {
     pub(crate) born: u32,
     /// The sync that it waits for.
     pub(crate) sync: Option<u64>,
-    /// How many bytes the current system call has written already.
+    /// How many bytes the current system call has moved already.
     pub(crate) written: usize,
     /// Whether a call that a signal interrupts begins again.
     pub(crate) restarts: bool,
     /// Whether the current system call has waited already.
     pub(crate) has_waited: bool,
-    /// The signals that it waits for, although it may block them otherwise.
-    pub(crate) awaits: u64,
+    /// The only signals that end its current system call, if that names them. It may block them otherwise.
+    pub(crate) awaits: Option<u64>,
     /// A signal is about to interrupt it.
     pub(crate) is_signalled: bool,
     /// The lowest place of the loop in which it waits for others.
@@ -108,17 +112,44 @@ pub(crate) struct Process {
     /// Addresses of the handlers of signals, and whether calls begin again behind them.
     pub(crate) handlers: [u64; 65],
     pub(crate) restarts: [bool; 65],
+    /// The process that has sent each signal last; 0 stands for the kernel.
+    pub(crate) senders: [u32; 65],
+    /// The soft and hard limits that it has set, by their resources.
+    pub(crate) limits: BTreeMap<u64, [u64; 2]>,
     /// The working directory.
     pub(crate) folder: String,
     /// The permissions that its new files do not get.
     pub(crate) umask: u32,
     /// The path of its program.
     pub(crate) program: String,
-    /// Counts the alarms that were set, so that a late one is noticed.
-    pub(crate) alarms: u64,
+    pub(crate) alarm: Alarm,
     /// The status with which it ended.
     pub(crate) ended: Option<i32>,
     pub(crate) is_reaped: bool,
+}
+
+impl Process {
+    /// The name of its program.
+    pub(crate) fn name(&self) -> &str {
+        self.program.rsplit('/').next().unwrap_or_default()
+    }
+}
+
+/// The timer of a process that sends `SIGALRM`.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Alarm {
+    /// Counts how often it was set, so that a late event is noticed.
+    pub(crate) set: u64,
+    /// When it is due, and after which time it is again; 0 stands for never.
+    pub(crate) at: u64,
+    pub(crate) every: u64,
+}
+
+/// A piece of System V shared memory.
+pub(crate) struct Shared {
+    pub(crate) key: u64,
+    pub(crate) size: u64,
+    pub(crate) is_attached: bool,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -4,10 +4,13 @@
 
 mod world;
 
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process;
 
-use world::run;
+use seedstorm_supervisor::Command;
+use world::{command, run, try_run};
 
 /// Compiles a program of `tests/programs`. Returns `None`, and says so, if there is no compiler.
 fn compiled(name: &str, folder: &Path) -> Option<PathBuf> {
@@ -15,7 +18,7 @@ fn compiled(name: &str, folder: &Path) -> Option<PathBuf> {
     let program = folder.join(name);
     let (compiler, standard, source) =
         if source.exists() { ("cc", "-std=gnu11", source) } else { ("c++", "-std=c++11", source.with_extension("cc")) };
-    let mut compiler = Command::new(compiler);
+    let mut compiler = process::Command::new(compiler);
     match compiler.args([standard, "-O1", "-Wall", "-Werror", "-pthread", "-o"]).arg(&program).arg(source).status() {
         Ok(status) => {
             assert!(status.success(), "{name} can be compiled");
@@ -66,7 +69,7 @@ fn compare(name: &str) {
     let Some(program) = compiled(name, folder.path()) else { return };
     let path = program.to_str().unwrap();
     let ran = run(&[path], 1);
-    let real = Command::new(&program).current_dir(folder.path()).output().unwrap();
+    let real = process::Command::new(&program).current_dir(folder.path()).output().unwrap();
     let real = String::from_utf8(real.stdout).unwrap();
     let (real, simulated): (Vec<&str>, Vec<&str>) = (real.lines().collect(), ran.printed.lines().collect());
     assert!(real.len() > 50, "{real:#?}");
@@ -89,6 +92,65 @@ fn links_permissions_and_times_are_those_of_the_real_kernel() {
 #[test]
 fn sockets_answer_as_those_of_the_real_kernel() {
     compare("sockets");
+}
+
+#[test]
+fn flags_masks_and_limits_have_the_effects_of_the_real_kernel() {
+    compare("options");
+}
+
+#[test]
+fn what_is_not_known_ends_the_run_with_its_name() {
+    let folder = tempfile::tempdir().unwrap();
+    let Some(program) = compiled("unknown", folder.path()) else { return };
+    for (argument, what) in [
+        ("call", "the system call acct"),
+        ("option", "the socket option 29 of level 1"),
+        ("flag", "the flag 0x1 of a message"),
+        ("path", "the file /proc/interrupts"),
+    ] {
+        let why = try_run(&command(&[program.to_str().unwrap(), argument]), 1).unwrap_err();
+        assert_eq!(why, format!("unknown uses {what}, which the simulation does not know yet"));
+    }
+}
+
+#[test]
+fn a_flood_or_an_endless_loop_ends_the_run() {
+    let folder = tempfile::tempdir().unwrap();
+    let Some(polls) = compiled("polls", folder.path()) else { return };
+    for (words, what) in [
+        (&["yes"][..], "yes has printed more than 64 MiB"),
+        (&["dd", "if=/dev/zero", "of=/tmp/large", "bs=1", "count=1", "seek=600M"], "dd fills files with more than 512"),
+        (&[polls.to_str().unwrap()], "polls works without ever waiting"),
+    ] {
+        let why = try_run(&command(words), 1).unwrap_err();
+        assert!(why.starts_with(what), "{why}");
+    }
+}
+
+#[test]
+fn a_command_may_replace_the_usual_environment() {
+    let own = Command { env: vec!["HOME=/srv".to_owned()], ..command(&["printenv", "HOME", "TZ"]) };
+    assert_eq!(try_run(&own, 1).unwrap().printed, "/srv\nUTC\n");
+}
+
+/// A script keeps what is beside it when it becomes another program.
+#[test]
+fn a_program_sees_its_libraries_and_what_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    for name in ["bin", "lib", "named", "private"] {
+        fs::create_dir(path(name)).unwrap();
+        fs::write(path(&format!("{name}/text")), format!("{name}\n")).unwrap();
+    }
+    let script =
+        format!("#!/bin/sh\ncd {}\nls\ntouch named/new\nexec cat lib/text named/text private/text\n", path(""));
+    fs::write(path("bin/start"), script).unwrap();
+    fs::set_permissions(path("bin/start"), fs::Permissions::from_mode(0o755)).unwrap();
+    let own = Command { read_only: vec![path("named")], ..command(&[&path("lib/../bin/start")]) };
+    let printed = "bin\nlib\nnamed\ntouch: cannot touch 'named/new': Read-only file system\nlib\nnamed\n\
+                   cat: private/text: No such file or directory\n";
+    assert_eq!(try_run(&own, 1).unwrap().printed, printed);
 }
 
 /// Clocks, chance, addresses, ids, and the order of threads and processes.

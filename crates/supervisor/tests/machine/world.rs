@@ -63,22 +63,29 @@ pub(crate) struct Ran {
     pub(crate) fingerprint: u64,
 }
 
+/// A program and its arguments.
+pub(crate) fn command(words: &[&str]) -> Command {
+    let args = words[1..].iter().map(|&arg| arg.to_owned()).collect();
+    Command { program: words[0].to_owned(), args, ..Command::default() }
+}
+
 /// Runs a program to its end.
-pub(crate) fn run(command: &[&str], seed: u64) -> Ran {
-    let [program, args @ ..] = command else { panic!("no program") };
-    let args = args.iter().map(|&arg| arg.to_owned()).collect();
-    let command = Command { program: (*program).to_owned(), args, env: Vec::new() };
-    let mut machine = Machine::start(Alone::new(seed), &command).unwrap_or_else(|error| panic!("{error}"));
+pub(crate) fn run(words: &[&str], seed: u64) -> Ran {
+    try_run(&command(words), seed).unwrap_or_else(|why| panic!("{why}"))
+}
+
+/// The same, or says why the machine cannot go on.
+pub(crate) fn try_run(command: &Command, seed: u64) -> Result<Ran, String> {
+    let mut machine = Machine::start(Alone::new(seed), command).map_err(|error| error.to_string())?;
     let mut now = 0;
     loop {
         machine.world.sockets.now = now;
         let clocks = Clocks { wall: 1_767_225_600_000_000_000 + now, boot: 3_600_000_000_000 + now };
-        let printed = String::from_utf8_lossy(&machine.world.printed);
-        assert!(now < LONGEST, "the program does not end. It has printed:\n{printed}");
-        let wakes_at = machine.turn(now, clocks).unwrap_or_else(|unknown| panic!("{unknown}"));
+        assert!(now < LONGEST, "the program does not end: {}", String::from_utf8_lossy(&machine.world.printed));
+        let wakes_at = machine.turn(now, clocks)?;
         if let Some(ended) = machine.ended() {
             let printed = String::from_utf8_lossy(&machine.world.printed).into_owned();
-            return Ran { printed, ended, at: now, fingerprint: machine.fingerprint() };
+            return Ok(Ran { printed, ended, at: now, fingerprint: machine.fingerprint() });
         }
         let world = &mut machine.world;
         let sent = world.sockets.take_sent();

@@ -76,9 +76,9 @@ async fn suspend() {
     }
 }
 
-/// Waits until everything up to here is on the disk. `file` is the one whose data matters.
-pub(super) async fn synced(file: Option<FileId>) -> io::Result<()> {
-    match host::with(|host| host.sync(Change::Sync { file })) {
+/// Waits until a file or a folder is on the disk.
+pub(super) async fn synced(file: FileId) -> io::Result<()> {
+    match host::with(|host| host.sync(Change::Sync { file: Some(file) })) {
         Some(signal) => poll_fn(|context| signal.poll(context)).await,
         None => Ok(()),
     }

@@ -127,11 +127,7 @@ impl File {
     pub async fn sync_all(&self) -> io::Result<()> {
         match &self.0 {
             Kind::Real(file) => file.sync_all().await,
-            Kind::Simulated(handle) => {
-                // What is synced of a folder are names.
-                let file = handle.with(|disk, file| Ok((!disk.tree().is_folder(file)).then_some(file)))?;
-                synced(file).await
-            }
+            Kind::Simulated(handle) => synced(handle.with(|_, file| Ok(file))?).await,
         }
     }
 

@@ -9,6 +9,7 @@ use seedstorm_machine::net::FIRST_DESCRIPTOR;
 use super::address::read_address;
 use super::answer;
 use super::sockets::{memory, receive, send_all};
+use crate::sim::host;
 
 /// # Safety
 /// `header` must describe a message, as for the C library's function.
@@ -38,6 +39,11 @@ unsafe fn receive_message(fd: c_int, header: *mut msghdr, flags: c_int) -> Optio
         let parts = parts(fd, header)?;
         let mut data = vec![0_u8; parts.iter().map(|part| part.iov_len).sum()];
         let address = [(*header).msg_name, (&raw mut (*header).msg_namelen).cast::<c_void>()];
+        let datagram = host::with(|host| {
+            let sockets = host.sockets.borrow();
+            if sockets.has_datagrams(fd) { sockets.unread(fd) } else { 0 }
+        });
+        let is_cut = datagram.is_some_and(|whole| whole > data.len());
         let length = receive(fd, data.as_mut_ptr().cast(), data.len(), flags, address)?;
         if length < 0 {
             return Some(length);
@@ -48,7 +54,7 @@ unsafe fn receive_message(fd: c_int, header: *mut msghdr, flags: c_int) -> Optio
             std::ptr::copy_nonoverlapping(here.as_ptr(), part.iov_base.cast(), here.len());
             rest = more;
         }
-        ((*header).msg_controllen, (*header).msg_flags) = (0, 0);
+        ((*header).msg_controllen, (*header).msg_flags) = (0, if is_cut { libc::MSG_TRUNC } else { 0 });
         Some(length)
     }
 }

@@ -2,13 +2,20 @@
 
 use std::ffi::{CStr, c_char, c_int};
 
-use libc::mode_t;
+use libc::{gid_t, mode_t, timespec, uid_t};
 
 use super::answer;
 use super::refusals::refuse;
 use crate::sim::host;
 
 const INSTEAD: &str = "use `tokio::fs` with `extern crate seedstorm_tokio as tokio`, or `Service::in_processes`";
+
+/// Devices that keep nothing of what is written to them.
+const DEVICES: [&[u8]; 6] = [b"/dev/full", b"/dev/null", b"/dev/stderr", b"/dev/stdout", b"/dev/tty", b"/dev/zero"];
+
+fn refuse_open_file() -> Option<c_int> {
+    refuse(|| "changes a real file".to_owned(), INSTEAD)
+}
 
 /// # Safety
 /// `path` must be a C string.
@@ -33,7 +40,7 @@ unsafe fn refuse_to_open(path: *const c_char, flags: c_int) -> Option<c_int> {
         return unsafe { refuse_file("takes random numbers from", path) };
     }
     let writes = flags & (libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT | libc::O_TRUNC) != 0;
-    if writes && !name.starts_with(b"/dev/") {
+    if writes && !DEVICES.contains(&name) {
         // SAFETY: as the caller guarantees.
         return unsafe { refuse_file("writes to", path) };
     }
@@ -107,5 +114,25 @@ answer! {
         unsafe { refuse_file("changes", path) };
 
     /// Sets the permissions of an open file.
-    fn fchmod(fd: c_int, mode: mode_t) -> c_int => refuse(|| "changes a real file".to_owned(), INSTEAD);
+    fn fchmod(fd: c_int, mode: mode_t) -> c_int => refuse_open_file();
+
+    /// Sets the owner of a file.
+    fn chown(path: *const c_char, user: uid_t, group: gid_t) -> c_int =>
+        // SAFETY: the caller passes a C string.
+        unsafe { refuse_file("changes", path) };
+
+    /// Sets the owner of a symbolic link.
+    fn lchown(path: *const c_char, user: uid_t, group: gid_t) -> c_int =>
+        // SAFETY: the caller passes a C string.
+        unsafe { refuse_file("changes", path) };
+
+    /// Sets the owner of an open file.
+    fn fchown(fd: c_int, user: uid_t, group: gid_t) -> c_int => refuse_open_file();
+
+    /// Sets the times of an open file.
+    fn futimens(fd: c_int, times: *const timespec) -> c_int => refuse_open_file();
+
+    /// Sets the times of a file.
+    fn utimensat(folder: c_int, path: *const c_char, times: *const timespec, flags: c_int) -> c_int =>
+        refuse_open_file();
 }
