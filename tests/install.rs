@@ -18,6 +18,8 @@ static INSTALLS: Mutex<()> = Mutex::new(());
 const SCENARIO: &str = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 5, "run_for": "10s",
     "faults": { "crash": { "every": "2s", "down": "500ms" } } }"#;
 
+const SERDE: &str = r#"serde = { version = "1", features = ["derive"] }"#;
+
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
@@ -118,6 +120,34 @@ fn the_repository_installs_one_program() {
         assert_eq!(programs.len(), 1, "{programs:?}");
         use_program(&folder.path().join(root));
     }
+    let users = folder.path().join("users");
+    write_users(&users, &[("ring", &format!("seedstorm.git = {url:?}\n{SERDE}"))]);
+    cargo(&users, "build");
+    use_ring(&users);
+}
+
+/// A workspace with these crates and their dependencies. `ring` gets the sources of the example.
+fn write_users(users: &Path, crates: &[(&str, &str)]) {
+    // With the same profiles and versions, what was built for the program is not built again.
+    let manifest = fs::read_to_string(root().join("Cargo.toml")).unwrap();
+    let profiles = &manifest[manifest.find("[profile.").unwrap()..manifest.find("[workspace.lints.").unwrap()];
+    write(&users.join("Cargo.toml"), &format!("[workspace]\nmembers = [\"*\"]\nresolver = \"3\"\n\n{profiles}"));
+    fs::copy(root().join("Cargo.lock"), users.join("Cargo.lock")).unwrap();
+    for (name, dependencies) in crates {
+        let package = format!("[package]\nname = {name:?}\nedition = \"2024\"\n\n[dependencies]\n{dependencies}\n");
+        write(&users.join(name).join("Cargo.toml"), &package);
+    }
+    for file in ["main.rs", "protocol.rs"] {
+        let text = fs::read_to_string(root().join("examples/token_ring").join(file)).unwrap();
+        write(&users.join("ring/src").join(file), &text);
+    }
+}
+
+/// Lets the crate `ring` find its bug.
+fn use_ring(users: &Path) {
+    let scenario = root().join("examples/token_ring/scenarios/duplicate-token.json");
+    let ring = ends_with(0, program(target().join("debug/ring"), users, "gate --seeds 20").arg(scenario));
+    assert!(ring.contains("VIOLATED AS EXPECTED: mutual_exclusion"), "{ring}");
 }
 
 /// Packs all crates that can be published and unpacks them into this folder. Returns their folders by name.
@@ -175,34 +205,21 @@ fn packages_are_enough_for_the_program_and_for_other_crates() {
     let package = |wanted| &packages.iter().find(|(name, _)| name == wanted).expect("it was packed").1;
     let [seedstorm, tokio] = ["seedstorm", "seedstorm-tokio"].map(package);
 
-    cargo(folder.path(), &format!("install --debug --path {} --root installed", seedstorm.display()));
+    // Its lock file names the other crates as a registry would have them. Only that is changed.
+    cargo(seedstorm, "update --workspace");
+    cargo(folder.path(), &format!("install --locked --debug --path {} --root installed", seedstorm.display()));
     use_program(&folder.path().join("installed"));
 
     // A protocol and a service, as they are shown to users.
     let users = folder.path().join("users");
-    let manifest = fs::read_to_string(seedstorm.join("Cargo.toml")).unwrap();
-    // With the same profiles, what was built for the program is not built again.
-    let profiles = &manifest[manifest.find("[profile.").expect("it has profiles")..];
-    write(&users.join("Cargo.toml"), &format!("[workspace]\nmembers = [\"*\"]\nresolver = \"3\"\n\n{profiles}"));
-    for (name, dependency) in [
-        ("ring", "seedstorm = \"0.3\"\nserde = { version = \"1\", features = [\"derive\"] }"),
-        ("text", "seedstorm-tokio = { version = \"0.3\", features = [\"sim\"] }"),
-    ] {
-        let package = format!("[package]\nname = {name:?}\nedition = \"2024\"\n\n[dependencies]\n{dependency}\n");
-        write(&users.join(name).join("Cargo.toml"), &package);
-    }
-    for file in ["main.rs", "protocol.rs"] {
-        let text = fs::read_to_string(seedstorm.join("examples/token_ring").join(file)).unwrap();
-        write(&users.join("ring/src").join(file), &text);
-    }
+    let service = "seedstorm-tokio = { version = \"0.3\", features = [\"sim\"] }";
+    write_users(&users, &[("ring", &format!("seedstorm = \"0.3\"\n{SERDE}")), ("text", service)]);
     let readme = fs::read_to_string(tokio.join("README.md")).unwrap();
     write(&users.join("text/src/main.rs"), block(&readme, "rust"));
     write(&users.join("scenario.json"), block(&readme, "json"));
     cargo(&users, "build");
 
-    let scenario = seedstorm.join("examples/token_ring/scenarios/duplicate-token.json");
-    let ring = ends_with(0, program(target().join("debug/ring"), &users, "gate --seeds 20").arg(scenario));
-    assert!(ring.contains("VIOLATED AS EXPECTED: mutual_exclusion"), "{ring}");
+    use_ring(&users);
     let text = ends_with(1, &mut program(target().join("debug/text"), &users, "gate scenario.json --seeds 20"));
     assert!(text.contains("VIOLATED: linearizable"), "{text}");
 }

@@ -17,5 +17,6 @@ mod replay;
 mod report;
 mod run;
 mod shrink;
+mod stored;
 mod sweep;
 mod violation;
