@@ -54,6 +54,7 @@ const REFUSED: &[c_long] = &[
     libc::SYS_timer_create,
     libc::SYS_landlock_create_ruleset,
     libc::SYS_perf_event_open,
+    libc::SYS_pkey_alloc,
     libc::SYS_get_mempolicy,
     libc::SYS_mbind,
     libc::SYS_set_mempolicy,

@@ -46,6 +46,8 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
         (SOL_SOCKET, SO_RCVBUF) => (Buffer(2_304), either(131_072, LARGEST_BUFFER)),
         (SOL_SOCKET, SO_SNDBUF) => (Buffer(4_608), either(16_384, LARGEST_BUFFER)),
         (SOL_SOCKET, libc::SO_LINGER) => (Linger, 0),
+        // Java asks for it.
+        (SOL_SOCKET, libc::SO_INCOMING_NAPI_ID) => (Fixed, 0),
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => (Timeout, 0),
         (SOL_SOCKET, libc::SO_PRIORITY) => (Number(0, 6), 0),
         (

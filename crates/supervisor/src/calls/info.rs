@@ -44,7 +44,10 @@ const TEXTS: &[(&str, &str)] = &[
 
 /// Places that programs look at, and where nothing is.
 const ABSENT: &[&str] = &[
+    "/proc/cgroups",
     "/proc/net/if_inet6",
+    "/proc/net/ipv6_route",
+    "/proc/self/coredump_filter",
     "/proc/self/oom_score_adj",
     "/proc/sys/crypto",
     "/proc/version_signature",
@@ -79,12 +82,10 @@ impl<W: World> Machine<W> {
     /// What a file tells about the machine; `None` if it is an ordinary one.
     pub(super) fn told(&self, thread: usize, path: &str) -> Option<Told> {
         let process = &self.processes[self.threads[thread].process];
-        let own = format!("/proc/{}/", process.id);
-        let path = path.strip_prefix(&own).map_or_else(|| path.to_owned(), |rest| format!("/proc/self/{rest}"));
         if let Some((_, text)) = TEXTS.iter().find(|(name, _)| *name == path) {
             return Some(Told::Text(text.as_bytes().to_vec()));
         }
-        if let Some(text) = self.processors(&path) {
+        if let Some(text) = self.processors(path) {
             return Some(Told::Text(text.into_bytes()));
         }
         if path == "/etc/hosts" {

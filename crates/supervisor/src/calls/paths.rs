@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use seedstorm_machine::files::{Change, DISK, FileId, Found, Last, folder_of, is_in};
+use seedstorm_machine::files::{Change, DISK, FileId, Found, Last, folder_of, is_in, renamed};
 
 use super::info::Told;
 use super::{Call, DONE, failure};
@@ -65,6 +65,12 @@ impl<W: World> Machine<W> {
         if let Some(fd) = standard.map(|fd| fd.to_string()).or(found.path.strip_prefix("/dev/fd/").map(str::to_owned)) {
             found.path = format!("{DESCRIPTORS}/{fd}");
         }
+        if is_in(&found.path, "/proc") {
+            // The first thread has the id of the process.
+            for &own in &self.processes[self.threads[thread].process].threads {
+                found.path = renamed(&found.path, &format!("/proc/{}", self.threads[own].id), "/proc/self");
+            }
+        }
         let open = self.descriptor_at(thread, &found.path).filter(|_| last == Last::Target);
         Ok(open.and_then(|object| self.find_open(object)).unwrap_or(found))
     }
@@ -91,7 +97,7 @@ impl<W: World> Machine<W> {
             "/dev/null" => return Place::Nothing,
             "/dev/urandom" | "/dev/random" => return Place::Random,
             "/dev/zero" => return Place::Zeros,
-            DESCRIPTORS => return Place::Folder,
+            "/proc/self" | DESCRIPTORS => return Place::Folder,
             // Its text is drawn when it is opened.
             UUID => return Place::Text(Vec::new()),
             // A thread names another one by writing there. Such names are not kept.

@@ -80,6 +80,10 @@ static void masks(void) {
 }
 
 static void *wait_for_ever(void *nothing) {
+    // As the JVM does.
+    char own[30];
+    sprintf(own, "/proc/%d", gettid());
+    caught = access(own, F_OK) == 0;
     for (;;) {
         pause();
     }
@@ -94,6 +98,7 @@ static void processes(void) {
     SHOW(pthread_cancel(other));
     SHOW(pthread_join(other, &ended));
     SHOW(ended == PTHREAD_CANCELED);
+    SHOW(caught);
     int status, file = open("locked", O_RDWR | O_CREAT, 0600);
     struct flock lock = {.l_type = F_WRLCK};
     SHOW(fcntl(file, F_SETLK, &lock));
