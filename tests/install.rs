@@ -33,6 +33,8 @@ fn target() -> PathBuf {
 fn program(name: impl AsRef<Path>, folder: &Path, arguments: &str) -> Command {
     let mut command = Command::new(name.as_ref());
     command.args(arguments.split_whitespace()).current_dir(folder).env("CARGO_TARGET_DIR", target());
+    // Packages do not have this repository's settings for lints.
+    command.env_remove("RUSTC_WRAPPER");
     command
 }
 

@@ -379,7 +379,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Event::InstantWriteSynced { node, life, write_id } => self.finish_instant_write(node, life, write_id),
             Event::ClientTimer { client, timer_id } => self.handle_timer(client, timer_id),
             Event::Restart { node, life } => self.restart(node, life),
-            Event::SendAgain { node, wait } => self.send_again(node, wait),
+            Event::SendAgain { node, life, wait } => self.send_left(node, life, wait),
             Event::FaultBegins { entry } => self.onset(entry),
             Event::FaultEnds { entry } => self.end(entry),
             Event::Flap { entry } => self.flap(entry),

@@ -195,7 +195,7 @@ pub trait Process: Sized + Debug + 'static {
     const OUTLIVED_BY_MACHINE: bool = false;
 
     /// The process is killed. Returns what its operating system then sends, such as the ends of its connections. For
-    /// about three minutes, each message is sent again until it has arrived.
+    /// 100 seconds, each message is sent again until it has arrived.
     fn last_messages(&mut self) -> Vec<(NodeId, Self::Msg)> {
         Vec::new()
     }

@@ -7,6 +7,8 @@ use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
 /// How many bytes a pipe holds.
 pub(crate) const PIPE: usize = 64 << 10;
+/// Up to this number of bytes are written to a pipe whole or not at all.
+pub(crate) const WHOLE: usize = 4096;
 
 #[derive(Debug)]
 pub(crate) struct Watch {

@@ -28,8 +28,8 @@ pub(crate) enum Event<P: Process> {
     ClientTimer { client: ClientId, timer_id: u64 },
     /// A node restarts, unless it has booted since.
     Restart { node: NodeId, life: u32 },
-    /// The operating system sends again what a killed process has left and what has not arrived after this wait.
-    SendAgain { node: NodeId, wait: Span },
+    /// The operating system sends again what a killed process has left, and then waits for this long.
+    SendAgain { node: NodeId, life: u32, wait: Span },
     /// An entry of the fault plan begins.
     FaultBegins { entry: u32 },
     /// An entry ends.

@@ -81,8 +81,8 @@ pub(crate) struct ColdState<P: Process> {
     pub(crate) has_lost_disk: bool,
     /// While the node is down: whether only its process crashed and its machine is still up.
     pub(crate) machine_is_up: bool,
-    /// What the operating system has sent for a killed process, and to whom, until it has arrived.
-    pub(crate) last_messages: Vec<(NodeId, P::Msg)>,
+    /// What the operating system has sent for killed processes, until it has arrived: their boot numbers, and to whom.
+    pub(crate) last_messages: Vec<(u32, NodeId, P::Msg)>,
     /// While the node is down: the earliest time of its restart.
     pub(crate) down_until: Time,
     /// The restart waits until the writes of the crashed process are synced.

@@ -218,6 +218,9 @@ impl<W: World> Machine<W> {
             libc::SYS_membarrier => failure(libc::EINVAL),
             libc::SYS_getrlimit => self.limit(thread, a, 0, b),
             libc::SYS_setrlimit => self.limit(thread, a, b, 0),
+            libc::SYS_prlimit64 if a != 0 && a != u64::from(self.processes[self.threads[thread].process].id) => {
+                Answer::Unknown("the limits of another process".to_owned())
+            }
             libc::SYS_prlimit64 => self.limit(thread, b, c, d),
             _ => return None,
         })

@@ -5,11 +5,8 @@ use std::collections::VecDeque;
 use super::transfer::Moved;
 use super::{Call, DONE, failure};
 use crate::machine::{Answer, Machine};
-use crate::object::{Channel, Kind, PIPE, Pipe};
+use crate::object::{Channel, Kind, PIPE, Pipe, WHOLE};
 use crate::world::World;
-
-/// Up to this number of bytes are written to a pipe whole or not at all.
-const WHOLE: usize = 4096;
 
 impl<W: World> Machine<W> {
     /// `socketpair`.

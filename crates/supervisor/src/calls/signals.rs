@@ -94,7 +94,8 @@ impl<W: World> Machine<W> {
     /// Waits for descriptors. Meanwhile, the thread blocks the signals at the address `mask`, unless that is 0.
     pub(super) fn await_files(&mut self, thread: usize, mask: u64) -> Answer {
         if mask != 0 {
-            let awaited = !word(&self.load(thread, mask, 8), 0);
+            let ignored = (1..=64).filter(|&signal| self.ignores(self.threads[thread].process, signal));
+            let awaited = !ignored.fold(word(&self.load(thread, mask, 8), 0), |all, signal| all | 1 << (signal - 1));
             if guest::pending_signals(self.threads[thread].real) & awaited != 0 {
                 // So the real kernel runs the handler, and then restores the mask.
                 self.real_call(thread, libc::SYS_rt_sigsuspend, [mask, 8, 0, 0, 0, 0]);
@@ -208,9 +209,7 @@ impl<W: World> Machine<W> {
             // Its call blocks this one.
             return;
         }
-        let handler = self.processes[process].handlers[signal as usize];
-        let does_nothing = matches!(signal, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT);
-        if handler == IGNORED || (handler == 0 && does_nothing) || self.blocks_signal(thread, signal) {
+        if self.ignores(process, signal) || self.blocks_signal(thread, signal) {
             return;
         }
         let number = self.threads[thread].registers.orig_rax as i64;
@@ -222,8 +221,15 @@ impl<W: World> Machine<W> {
             if wait == Wait::Time {
                 self.store_rest(thread);
             }
-            self.wake(thread, if restarts { Next::Again } else { Next::Return(-i64::from(libc::EINTR)) });
+            self.wake(thread, self.threads[thread].interrupted().map_or(Next::Again, Next::Return));
         }
+    }
+
+    /// Whether a signal has no effect on a process.
+    fn ignores(&self, process: usize, signal: i32) -> bool {
+        let handler = self.processes[process].handlers[signal as usize];
+        let does_nothing = matches!(signal, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT);
+        handler == IGNORED || (handler == 0 && does_nothing)
     }
 
     /// A thread sleeps no longer: stores how long it should have slept on.

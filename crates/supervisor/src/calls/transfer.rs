@@ -50,6 +50,16 @@ struct Transfer {
     flags: i32,
 }
 
+/// Parts of memory without their first bytes.
+fn left_of(parts: &[(u64, usize)], mut done: usize) -> Vec<(u64, usize)> {
+    let left = |&(at, length): &(u64, usize)| {
+        let skipped = done.min(length);
+        done -= skipped;
+        (at.wrapping_add(skipped as u64), length - skipped)
+    };
+    parts.iter().map(left).collect()
+}
+
 impl<W: World> Machine<W> {
     /// The parts of memory that a call with an `iovec` names.
     fn parts(&self, thread: usize, list: u64, count: u64) -> Vec<(u64, usize)> {
@@ -131,7 +141,6 @@ impl<W: World> Machine<W> {
             Moved::Wait => failure(libc::EAGAIN),
         };
         match answer {
-            // The error comes with the next call.
             Answer::Return(..0) if before > 0 => Answer::Return(before as i64),
             answer => answer,
         }
@@ -154,6 +163,9 @@ impl<W: World> Machine<W> {
         let (before, has) = (self.threads[thread].written, |flag: i32| transfer.flags & flag != 0);
         let most = transfer.parts.iter().map(|&(_, length)| length).sum::<usize>().min(MOST) - before;
         let message = self.next_message(object);
+        if before > 0 && self.readiness(object) & libc::EPOLLERR as u32 != 0 {
+            return Answer::Return(before as i64);
+        }
         let mut moved = match self.objects[object].kind {
             Kind::Socket => self.receive(thread, object, call, most, transfer.flags),
             Kind::Links(_) => self.take_link(thread, object, call, (most, transfer.flags)),
@@ -162,7 +174,12 @@ impl<W: World> Machine<W> {
         };
         if let Moved::Bytes(bytes) = &moved {
             self.note_data(thread, "reads", bytes);
-            self.scatter(thread, &transfer.parts, before, bytes);
+            let mut rest = &bytes[..];
+            for (to, length) in left_of(&transfer.parts, before) {
+                let (part, after) = rest.split_at(length.min(rest.len()));
+                self.store(thread, to, part);
+                rest = after;
+            }
             if call.number == libc::SYS_recvmsg {
                 // No control data, and whether the message was cut.
                 let flags = if message.is_some_and(|whole| whole > most) { libc::MSG_TRUNC } else { 0 };
@@ -179,16 +196,6 @@ impl<W: World> Machine<W> {
             }
         }
         self.answer((thread, object), moved, transfer.flags, libc::SO_RCVTIMEO)
-    }
-
-    /// Stores bytes in these parts of memory, of which the first `filled` bytes stay.
-    fn scatter(&self, thread: usize, parts: &[(u64, usize)], mut filled: usize, mut bytes: &[u8]) {
-        for &(to, length) in parts {
-            let skipped = filled.min(length);
-            let (part, rest) = bytes.split_at((length - skipped).min(bytes.len()));
-            self.store(thread, to + skipped as u64, part);
-            (filled, bytes) = (filled - skipped, rest);
-        }
     }
 
     /// Reads from a socket, and stores the sender of a datagram.
@@ -290,10 +297,8 @@ impl<W: World> Machine<W> {
         }
         // What was written before it had to wait is not written again.
         let before = self.threads[thread].written;
-        let mut bytes: Vec<u8> =
-            transfer.parts.iter().flat_map(|&(from, length)| self.load(thread, from, length.min(MOST))).collect();
-        bytes.drain(..before.min(bytes.len()));
-        self.note_data(thread, "writes", &bytes);
+        let parts = left_of(&transfer.parts, before).into_iter();
+        let bytes = parts.map(|(from, length)| self.load(thread, from, length)).collect::<Vec<_>>().concat();
         let target = match call.number {
             libc::SYS_sendto if call.args[4] != 0 => self.load_address(thread, call.args[4]),
             libc::SYS_sendmsg => {
@@ -315,6 +320,9 @@ impl<W: World> Machine<W> {
             (Kind::Pipe(_), _) => self.put_into_pair(object, &bytes),
             _ => self.put(object, &bytes, transfer.at),
         };
+        if let Moved::Count(count) = moved {
+            self.note_data(thread, "writes", &bytes[..count.min(bytes.len())]);
+        }
         let moved = match (moved, &self.objects[object].kind) {
             (Moved::Count(count), Kind::File(open)) if open.syncs => {
                 self.threads[thread].written = count;

@@ -3,7 +3,7 @@
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 
 use super::{Event, Machine};
-use crate::object::{Channel, Kind, Object, PIPE, socket_of};
+use crate::object::{Channel, Kind, Object, PIPE, WHOLE, socket_of};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
@@ -23,7 +23,7 @@ impl<W: World> Machine<W> {
                     Kind::Pipe(peer) => Some(peer),
                     _ => None,
                 };
-                let has_room = peer.is_none_or(|peer| peer.inbox.len() < PIPE);
+                let has_room = peer.is_none_or(|peer| peer.inbox.len() + WHOLE <= PIPE);
                 let ends = match pipe.channel {
                     Channel::Pipe => when(pipe.has_end, EPOLLHUP) | when(pipe.can_write && peer.is_none(), EPOLLERR),
                     Channel::Sockets(_) => {

@@ -86,10 +86,9 @@ impl<W: World> Machine<W> {
             Some(Answer::Block(_)) => {
                 let thread = &mut self.threads[index];
                 thread.is_signalled = false;
-                if thread.restarts {
-                    self.begin_again(index);
-                } else {
-                    self.finish(index, -i64::from(libc::EINTR));
+                match thread.interrupted() {
+                    Some(value) => self.finish(index, value),
+                    None => self.begin_again(index),
                 }
             }
             Some(Answer::End) => return false,

@@ -100,6 +100,16 @@ pub(crate) struct Thread {
     pub(crate) spins_at: Option<Place>,
 }
 
+impl Thread {
+    /// What its system call returns if a signal ends the wait; `None` if the call begins again.
+    pub(crate) fn interrupted(&self) -> Option<i64> {
+        if self.written > 0 {
+            return Some(self.written as i64);
+        }
+        (!self.restarts || self.deadline.is_some()).then_some(-i64::from(libc::EINTR))
+    }
+}
+
 pub(crate) struct Process {
     pub(crate) real: pid_t,
     pub(crate) id: u32,

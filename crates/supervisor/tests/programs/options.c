@@ -204,6 +204,15 @@ static void limits(void) {
     SHOW(setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit));
     SHOW(recv(server, buffer, 8, MSG_WAITALL));
     SHOW(read(server, buffer, 8));
+    // Signals end such calls, although others would begin again.
+    struct itimerval often = {{0, 20000}, {0, 20000}};
+    sigaction(SIGALRM, &(struct sigaction){.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO | SA_RESTART}, NULL);
+    SHOW(setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){100, 0}, sizeof limit));
+    SHOW(setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){0, 0}, sizeof limit));
+    SHOW(write(client, "1234", 4) + setitimer(ITIMER_REAL, &often, NULL));
+    SHOW(recv(server, buffer, 8, MSG_WAITALL));
+    SHOW(read(client, buffer, 8));
+    alarm(0);
     SHOW(setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit));
     while (write(client, buffer, sizeof buffer) > 0) {
     }
