@@ -38,7 +38,7 @@ pub use sim::node::{Config, Fact, Node};
 #[cfg(feature = "sim")]
 pub use sim::service::{Cluster, Exit, Service, check, cli, runner};
 
-/// As [`tokio::task`](::tokio::task). In a simulation, the seed decides which of the tasks that are ready runs next.
+/// As [`tokio::task`]. In a simulation, the seed decides which of the tasks that are ready runs next.
 #[cfg(feature = "sim")]
 pub mod task {
     pub use ::tokio::task::*;
