@@ -209,6 +209,25 @@ fn servers_can_run_different_commands() {
     assert!(own.code == 2 && own.err.contains("no-such-program is not installed"), "{}{}", own.out, own.err);
 }
 
+/// The server is a replica, which gets its data from a group of the scenario's own, at another port.
+#[test]
+fn each_group_has_its_own_command() {
+    let Some(file) = included("redis", "redis-server") else { return };
+    let lab = Sandbox::new();
+    let mut scenario: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(file).unwrap()).unwrap();
+    let redis = "redis-server --protected-mode no --repl-diskless-sync-delay 0";
+    scenario["nodes"]["primary"] = 1.into();
+    scenario["params_of"] = json!({ "primary": { "command": format!("{redis} --port 700{{index}}") } });
+    scenario["params"]["command"] = format!(
+        "sh -c '{redis} --replicaof {{each primary: {{address}}}} 7000 >log & sleep 3; grep -o Finished.* log; exit 9'"
+    )
+    .into();
+    scenario["faults"] = json!({});
+    lab.write("scenario.json", &scenario.to_string());
+    let said = lab.run(&["run", "scenario.json"]);
+    assert!(said.unwrapped().contains("code 9: Finished with success"), "{}{}", said.out, said.err);
+}
+
 #[test]
 fn an_upgrade_brings_other_files() {
     let lab = Sandbox::new();

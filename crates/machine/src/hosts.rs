@@ -36,7 +36,7 @@ impl Hosts {
             let number = layout.group_of(node);
             let group = &layout.groups()[number];
             let index = node.0 - group.members.start;
-            let more = of_servers.iter().filter(|_| number > 0).map(|name| filled(name, index));
+            let more = of_servers.iter().filter(|_| number == 1).map(|name| filled(name, index));
             [format!("{}{index}", group.name)].into_iter().chain(more).collect()
         };
         Ok(Self(layout.nodes().map(names).collect()))

@@ -92,7 +92,8 @@ pub trait Protocol: 'static {
     const NAME: &'static str;
     /// One-sentence description.
     const ABOUT: &'static str;
-    /// The names of its groups of nodes. `"nodes": 5` puts all five into the first group.
+    /// The names of its groups of nodes. `"nodes": 5` puts all five into the first group. A last name `"*"` lets a
+    /// scenario add groups of its own, which follow in the order of their names.
     const GROUPS: &'static [&'static str] = &["replica"];
     /// Bugs that can be injected into it.
     const BUGS: &'static [BugInfo] = &[];

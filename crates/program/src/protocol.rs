@@ -11,7 +11,7 @@ use seedstorm_kernel::scenario::{ProtocolSchema, Scenario, ScenarioError, parse_
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Segment;
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_model::process::Voters;
+use seedstorm_model::process::{Group, Voters};
 use seedstorm_model::property::{ClusterView, PropertyInfo};
 use seedstorm_model::protocol::{HealedTiming, ParamError, Protocol, ProtocolInfo, Setup};
 use seedstorm_protocols::kv;
@@ -43,7 +43,7 @@ impl Protocol for AnyProgram {
 
     const NAME: &'static str = "program";
     const ABOUT: &'static str = "Linux programs as they are installed, such as Redis or etcd";
-    const GROUPS: &'static [&'static str] = &["client", "server"];
+    const GROUPS: &'static [&'static str] = &["client", "server", "*"];
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
     /// Clients go by their own, and all machines must agree on their names.
@@ -61,11 +61,17 @@ impl Protocol for AnyProgram {
     fn config(setup: &Setup<'_, Settings>) -> Result<Config, ParamError> {
         let (settings, layout) = (setup.params.clone().with_bug(setup.bug), setup.layout.clone());
         match layout.groups() {
-            [clients, servers] if !clients.members.is_empty() && !servers.members.is_empty() => {}
+            [clients, servers, ..] if !clients.members.is_empty() && !servers.members.is_empty() => {}
             _ => {
                 let message = "programs need clients and servers, such as { \"client\": 1, \"server\": 3 }";
                 return Err(ParamError::new("", message));
             }
+        }
+        let is_plain = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase());
+        if let Some(group) = layout.groups().iter().find(|group| !is_plain(&group.name)) {
+            let message =
+                format!("the group {:?} gives names to hosts, so it must have letters a to z only", group.name);
+            return Err(ParamError::new("", message));
         }
         if settings.port == 0 {
             return Err(ParamError::new("port", "name the port that clients ask, such as 6379"));
@@ -79,14 +85,20 @@ impl Protocol for AnyProgram {
         Ok(Config { hosts: Hosts::new(&layout, &settings.names)?, settings, layout })
     }
 
-    /// A majority of the servers, and the clients.
+    /// The clients, and a majority of each other group.
     fn core(
         config: &Config,
         _: ClusterView<'_, Node>,
         candidates: &NodeSet,
         _: &mut dyn RandomSource,
     ) -> Option<NodeSet> {
-        config.layout.has_clients_and_majority(candidates).then(|| candidates.clone())
+        let has_majority = |group: &Group| {
+            let healed = candidates.iter().filter(|node| group.members.contains(&node.0)).count();
+            group.members.is_empty() || healed * 2 > group.members.len()
+        };
+        let layout = &config.layout;
+        (layout.has_clients_and_majority(candidates) && layout.groups()[2..].iter().all(has_majority))
+            .then(|| candidates.clone())
     }
 
     /// A connection that was cut may wait once more for as long as it has waited already.

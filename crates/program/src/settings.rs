@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::net::address_of;
-use seedstorm_model::process::ClusterLayout;
+use seedstorm_model::process::{ClusterLayout, Group};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::Command;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -111,16 +111,16 @@ pub(crate) fn servers(layout: &ClusterLayout) -> Vec<NodeId> {
     layout.groups()[1].members.clone().map(NodeId).collect()
 }
 
-/// Puts the facts about a server into a text.
-fn fill(text: &str, node: NodeId, servers: &[NodeId]) -> String {
-    let index = servers.iter().position(|&server| server == node).unwrap_or(0);
+/// Puts the facts about a node into a text.
+fn fill(text: &str, node: NodeId, layout: &ClusterLayout) -> String {
+    let index = node.0 - layout.groups()[layout.group_of(node)].members.start;
     text.replace("{index}", &index.to_string()).replace("{address}", &address_of(node, 0).ip().to_string())
 }
 
-/// Puts the facts about a server and its cluster into a text.
-fn expand(text: &str, node: NodeId, servers: &[NodeId]) -> Result<String, String> {
+/// Puts the facts about a node and its cluster into a text.
+fn expand(text: &str, node: NodeId, layout: &ClusterLayout) -> Result<String, String> {
     const EACH: &str = "{each ";
-    let Some((before, rest)) = text.split_once(EACH) else { return Ok(fill(text, node, servers)) };
+    let Some((before, rest)) = text.split_once(EACH) else { return Ok(fill(text, node, layout)) };
     let mut depth = 1;
     let end = rest.char_indices().find(|&(_, char)| {
         depth += match char {
@@ -131,8 +131,11 @@ fn expand(text: &str, node: NodeId, servers: &[NodeId]) -> Result<String, String
         depth == 0
     });
     let Some((end, _)) = end else { return Err(format!("{EACH:?} has no end: a }} is missing")) };
-    let all: Vec<String> = servers.iter().map(|&server| fill(&rest[..end], server, servers)).collect();
-    Ok(fill(before, node, servers) + &all.join(",") + &expand(&rest[end + 1..], node, servers)?)
+    let named = |group: &Group| Some((group.members.clone(), rest[..end].strip_prefix(&format!("{}: ", group.name))?));
+    let of_servers = (layout.groups()[1].members.clone(), &rest[..end]);
+    let (members, each) = layout.groups().iter().find_map(named).unwrap_or(of_servers);
+    let all: Vec<String> = members.map(|member| fill(each, NodeId(member), layout)).collect();
+    Ok(fill(before, node, layout) + &all.join(",") + &expand(&rest[end + 1..], node, layout)?)
 }
 
 impl Settings {
@@ -147,8 +150,7 @@ impl Settings {
 
     /// What a server runs.
     pub(crate) fn program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Program, ParamError> {
-        let servers = servers(layout);
-        let expand = |field: &str, text: &str| expand(text, node, &servers).map_err(|why| ParamError::new(field, why));
+        let expand = |field: &str, text: &str| expand(text, node, layout).map_err(|why| ParamError::new(field, why));
         let words = shlex::split(&expand("command", &self.command)?);
         let words = words.ok_or_else(|| ParamError::new("command", "a quotation mark has no partner"))?;
         let Some((program, args)) = words.split_first() else {
@@ -171,7 +173,8 @@ impl Settings {
             Ok((path.clone(), expand(&field, text)?))
         });
         let files = files.collect::<Result<_, _>>()?;
-        Ok(Program { command, files, processors: self.processors, port: Some(self.port) })
+        let is_asked = layout.group_of(node) == 1;
+        Ok(Program { command, files, processors: self.processors, port: is_asked.then_some(self.port) })
     }
 }
 
@@ -181,10 +184,14 @@ mod tests {
 
     #[test]
     fn a_command_knows_its_server_and_all_others() {
-        let servers = [NodeId(1), NodeId(2)];
+        let layout = ClusterLayout::new(&[("client", 1, 0), ("server", 2, 0), ("sentinel", 2, 0)]);
         let text = "n{index} at {address} in {each n{index}=http://{address}:2380} now";
         let whole = "n1 at 10.0.0.3 in n0=http://10.0.0.2:2380,n1=http://10.0.0.3:2380 now";
-        assert_eq!(expand(text, NodeId(2), &servers).unwrap(), whole);
-        assert!(expand("{each {index}", NodeId(2), &servers).is_err());
+        assert_eq!(expand(text, NodeId(2), &layout).unwrap(), whole);
+        assert_eq!(
+            expand("{index} of {each sentinel: {address}}", NodeId(3), &layout).unwrap(),
+            "0 of 10.0.0.4,10.0.0.5"
+        );
+        assert!(expand("{each {index}", NodeId(2), &layout).is_err());
     }
 }

@@ -57,7 +57,7 @@ impl Nodes {
         let sizes: Vec<(&str, u32, u32)> = match self {
             Self::Count(count) => groups.first().map(|&group| (group, *count, 0)).into_iter().collect(),
             Self::Groups(sizes) => {
-                known_groups(sizes, groups)?;
+                let groups = known_groups(sizes, groups)?;
                 let size = |&group: &&'_ str| sizes.get(group).copied().unwrap_or_default();
                 groups.iter().map(|group| (*group, size(group).members, size(group).spare)).collect()
             }
@@ -81,8 +81,13 @@ impl Nodes {
 /// Maximum number of nodes. A larger cluster does not fit into the memory of common machines.
 const NODES_MAX: u32 = 100_000_000;
 
-fn known_groups(sizes: &BTreeMap<String, GroupSize>, groups: &[&str]) -> Result<(), ScenarioError> {
-    let Some(group) = sizes.keys().find(|name| !groups.contains(&name.as_str())) else { return Ok(()) };
+/// The groups of a protocol; if the last one is `*`, the scenario's own ones take its place.
+fn known_groups<'a>(sizes: &'a BTreeMap<String, GroupSize>, groups: &[&'a str]) -> Result<Vec<&'a str>, ScenarioError> {
+    let mut others = sizes.keys().map(String::as_str).filter(|name| !groups.contains(name) || *name == "*");
+    if let [named @ .., "*"] = groups {
+        return Ok(named.iter().copied().chain(others).collect());
+    }
+    let Some(group) = others.next() else { return Ok(groups.to_vec()) };
     let message = unknown_name(&format!("the protocol has no group {group:?}"), group, groups.iter().copied());
     Err(ScenarioError::new(format!("nodes.{group}"), message))
 }
