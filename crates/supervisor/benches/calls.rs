@@ -36,7 +36,7 @@ fn main() {
     for _ in 0..3 {
         bare = bare.min(cost(&|calls| {
             let args = vec![calls.to_owned()];
-            let command = seedstorm_supervisor::Command { program: program.to_owned(), args, env: Vec::new() };
+            let command = seedstorm_supervisor::Command { program: program.to_owned(), args, ..Default::default() };
             command.only_trace().expect("the program starts");
         }));
         supervised = supervised.min(cost(&|calls| _ = world::run(&[program, calls], 1)));
