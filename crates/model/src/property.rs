@@ -77,8 +77,9 @@ pub trait Property<P: Process>: Sized {
     }
 
     /// Polled in the liveness phase: whether the cluster has reached the state that it must reach in the end.
-    fn converged(&self, _core: &NodeSet, _nodes: ClusterView<'_, P>) -> Convergence {
-        Convergence::NotRequired
+    fn converged(&self, _core: &NodeSet, nodes: ClusterView<'_, P>) -> Convergence {
+        nodes.0.note_nothing_required();
+        Convergence::Done
     }
 
     /// Its measurements so far.
@@ -150,6 +151,9 @@ pub trait NodeSource<P: Process> {
     fn node_view(&self, node: NodeId) -> Option<NodeView<'_, P>>;
     /// The synced disk of a node, whether it is up or not.
     fn disk(&self, node: NodeId) -> &P::Disk;
+    /// Called by the default of [`Property::converged`], whose answer checks nothing.
+    #[doc(hidden)]
+    fn note_nothing_required(&self) {}
 }
 
 impl<'a, P: Process> ClusterView<'a, P> {
@@ -277,8 +281,6 @@ pub enum Convergence {
     Done,
     /// Not yet, for this reason.
     Waiting(String),
-    /// The property requires no such state.
-    NotRequired,
 }
 
 /// The evidence of a violation. Findings are grouped by the kind and the names of the values; the values distinguish

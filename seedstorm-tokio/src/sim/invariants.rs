@@ -3,18 +3,43 @@
 use std::cell::Cell;
 
 use seedstorm::history::operations::History;
-use seedstorm::process::{ClusterLayout, NodeSet};
+use seedstorm::process::{ClusterLayout, NodeId, NodeSet, Process};
 use seedstorm::property::measure::Measure;
 use seedstorm::property::series::Series;
 use seedstorm::property::{
-    ClusterView, Convergence, Evaluation, EventContext, NodeView, Properties, Property, PropertyInfo, PropertyResults,
-    Time, WorldEvent,
+    ClusterView, Convergence, Evaluation, EventContext, NodeSource, NodeView, Properties, Property, PropertyInfo,
+    PropertyResults, Time, WorldEvent,
 };
 use seedstorm::protocol::kv::check::Linearizable;
 use seedstorm::protocol::kv::{Op, Reply};
 
 use crate::sim::node::{Config, Fact, Node};
 use crate::sim::service::Service;
+
+/// The nodes, while a property is asked whether they have converged.
+struct Asked<'a> {
+    nodes: ClusterView<'a, Node>,
+    /// Whether the property requires a final state. Only then has it checked something.
+    is_required: Cell<bool>,
+}
+
+impl NodeSource<Node> for Asked<'_> {
+    fn count(&self) -> u32 {
+        self.nodes.count()
+    }
+
+    fn node_view(&self, node: NodeId) -> Option<NodeView<'_, Node>> {
+        self.nodes.get(node)
+    }
+
+    fn disk(&self, node: NodeId) -> &<Node as Process>::Disk {
+        self.nodes.disk(node)
+    }
+
+    fn note_nothing_required(&self) {
+        self.is_required.set(false);
+    }
+}
 
 /// A [`Property`] whose type is known only when the program runs.
 trait DynProperty {
@@ -163,10 +188,10 @@ impl Properties<Node> for Invariants {
         results: &PropertyResults,
     ) -> Option<(&'static str, String)> {
         self.0.iter().enumerate().filter(|(n, _)| results.is_enabled(*n)).find_map(|(_, it)| {
-            match it.property.converged(core, nodes) {
+            let asked = Asked { nodes, is_required: Cell::new(true) };
+            match it.property.converged(core, ClusterView::new(&asked)) {
                 Convergence::Waiting(why) => return Some((it.name, why)),
-                Convergence::Done => it.is_reached.set(true),
-                Convergence::NotRequired => {}
+                Convergence::Done => it.is_reached.set(it.is_reached.get() || asked.is_required.get()),
             }
             None
         })

@@ -50,6 +50,18 @@ impl Property<Node> for AllRun {
     }
 }
 
+/// It requires nothing.
+struct Silent;
+
+impl Property<Node> for Silent {
+    const NAME: &'static str = "silent";
+    const ABOUT: &'static str = "nothing";
+
+    fn new(_: &<Node as Process>::Config, _: &ClusterLayout) -> Self {
+        Self
+    }
+}
+
 /// It has no clients to judge, and a final state is a check, too.
 #[test]
 fn a_service_without_requests_can_hold() {
@@ -57,6 +69,9 @@ fn a_service_without_requests_can_hold() {
     let text = r#"{ "seedstorm": 1, "protocol": "test", "nodes": { "client": 1, "server": 2 }, "run_for": "5s" }"#;
     let check = |text: &str| Check::new(seedstorm_tokio::runner(idle), Document::parse(text).unwrap()).unwrap();
     check(text).seeds(3);
+    let silent = || Service::new("test", "nothing is checked").server(|_| pending::<()>()).invariant::<Silent>();
+    let unchecked = || Check::new(seedstorm_tokio::runner(silent), Document::parse(text).unwrap()).unwrap().seeds(3);
+    assert!(catch_unwind(unchecked).unwrap_err().downcast_ref::<String>().unwrap().contains("silent"));
     // With clients that ask, their answers must be judged.
     let asking = text.replace("\"run_for\"", r#""workload": { "clients": 1, "ops": 5 }, "run_for""#);
     let vacuous = catch_unwind(|| check(&asking).seeds(3)).unwrap_err();
