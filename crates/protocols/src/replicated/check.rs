@@ -15,5 +15,5 @@ pub use applied::{Applied, AppliedLog};
 pub use exactly_once::ExactlyOnce;
 pub use linearizable::Linearizable;
 pub use log_order::LogOrder;
-pub use model::{Itself, Model, ModelAnswer, ModelOp};
+pub use model::{Blur, Itself, Model, ModelAnswer, ModelOp};
 pub use replicas_equal::ReplicasEqual;

@@ -1,7 +1,7 @@
 //! What operations on a key must do, according to their documentation.
 
 use crate::kv::{Answer, Key, Op, Store, Value};
-use crate::replicated::check::Model;
+use crate::replicated::check::{Blur, Model};
 
 /// A model of the store.
 #[derive(Debug)]
@@ -69,14 +69,89 @@ impl Model for StoreModel {
         }
     }
 
+    fn blur(calls: &[(&Op, Option<&Answer>)]) -> Option<Box<dyn Blur<Self>>> {
+        let mut shown = Vec::new();
+        for (op, answer) in calls {
+            if let Op::Cas { old, .. } = op {
+                shown.push(old.clone());
+            }
+            if let Some(Answer::Value(found) | Answer::Differs(found)) = answer {
+                shown.extend(found.clone());
+            }
+        }
+        shown.sort();
+        shown.dedup();
+        shown.iter().all(|value| !value.text().contains(FILLER)).then(|| Box::new(Shown(shown)) as _)
+    }
+
     fn heap_bytes(held: &Option<Value>) -> usize {
         held.as_ref().map_or(0, |value| value.text().len())
+    }
+}
+
+/// What stands for each byte of a text of which only the length matters.
+const FILLER: &str = "\u{1a}";
+
+/// The values that were found or expected, in order. Of all others, answers show only the length.
+struct Shown(Vec<Value>);
+
+fn filled(value: &Value) -> Value {
+    FILLER.repeat(value.text().len()).into()
+}
+
+impl Blur<StoreModel> for Shown {
+    fn state(&self, held: Option<Value>) -> Option<Value> {
+        let held = held?;
+        let next = self.0.get(self.0.partition_point(|shown| *shown < held));
+        Some(if next.is_some_and(|shown| shown.text().starts_with(held.text())) { held } else { filled(&held) })
+    }
+
+    fn op(&self, op: &Op) -> Op {
+        let mut op = op.clone();
+        if let Op::Put(_, written) | Op::Append(_, written) | Op::Cas { new: written, .. } = &mut op
+            && !self.0.iter().any(|shown| shown.text().contains(written.text()))
+        {
+            *written = filled(written);
+        }
+        op
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+
+    #[test]
+    fn blurring_changes_no_answer_that_was_seen_in_any_order() {
+        let mut changed = 0;
+        for seed in 0..1_000 {
+            let mut rng = RngKey::new(Seed(seed)).stream();
+            let mut held = None;
+            let mut call = || {
+                let [old, new] = [(); 2].map(|()| ["", "a", "b", "c", "ab", "dd"][rng.below(6) as usize].into());
+                let op = match rng.below(5) {
+                    0 => Op::Get(Key(0)),
+                    1 => Op::Put(Key(0), new),
+                    2 => Op::Cas { key: Key(0), old, new },
+                    _ => Op::Append(Key(0), new),
+                };
+                let answer = StoreModel::execute(&mut held, &op);
+                (op, answer)
+            };
+            let calls = [(); 6].map(|()| call());
+            let blur = StoreModel::blur(&calls.each_ref().map(|(op, answer)| (op, Some(answer)))).unwrap();
+            let (mut exact, mut blurred) = (None, None);
+            for _ in 0..20 {
+                let (op, seen) = &calls[rng.below(6) as usize];
+                let fits = StoreModel::execute(&mut exact, op) == *seen;
+                assert_eq!(StoreModel::execute(&mut blurred, &blur.op(op)) == *seen, fits, "{calls:?}");
+                blurred = blur.state(blurred);
+                changed += usize::from(blurred != exact);
+            }
+        }
+        assert!(changed > 5_000, "{changed}");
+    }
 
     #[test]
     fn operations_do_what_their_documentation_says() {

@@ -155,17 +155,26 @@ fn writes_that_nobody_has_seen_hide_no_stale_read() {
     }
 }
 
-/// Forty concurrent writes with unknown outcomes, and an answer that is impossible in any order.
-#[test]
-fn search_that_reaches_the_limit_is_unknown() {
+/// The verdict on forty concurrent appends with unknown outcomes, and an answer that is impossible in any order.
+fn verdict_after_appends(text: impl Fn(u32) -> String) -> String {
     let mut clients = HistoryBuilder::default();
-    let open: Vec<usize> = (0..40).map(|client| clients.invoke(client, 1, append(&format!("{client},")))).collect();
+    let open: Vec<usize> = (0..40).map(|client| clients.invoke(client, 1, append(&text(client)))).collect();
     let read = clients.invoke(100, 1, Op::Append(K, "end".into()));
     clients.complete(read, Answer::Length(1_000_000));
     for place in open {
         clients.end(place, Ended::Info);
     }
-    assert_eq!(clients.check(Linearizable::default()).1, "unknown");
+    clients.check(Linearizable::default()).1
+}
+
+#[test]
+fn texts_that_nobody_has_read_differ_only_in_length() {
+    assert!(verdict_after_appends(|client| format!("{client},")).starts_with(IMPOSSIBLE));
+}
+
+#[test]
+fn search_that_reaches_the_limit_is_unknown() {
+    assert_eq!(verdict_after_appends(|client| "x".repeat(client as usize + 1)), "unknown");
 }
 
 #[test]

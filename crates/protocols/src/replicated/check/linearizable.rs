@@ -7,13 +7,14 @@
 //! independent and checked separately.
 //!
 //! The search is limited in steps instead of time, so that the result is the same on every machine. If it reaches the
-//! limit for a part, it begins again with more steps, and without the operations with an unknown outcome that nothing
-//! shows. If that is not enough, and no other part violates the property, the result is unknown.
+//! limit for a part, it begins again with more steps, without the operations with an unknown outcome that nothing
+//! shows, and with one state for all that no answer tells apart. If that is not enough, and no other part violates the
+//! property, the result is unknown.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
-use super::model::{Model, ModelAnswer, ModelOp};
+use super::model::{Blur, Model, ModelAnswer, ModelOp};
 use crate::replicated::{Reply, ServiceRequest, StateMachine};
 use seedstorm_history::linearizability::{self, Call, Counterexample, Limits, Model as _};
 use seedstorm_history::operations::{Answer as Ended, History, Moment};
@@ -43,7 +44,7 @@ const MAX_POSSIBLE_VALUES: usize = 4;
 type Observed<'a, S> = (&'a ModelOp<S>, Option<&'a ModelAnswer<S>>);
 
 /// One part of the state.
-struct PartModel<'a, S: Model>(PhantomData<Observed<'a, S>>);
+struct PartModel<'a, S: Model>(Option<&'a dyn Blur<S>>);
 
 impl<'a, S: Model> linearizability::Model for PartModel<'a, S> {
     type Op = Observed<'a, S>;
@@ -56,7 +57,10 @@ impl<'a, S: Model> linearizability::Model for PartModel<'a, S> {
     fn step(&self, held: &S::State, &(op, seen): &Observed<'a, S>) -> Option<S::State> {
         let mut after = held.clone();
         let answer = S::execute(&mut after, op);
-        seen.is_none_or(|seen| *seen == answer).then_some(after)
+        seen.is_none_or(|seen| *seen == answer).then(|| match self.0 {
+            Some(blur) => blur.state(after),
+            None => after,
+        })
     }
 
     fn is_read(&self, &(op, seen): &Observed<'a, S>) -> bool {
@@ -86,17 +90,18 @@ impl<S: Model> PartCalls<'_, S> {
     /// Searches for an order. A counterexample refers to the calls that are left afterwards.
     fn judge(&mut self) -> linearizability::Verdict {
         let steps = BASE_STEPS + self.calls.len() as u64 * STEPS_PER_CALL;
-        match self.search(steps) {
-            linearizability::Verdict::Unknown => {
-                self.drop_unseen();
-                self.search(steps * SECOND_EFFORT)
-            }
-            verdict => verdict,
+        let verdict = search(&PartModel::<S>(None), &self.calls, steps);
+        if verdict != linearizability::Verdict::Unknown {
+            return verdict;
         }
-    }
-
-    fn search(&self, steps: u64) -> linearizability::Verdict {
-        linearizability::check(&PartModel::<S>(PhantomData), &self.calls, Limits { steps, ..Limits::default() }).0
+        self.drop_unseen();
+        let steps = steps * SECOND_EFFORT;
+        let Some(blur) = S::blur(&self.calls.iter().map(|call| call.op).collect::<Vec<_>>()) else {
+            return search(&PartModel::<S>(None), &self.calls, steps);
+        };
+        let ops: Vec<ModelOp<S>> = self.calls.iter().map(|call| blur.op(call.op.0)).collect();
+        let calls = self.calls.iter().zip(&ops).map(|(call, op)| Call { op: (op, call.op.1), ..*call });
+        search(&PartModel(Some(&*blur)), &calls.collect::<Vec<_>>(), steps)
     }
 
     /// Leaves out the calls with an unknown outcome that no other may show. Each of them multiplies the orders to try.
@@ -108,6 +113,14 @@ impl<S: Model> PartCalls<'_, S> {
         let kept = self.places.iter().zip(&self.calls).filter(|(_, call)| call.returned.is_some() || is_shown(call));
         (self.places, self.calls) = kept.map(|(&place, call)| (place, call.clone())).unzip();
     }
+}
+
+fn search<'a, S: Model>(
+    model: &PartModel<'a, S>,
+    calls: &[Call<Observed<'a, S>>],
+    steps: u64,
+) -> linearizability::Verdict {
+    linearizability::check(model, calls, Limits { steps, ..Limits::default() }).0
 }
 
 /// Groups the calls by part, without those that definitely did not happen.
@@ -150,7 +163,7 @@ fn evidence<S: Model, O, R>(
     let operation = &history.operations[part_calls.places[counterexample.call]];
     let mut possible: Vec<S::State> = Vec::new();
     for order in &counterexample.orders {
-        let model = PartModel::<S>(PhantomData);
+        let model = PartModel::<S>(None);
         let step = |held: S::State, &call: &usize| model.step(&held, &part_calls.calls[call].op);
         let held = order.iter().try_fold(S::State::default(), step).unwrap_or_default();
         if !possible.contains(&held) {

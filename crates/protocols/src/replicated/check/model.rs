@@ -17,7 +17,7 @@ pub type ModelAnswer<S> = <<S as Model>::Machine as StateMachine>::Answer;
 /// mistake in the machine does not also hide it.
 ///
 /// Each operation concerns one part of the state, such as a key, so that a history can be checked part by part. The
-/// last five functions only speed that up, most of them as those of the same names in
+/// last six functions only speed that up, most of them as those of the same names in
 /// [`linearizability::Model`](seedstorm_history::linearizability::Model).
 pub trait Model: Debug + 'static {
     /// The machine that it judges.
@@ -65,10 +65,25 @@ pub trait Model: Debug + 'static {
         true
     }
 
+    /// What these operations, with their answers, cannot tell apart. By default they can tell everything apart.
+    fn blur(_calls: &[(&ModelOp<Self>, Option<&ModelAnswer<Self>>)]) -> Option<Box<dyn Blur<Self>>> {
+        None
+    }
+
     /// Approximate heap size of a state in bytes.
     fn heap_bytes(_state: &Self::State) -> usize {
         0
     }
+}
+
+/// Makes states and operations equal that lead to the same answers in one history, so that a search tries only one of
+/// them.
+pub trait Blur<S: Model + ?Sized> {
+    /// The state that stands for this one.
+    fn state(&self, state: S::State) -> S::State;
+
+    /// The operation that stands for this one.
+    fn op(&self, op: &ModelOp<S>) -> ModelOp<S>;
 }
 
 /// A model that is the machine itself. It notices what replication does wrong, but no mistake in the machine.
