@@ -109,6 +109,12 @@ impl Console {
         self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Warning, "note:"), visible(text)));
     }
 
+    /// Prints a warning to standard error.
+    pub(super) fn print_warning(&self, text: &str) {
+        let format = format_of(&io::stderr());
+        self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Warning, "warning:"), visible(text)));
+    }
+
     /// Prints an error, and returns its exit code.
     pub(super) fn print_error(&mut self, error: &CliError) -> Exit {
         let format = format_of(&io::stderr());

@@ -1,38 +1,34 @@
 //! `history`: checks recorded client histories.
 
+mod judge;
 mod lists;
+mod loading;
 mod objects;
 mod workloads;
 
-use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::ValueEnum;
-use flate2::read::MultiGzDecoder;
 
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::gate::wall_time;
 use super::run_output::check_overwrite;
-use super::spinner::Spinner;
 use crate::report::files::is_same_file;
-use crate::report::history::text::EventCounts;
+use judge::Judge;
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_history as history;
-use seedstorm_history::checker::{
-    self, Consistency, FailMeaning, HistoryModel, Level, ObjectModel, Operation, Shape, Table, Workload,
-};
-use seedstorm_history::{Event, Format, ReadError};
+use seedstorm_history::checker::{Consistency, FailMeaning, HistoryModel, Level, ObjectModel, Table};
+use seedstorm_history::recording::{Options, Order, Question};
+use seedstorm_history::{Format, Value};
 use seedstorm_kernel::scenario::unreadable_error;
 
 /// Check whether a recorded client history is linearizable, or its transactions serializable
 ///
-/// Reads Jepsen's histories (EDN) and logs, one EDN map per line, and one JSON object per line, such as
+/// Reads Jepsen's histories (EDN) and logs, one EDN map per line, CSV, and one JSON object per line, such as
 /// {"process": 3, "type": "invoke", "f": "write", "value": 7}. Transactions that append to lists and read them, as in
 /// Elle, are checked for serializability. Exits with 0 if the history is correct, with 1 if it is not, with 2 if it
 /// cannot be read, and with 6 if a limit was reached before the result was known.
@@ -46,34 +42,45 @@ pub(super) struct Args {
     format: Option<FormatArg>,
     /// What the clients used: an object (register, kv, multi-register, mutex, set, queue, counter), transactions
     /// (list-append, rw-register), or a workload (bank, total-queue, unique-ids, set-full, monotonic, long-fork,
-    /// fenced-lock) [default: detected from the names of the operations]
+    /// fenced-lock, broadcast, g-counter, pn-counter, kafka, consensus, eventual, revisions) [default: detected from the names of the operations]
     #[arg(long, value_name = "NAME")]
     model: Option<HistoryModel>,
     /// A model of your own: a JSON file that says what each operation does to registers, such as
     /// {"pay": "take $amount from $from, add $amount to $to", "balance": "read $account"}
     #[arg(long, value_name = "FILE.json", conflicts_with_all = ["model", "plain_values"])]
     operations: Option<PathBuf>,
-    /// What registers hold at first, such as 0 [default: what reads before the first write show, otherwise nil]
-    #[arg(long, value_name = "VALUE", value_parser = parse_value)]
-    initial: Option<history::Value>,
-    /// Read values such as [1 2] as they are, not as keys with values (jepsen.independent)
+    /// What was there at first, such as 0; KEY=VALUE says it for one key, and can be repeated [default: what a read
+    /// shows that no write explains, otherwise nothing]
+    #[arg(long, value_name = "[KEY=]VALUE", value_parser = parse_initial, allow_negative_numbers = true)]
+    initial: Vec<(Option<Value>, Value)>,
+    /// Read values as they are: [1 2] is not a key with a value (jepsen.independent), and "a" not the name of a lock
     #[arg(long)]
     plain_values: bool,
+    /// Tell 1, 1.0 and "1" apart, in keys and in values
+    #[arg(long)]
+    exact_types: bool,
+    /// Leave out reads of a register that return nil, as Knossos does
+    #[arg(long)]
+    nil_is_unknown: bool,
+    /// What tells the order of the events [default: their index, else their times, else their lines]
+    #[arg(long, value_name = "BY")]
+    order: Option<OrderArg>,
     /// What the history must be: for transactions read-committed, snapshot-isolation, serializable or
     /// strict-serializable; for registers causal, sequential or linearizable; or "strongest" for the strongest that
     /// holds
     #[arg(long, value_name = "LEVEL", value_parser = parse_level)]
-    level: Option<LevelQuestion>,
+    level: Option<Question>,
     /// Meaning of a failed operation [default: "observed" for logs of early Jepsen, otherwise "not-happened"]
     #[arg(long, value_name = "MEANING")]
     failed: Option<FailMeaningArg>,
     /// Time limit for the search, such as 10s or 5min
     #[arg(long, value_name = "TIME", value_parser = wall_time)]
     timeout: Option<Duration>,
-    /// Approximate memory limit for each key, such as 512MiB
+    /// Approximate memory limit of the search, such as 512MiB; the history may take as much, and at least 4GiB
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "4GiB")]
     memory: usize,
-    /// Write a diagram that explains why the history is not linearizable to this file, as HTML
+    /// Write a page that explains the verdict to this file: an order in which all answers are right, or a diagram of
+    /// why an object has none
     #[arg(long, value_name = "FILE.html")]
     explain: Option<PathBuf>,
     /// Do not search for an explanation
@@ -101,6 +108,28 @@ enum FormatArg {
     Maps,
     /// One JSON object per line, or an array of them
     Jsonl,
+    /// A table whose header names the fields: process,type,f,value
+    Csv,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum OrderArg {
+    /// The lines of the file
+    Lines,
+    /// The field index
+    Index,
+    /// The field time; operations overlap if one ends when the other begins
+    Times,
+}
+
+impl From<OrderArg> for Order {
+    fn from(arg: OrderArg) -> Self {
+        match arg {
+            OrderArg::Lines => Self::Lines,
+            OrderArg::Index => Self::Index,
+            OrderArg::Times => Self::Times,
+        }
+    }
 }
 
 impl From<FormatArg> for Format {
@@ -112,6 +141,7 @@ impl From<FormatArg> for Format {
             FormatArg::Plume => Self::Plume,
             FormatArg::Maps => Self::Maps,
             FormatArg::Jsonl => Self::Jsonl,
+            FormatArg::Csv => Self::Csv,
         }
     }
 }
@@ -122,6 +152,8 @@ enum FailMeaningArg {
     NotHappened,
     /// A failed cas found a value other than the expected one; any other failed operation may have happened
     Observed,
+    /// The operation may have happened, as after a timeout
+    Unknown,
 }
 
 impl From<FailMeaningArg> for FailMeaning {
@@ -129,32 +161,23 @@ impl From<FailMeaningArg> for FailMeaning {
         match arg {
             FailMeaningArg::NotHappened => Self::NotHappened,
             FailMeaningArg::Observed => Self::Observed,
+            FailMeaningArg::Unknown => Self::Unknown,
         }
     }
 }
 
-fn parse_value(text: &str) -> Result<history::Value, String> {
-    history::value(text).map_err(|error| error.message)
+/// A value, or a key with its value.
+fn parse_initial(text: &str) -> Result<(Option<Value>, Value), String> {
+    let with_key = |(at, _)| Some((history::value(&text[..at]).ok(), history::value(&text[at + 1..]).ok()?));
+    let whole = || history::value(text).map(|value| (None, value)).map_err(|error| error.message);
+    text.match_indices('=').filter_map(with_key).find(|(key, _)| key.is_some()).map_or_else(whole, Ok)
 }
 
-/// What is asked about a history.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum LevelQuestion {
-    /// Whether transactions have this level.
-    Has(Level),
-    /// Whether registers keep this promise.
-    Keeps(Consistency),
-    /// Whether an object is linearizable, which is what is asked by default.
-    Linearizable,
-    /// The strongest of these.
-    Strongest,
-}
-
-fn parse_level(text: &str) -> Result<LevelQuestion, String> {
-    let levels = Level::ALL.into_iter().map(|(name, level)| (name, LevelQuestion::Has(level)));
-    let promises = Consistency::ALL.into_iter().map(|(name, promise)| (name, LevelQuestion::Keeps(promise)));
-    let others = [("linearizable", LevelQuestion::Linearizable), ("strongest", LevelQuestion::Strongest)];
-    let all: Vec<(&str, LevelQuestion)> = levels.chain(promises).chain(others).collect();
+fn parse_level(text: &str) -> Result<Question, String> {
+    let levels = Level::ALL.into_iter().map(|(name, level)| (name, Question::Has(level)));
+    let promises = Consistency::ALL.into_iter().map(|(name, promise)| (name, Question::Keeps(promise)));
+    let others = [("linearizable", Question::Linearizable), ("strongest", Question::Strongest)];
+    let all: Vec<(&str, Question)> = levels.chain(promises).chain(others).collect();
     let found = all.iter().find(|(name, _)| *name == text).map(|&(_, question)| question);
     found.ok_or_else(|| unknown_name(&format!("there is no level {text:?}"), text, all.iter().map(|(name, _)| *name)))
 }
@@ -178,78 +201,22 @@ fn parse_size(text: &str) -> Result<usize, String> {
     number.checked_mul(bytes).ok_or_else(|| "the size is too large".to_owned())
 }
 
-/// How a compressed file begins.
-const GZIP: [u8; 2] = [0x1f, 0x8b];
-
-/// File name endings of histories.
-const FILE_ENDINGS: [&str; 6] = [".edn", ".log", ".txt", ".jsonl", ".json", ".gz"];
-
-/// A history that was read.
-struct LoadedHistory {
-    format: Format,
-    failed: FailMeaning,
-    tally: EventCounts,
-    operations: Vec<Operation>,
-    shape: Shape,
-    /// Whether the file contains nothing at all.
-    is_blank: bool,
-    /// What registers held at first, as far as reads show it.
-    initial: history::Value,
-}
-
 pub(super) fn execute(args: &Args, console: &mut Console) -> Result<Exit, CliError> {
     let source = if args.is_stdin() { "stdin".to_owned() } else { args.file.display().to_string() };
     args.check()?;
-    let mut read = args.read().map_err(|failure| match failure {
-        ReadFailure::Stop(stop) => stop,
-        ReadFailure::Line(error) => CliError::in_history(&source, error),
-    })?;
-    if let Some(line) = read.tally.backwards {
-        let message = format!("the time runs backwards in line {line}; only the order of the events counts");
-        console.print_note(&message);
-    }
-    if read.operations.is_empty() && read.tally.events == 0 && !read.is_blank {
-        return Ok(workloads::nothing_happened(&source, &read, console));
-    }
-    match args.determine_model(&mut read).map_err(|error| CliError::in_history(&source, error))? {
-        model @ (HistoryModel::Lists | HistoryModel::Registers) => {
-            if let Some(path) = &args.explain {
-                console.print_note(&format!("{} was not written: transactions have no diagram", path.display()));
-            }
-            let question = args.level.unwrap_or(LevelQuestion::Has(Level::Serializable));
-            if let LevelQuestion::Keeps(_) | LevelQuestion::Linearizable = question {
-                let levels = Level::ALL.map(|(name, _)| name).join(", ");
-                return Err(CliError::input(format!("--level: {source} has transactions, which can be {levels}")));
-            }
-            lists::execute(&source, read, model, question, console)
+    let mut judge = Judge::new(args, &source, args.load(&source)?, console);
+    let exit = match judge.read.recording.model {
+        None => judge.nothing_happened(),
+        Some(model @ (HistoryModel::Lists | HistoryModel::Registers)) => judge.transactions(model),
+        Some(HistoryModel::Workload(workload)) => {
+            args.check_level(&source, None).and_then(|()| judge.workload(workload))
         }
-        HistoryModel::Workload(workload) => {
-            args.check_level(&source, None)?;
-            workloads::execute(&source, &read, workload, console)
-        }
-        HistoryModel::Objects(ObjectModel::Mutex) if args.model.is_none() && have_old_tokens(&read.operations) => {
-            workloads::execute(&source, &read, Workload::FencedLock, console)
-        }
-        HistoryModel::Objects(kind) => args.execute_objects(&source, &read, kind, console),
-    }
-}
-
-/// Whether the holders of a lock got numbers that do not grow.
-fn have_old_tokens(operations: &[Operation]) -> bool {
-    Workload::FencedLock.check(operations).is_ok_and(|anomalies| !anomalies.is_empty())
-}
-
-impl LoadedHistory {
-    /// Whether any operation has an answer. Otherwise, every history is correct.
-    fn shows_anything(&self) -> bool {
-        self.operations.iter().any(|operation| operation.returned.is_some())
-    }
-}
-
-/// Why a history was not read.
-enum ReadFailure {
-    Stop(CliError),
-    Line(ReadError),
+        Some(HistoryModel::Objects(kind)) => args.check_level(&source, Some(kind)).and_then(|()| judge.objects(kind)),
+    };
+    // Nobody waits while a large history is freed.
+    let read = judge.read;
+    std::thread::spawn(move || drop(read));
+    exit
 }
 
 impl Args {
@@ -257,89 +224,27 @@ impl Args {
         self.file == Path::new("-")
     }
 
-    fn open(&self) -> Result<Box<dyn BufRead>, CliError> {
-        if self.is_stdin() {
-            return Ok(Box::new(io::stdin().lock()));
-        }
-        let unreadable = |error: &io::Error| CliError::from(unreadable_error(&self.file, error, &FILE_ENDINGS));
-        let file = File::open(&self.file).map_err(|error| unreadable(&error))?;
-        if file.metadata().is_ok_and(|about| about.is_dir()) {
-            return Err(unreadable(&io::ErrorKind::IsADirectory.into()));
-        }
-        let mut file = BufReader::with_capacity(1 << 20, file);
-        if file.fill_buf().is_ok_and(|first| first.starts_with(&GZIP)) {
-            return Ok(Box::new(BufReader::with_capacity(1 << 20, MultiGzDecoder::new(file))));
-        }
-        Ok(Box::new(file))
-    }
-
-    fn read(&self) -> Result<LoadedHistory, ReadFailure> {
-        let spinner = Spinner::start("reading");
-        let mut reader = self.open().map_err(ReadFailure::Stop)?;
-        let is_blank = reader.fill_buf().is_ok_and(|begin| begin.trim_ascii().is_empty());
-        let mut events = history::events(reader, self.format.map(Format::from));
-        // The format is known only after the first event.
-        let first = events.next();
-        let format = events.format().or(self.format.map(Format::from)).unwrap_or(Format::Edn);
-        let by_format = if format == Format::Log { FailMeaning::Observed } else { FailMeaning::NotHappened };
-        let failed = self.failed.map_or(by_format, FailMeaning::from);
-        let mut tally = EventCounts::default();
-        let all = first
-            .into_iter()
-            .chain(events)
-            .inspect(|event: &Result<Event, ReadError>| event.iter().for_each(|event| tally.add(event)));
-        // The check of transactions needs those that failed. Whether these are transactions is not known yet.
-        let kept = if failed == FailMeaning::NotHappened { FailMeaning::Marked } else { failed };
-        let operations = checker::pair(all, kept);
-        drop(spinner);
-        let mut operations = operations.map_err(ReadFailure::Line)?;
-        let shape = match &self.operations {
-            None => checker::normalise(&mut operations, self.plain_values),
-            Some(path) => {
-                let table = read_table(path).map_err(ReadFailure::Stop)?;
-                table.translate(&mut operations).map_err(ReadFailure::Line)?;
-                Shape::default()
-            }
-        };
-        let initial = self.initial.clone().unwrap_or_else(|| checker::initial_value(&operations));
-        Ok(LoadedHistory { format, failed, tally, operations, shape, is_blank, initial })
-    }
-
-    /// Determines the model of the history. Removes failed operations, unless these are transactions.
-    fn determine_model(&self, read: &mut LoadedHistory) -> Result<HistoryModel, ReadError> {
-        let of_all = HistoryModel::of(&read.operations);
-        // Transactions on registers are one large object, too.
-        let asks_for_object = self.level == Some(LevelQuestion::Linearizable);
-        let found = match of_all {
-            Some(HistoryModel::Objects(ObjectModel::Registers)) if !asks_for_object => Some(HistoryModel::Registers),
-            other => other.filter(|&model| model == HistoryModel::Lists),
-        };
-        let of_table = self.operations.as_ref().map(|_| HistoryModel::Objects(ObjectModel::Registers));
-        let model = self.model.or(of_table).or(found);
-        if let Some(transactions @ (HistoryModel::Lists | HistoryModel::Registers)) = model
-            && !read.operations.is_empty()
-        {
-            return Ok(transactions);
-        }
-        read.operations.retain(|operation| !operation.has_failed);
-        let operations = read.operations.as_slice();
-        if let Some(model) = of_all.filter(|_| operations.is_empty() && read.tally.events > 0) {
-            return Ok(self.model.unwrap_or(model));
-        }
-        if operations.is_empty() {
-            let message = "the history has no client operations, so there is nothing to check".to_owned();
-            return Err(ReadError { line: 1, column: None, message });
-        }
-        model.or_else(|| HistoryModel::of(operations)).ok_or_else(|| no_model_error(operations))
+    fn options(&self) -> Result<Options, CliError> {
+        let mut options = Options::default();
+        options.failed = self.failed.map(FailMeaning::from);
+        options.order = self.order.map(Order::from);
+        options.model = self.model;
+        options.question = self.level;
+        options.table = self.operations.as_deref().map(read_table).transpose()?;
+        options.initial = self.initial.clone();
+        options.has_plain_values = self.plain_values;
+        options.has_exact_types = self.exact_types;
+        options.nil_is_unknown = self.nil_is_unknown;
+        Ok(options)
     }
 
     /// Checks that an object of this kind, or a workload, can show the level that is asked for.
     fn check_level(&self, source: &str, kind: Option<ObjectModel>) -> Result<(), CliError> {
         let can_be_asked = match self.level {
             None => true,
-            Some(LevelQuestion::Linearizable) => kind.is_some(),
-            Some(LevelQuestion::Keeps(_) | LevelQuestion::Strongest) => kind == Some(ObjectModel::Register),
-            Some(LevelQuestion::Has(_)) => false,
+            Some(Question::Linearizable) => kind.is_some(),
+            Some(Question::Keeps(_) | Question::Strongest) => kind == Some(ObjectModel::Register),
+            Some(Question::Has(_)) => false,
         };
         let possible = match kind {
             _ if can_be_asked => return Ok(()),
@@ -362,24 +267,6 @@ impl Args {
         }
         check_overwrite(path, "--explain", self.force)
     }
-}
-
-/// The error of a history whose operations belong to no single model. It names the first operation that does not fit
-/// those before it.
-fn no_model_error(operations: &[Operation]) -> ReadError {
-    let mut names: BTreeSet<&str> = BTreeSet::new();
-    let misfit = operations.iter().find(|operation| {
-        names.insert(&operation.f);
-        !HistoryModel::all().any(|(_, functions)| names.iter().all(|f| functions.contains(f)))
-    });
-    let (line, misfit) = misfit.map_or((1, ""), |operation| (operation.line, &operation.f));
-    names.remove(misfit);
-    let others = names.into_iter().collect::<Vec<&str>>().join(", ");
-    let others = if others.is_empty() { String::new() } else { format!(" together with {others}") };
-    let models: Vec<String> =
-        HistoryModel::all().map(|(name, functions)| format!("{name} ({})", functions.join(", "))).collect();
-    let message = format!("no model has {misfit:?}{others}; the models are {}", models.join(", "));
-    ReadError { line, column: None, message }
 }
 
 #[cfg(test)]

@@ -54,23 +54,6 @@ pub(super) fn stop_flag() -> &'static AtomicBool {
     &STOP
 }
 
-/// Runs `act` on a thread of its own. Returns `None` if the user interrupts it: then it is left alone, so it must only
-/// compute.
-pub(super) fn unless_interrupted<T: Send + 'static>(act: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    const POLL: Duration = Duration::from_millis(20);
-    let (done, result) = mpsc::channel();
-    let thread = thread::spawn(move || done.send(act()));
-    loop {
-        match result.recv_timeout(POLL) {
-            Ok(result) => return Some(result),
-            Err(mpsc::RecvTimeoutError::Timeout) if stop_flag().load(Ordering::Relaxed) => return None,
-            Err(mpsc::RecvTimeoutError::Timeout) => {}
-            // The thread has panicked.
-            Err(mpsc::RecvTimeoutError::Disconnected) => std::panic::resume_unwind(thread.join().err()?),
-        }
-    }
-}
-
 /// Runs `act`, and sets the flag if that takes longer than `patience`. Afterwards the flag is cleared.
 pub(super) fn after<T>(patience: Duration, act: impl FnOnce() -> T) -> T {
     let (done, ended) = mpsc::channel::<()>();

@@ -11,7 +11,7 @@ use crate::report::perfetto::Perfetto;
 use crate::report::shiviz::ShiViz;
 use crate::runner::RunResult;
 use seedstorm_base::atomic_file::parent_directory;
-use seedstorm_history::{Event, Format};
+use seedstorm_history::{Event, Format, Kind, Value};
 use seedstorm_kernel::sim::Tracer;
 
 #[derive(Debug, clap::Args)]
@@ -140,7 +140,12 @@ impl RunOutput {
     fn save_history(&self, events: &[Event]) -> Result<(), CliError> {
         let Some(path) = self.history.as_deref() else { return Ok(()) };
         let format = files::history_format(path).unwrap_or(Format::Jsonl);
-        files::save_history(events, path, format).map_err(|error| CliError::unwritable(path, &error))
+        // An empty file looks like a mistake.
+        let (process, value) = (Value::Keyword("nemesis".into()), "no client has invoked anything".into());
+        let none =
+            [Event { line: 1, process, kind: Kind::Info, f: "note".into(), key: None, value, error: None, time: None }];
+        files::save_history(if events.is_empty() { &none } else { events }, path, format)
+            .map_err(|error| CliError::unwritable(path, &error))
     }
 
     /// Writes the history and completes the traces, and returns the result. An interrupted run leaves no files.

@@ -11,6 +11,9 @@ use super::interrupt;
 /// Interval between two checks for an interrupt.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// How long work may take to notice the flag.
+const GRACE: Duration = Duration::from_millis(60);
+
 /// Sets a flag when a time limit is reached or the program is interrupted. It ends when it is dropped.
 #[derive(Debug)]
 pub(super) struct StopTimer {
@@ -41,9 +44,24 @@ impl StopTimer {
         Self { over, thread: Some((done, thread)) }
     }
 
-    /// The flag that ends the search.
-    pub(super) fn flag(&self) -> &AtomicBool {
-        &self.over
+    /// Does some work, which gets the flag that ends it. Returns `None` if it has not ended soon after that was set; it
+    /// then goes on in the background.
+    pub(super) fn run<T: Send + 'static>(&self, work: impl FnOnce(&AtomicBool) -> T + Send + 'static) -> Option<T> {
+        if self.has_fired() {
+            return None;
+        }
+        let (flag, (done, result)) = (Arc::clone(&self.over), channel());
+        let thread = std::thread::spawn(move || drop(done.send(work(&flag))));
+        loop {
+            let is_last = self.has_fired();
+            match result.recv_timeout(if is_last { GRACE } else { POLL_INTERVAL }) {
+                Ok(result) => return Some(result),
+                Err(RecvTimeoutError::Timeout) if is_last => return None,
+                Err(RecvTimeoutError::Timeout) => {}
+                // The thread has panicked.
+                Err(RecvTimeoutError::Disconnected) => std::panic::resume_unwind(thread.join().err()?),
+            }
+        }
     }
 
     pub(super) fn has_fired(&self) -> bool {

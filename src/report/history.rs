@@ -2,6 +2,8 @@
 
 pub mod diagram;
 pub mod explanation;
+pub(crate) mod notes;
+pub(crate) mod order;
 pub mod text;
 pub mod transactions;
 pub mod workload;

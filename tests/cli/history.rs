@@ -3,6 +3,7 @@
 mod kinds;
 mod lists;
 mod mutated;
+mod random;
 mod recorded;
 
 use std::io::Write;

@@ -1,33 +1,41 @@
 //! Checks recorded histories: pairs events into operations, interprets these as operations of a
 //! [model](super::linearizability), and checks each key by itself.
 
+mod begun;
 mod consistency;
+mod initial;
 mod interpret;
 mod level;
 mod list_append;
+mod list_order;
 mod lost_update;
+mod ordering;
 mod pairing;
 mod registers;
 mod shape;
 mod table;
+mod touch;
 mod workload;
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::atomic::Ordering;
 
-use super::linearizability::models::{Counter, Mutex, Queue, Register, Set, Text};
 use super::linearizability::{Call, Interner, Limits, SearchStats, Verdict, check};
 use super::{ReadError, Value};
-pub use consistency::{Consistency, check_consistency};
+pub(crate) use begun::{Begin, Begun, with_model};
+pub use consistency::{Consistency, check_consistency, check_consistency_from};
+pub use initial::Initial;
 pub use interpret::FromHistory;
-pub(crate) use interpret::registers;
-pub use level::{Level, strongest_level, transactions};
+pub use level::{Level, TransactionCheck, Transactions, strongest_level, transactions};
 pub use list_append::{Anomaly, ListAppendResult, LocalAnomaly, list_append, list_append_at};
 pub use pairing::{FailMeaning, Operation, pair};
 pub use registers::register_transactions;
 use seedstorm_base::suggest::unknown_name;
 pub use shape::{Shape, initial_value, normalise, with_plain_values};
 pub use table::Table;
+pub(crate) use touch::failed_source;
+pub(crate) use workload::FINAL_READ;
 pub use workload::{Workload, stability_times};
 
 /// The name of a value in a table of all values with their names.
@@ -197,7 +205,7 @@ pub fn check_history(
     check_history_from(Value::Nil, kind, operations, limits)
 }
 
-/// Checks operations against a model, given what registers held at first.
+/// Checks operations against a model, given what all objects held at first.
 ///
 /// # Errors
 /// If the model does not have one of the operations.
@@ -207,42 +215,44 @@ pub fn check_history_from(
     operations: &[Operation],
     limits: Limits<'_>,
 ) -> Result<CheckResult, ReadError> {
-    let result = check_object(&first, kind, operations, limits);
+    let result = check_objects(&initial_from(&first, kind, operations), kind, operations, limits);
     result.map(|result| CheckResult { initial: first, ..result })
 }
 
-fn check_object(
-    first: &Value,
+/// All objects hold `first`. If that is nil, reads show what several registers hold that change together.
+pub(crate) fn initial_from(first: &Value, kind: ObjectModel, operations: &[Operation]) -> Initial {
+    match (first, kind) {
+        (Value::Nil, ObjectModel::Registers) => Initial::shown(HistoryModel::Objects(kind), operations, true),
+        _ => Initial::all(first.clone()),
+    }
+}
+
+/// Checks operations against a model, given what each object held at first.
+///
+/// # Errors
+/// If the model does not have one of the operations, or cannot hold a first value.
+pub fn check_objects(
+    initial: &Initial,
     kind: ObjectModel,
     operations: &[Operation],
     limits: Limits<'_>,
 ) -> Result<CheckResult, ReadError> {
-    match kind {
-        ObjectModel::Register => check_by_key(&Register { initial: first.clone() }, operations, limits),
-        ObjectModel::Text => check_by_key(&Text, operations, limits),
-        ObjectModel::Registers => check_by_key(&registers(first, operations)?, operations, limits),
-        ObjectModel::Mutex => check_by_key(&Mutex, operations, limits),
-        ObjectModel::Set => check_by_key(&Set::default(), operations, limits),
-        ObjectModel::Queue => check_by_key(&Queue::default(), operations, limits),
-        ObjectModel::Counter => check_by_key(&Counter, operations, limits),
-    }
+    with_model!(kind, M => check_by_key::<M>(initial, operations, limits))
 }
 
 /// Maximum number of steps per key in the first pass over all keys.
 const FIRST_PASS_STEPS: u64 = 1 << 16;
 
 /// The calls on one key, with the indices of their operations.
-struct Partition<'a, O> {
-    key: &'a Option<Value>,
-    places: Vec<usize>,
-    calls: Vec<Call<O>>,
+pub(crate) struct Partition<'a, O> {
+    pub(crate) key: &'a Option<Value>,
+    pub(crate) places: Vec<usize>,
+    pub(crate) calls: Vec<Call<O>>,
 }
 
 /// Groups the operations by key, interpreted by the model. Keys are in order of first use.
-fn partition_by_key<'a, M: FromHistory>(
-    model: &M,
-    operations: &'a [Operation],
-) -> Result<Vec<Partition<'a, M::Op>>, ReadError> {
+pub(crate) fn partition_by_key<M: Begin>(operations: &[Operation]) -> Result<Vec<Partition<'_, M::Op>>, ReadError> {
+    let model = M::begin(&Initial::default(), None)?;
     let mut parts: Vec<Partition<'_, M::Op>> = Vec::new();
     let mut keys = Interner::with_capacity(0);
     for (place, operation) in operations.iter().enumerate() {
@@ -257,12 +267,12 @@ fn partition_by_key<'a, M: FromHistory>(
     Ok(parts)
 }
 
-fn check_by_key<M: FromHistory>(
-    model: &M,
+fn check_by_key<M: Begin>(
+    initial: &Initial,
     operations: &[Operation],
     limits: Limits<'_>,
 ) -> Result<CheckResult, ReadError> {
-    let mut left = partition_by_key(model, operations)?;
+    let mut left = partition_by_key::<M>(operations)?;
     let mut result = CheckResult {
         verdict: Verdict::Linearizable,
         key: None,
@@ -275,7 +285,12 @@ fn check_by_key<M: FromHistory>(
     for steps in [limits.steps.min(FIRST_PASS_STEPS), limits.steps] {
         let mut hard = Vec::new();
         for part in left {
-            let (verdict, cost) = check(model, &part.calls, Limits { steps, ..limits });
+            if limits.stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
+                hard.push(part);
+                continue;
+            }
+            let model = M::begin(initial, part.key.as_ref())?;
+            let (verdict, cost) = check(&model, &part.calls, Limits { steps, ..limits });
             result.cost.steps += cost.steps;
             result.cost.configurations += cost.configurations;
             result.cost.bytes = result.cost.bytes.max(cost.bytes);

@@ -14,6 +14,7 @@
 
 mod describe;
 mod minimal;
+mod order;
 mod possible;
 #[cfg(test)]
 mod tests;
@@ -21,10 +22,10 @@ mod tests;
 use serde::Serialize;
 
 use super::ReadError;
-use super::checker::{CheckResult, FromHistory, ObjectModel, Operation, registers};
-use super::linearizability::models::{Counter, Mutex, Queue, Register, Set, Text};
+use super::checker::{Begin, CheckResult, FromHistory, Initial, ObjectModel, Operation, initial_from, with_model};
 use super::linearizability::{Call, Limits, Verdict, check};
 pub use describe::{Describe, label};
+pub use order::{KeyOrder, orders};
 pub use possible::{Possible, Step};
 
 /// Why a history is not linearizable. Operations are given by their indices in it.
@@ -84,24 +85,26 @@ pub fn explain(
     result: &CheckResult,
     limits: Limits<'_>,
 ) -> Result<Option<Explanation>, ReadError> {
+    explain_from(&initial_from(&result.initial, kind, operations), kind, operations, result, limits)
+}
+
+/// As [`explain`], given what each object held at first.
+///
+/// # Errors
+/// As those of [`explain`].
+pub fn explain_from(
+    initial: &Initial,
+    kind: ObjectModel,
+    operations: &[Operation],
+    result: &CheckResult,
+    limits: Limits<'_>,
+) -> Result<Option<Explanation>, ReadError> {
     if !matches!(result.verdict, Verdict::Illegal(_)) {
         return Ok(None);
     }
     let budget = SearchBudget { limits, steps: limits.steps };
-    let explanation = match kind {
-        ObjectModel::Register => {
-            explain_with_model(&Register { initial: result.initial.clone() }, operations, result, budget)
-        }
-        ObjectModel::Text => explain_with_model(&Text, operations, result, budget),
-        ObjectModel::Registers => {
-            explain_with_model(&registers(&result.initial, operations)?, operations, result, budget)
-        }
-        ObjectModel::Mutex => explain_with_model(&Mutex, operations, result, budget),
-        ObjectModel::Set => explain_with_model(&Set::default(), operations, result, budget),
-        ObjectModel::Queue => explain_with_model(&Queue::default(), operations, result, budget),
-        ObjectModel::Counter => explain_with_model(&Counter, operations, result, budget),
-    };
-    explanation.map(Some)
+    let key = result.key.as_ref();
+    with_model!(kind, M => explain_with_model(&M::begin(initial, key)?, operations, result, budget)).map(Some)
 }
 
 /// Calls, each with the index of its operation.

@@ -1,11 +1,14 @@
 //! Readers of recorded histories, one for each format.
 
+mod csv;
 mod edn;
 mod edn_events;
+mod entry;
 mod event_draft;
 pub(super) mod json;
 mod json_array;
 mod lines;
+mod moment;
 mod plume;
 mod string_cache;
 
@@ -14,13 +17,28 @@ use std::io::BufRead;
 use std::iter::FusedIterator;
 use std::mem;
 
-use super::{Event, Value};
+use self::csv::{Csv, Header};
+use super::{Event, Kind, Value};
 use edn::Reader;
 use edn_events::History;
+pub(crate) use entry::Entry;
 use json_array::JsonArray;
 use lines::{LineFormat, Lines};
+pub(crate) use moment::Moment;
 use plume::Plume;
 use string_cache::StringCache;
+
+/// Maximum length of an event in its file. It takes up to 32 times as much memory.
+const MAX_EVENT_BYTES: u64 = 64 << 20;
+
+fn too_long(what: &str) -> String {
+    format!("{what} has more than {} MiB, which is the limit for one event", MAX_EVENT_BYTES >> 20)
+}
+
+/// The message for a history that needs more than this many bytes of memory.
+pub(crate) fn too_much(bytes: usize) -> String {
+    format!("the history takes more than {} MiB of memory up to this line; --memory allows more", bytes >> 20)
+}
 
 /// The format of a recorded history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +60,8 @@ pub enum Format {
     /// as in EDN. An object whose only field is `""` is a map with keys that are not strings, written as a list of
     /// pairs.
     Jsonl,
+    /// A table whose header names the same fields: `process,type,f,value`.
+    Csv,
 }
 
 /// An error in the text of a history, with its position.
@@ -67,30 +87,35 @@ impl fmt::Display for ReadError {
 
 impl std::error::Error for ReadError {}
 
-/// Reads a single value in EDN, such as `0` or `"a"`.
+/// Reads a single value in EDN or JSON, such as `0` or `"a"`.
 ///
 /// # Errors
 /// The text is not one value.
 pub fn value(text: &str) -> Result<Value, ReadError> {
     let mut line = Reader::of_line(text.as_bytes().to_vec(), 1, StringCache::default());
     let place = line.place();
-    match (line.form(0)?, line.form(0)?) {
+    let mut edn = || match (line.form(0)?, line.form(0)?) {
         (Some(value), None) => Ok(value),
         _ => Err(place.error_at("expected one value, such as 0, nil or \"a\"")),
-    }
+    };
+    if text.starts_with("{\"") { json::value(text).map_or_else(edn, Ok) } else { edn() }
 }
 
 /// Reads the events of a history. Without a `format`, the first bytes decide.
 ///
 /// The iterator ends after the first error.
 pub fn events<R: BufRead>(reader: R, format: Option<Format>) -> Events<R> {
-    Events { state: State::Closed(reader, format) }
+    Events { state: State::Closed(reader, format), completion: None, has_invocations: false }
 }
 
-/// The events of a history, in the order of the recording: see [`events`].
+/// The events of a history, in the order of their lines: see [`events`]. [`Recording`](crate::recording::Recording) puts
+/// them into the order in which they happened.
 #[derive(Debug)]
 pub struct Events<R> {
     state: State<R>,
+    /// The second event of an operation that has one line.
+    completion: Option<Entry>,
+    has_invocations: bool,
 }
 
 #[derive(Debug)]
@@ -101,6 +126,7 @@ enum State<R> {
     Lines(Lines<R>),
     Array(JsonArray<R>),
     Plume(Plume<R>),
+    Csv(Box<Csv<R>>),
     Over,
 }
 
@@ -115,8 +141,41 @@ impl<R: BufRead> Events<R> {
             State::Lines(lines) => Some(lines.format()),
             State::Array(_) => Some(Format::Jsonl),
             State::Plume(_) => Some(Format::Plume),
+            State::Csv(_) => Some(Format::Csv),
             State::Over => None,
         }
+    }
+
+    /// The next event. A format that must be read at once may take this many bytes.
+    pub(crate) fn next_entry(&mut self, bytes: usize) -> Result<Option<Entry>, ReadError> {
+        if let Some(completion) = self.completion.take() {
+            return Ok(Some(completion));
+        }
+        if matches!(self.state, State::Closed(..)) {
+            self.state = match mem::replace(&mut self.state, State::Over) {
+                State::Closed(reader, format) => open(reader, format)?,
+                other => other,
+            };
+        }
+        let next = match &mut self.state {
+            State::Closed(..) | State::Over => Ok(None),
+            State::Forms(history) => history.next_event(),
+            State::Lines(lines) => lines.next_event(),
+            State::Array(array) => array.next_event(),
+            State::Plume(plume) => plume.next_event(bytes),
+            State::Csv(table) => table.next_event(),
+        };
+        if !matches!(next, Ok(Some(_))) {
+            self.state = State::Over;
+        }
+        let Some(item) = next? else { return Ok(None) };
+        // Where invocations have lines of their own, a completion may still tell when its operation began.
+        self.has_invocations |= item.entry.event.kind == Kind::Invoke;
+        let Some([invocation, completion]) = item.whole.filter(|_| !self.has_invocations).map(|both| *both) else {
+            return Ok(Some(item.entry));
+        };
+        self.completion = Some(completion);
+        Ok(Some(invocation))
     }
 }
 
@@ -124,32 +183,26 @@ impl<R: BufRead> Iterator for Events<R> {
     type Item = Result<Event, ReadError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if matches!(self.state, State::Closed(..)) {
-            self.state = match mem::replace(&mut self.state, State::Over) {
-                State::Closed(reader, format) => open(reader, format),
-                other => other,
-            };
-        }
-        let next = match &mut self.state {
-            State::Closed(..) | State::Over => None,
-            State::Forms(history) => history.next_event().transpose(),
-            State::Lines(lines) => lines.next_event().transpose(),
-            State::Array(array) => array.next_event().transpose(),
-            State::Plume(plume) => plume.next_event().transpose(),
-        };
-        if !matches!(next, Some(Ok(_))) {
-            self.state = State::Over;
-        }
-        next
+        self.next_entry(usize::MAX).map(|entry| entry.map(|entry| entry.event)).transpose()
     }
 }
 
 impl<R: BufRead> FusedIterator for Events<R> {}
 
-fn open<R: BufRead>(reader: R, format: Option<Format>) -> State<R> {
+fn open<R: BufRead>(reader: R, format: Option<Format>) -> Result<State<R>, ReadError> {
     let mut reader = Reader::new(reader);
     reader.skip_mark();
-    match format {
+    let begin = reader.upcoming();
+    let is_table = format
+        .map_or(!begin.trim_ascii().starts_with(b"{") && !begin.trim_ascii().starts_with(b"["), |format| {
+            format == Format::Csv
+        });
+    if let Some(header) = is_table.then(|| Header::find(begin)).flatten() {
+        reader.skip(header.bytes);
+        return Ok(State::Csv(Box::new(Csv::new(reader.into_rest().0, header))));
+    }
+    Ok(match format {
+        Some(Format::Csv) => return Err(reader.place().error_at("expected a header such as process,type,f,value")),
         Some(Format::Edn) => State::Forms(History::new(reader)),
         Some(Format::Log | Format::Text) => State::Lines(Lines::new(reader, LineFormat::Log)),
         Some(Format::Plume) => plume(reader),
@@ -163,7 +216,7 @@ fn open<R: BufRead>(reader: R, format: Option<Format>) -> State<R> {
             }
         }
         None => detect_format(reader),
-    }
+    })
 }
 
 /// Transactions in the text format of Plume. No other format begins with these letters.

@@ -52,6 +52,13 @@ impl Value {
         if let Self::Int(number) = self { Some(*number) } else { None }
     }
 
+    /// The field of a map that has this name, as a keyword or as a string.
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+        let Self::Map(entries) = self else { return None };
+        let is_called = |key: &Self| matches!(key, Self::Keyword(text) | Self::Text(text) if **text == *name);
+        entries.iter().find(|(key, _)| is_called(key)).map(|(_, value)| value)
+    }
+
     /// Whether this is the process of a client. Jepsen's faults have the process `:nemesis`.
     #[must_use]
     pub fn is_client(&self) -> bool {
@@ -70,6 +77,21 @@ impl Value {
             ["r", "read", "w", "write", "append", "add", "take"].contains(&&**f)
         };
         matches!(self, Self::List(steps) if !steps.is_empty() && steps.iter().all(is_step))
+    }
+
+    /// Approximate size on the heap, in bytes. Short strings are mostly shared.
+    pub(crate) fn heap_bytes(&self) -> usize {
+        match self {
+            Self::Text(text) => text.len() + 8,
+            Self::List(items) => {
+                16 + items.capacity() * size_of::<Self>() + items.iter().map(Self::heap_bytes).sum::<usize>()
+            }
+            Self::Map(entries) => {
+                let inner = entries.iter().map(|(key, value)| key.heap_bytes() + value.heap_bytes());
+                16 + entries.capacity() * size_of::<[Self; 2]>() + inner.sum::<usize>()
+            }
+            _ => 0,
+        }
     }
 
     /// How deeply lists and maps are nested.

@@ -1,161 +1,128 @@
-//! Checks whether operations on objects are linearizable, and explains why they are not.
+//! Checks whether operations on objects are linearizable, and explains the verdict.
 
-use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::sync::Arc;
 
-use super::{Args, LevelQuestion, LoadedHistory, workloads};
-use crate::cli::console::Console;
+use super::Question;
+use super::judge::{Judge, MAX_ASIDE_BYTES};
 use crate::cli::error::CliError;
 use crate::cli::exit::Exit;
-use crate::cli::interrupt;
-use crate::cli::spinner::Spinner;
-use crate::cli::stop_timer::StopTimer;
 use crate::report::history::diagram::HistoryDiagram;
+use crate::report::history::notes::Notes;
 use crate::report::history::text::{self, HistoryReport, UnknownReason};
 use crate::report::terminal::plural;
-use seedstorm_base::atomic_file::write_atomically;
-use seedstorm_base::time::Span;
+use seedstorm_history::Value;
 use seedstorm_history::checker::{self, CheckResult, ObjectModel, Shape};
 use seedstorm_history::explain::{self, Explanation};
-use seedstorm_history::linearizability::{Limits, Verdict};
-use seedstorm_history::{ReadError, Value};
+use seedstorm_history::linearizability::{Limits, SearchStats, Verdict};
+use seedstorm_history::recording::Recording;
 
 /// Maximum number of search steps to explain a verdict. It does not depend on the speed of the machine.
 const MAX_EXPLAIN_STEPS: u64 = 2_000_000;
-
-/// Maximum memory for it, in bytes.
-const MAX_EXPLAIN_BYTES: usize = 512 << 20;
 
 /// Maximum number of search steps to find out whether values without keys have the same verdict. It is printed after
 /// that.
 const MAX_COMPARED_STEPS: u64 = 100_000;
 
-impl Args {
+impl Judge<'_> {
     /// Checks operations of single objects.
-    pub(super) fn execute_objects(
-        &self,
-        source: &str,
-        read: &LoadedHistory,
-        kind: ObjectModel,
-        console: &mut Console,
-    ) -> Result<Exit, CliError> {
-        self.check_level(source, Some(kind))?;
-        if let Some(LevelQuestion::Keeps(promise)) = self.level {
-            return workloads::execute_weak(source, read, Some(promise), console);
+    pub(super) fn objects(&mut self, kind: ObjectModel) -> Result<Exit, CliError> {
+        if let Some(Question::Keeps(promise)) = self.args.level {
+            return self.weak(Some(promise));
         }
-        let start = Instant::now();
-        let (result, why) = self.check_history(kind, read).map_err(|error| CliError::in_history(source, error))?;
-        let took = start.elapsed().as_secs_f64();
-        console.print_note(&format!("{} checked in {took:.3} s", plural(read.operations.len() as u64, "operation")));
-        if self.level == Some(LevelQuestion::Strongest) && matches!(result.verdict, Verdict::Illegal(_)) {
-            match workloads::execute_weak(source, read, None, console) {
+        let read = Arc::clone(&self.read);
+        let Recording { failed, operations, shape, .. } = &read.recording;
+        let result = self.check_objects(kind)?;
+        let why = (result.verdict == Verdict::Unknown).then(|| self.why_stopped().unwrap_or(UnknownReason::Memory));
+        if self.args.level == Some(Question::Strongest) && matches!(result.verdict, Verdict::Illegal(_)) {
+            match self.weak(None) {
                 Ok(exit) => return Ok(exit),
-                Err(error) => console.print_note(&format!("weaker levels were not checked: {}", error.message)),
+                Err(error) => self.console.print_note(&format!("weaker levels were not checked: {}", error.message)),
             }
         }
-        let exit = match result.verdict {
-            Verdict::Linearizable if !read.shows_anything() => Exit::Vacuous,
-            Verdict::Linearizable => Exit::Holds,
-            Verdict::Illegal(_) => Exit::Safety,
-            Verdict::Unknown if interrupt::stop_flag().load(Ordering::Relaxed) => Exit::Interrupted,
-            Verdict::Unknown => Exit::Unknown,
-        };
-        let LoadedHistory { format, failed, tally, operations, shape, .. } = read;
-        let (format, failed, operations) = (*format, *failed, operations.as_slice());
-        let shape = Shape { is_same_if_plain: same_if_plain(kind, read, &result), ..*shape };
+        let exit = self.exit(why.is_none().then_some(result.verdict == Verdict::Linearizable));
         let report = HistoryReport {
-            source,
-            format,
-            failed,
+            source: self.source,
+            format: read.format,
+            failed: *failed,
             kind,
-            tally,
+            tally: &read.tally,
             operations,
             check_result: &result,
             why,
-            shape,
+            shape: Shape { is_same_if_plain: self.same_if_plain(kind, &result), ..*shape },
             explanation: None,
             picture: None,
         };
         // The verdict is known. The explanation can take longer.
-        if !console.is_json() {
-            console.print(&text::text(&report, console.format()));
-        }
-        let explanation = self.explanation(kind, read, &result).map_err(|error| CliError::in_history(source, error))?;
-        let picture = self.write_diagram(source, read, &result, explanation.as_ref(), console)?;
+        let mut notes = self.print_verdict(&text::text(&report, self.console.format()), exit);
+        let explanation = self.explanation(kind, &result)?;
+        let picture = match &explanation {
+            Some(explanation) => {
+                let diagram = HistoryDiagram { source: self.source, key: result.key.as_ref(), operations, explanation };
+                self.write_page(Ok(diagram.html_with(&notes.remarks)))?
+            }
+            None => self.orders(kind, exit, &mut notes)?,
+        };
         let report = HistoryReport { explanation: explanation.as_ref(), picture: picture.as_deref(), ..report };
-        if console.is_json() {
-            console.print_json(&report.document(exit.code()));
-        } else {
-            console.print(&text::explanation(&report, console.format()));
+        if !self.console.is_json() {
+            self.console.print(&text::explanation(&report, self.console.format()));
         }
+        self.print_document(&report.document(exit.code()), &notes);
         Ok(exit)
     }
-    fn explanation(
-        &self,
-        kind: ObjectModel,
-        read: &LoadedHistory,
-        result: &CheckResult,
-    ) -> Result<Option<Explanation>, ReadError> {
-        if self.no_explanation {
+
+    fn check_objects(&self, kind: ObjectModel) -> Result<CheckResult, CliError> {
+        let (all, bytes) = (plural(self.read.recording.operations.len() as u64, "operation"), self.args.memory);
+        let result = self.work(&format!("checking {all}"), move |read, stop| {
+            let limits = Limits { bytes, stop: Some(stop), ..Limits::default() };
+            checker::check_objects(&read.recording.initial, kind, &read.recording.operations, limits)
+        })?;
+        self.note_checked(&all);
+        let (verdict, cost) = (Verdict::Unknown, SearchStats::default());
+        Ok(result.unwrap_or(CheckResult { verdict, key: None, calls: Vec::new(), keys: 0, cost, initial: Value::Nil }))
+    }
+
+    fn explanation(&self, kind: ObjectModel, result: &CheckResult) -> Result<Option<Explanation>, CliError> {
+        if self.args.no_explanation || !matches!(result.verdict, Verdict::Illegal(_)) {
             return Ok(None);
         }
-        let timer = StopTimer::new(None);
-        let bytes = self.memory.min(MAX_EXPLAIN_BYTES);
-        let limits = Limits { bytes, stop: Some(timer.flag()), steps: MAX_EXPLAIN_STEPS };
-        let spinner = Spinner::start("searching for an explanation");
-        let explanation = explain::explain(kind, &read.operations, result, limits);
-        drop(spinner);
-        explanation
+        let (result, bytes) = (result.clone(), self.args.memory.min(MAX_ASIDE_BYTES));
+        let found = self.work("searching for an explanation", move |read, stop| {
+            let limits = Limits { bytes, stop: Some(stop), steps: MAX_EXPLAIN_STEPS };
+            explain::explain_from(&read.recording.initial, kind, &read.recording.operations, &result, limits)
+        })?;
+        if found.is_none() {
+            self.console.print_note("the search for an explanation was stopped");
+        }
+        Ok(found.flatten())
     }
 
-    /// Writes the diagram of the explanation, if one is requested. Returns its path, or `None` if it was not written.
-    fn write_diagram(
-        &self,
-        source: &str,
-        read: &LoadedHistory,
-        result: &CheckResult,
-        explanation: Option<&Explanation>,
-        console: &Console,
-    ) -> Result<Option<String>, CliError> {
-        let Some(path) = &self.explain else { return Ok(None) };
-        let Some(explanation) = explanation else {
-            console.print_note(&format!("{} was not written: there is nothing to explain", path.display()));
-            return Ok(None);
-        };
-        let picture = HistoryDiagram { source, key: result.key.as_ref(), operations: &read.operations, explanation };
-        write_atomically(path, picture.html()).map_err(|error| CliError::unwritable(path, &error))?;
-        Ok(Some(path.display().to_string()))
+    /// Explains why the history is linearizable, if that is requested. Returns the path of the page.
+    fn orders(&mut self, kind: ObjectModel, exit: Exit, notes: &mut Notes) -> Result<Option<String>, CliError> {
+        if self.args.explain.is_none() || exit != Exit::Holds {
+            return self.write_page(Err("there is nothing to explain"));
+        }
+        let bytes = self.args.memory;
+        let orders = self.work("searching for an order", move |read, stop| {
+            let limits = Limits { bytes, stop: Some(stop), ..Limits::default() };
+            explain::orders(&read.recording.initial, kind, &read.recording.operations, limits)
+        })?;
+        match orders.flatten() {
+            Some(orders) => self.explain_orders("linearizable", &orders, notes),
+            None => self.write_page(Err("the search for the order was stopped")),
+        }
     }
 
-    fn check_history(
-        &self,
-        kind: ObjectModel,
-        LoadedHistory { operations, initial, .. }: &LoadedHistory,
-    ) -> Result<(CheckResult, Option<UnknownReason>), ReadError> {
-        let timer = StopTimer::new(self.timeout);
-        let limits = Limits { bytes: self.memory, stop: Some(timer.flag()), ..Limits::default() };
-        let spinner = Spinner::start(&format!("checking {}", plural(operations.len() as u64, "operation")));
-        let initial = match kind {
-            ObjectModel::Register => initial.clone(),
-            _ => self.initial.clone().unwrap_or(Value::Nil),
-        };
-        let result = checker::check_history_from(initial, kind, operations, limits)?;
-        drop(spinner);
-        let why = (result.verdict == Verdict::Unknown).then(|| match self.timeout {
-            _ if interrupt::stop_flag().load(Ordering::Relaxed) => UnknownReason::Interrupted,
-            Some(time) if timer.has_fired() => {
-                UnknownReason::Time(Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)))
-            }
-            _ => UnknownReason::Memory,
+    /// Whether the verdict would be the same if values were not divided into keys and values, if they were.
+    fn same_if_plain(&self, kind: ObjectModel, result: &CheckResult) -> Option<bool> {
+        if !self.read.recording.shape.has_keys_in_values || result.verdict == Verdict::Unknown {
+            return None;
+        }
+        let other = self.work("reading it in another way", move |read, stop| {
+            let limits = Limits { steps: MAX_COMPARED_STEPS, bytes: MAX_ASIDE_BYTES, stop: Some(stop) };
+            checker::check_history(kind, &checker::with_plain_values(&read.recording.operations), limits)
         });
-        Ok((result, why))
+        let other = other.ok()??.verdict;
+        (other != Verdict::Unknown).then(|| std::mem::discriminant(&other) == std::mem::discriminant(&result.verdict))
     }
-}
-
-/// Whether the verdict would be the same if values were not divided into keys and values, if they were.
-fn same_if_plain(kind: ObjectModel, read: &LoadedHistory, result: &CheckResult) -> Option<bool> {
-    let limits = Limits { steps: MAX_COMPARED_STEPS, bytes: MAX_EXPLAIN_BYTES, stop: None };
-    let plain = read.shape.has_keys_in_values.then(|| checker::with_plain_values(&read.operations))?;
-    let other = checker::check_history(kind, &plain, limits).ok()?.verdict;
-    (other != Verdict::Unknown).then(|| std::mem::discriminant(&other) == std::mem::discriminant(&result.verdict))
 }

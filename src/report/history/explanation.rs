@@ -22,7 +22,7 @@ pub fn text(explanation: &Explanation, operations: &[Operation], key: Option<&Va
     if let Some(key) = key {
         out.row("key", &shorten_middle(&key.to_string(), MAX_WIDTH));
     }
-    out.row("valid until", &valid_until(explanation, key));
+    out.row("valid until", &valid_until_in(explanation, operations, key));
     let culprit = &operations[explanation.culprit];
     let lines = format!("client {}, line {} to {}", culprit.process, culprit.line, explanation.line);
     out.row_in(TextStyle::Bad, "stuck at", &format!("{} ({lines})", shorten_middle(&label(culprit), MAX_WIDTH)));
@@ -42,7 +42,15 @@ pub fn text(explanation: &Explanation, operations: &[Operation], key: Option<&Va
         // An operation that returns after the last line considered is shown as still open.
         let end = operation.returned.and(operation.end).filter(|&end| !is_cut || end <= explanation.line);
         let [line, end] = [Some(operation.line), end].map(|at| at.map_or_else(|| "-".to_owned(), |at| at.to_string()));
-        table.row(style, vec![line, end, operation.process.to_string(), shorten_middle(&label(operation), MAX_WIDTH)]);
+        let mut what = shorten_middle(&label(operation), MAX_WIDTH);
+        // The steps of a transaction do not show at a glance what it should have found.
+        if !is_cut && matches!(&operation.output, Value::List(steps) if matches!(steps.first(), Some(Value::List(_)))) {
+            let states: Vec<&str> = explanation.possible.iter().map(|possible| possible.state.as_str()).collect();
+            what.extend(
+                (!states.is_empty()).then(|| format!(", with {}", shorten_middle(&states.join(" or "), MAX_WIDTH))),
+            );
+        }
+        table.row(style, vec![line, end, operation.process.to_string(), what]);
     }
     out.table("", &table);
     out.into_text()
@@ -51,10 +59,22 @@ pub fn text(explanation: &Explanation, operations: &[Operation], key: Option<&Va
 /// Says up to which line the history is linearizable.
 #[must_use]
 pub fn valid_until(explanation: &Explanation, key: Option<&Value>) -> String {
+    valid_until_in(explanation, &[], key)
+}
+
+/// As [`valid_until`]. If the events of these operations did not happen in the order of their lines, the line before
+/// means nothing.
+pub(super) fn valid_until_in(explanation: &Explanation, operations: &[Operation], key: Option<&Value>) -> String {
+    let events = operations.iter().flat_map(|it| [Some((it.invoked, it.line)), it.returned.zip(it.end)]).flatten();
+    let mut events: Vec<(u64, u64)> = events.collect();
+    events.sort_unstable();
+    let is_in_order = events.is_sorted_by(|one, next| one.1 < next.1);
     let Explanation { line, is_first, .. } = explanation;
     let what = if key.is_some() { "this key" } else { "the history" };
-    if *is_first {
+    if *is_first && is_in_order {
         format!("{what} is linearizable up to line {}, but not up to line {line}", line - 1)
+    } else if *is_first {
+        format!("{what} is linearizable until the answer in line {line}")
     } else {
         format!("{what} is not linearizable up to line {line}, and possibly not before (search limit reached)")
     }

@@ -61,7 +61,7 @@ pub enum UnknownReason {
 }
 
 impl UnknownReason {
-    fn text(self) -> String {
+    pub(crate) fn text(self) -> String {
         match self {
             Self::Time(time) => format!("the time limit of {time} was reached"),
             Self::Memory => "the memory limit was reached (--memory)".to_owned(),
@@ -277,7 +277,7 @@ impl<'a> HistoryReport<'a> {
 
     fn write_history(&self, out: &mut TextReport) {
         let clients = plural(self.tally.clients.len() as u64, "client");
-        let keys = self.operations.iter().any(|operation| operation.key.is_some());
+        let keys = self.check_result.keys > 0 && self.operations.iter().any(|operation| operation.key.is_some());
         let keys = if keys { format!(" on {}", plural(self.check_result.keys as u64, "key")) } else { String::new() };
         let all = format!("{} of {clients}{keys}", plural(self.operations.len() as u64, "operation"));
         let special = [
@@ -319,6 +319,7 @@ pub(in crate::report) fn format_name(format: Format) -> &'static str {
         Format::Plume => "plume",
         Format::Maps => "maps",
         Format::Jsonl => "jsonl",
+        Format::Csv => "csv",
     }
 }
 
@@ -327,6 +328,7 @@ pub(in crate::report) fn failed_name(failed: FailMeaning) -> &'static str {
     match failed {
         FailMeaning::NotHappened | FailMeaning::Marked => "not-happened",
         FailMeaning::Observed => "observed",
+        FailMeaning::Unknown => "unknown",
     }
 }
 
@@ -369,12 +371,22 @@ pub fn explanation(report: &HistoryReport<'_>, format: TextFormat) -> String {
         text.push('\n');
         text += &explanation::text(explanation, report.operations, report.check_result.key.as_ref(), format);
     }
-    if let Some(picture) = report.picture {
-        let mut out = TextReport::new(format);
-        out.row("picture", picture);
-        text += &out.into_text();
-    }
-    text
+    text + &picture(report.picture, format)
+}
+
+/// Names the page that was written, if one was.
+pub(crate) fn picture(path: Option<&str>, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.row("picture", path.unwrap_or_default());
+    out.into_text()
+}
+
+/// Formats the report of a check that was stopped.
+pub(crate) fn unknown(why: UnknownReason, history: &str, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.line(TextStyle::Warning, &format!("unknown: {}", why.text()));
+    out.row("history", history);
+    out.into_text()
 }
 
 /// Formats an amount of memory in a fitting unit.

@@ -178,7 +178,10 @@ pub fn text(transactions: &TransactionsReport<'_>, format: TextFormat) -> String
         (true, true) if !anomalies.is_empty() => out.line(TextStyle::Good, &format!("{level}, and nothing stronger")),
         (true, true) => out.line(TextStyle::Good, &level),
         (true, false) if transactions.model == HistoryModel::Registers => {
-            out.line(TextStyle::Warning, "unknown: no anomaly was found, but the order of some writes is not known");
+            out.line(
+                TextStyle::Warning,
+                "unknown: no anomaly was found, and no order of the writes either; with --timeout, the search goes on",
+            );
         }
         (true, false) => out.line(TextStyle::Warning, "unknown: there are too many dependencies to check all of them"),
         _ => out.line(TextStyle::Bad, &format!("not {level}")),

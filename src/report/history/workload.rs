@@ -76,7 +76,7 @@ impl<'a> WorkloadReport<'a> {
             version: env!("CARGO_PKG_VERSION"),
             source,
             valid: match anomalies {
-                Some(anomalies) if !self.shows_nothing() => anomalies.is_empty().into(),
+                Some(anomalies) if !self.shows_nothing() || !anomalies.is_empty() => anomalies.is_empty().into(),
                 _ => "unknown".into(),
             },
             exit_code,
@@ -99,7 +99,7 @@ pub fn text(report: &WorkloadReport<'_>, format: TextFormat) -> String {
             out.line(TextStyle::Warning, "nothing was shown: the history has no operations of clients");
             return out.into_text();
         }
-        _ if report.shows_nothing() => {
+        Some([]) if report.shows_nothing() => {
             let message = format!("nothing was shown: no {} was answered", report.judged_by().join(" or "));
             out.line(TextStyle::Warning, &message);
         }
@@ -111,8 +111,11 @@ pub fn text(report: &WorkloadReport<'_>, format: TextFormat) -> String {
         [(operations.len(), "operation"), (tally.clients.len(), "client")].map(|(n, thing)| plural(n as u64, thing));
     out.row("history", &format!("{all} of {clients}"));
     out.row("model", &format!("{model}: {}", functions.join(", ")));
-    let times =
-        if model == HistoryModel::Workload(Workload::SetFull) { stability_times(operations) } else { Vec::new() };
+    let times = if matches!(model, HistoryModel::Workload(Workload::SetFull | Workload::Broadcast)) {
+        stability_times(operations)
+    } else {
+        Vec::new()
+    };
     let times: Vec<Span> = times.into_iter().map(|time| Span(time.cast_unsigned())).collect();
     if let Some(times) = summary_of_times(&times) {
         let [p50, p99, max] = [times.p50, times.p99, times.max].map(short_duration);

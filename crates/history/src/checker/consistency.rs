@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::list_append::Anomaly;
-use super::{Operation, name_in};
+use super::{Initial, Operation, name_in};
 use crate::{ReadError, Value};
 
 /// A promise about registers; weaker ones first.
@@ -75,6 +75,18 @@ pub fn check_consistency(
     initial: &Value,
     operations: &[Operation],
 ) -> Result<Option<Vec<Anomaly>>, ReadError> {
+    check_consistency_from(&Initial::all(initial.clone()), consistency, operations)
+}
+
+/// As [`check_consistency`], given what each register held at first.
+///
+/// # Errors
+/// As those of [`check_consistency`].
+pub fn check_consistency_from(
+    initial: &Initial,
+    consistency: Consistency,
+    operations: &[Operation],
+) -> Result<Option<Vec<Anomaly>>, ReadError> {
     let clients = clients(operations)?;
     match consistency {
         Consistency::Sequential => Ok(sequential(&clients, initial)),
@@ -86,7 +98,7 @@ pub fn check_consistency(
 const MAX_CONFIGURATIONS: usize = 2_000_000;
 
 /// Searches for an order. Reads that fit the current state take effect at once, since they change nothing.
-fn sequential(clients: &[Client<'_>], initial: &Value) -> Option<Vec<Anomaly>> {
+fn sequential(clients: &[Client<'_>], initial: &Initial) -> Option<Vec<Anomaly>> {
     type Held<'a> = BTreeMap<&'a Option<Value>, &'a Value>;
     let mut known: BTreeSet<(Vec<usize>, Held<'_>)> = BTreeSet::new();
     let mut left: Vec<(Vec<usize>, Held<'_>)> = vec![(vec![0; clients.len()], BTreeMap::new())];
@@ -94,7 +106,7 @@ fn sequential(clients: &[Client<'_>], initial: &Value) -> Option<Vec<Anomaly>> {
     while let Some((mut places, held)) = left.pop() {
         for (client, place) in clients.iter().zip(&mut places) {
             while let Some((_, key, Step::Read(value), _)) = client.get(*place)
-                && held.get(key).copied().unwrap_or(initial) == *value
+                && held.get(key).copied().unwrap_or_else(|| initial.of(key.as_ref())) == *value
             {
                 *place += 1;
             }
@@ -139,7 +151,7 @@ type Spot = (usize, usize);
 /// What is known about who could know what.
 struct Causes<'a> {
     clients: &'a [Client<'a>],
-    initial: &'a Value,
+    initial: &'a Initial,
     /// The write of each value of each register.
     writers: BTreeMap<(&'a Option<Value>, &'a Value), Spot>,
     /// The writes of each client to each register, by their places.
@@ -148,7 +160,7 @@ struct Causes<'a> {
     pasts: Vec<Vec<Past>>,
 }
 
-fn causal(clients: &[Client<'_>], initial: &Value, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+fn causal(clients: &[Client<'_>], initial: &Initial, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
     let mut causes = Causes::new(clients, initial, operations)?;
     loop {
         let mut has_moved = false;
@@ -180,7 +192,7 @@ fn causal(clients: &[Client<'_>], initial: &Value, operations: &[Operation]) -> 
 }
 
 impl<'a> Causes<'a> {
-    fn new(clients: &'a [Client<'a>], initial: &'a Value, operations: &[Operation]) -> Result<Self, ReadError> {
+    fn new(clients: &'a [Client<'a>], initial: &'a Initial, operations: &[Operation]) -> Result<Self, ReadError> {
         let (mut writers, mut writes) = (BTreeMap::new(), BTreeMap::<_, Vec<usize>>::new());
         for (n, client) in clients.iter().enumerate() {
             for (at, &(place, key, step, _)) in client.iter().enumerate() {
@@ -201,8 +213,12 @@ impl<'a> Causes<'a> {
 
     /// Adds the past of the write whose value was read. Returns whether that is known already.
     fn read(&self, place: usize, key: &Option<Value>, value: &Value, past: &mut Past) -> Result<bool, Anomaly> {
+        let is_initial = value == self.initial.of(key.as_ref());
+        if is_initial && self.later_write(key, None, past).is_none() {
+            return Ok(true);
+        }
         let source = self.writers.get(&(key, value)).copied();
-        if source.is_none() && value != self.initial {
+        if source.is_none() && !is_initial {
             let sentence = format!("a read returned {value}, which was never written");
             return Err(anomaly("thin-air-read", "a value was read that no client wrote", &sentence, vec![place]));
         }

@@ -1,6 +1,6 @@
 //! Interprets recorded operations for each model.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::Operation;
@@ -75,9 +75,11 @@ impl FromHistory for Register<Value> {
     }
 }
 
-fn text(value: &Value) -> Option<Arc<str>> {
+/// A store of strings holds a number as its digits.
+pub(super) fn text(value: &Value) -> Option<Arc<str>> {
     match value {
         Value::Text(text) => Some(text.clone()),
+        Value::Int(number) => Some(number.to_string().into()),
         Value::Nil => Some(Arc::from("")),
         _ => None,
     }
@@ -150,30 +152,6 @@ impl MaybeNumber for Value {
             _ => false,
         }
     }
-}
-
-/// Registers that hold `first` at first. If that is not given, and since it is not recorded, it is 0 for each key whose
-/// values are all numbers, otherwise nil.
-pub(crate) fn registers(first: &Value, operations: &[Operation]) -> Result<Registers<Value, Value>, ReadError> {
-    let initial = if *first == Value::Nil { initial(operations)? } else { BTreeMap::new() };
-    Ok(Registers { initial, missing: first.clone() })
-}
-
-fn initial(operations: &[Operation]) -> Result<BTreeMap<Value, Value>, ReadError> {
-    let mut initial = BTreeMap::new();
-    for operation in operations {
-        for micro in parse_steps(operation)? {
-            let (key, is_number) = match micro {
-                Micro::Read(key, value) | Micro::Write(key, value) => (key, value.number().is_some()),
-                Micro::Add(key, _) | Micro::Take(key, _) => (key, true),
-            };
-            let known = initial.entry(key).or_insert(Value::Int(0));
-            if operation.is_answered() && !is_number {
-                *known = Value::Nil;
-            }
-        }
-    }
-    Ok(initial)
 }
 
 impl FromHistory for Mutex {

@@ -3,9 +3,11 @@
 
 use std::fmt;
 
-use super::list_append::{ListAppendResult, list_append_at};
-use super::registers::register_transactions;
-use super::{HistoryModel, Operation, name_in};
+use super::list_append::ListAppendResult;
+use super::list_order::check_lists;
+use super::registers::check_registers;
+use super::{HistoryModel, Initial, Operation, name_in};
+use crate::linearizability::Limits;
 use crate::{ReadError, Value};
 
 /// An isolation level; weaker ones first.
@@ -13,8 +15,7 @@ use crate::{ReadError, Value};
 pub enum Level {
     /// Transactions read only what others have committed.
     ReadCommitted,
-    /// Each transaction reads a snapshot, and no two that run side by side write the same. Two elements that no read
-    /// contains have no known order, so an anomaly between them can go unnoticed.
+    /// Each transaction reads a snapshot, and no two that run side by side write the same.
     SnapshotIsolation,
     /// The transactions have the same effect as some serial order of them.
     #[default]
@@ -36,7 +37,7 @@ impl Level {
     #[must_use]
     pub fn forbids(self, anomaly: &str) -> bool {
         let weakest = match anomaly {
-            "G-single" | "G-nonadjacent" | "lost-update" | "internal" | "future-read" => Self::SnapshotIsolation,
+            "G-single" | "G-nonadjacent" | "lost-update" | "internal" | "no-snapshots" => Self::SnapshotIsolation,
             "G2-item" | "no-serial-order" => Self::Serializable,
             name if name.ends_with("-realtime") => Self::StrictSerializable,
             _ => Self::ReadCommitted,
@@ -45,8 +46,88 @@ impl Level {
     }
 }
 
-/// Checks transactions on lists, or on registers that hold `first` at first, for an isolation level. Other anomalies
-/// are left out.
+/// Transactions that were checked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TransactionCheck {
+    /// What is wrong with them.
+    pub result: ListAppendResult,
+    /// An order that explains all reads, as indices into the history, if one was searched for and found.
+    pub order: Option<Vec<usize>>,
+}
+
+impl From<ListAppendResult> for TransactionCheck {
+    fn from(result: ListAppendResult) -> Self {
+        Self { result, order: None }
+    }
+}
+
+/// Transactions on lists or on registers, and how far their check goes.
+#[derive(Clone, Copy, Debug)]
+pub struct Transactions<'a> {
+    /// Whether they are on lists or on registers.
+    pub model: HistoryModel,
+    /// What these held at first.
+    pub initial: &'a Initial,
+    /// The transactions, also those that have failed.
+    pub operations: &'a [Operation],
+    /// The limits of all searches together.
+    pub limits: Limits<'a>,
+    /// Whether to search for an order even if the verdict does not need one. Read committed has none.
+    pub wants_order: bool,
+}
+
+impl Transactions<'_> {
+    /// Steps that take some seconds, for a check without a time limit.
+    pub const DEFAULT_STEPS: u64 = 2_000_000_000;
+
+    /// Checks them for an isolation level. Other anomalies are left out.
+    ///
+    /// # Errors
+    /// If an operation is no such transaction, or if two wrote the same.
+    pub fn check(&mut self, level: Level) -> Result<TransactionCheck, ReadError> {
+        let check = if self.model == HistoryModel::Registers { check_registers } else { check_lists };
+        check(self.initial, self.operations, level, self.wants_order, &mut self.limits)
+    }
+
+    /// The strongest level that they have, if they have one, with the anomalies that forbid the next one.
+    ///
+    /// # Errors
+    /// As those of [`check`](Self::check).
+    pub fn strongest(&mut self) -> Result<(Option<Level>, TransactionCheck), ReadError> {
+        let mut anomalies = Vec::new();
+        let mut level = Level::StrictSerializable;
+        loop {
+            let mut check = self.check(level)?;
+            if check.result.anomalies.is_empty() {
+                check.result.anomalies = anomalies;
+                return Ok((Some(level), check));
+            }
+            let Some((_, weaker)) = Level::ALL.into_iter().rfind(|&(_, other)| other < level) else {
+                return Ok((None, check));
+            };
+            (level, anomalies) = (weaker, check.result.anomalies);
+        }
+    }
+}
+
+/// Calls `check` with transactions on empty lists, or on registers that hold `first` at first.
+fn with_first<T>(
+    (model, first, operations): (HistoryModel, &Value, &[Operation]),
+    is_strict: bool,
+    check: impl FnOnce(Transactions<'_>) -> T,
+) -> T {
+    let initial = match model {
+        HistoryModel::Registers if *first == Value::Nil => Initial::shown(model, operations, is_strict),
+        HistoryModel::Registers => Initial::all(first.clone()),
+        _ => Initial::default(),
+    };
+    let limits = Limits { steps: Transactions::DEFAULT_STEPS, ..Limits::default() };
+    check(Transactions { model, initial: &initial, operations, limits, wants_order: false })
+}
+
+/// Checks transactions on lists, or on registers that hold `first` at first, for an isolation level. If that is nil,
+/// reads show it. Other anomalies are left out.
 ///
 /// # Errors
 /// If an operation is no such transaction, or if two wrote the same.
@@ -56,11 +137,7 @@ pub fn transactions(
     operations: &[Operation],
     level: Level,
 ) -> Result<ListAppendResult, ReadError> {
-    if model == HistoryModel::Registers {
-        register_transactions(operations, level, first)
-    } else {
-        list_append_at(operations, level)
-    }
+    with_first((model, first, operations), level == Level::StrictSerializable, |mut all| Ok(all.check(level)?.result))
 }
 
 /// The strongest level that transactions have, if they have one, with the result for the next one.
@@ -72,16 +149,7 @@ pub fn strongest_level(
     first: &Value,
     operations: &[Operation],
 ) -> Result<(Option<Level>, ListAppendResult), ReadError> {
-    let mut next = transactions(model, first, operations, Level::StrictSerializable)?;
-    for (_, level) in Level::ALL.into_iter().rev() {
-        let result = transactions(model, first, operations, level)?;
-        if result.anomalies.is_empty() {
-            next.is_whole = result.is_whole;
-            return Ok((Some(level), next));
-        }
-        next = result;
-    }
-    Ok((None, next))
+    with_first((model, first, operations), false, |mut all| all.strongest().map(|(level, check)| (level, check.result)))
 }
 
 impl fmt::Display for Level {

@@ -105,16 +105,27 @@ pub(super) enum MicroOp<'a> {
     Read(&'a Value, Option<&'a [Value]>),
 }
 
-/// Whether these are transactions that append to lists.
+/// Whether these are transactions that append to lists, or that write nothing and read lists.
 pub(super) fn is_list_append(operations: &[Operation]) -> bool {
-    let appends = |operation: &Operation| {
-        let parts = if let Value::List(parts) = &operation.input { parts.as_slice() } else { &[] };
-        parts.iter().any(|part| {
-            matches!(part, Value::List(part)
-                if matches!(part.first(), Some(Value::Keyword(f) | Value::Text(f)) if &**f == "append"))
+    fn steps(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
+        let steps = if let Value::List(steps) = value { steps.as_slice() } else { &[] };
+        steps.iter().filter_map(|step| match step {
+            Value::List(parts) => match parts.as_slice() {
+                [Value::Keyword(f) | Value::Text(f), .., value] => Some((&**f, value)),
+                _ => None,
+            },
+            _ => None,
         })
+    }
+    let asked = || operations.iter().flat_map(|operation| steps(&operation.input));
+    let found = || operations.iter().flat_map(|operation| steps(&operation.output)).map(|(_, value)| value);
+    let only_reads_lists = || {
+        asked().all(|(f, _)| f == "r" || f == "read")
+            && found().all(|value| matches!(value, Value::List(_) | Value::Nil))
+            && found().any(|value| *value != Value::Nil)
     };
-    operations.iter().all(|operation| &*operation.f == "txn") && operations.iter().any(appends)
+    operations.iter().all(|operation| &*operation.f == "txn")
+        && (asked().any(|(f, _)| f == "append") || only_reads_lists())
 }
 
 pub(super) fn micros(operation: &Operation) -> Result<Vec<MicroOp<'_>>, ReadError> {

@@ -44,6 +44,8 @@ pub enum FailMeaning {
     /// A failed `cas` found another value than it expected, unless the event shows that there was no reply. The outcome
     /// of other failed operations is unknown.
     Observed,
+    /// It may have happened, as one without a reply.
+    Unknown,
 }
 
 /// Pairs the events of a history into operations, in the order of their invocations. Events of processes that are not
@@ -146,6 +148,6 @@ fn apply_completion(operation: &mut Operation, event: Event, place: u64, failed:
             }
             true
         }
-        (Kind::Invoke | Kind::Info, _) => true,
+        (Kind::Invoke | Kind::Info, _) | (Kind::Fail, FailMeaning::Unknown) => true,
     }
 }

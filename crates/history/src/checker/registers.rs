@@ -7,16 +7,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::interpret::{parse_steps, registers};
+use super::interpret::parse_steps;
+use super::level::{TransactionCheck, transactions};
 use super::list_append::{Anomaly, ListAppendResult, anomaly_from_finding, name, order_of_time};
-use super::{Level, Operation};
-use crate::linearizability::models::{Micro, Registers};
-use crate::linearizability::{Call, Limits, Verdict, check};
+use super::ordering::{find_order, no_order};
+use super::{HistoryModel, Initial, Level, Operation};
+use crate::linearizability::Limits;
+use crate::linearizability::models::Micro;
+use crate::serial_order::{Footprint, Found};
 use crate::serializability::{self, Transaction, TxnStatus, VersionOrder};
 use crate::{ReadError, Value};
 
-/// Maximum number of steps of the search for a serial order.
-const MAX_STEPS: u64 = 5_000_000;
+/// Maximum number of reads of a value that was both there at first and written, for which all sources are tried.
+const MAX_AMBIGUOUS: usize = 10;
 
 /// What a transaction did to one register.
 #[derive(Default)]
@@ -62,8 +65,8 @@ enum Source {
     Initial,
     /// This transaction wrote it.
     Written(usize),
-    /// The register held it at first, and it was written, too.
-    Ambiguous,
+    /// The register held it at first, and this transaction wrote it, too.
+    Ambiguous(usize),
     /// It was never written.
     Unknown,
 }
@@ -71,7 +74,9 @@ enum Source {
 /// What all transactions did to registers, by the place of each transaction in the history.
 struct Accesses<'a> {
     /// What registers hold at first.
-    model: Registers<Value, Value>,
+    initial: &'a Initial,
+    operations: &'a [Operation],
+    level: Level,
     all: Vec<BTreeMap<&'a Value, Access<'a>>>,
     /// The transaction that wrote each value of each register.
     writers: BTreeMap<(&'a Value, &'a Value), usize>,
@@ -84,12 +89,13 @@ impl<'a> Accesses<'a> {
     /// # Errors
     /// If a value is written to a register twice.
     fn collect(
-        model: Registers<Value, Value>,
-        operations: &[Operation],
+        initial: &'a Initial,
+        operations: &'a [Operation],
+        level: Level,
         steps: &'a [Steps],
         anomalies: &mut Anomalies,
     ) -> Result<Self, ReadError> {
-        let mut accesses = Self { model, all: Vec::new(), writers: BTreeMap::new(), reads: 0 };
+        let mut accesses = Self { initial, operations, level, all: Vec::new(), writers: BTreeMap::new(), reads: 0 };
         for (place, (steps, operation)) in steps.iter().zip(operations).enumerate() {
             let mut all: BTreeMap<&Value, Access<'_>> = BTreeMap::new();
             for step in steps {
@@ -128,14 +134,86 @@ impl<'a> Accesses<'a> {
         Ok(accesses)
     }
 
-    fn source(&self, key: &Value, value: &Value) -> Source {
-        let is_initial = self.model.initial.get(key).unwrap_or(&self.model.missing) == value;
-        match (self.writers.get(&(key, value)), is_initial) {
-            (None, true) => Source::Initial,
-            (None, false) => Source::Unknown,
-            (Some(&by), false) => Source::Written(by),
-            (Some(_), true) => Source::Ambiguous,
+    fn source(&self, reader: usize, key: &Value, value: &Value) -> Source {
+        let by = match (self.writers.get(&(key, value)), self.initial.of(Some(key)) == value) {
+            (None, true) => return Source::Initial,
+            (None, false) => return Source::Unknown,
+            (Some(&by), false) => return Source::Written(by),
+            (Some(&by), true) => by,
+        };
+        let ends_before = |[one, other]: [usize; 2]| {
+            let invoked = self.operations[other].invoked;
+            self.level == Level::StrictSerializable && self.operations[one].returned.is_some_and(|at| at < invoked)
+        };
+        let is_visible = !self.operations[by].has_failed && self.all[by][key].written.last() == Some(&value);
+        if by == reader || !is_visible || ends_before([reader, by]) {
+            Source::Initial
+        } else if ends_before([by, reader]) {
+            Source::Written(by)
+        } else {
+            Source::Ambiguous(by)
         }
+    }
+
+    /// What transactions did, by numbers, and the ambiguous reads: each a transaction, and the place among its reads.
+    /// These are taken as reads of the write.
+    fn footprints(&self, keys: &[&Value]) -> (Vec<Footprint>, Vec<[usize; 2]>) {
+        let (mut footprints, mut ambiguous) = (vec![Footprint::default(); self.all.len()], Vec::new());
+        for (place, (all, footprint)) in self.all.iter().zip(&mut footprints).enumerate() {
+            for (&key, access) in all {
+                let number = keys.partition_point(|other| *other < key) as u32;
+                footprint.writes.extend(access.written.first().map(|_| number));
+                match access.found.map(|found| self.source(place, key, found)) {
+                    Some(Source::Initial) => footprint.reads.push((number, None)),
+                    Some(Source::Written(by)) => footprint.reads.push((number, Some(by as u32))),
+                    Some(Source::Ambiguous(by)) => {
+                        ambiguous.push([place, footprint.reads.len()]);
+                        footprint.reads.push((number, Some(by as u32)));
+                    }
+                    Some(Source::Unknown) | None => {}
+                }
+            }
+        }
+        (footprints, ambiguous)
+    }
+
+    /// Searches for an order, with each source of the ambiguous reads if these are few.
+    fn order(&self, keys: &[&Value], limits: &mut Limits<'_>) -> Found {
+        let (footprints, ambiguous) = self.footprints(keys);
+        let mut search = |is_initial: &dyn Fn(usize, u32) -> bool| {
+            let mut footprints = footprints.clone();
+            for (n, &[place, read]) in ambiguous.iter().enumerate() {
+                footprints[place].reads[read].1.take_if(|by| is_initial(n, *by));
+            }
+            find_order(self.operations, footprints, self.level, limits)
+        };
+        if ambiguous.len() > MAX_AMBIGUOUS {
+            let is_early = |n: usize, by: u32| {
+                let written = self.operations[by as usize].returned;
+                written.is_none_or(|at| self.operations[ambiguous[n][0]].invoked < at)
+            };
+            let likely: [&dyn Fn(usize, u32) -> bool; 3] = [&is_early, &|_, _| false, &|_, _| true];
+            let order = likely.into_iter().map(search).find(|found| matches!(found, Found::Order(_)));
+            return order.unwrap_or(Found::Unknown);
+        }
+        let mut worst = None;
+        for sources in 0..1_u32 << ambiguous.len() {
+            match search(&|n, _| sources >> n & 1 == 1) {
+                order @ Found::Order(_) => return order,
+                Found::Unknown => worst = Some(Found::Unknown),
+                conflict => worst = worst.or(Some(conflict)),
+            }
+        }
+        worst.unwrap_or(Found::Unknown)
+    }
+
+    fn has_ambiguous_reads(&self) -> bool {
+        let is_ambiguous = |place: usize, key: &Value, access: &Access<'_>| {
+            access.found.is_some_and(|found| {
+                self.initial.of(Some(key)) == found && matches!(self.source(place, key, found), Source::Ambiguous(_))
+            })
+        };
+        self.all.iter().enumerate().any(|(place, all)| all.iter().any(|(key, access)| is_ambiguous(place, key, access)))
     }
 
     /// The transactions as the graph of dependencies wants them. Reports reads of what was never written.
@@ -154,9 +232,9 @@ impl<'a> Accesses<'a> {
             for (&key, access) in all {
                 for &(value, after) in &access.reads {
                     let who = name(place);
-                    match self.source(key, value) {
+                    match self.source(place, key, value) {
                         Source::Initial => transaction.reads.push((key, None)),
-                        Source::Ambiguous => {}
+                        Source::Ambiguous(_) => {}
                         Source::Written(by) if by == place => {
                             let sentence = format!("{who} read {value} in {key}, and wrote it afterwards");
                             let about = "a read returned what the transaction itself wrote only later";
@@ -184,10 +262,10 @@ impl<'a> Accesses<'a> {
         let mut updates: BTreeMap<&Value, Vec<Update<'_, 'a>>> = BTreeMap::new();
         for (place, (all, _)) in self.all.iter().zip(operations).enumerate().filter(|(_, (_, op))| !op.has_failed) {
             for (&key, access) in all.iter().filter(|(_, access)| !access.written.is_empty()) {
-                let found = access.found.and_then(|found| match self.source(key, found) {
+                let found = access.found.and_then(|found| match self.source(place, key, found) {
                     Source::Initial => Some(None),
                     Source::Written(_) => Some(Some(found)),
-                    Source::Ambiguous | Source::Unknown => None,
+                    Source::Ambiguous(_) | Source::Unknown => None,
                 });
                 updates.entry(key).or_default().push((found, &access.written, place));
             }
@@ -196,8 +274,8 @@ impl<'a> Accesses<'a> {
     }
 }
 
-/// Checks transactions on registers for an isolation level. `first` is what registers hold at first; if it is nil, this
-/// is 0 where all values are numbers.
+/// Checks transactions on registers for an isolation level. `first` is what registers hold at first; if it is nil, reads
+/// show it: see [`Initial::shown`].
 ///
 /// # Errors
 /// If an operation is not a transaction on registers, or if a value is written to a register twice.
@@ -206,11 +284,21 @@ pub fn register_transactions(
     level: Level,
     first: &Value,
 ) -> Result<ListAppendResult, ReadError> {
+    transactions(HistoryModel::Registers, first, operations, level)
+}
+
+pub(super) fn check_registers(
+    initial: &Initial,
+    operations: &[Operation],
+    level: Level,
+    wants_order: bool,
+    limits: &mut Limits<'_>,
+) -> Result<TransactionCheck, ReadError> {
     let steps: Vec<Steps> = operations.iter().map(parse_steps).collect::<Result<_, _>>()?;
     let mut anomalies = Anomalies::default();
-    let accesses = Accesses::collect(registers(first, operations)?, operations, &steps, &mut anomalies)?;
+    let accesses = Accesses::collect(initial, operations, level, &steps, &mut anomalies)?;
     let transactions = accesses.transactions(operations, &mut anomalies);
-    let mut is_whole = true;
+    let mut is_whole = !accesses.has_ambiguous_reads();
     let mut orders: BTreeMap<&Value, VersionOrder<&Value>> = BTreeMap::new();
     for (key, updates) in accesses.updates(operations) {
         let (order, is_known) = version_order(&updates);
@@ -227,31 +315,20 @@ pub fn register_transactions(
     let mut anomalies = anomalies.0;
     anomalies.extend(analysis.findings.into_iter().map(anomaly_from_finding));
     anomalies.retain(|anomaly| level.forbids(anomaly.name));
+    let keys: BTreeSet<&Value> = accesses.all.iter().flat_map(|all| all.keys().copied()).collect();
+    let keys: Vec<&Value> = keys.into_iter().collect();
+    let (appends, reads) = (accesses.writers.len(), accesses.reads);
     // Without cycles between writers and readers, some order of the versions fits to all of them.
-    is_whole |= level == Level::ReadCommitted;
-    if anomalies.is_empty() && !is_whole {
-        let is_strict = level == Level::StrictSerializable;
-        let search = |is_strict| serial_order(&accesses.model, operations, &steps, is_strict);
-        // Most orders agree with real time, and such a one is found sooner.
-        match Some(search(true))
-            .filter(|verdict| is_strict || *verdict == Verdict::Linearizable)
-            .unwrap_or_else(|| search(false))
-        {
-            Verdict::Linearizable => is_whole = true,
-            Verdict::Illegal(_) if level >= Level::Serializable => anomalies.push(Anomaly {
-                name: if is_strict { "no-serial-order-realtime" } else { "no-serial-order" },
-                about: "the transactions were tried in every order, and none explains all reads",
-                sentences: Vec::new(),
-                edges: Vec::new(),
-                who: Vec::new(),
-            }),
-            _ => {}
+    let is_whole = is_whole && analysis.is_whole || level == Level::ReadCommitted;
+    let mut check = TransactionCheck::from(ListAppendResult { anomalies, is_whole, keys: keys.len(), appends, reads });
+    if check.result.anomalies.is_empty() && level > Level::ReadCommitted && (wants_order || !is_whole) {
+        match accesses.order(&keys, limits) {
+            Found::Order(order) => (check.result.is_whole, check.order) = (true, Some(order)),
+            Found::Conflict(conflict) => check.result.anomalies.push(no_order(&conflict, &keys, level)),
+            Found::Unknown => {}
         }
     }
-    let keys: BTreeSet<&Value> = accesses.all.iter().flat_map(|all| all.keys().copied()).collect();
-    let is_whole = is_whole && analysis.is_whole;
-    let (appends, reads) = (accesses.writers.len(), accesses.reads);
-    Ok(ListAppendResult { anomalies, is_whole, keys: keys.len(), appends, reads })
+    Ok(check)
 }
 
 /// A version of a register: the value that was written. `None` is the initial one.
@@ -292,34 +369,6 @@ fn lost_update(updates: &[Update<'_, '_>]) -> Option<(usize, usize)> {
         let before = seen.insert(found, place);
         before.map(|before| (before, place))
     })
-}
-
-/// Searches for a serial order of all transactions; if `is_strict` is set, for one that agrees with real time.
-fn serial_order(
-    model: &Registers<Value, Value>,
-    operations: &[Operation],
-    steps: &[Steps],
-    is_strict: bool,
-) -> Verdict {
-    let count = operations.len() as u64;
-    let call = |place: u64, operation: &Operation, steps: &Steps| {
-        let is_answered = operation.returned.is_some();
-        let is_known = |step: &&Micro<Value, Value>| is_answered || matches!(step, Micro::Write(..));
-        let op: Steps = steps.iter().filter(is_known).cloned().collect();
-        let [invoked, returned] = if is_strict {
-            [operation.invoked, operation.returned.unwrap_or_default()]
-        } else {
-            [place, count + place]
-        };
-        (!op.is_empty() && !operation.has_failed).then_some(Call {
-            op,
-            invoked,
-            returned: is_answered.then_some(returned),
-        })
-    };
-    let all = (0..).zip(operations).zip(steps);
-    let calls: Vec<Call<Steps>> = all.filter_map(|((place, operation), steps)| call(place, operation, steps)).collect();
-    check(model, &calls, Limits { steps: MAX_STEPS, bytes: 1 << 30, stop: None }).0
 }
 
 #[cfg(test)]

@@ -82,14 +82,9 @@ impl Argument {
         };
         match value {
             Value::List(items) => items.get(part.parse::<usize>().ok()?).cloned(),
-            Value::Map(entries) => entries.iter().find(|(key, _)| is_called(key, part)).map(|(_, value)| value.clone()),
-            _ => None,
+            _ => value.field(part).cloned(),
         }
     }
-}
-
-fn is_called(key: &Value, name: &str) -> bool {
-    matches!(key, Value::Keyword(text) | Value::Text(text) if **text == *name)
 }
 
 impl Effect {

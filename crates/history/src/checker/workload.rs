@@ -1,16 +1,21 @@
 //! Workloads of Jepsen whose histories are judged as a whole, by sums and by what is missing.
 
+mod counter;
+mod eventual;
+mod kafka;
 mod queue;
+mod revisions;
 mod set_full;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Operation;
 use super::interpret::parse_steps;
 use super::list_append::Anomaly;
+use super::{Initial, Operation};
 use crate::linearizability::models::Micro;
 use crate::{ReadError, Value};
+pub(crate) use counter::FINAL_READ;
 pub use set_full::stability_times;
 
 /// A workload.
@@ -31,11 +36,23 @@ pub enum Workload {
     LongFork,
     /// `acquire`, which returns a fencing token, and `release`.
     FencedLock,
+    /// `broadcast` of messages, and `read` of all that a node has; judged as [`SetFull`](Self::SetFull).
+    Broadcast,
+    /// `add`, and `read` of a sum that need not be right until the end, when it is a `final-read`.
+    FinalCounter,
+    /// `send` to logs and `poll` from them, as in Maelstrom.
+    Kafka,
+    /// `propose`, which returns the value that was chosen.
+    Consensus,
+    /// Registers and counters whose reads may be late: `read`, `write`, `add`.
+    Eventual,
+    /// `transact` on a store that numbers its changes, as etcd does.
+    Revisions,
 }
 
 impl Workload {
     /// All workloads, by name.
-    pub const ALL: [(&'static str, Self); 7] = [
+    pub const ALL: [(&'static str, Self); 14] = [
         ("bank", Self::Bank),
         ("total-queue", Self::TotalQueue),
         ("unique-ids", Self::UniqueIds),
@@ -43,6 +60,13 @@ impl Workload {
         ("monotonic", Self::Monotonic),
         ("long-fork", Self::LongFork),
         ("fenced-lock", Self::FencedLock),
+        ("broadcast", Self::Broadcast),
+        ("pn-counter", Self::FinalCounter),
+        ("g-counter", Self::FinalCounter),
+        ("kafka", Self::Kafka),
+        ("consensus", Self::Consensus),
+        ("eventual", Self::Eventual),
+        ("revisions", Self::Revisions),
     ];
 
     /// The names of its operations.
@@ -56,17 +80,28 @@ impl Workload {
             Self::Monotonic => &["inc", "read"],
             Self::LongFork => &["txn"],
             Self::FencedLock => &["acquire", "release"],
+            Self::Broadcast => &["broadcast", "read"],
+            Self::FinalCounter => &["add", "read", FINAL_READ],
+            Self::Kafka => &["send", "poll", "txn", "assign", "subscribe", "crash", "debug-topic-partitions"],
+            Self::Consensus => &["propose"],
+            Self::Eventual => &["read", "write", "add", "leave"],
+            Self::Revisions => &["transact", "ask"],
         }
     }
 
-    /// The operation that no object has. Without one, the workload must be named.
-    const fn own_function(self) -> &'static str {
+    /// The operations that show it if no object fits. Without any, the workload must be named.
+    const fn own_functions(self) -> &'static [&'static str] {
         match self {
-            Self::Bank => "transfer",
-            Self::TotalQueue => "drain",
-            Self::UniqueIds => "generate",
-            Self::Monotonic => "inc",
-            Self::SetFull | Self::LongFork | Self::FencedLock => "",
+            Self::Bank => &["transfer"],
+            Self::TotalQueue => &["drain"],
+            Self::UniqueIds => &["generate"],
+            Self::Monotonic => &["inc"],
+            Self::Broadcast => &["broadcast"],
+            Self::Kafka => &["send", "poll", "assign"],
+            Self::Consensus => &["propose"],
+            Self::Eventual => &["write", "leave"],
+            Self::Revisions => &["transact"],
+            Self::SetFull | Self::LongFork | Self::FencedLock | Self::FinalCounter => &[],
         }
     }
 
@@ -76,7 +111,8 @@ impl Workload {
         let is_of = |workload: &Self| {
             let names = workload.functions();
             operations.iter().all(|operation| names.contains(&&*operation.f))
-                && operations.iter().any(|operation| &*operation.f == workload.own_function())
+                && operations.iter().any(|operation| workload.own_functions().contains(&&*operation.f))
+                && (*workload != Self::Eventual || eventual::is_mixed(operations))
         };
         Self::ALL.into_iter().map(|(_, workload)| workload).find(is_of)
     }
@@ -85,7 +121,10 @@ impl Workload {
     #[must_use]
     pub const fn judged_by(self) -> &'static [&'static str] {
         match self {
-            Self::Bank | Self::SetFull => &["read"],
+            Self::Bank | Self::SetFull | Self::Broadcast | Self::Eventual => &["read"],
+            Self::FinalCounter => &[FINAL_READ],
+            Self::Kafka => &["send", "poll", "txn"],
+            Self::Revisions => &["transact"],
             Self::TotalQueue => &["dequeue", "drain"],
             _ => self.functions(),
         }
@@ -102,6 +141,12 @@ impl Workload {
             Self::Monotonic => "no client saw the number go back",
             Self::LongFork => "all reads agree on the order of the writes",
             Self::FencedLock => "later holders have larger tokens",
+            Self::Broadcast => "no confirmed message was lost",
+            Self::FinalCounter => "each final read has the sum of all additions",
+            Self::Kafka => "no message was lost, skipped, doubled or out of order",
+            Self::Consensus => "all clients learned the same value",
+            Self::Eventual => "reads show only what was written or added, though perhaps late",
+            Self::Revisions => "revisions follow real time, and no read misses a confirmed write",
         }
     }
 
@@ -110,12 +155,29 @@ impl Workload {
     /// # Errors
     /// If the workload does not have one of the operations.
     pub fn check(self, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+        self.check_from(&Initial::default(), operations)
+    }
+
+    /// Whether it makes a difference what was there at first.
+    #[must_use]
+    pub const fn has_first_value(self) -> bool {
+        matches!(
+            self,
+            Self::Bank | Self::TotalQueue | Self::SetFull | Self::Broadcast | Self::FinalCounter | Self::Eventual
+        )
+    }
+
+    /// As [`check`](Self::check), given what was there at first. Only [`Kafka`](Self::Kafka) takes failed operations.
+    ///
+    /// # Errors
+    /// If the workload does not have one of the operations, or cannot hold a first value.
+    pub fn check_from(self, initial: &Initial, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
         if let Some(other) = operations.iter().find(|operation| !self.functions().contains(&&*operation.f)) {
             return Err(refuse(other, &self.functions().join(", ")));
         }
         let mut found: BTreeMap<&str, Anomaly> = BTreeMap::new();
         for (places, of_key) in by_key(operations) {
-            for mut anomaly in self.check_key(&of_key)? {
+            for mut anomaly in self.check_key(initial, &of_key)? {
                 anomaly.who.iter_mut().for_each(|place| *place = places[*place]);
                 if let Some(key) = of_key.first().and_then(|operation| operation.key.as_ref()) {
                     anomaly.sentences.iter_mut().for_each(|sentence| *sentence = format!("key {key}: {sentence}"));
@@ -126,12 +188,20 @@ impl Workload {
         Ok(found.into_values().collect())
     }
 
-    fn check_key(self, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+    fn check_key(self, initial: &Initial, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+        let key = operations.first().and_then(|operation| operation.key.as_ref());
         match self {
-            Self::Bank => bank(operations),
-            Self::TotalQueue => queue::total_queue(operations),
+            Self::Bank => bank(initial, operations),
+            Self::TotalQueue => queue::total_queue(initial.elements(key)?, operations),
             Self::UniqueIds => Ok(unique_ids(operations)),
-            Self::SetFull => set_full::set_full(operations).map(|(anomalies, _)| anomalies),
+            Self::SetFull | Self::Broadcast => {
+                set_full::set_full(initial.elements(key)?, operations).map(|(anomalies, _)| anomalies)
+            }
+            Self::FinalCounter => counter::final_counter(initial.number(key)?, operations),
+            Self::Kafka => kafka::kafka(operations),
+            Self::Consensus => Ok(consensus(operations)),
+            Self::Eventual => Ok(eventual::eventual(initial.of(key), operations)),
+            Self::Revisions => revisions::revisions(operations),
             Self::Monotonic => monotonic(operations),
             Self::LongFork => long_fork(operations),
             Self::FencedLock => fenced_lock(operations),
@@ -166,8 +236,8 @@ fn answered<'a>(operations: &'a [Operation], f: &'a str) -> impl Iterator<Item =
     all.filter(move |(_, operation)| &*operation.f == f && operation.returned.is_some())
 }
 
-/// All reads see the same total, and no balance below zero.
-fn bank(operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+/// All reads see the same total, which is that of the first balances if they are given, and no balance below zero.
+fn bank(initial: &Initial, operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
     let mut found: BTreeMap<&str, Anomaly> = BTreeMap::new();
     let mut first: Option<(usize, i64)> = None;
     for (place, read) in answered(operations, "read") {
@@ -193,9 +263,24 @@ fn bank(operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
                 found.entry("negative").or_insert_with(|| anomaly("negative-balance", about, sentence, vec![place]));
             }
         }
+        let given = match initial.of(None) {
+            _ if initial.is_empty() => None,
+            Value::Map(all) => {
+                Some(all.iter().filter_map(|(_, balance)| balance.number()).fold(0, i64::saturating_add))
+            }
+            _ => Some(
+                balances
+                    .iter()
+                    .try_fold(0, |sum: i64, (key, _)| initial.number(Some(key)).map(|n| sum.saturating_add(n)))?,
+            ),
+        };
+        let about = "money appeared or vanished: a read saw only a part of a transfer";
+        if let Some(given) = given.filter(|&given| given != total) {
+            let sentence = format!("all accounts together held {given} at first, and a read saw {total}");
+            found.entry("total").or_insert_with(|| anomaly("wrong-total", about, sentence, vec![place]));
+        }
         let (reference, expected) = *first.get_or_insert((place, total));
         if total != expected {
-            let about = "money appeared or vanished: a read saw only a part of a transfer";
             let sentence = format!("one read saw {expected} in all accounts together, another {total}");
             found.entry("total").or_insert_with(|| anomaly("wrong-total", about, sentence, vec![reference, place]));
         }
@@ -292,4 +377,14 @@ fn unique_ids(operations: &[Operation]) -> Vec<Anomaly> {
         }
     }
     Vec::new()
+}
+
+fn consensus(operations: &[Operation]) -> Vec<Anomaly> {
+    let mut answers = answered(operations, "propose");
+    let Some((first, one)) = answers.next() else { return Vec::new() };
+    let disagreement = |(place, other): (usize, &Operation)| {
+        let sentence = format!("one client learned {}, another {}", one.output, other.output);
+        anomaly("disagreement", "two values were chosen", sentence, vec![first, place])
+    };
+    answers.find(|(_, other)| other.output != one.output).map(disagreement).into_iter().collect()
 }

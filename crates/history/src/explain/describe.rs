@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::Value;
-use crate::checker::{FromHistory, Operation};
+use crate::checker::{Begun, FromHistory, Operation};
 use crate::linearizability::models::{
     Counter, CounterOp, Micro, Mutex, MutexOp, Queue, QueueOp, Register, RegisterOp, Registers, Set, SetOp, Text,
     TextOp,
@@ -29,6 +29,33 @@ pub trait Describe: FromHistory {
 
     /// The state of the object as text.
     fn state_text(&self, state: &Self::State) -> String;
+
+    /// The part of the state that an operation is about, as text.
+    fn state_beside(&self, _op: &Self::Op, state: &Self::State) -> String {
+        self.state_text(state)
+    }
+}
+
+impl<M: Describe> Describe for Begun<M> {
+    fn values_written(&self, op: &M::Op) -> Vec<Value> {
+        self.0.values_written(op)
+    }
+
+    fn values_read(&self, op: &M::Op, written: &Value) -> bool {
+        self.0.values_read(op, written)
+    }
+
+    fn inseparable_from(&self, operation: &Operation, op: &M::Op) -> Option<Value> {
+        self.0.inseparable_from(operation, op)
+    }
+
+    fn state_text(&self, state: &M::State) -> String {
+        self.0.state_text(state)
+    }
+
+    fn state_beside(&self, op: &M::Op, state: &M::State) -> String {
+        self.0.state_beside(op, state)
+    }
 }
 
 /// The operation with its argument or result: `write 1`, `read → 2`, `cas [1 2] (refused)`.
@@ -119,6 +146,14 @@ impl Describe for Registers<Value, Value> {
 
     fn state_text(&self, state: &BTreeMap<Value, Value>) -> String {
         state.iter().map(|(key, value)| format!("{key} = {value}")).collect::<Vec<_>>().join(", ")
+    }
+
+    fn state_beside(&self, op: &Vec<Micro<Value, Value>>, state: &BTreeMap<Value, Value>) -> String {
+        let held = |micro: &Micro<Value, Value>| {
+            let (Micro::Read(key, _) | Micro::Write(key, _) | Micro::Add(key, _) | Micro::Take(key, _)) = micro;
+            (key.clone(), state.get(key).unwrap_or(&self.missing).clone())
+        };
+        self.state_text(&op.iter().map(held).collect())
     }
 }
 

@@ -100,7 +100,7 @@ pub(super) fn possible_states<M: Describe>(
     };
     let mut probed: Vec<Call<Probed<M::Op, M::State>>> = calls.iter().map(probed).collect();
     let (mut known, mut possible): (Vec<M::State>, Vec<Possible>) = (Vec::new(), Vec::new());
-    while possible.len() < MAX_STATES {
+    while known.len() < MAX_STATES {
         probed[culprit].op = Probed::Other(known.clone());
         let (verdict, found, cost) = find_order(&probe, &probed, budget.limits());
         budget.spend(cost.steps + calls.len() as u64);
@@ -118,9 +118,13 @@ pub(super) fn possible_states<M: Describe>(
             }
             steps.push((calls[call].0, state.clone()));
         }
-        let Some(at) = known.last().map(|state| model.state_text(state)) else { return (possible, false) };
-        let step = |(place, state): (usize, M::State)| Step { place, state: model.state_text(&state) };
-        possible.push(Possible { state: at, order: steps.into_iter().map(step).collect() });
+        let beside = |state: &M::State| model.state_beside(&calls[culprit].1.op, state);
+        let Some(at) = known.last().map(beside) else { return (possible, false) };
+        // States may differ only in what the culprit is not about.
+        if possible.iter().all(|other| other.state != at) {
+            let step = |(place, state): (usize, M::State)| Step { place, state: beside(&state) };
+            possible.push(Possible { state: at, order: steps.into_iter().map(step).collect() });
+        }
     }
     (possible, false)
 }

@@ -29,7 +29,7 @@ impl<T: Eq + Hash> Interner<T> {
         number
     }
 
-    pub(super) fn get(&self, number: u32) -> &T {
+    pub(crate) fn get(&self, number: u32) -> &T {
         &self.things[number as usize]
     }
 

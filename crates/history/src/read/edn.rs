@@ -10,6 +10,7 @@ mod tests;
 use std::io::{self, BufRead, Error, ErrorKind};
 
 use super::string_cache::StringCache;
+use super::{MAX_EVENT_BYTES, too_long};
 use crate::{ReadError, Value};
 
 /// Maximum nesting depth of forms. Values in histories are three or four levels deep; the limit keeps a file of
@@ -53,6 +54,8 @@ pub(super) struct Reader<R> {
     before: u64,
     /// Number of bytes before the current line.
     line_start: u64,
+    /// Number of bytes before the current event.
+    event_start: u64,
     /// What the bytes are: the file or the line. Used in messages.
     whole: &'static str,
     /// No bytes follow those in `buffer`.
@@ -74,6 +77,7 @@ impl<R: BufRead> Reader<R> {
             line: 1,
             before: 0,
             line_start: 0,
+            event_start: 0,
             whole: "file",
             ended: false,
             broken: None,
@@ -104,6 +108,10 @@ impl<R: BufRead> Reader<R> {
         self.before += self.at as u64;
         self.buffer.clear();
         self.at = 0;
+        if self.before.saturating_sub(self.event_start) > MAX_EVENT_BYTES {
+            (self.ended, self.broken) = (true, Some(Error::other(too_long("an event"))));
+            return;
+        }
         loop {
             match self.inner.fill_buf() {
                 Ok(chunk) => {
@@ -134,6 +142,15 @@ impl<R: BufRead> Reader<R> {
     /// Number of bytes that were read.
     fn offset(&self) -> u64 {
         self.before + self.at as u64
+    }
+
+    pub(super) fn begin_event(&mut self) {
+        self.event_start = self.offset();
+    }
+
+    /// The available bytes, none of which is skipped.
+    pub(super) fn upcoming(&mut self) -> &[u8] {
+        self.chunk()
     }
 
     pub(super) fn place(&self) -> Place {

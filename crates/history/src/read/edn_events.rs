@@ -3,8 +3,9 @@
 use std::io::BufRead;
 
 use super::edn::{Place, Reader};
+use super::entry::Item;
 use super::event_draft::{EventDraft, Field, Spelling};
-use crate::{Event, ReadError};
+use crate::ReadError;
 
 /// The maps of a history.
 #[derive(Debug)]
@@ -45,7 +46,7 @@ impl<R: BufRead> History<R> {
         Self { reader, stage }
     }
 
-    pub(super) fn next_event(&mut self) -> Result<Option<Event>, ReadError> {
+    pub(super) fn next_event(&mut self) -> Result<Option<Item>, ReadError> {
         if let Stage::BraceWithin(open, brace) = self.stage {
             self.stage = Stage::Within(b']', open);
             return self.reader.event(brace).map(Some);
@@ -87,7 +88,7 @@ impl<R: BufRead> History<R> {
 
 impl<R: BufRead> Reader<R> {
     /// The event that begins with `first`. Only a `#` was skipped already.
-    pub(super) fn event_from(&mut self, first: u8) -> Result<Event, ReadError> {
+    pub(super) fn event_from(&mut self, first: u8) -> Result<Item, ReadError> {
         let mut place = self.place();
         let mut next = Some(first);
         if first == b'#' {
@@ -111,8 +112,9 @@ impl<R: BufRead> Reader<R> {
     }
 
     /// The event whose brace, at `open`, was skipped.
-    fn event(&mut self, open: Place) -> Result<Event, ReadError> {
+    fn event(&mut self, open: Place) -> Result<Item, ReadError> {
         let mut draft = EventDraft::new(Spelling::Edn);
+        self.begin_event();
         while let Some(first) = self.next_in_bracket(b'}', open, 0)? {
             let place = self.place();
             if first != b':' {
@@ -127,7 +129,7 @@ impl<R: BufRead> Reader<R> {
             };
             match field {
                 Ok(field) => draft.set(field, value).map_err(|message| place.error_at(message))?,
-                Err(other) => draft.add_unknown_field(other),
+                Err(other) => draft.add_other_field(other, value),
             }
         }
         draft.finish(open.line).map_err(|message| open.error_at(message))

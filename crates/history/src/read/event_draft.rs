@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use super::entry::{Entry, Extra, Item, kind_of_status};
+use super::moment::Moment;
 use crate::{Event, Kind, Value};
 use seedstorm_base::suggest::closest_name;
 
@@ -110,16 +112,46 @@ pub(super) struct EventDraft {
     key: Option<Value>,
     value: Option<Value>,
     error: Option<Value>,
-    time: Option<i64>,
+    time: Option<Time>,
+    index: Option<i64>,
+    extras: Vec<(Extra, Arc<str>, Value)>,
 }
+
+/// A time, and whether it is not a whole number.
+type Time = (Moment, bool);
 
 impl EventDraft {
     pub(super) fn new(spelling: Spelling) -> Self {
         Self { spelling, ..Self::default() }
     }
 
-    pub(super) fn add_unknown_field(&mut self, name: Arc<str>) {
-        self.others.push(name);
+    /// Adds a field that is none of the usual ones.
+    pub(super) fn add_other_field(&mut self, name: Arc<str>, value: Value) {
+        match Extra::named(&name) {
+            Some(Extra::Index) => self.index = value.number(),
+            Some(extra) if value != Value::Nil => self.extras.push((extra, name, value)),
+            Some(_) => {}
+            None => self.others.push(name),
+        }
+    }
+
+    fn take(&mut self, extra: Extra) -> Option<(Arc<str>, Value)> {
+        let place = self.extras.iter().position(|(other, ..)| *other == extra)?;
+        let (_, name, value) = self.extras.remove(place);
+        Some((name, value))
+    }
+
+    fn time_of(&self, name: &str, value: &Value) -> Result<Time, String> {
+        let wrong = || format!("{} must be {}, not {}", self.spelling.of(name), Moment::EXPECTED, value.description());
+        Ok((Moment::of(value).ok_or_else(wrong)?, !Moment::is_whole(value)))
+    }
+
+    fn take_time(&mut self, extra: Extra) -> Result<Option<Time>, String> {
+        self.take(extra).map(|(name, value)| self.time_of(&name, &value)).transpose()
+    }
+
+    const fn has(&self, field: Field) -> bool {
+        self.seen & (1 << field as u8) != 0
     }
 
     /// Sets a field, or returns why this value is not valid.
@@ -148,9 +180,8 @@ impl EventDraft {
             (Field::Key, value) => self.key = filled(value),
             (Field::Value, value) => self.value = Some(value),
             (Field::Error, value) => self.error = filled(value),
-            (Field::Time, Value::Int(ns)) => self.time = Some(ns),
             (Field::Time, Value::Nil) => {}
-            (Field::Time, other) => return Err(self.invalid_value(field, "a whole number of nanoseconds", &other)),
+            (Field::Time, value) => self.time = Some(self.time_of(field.name(), &value)?),
         }
         Ok(())
     }
@@ -167,8 +198,60 @@ impl EventDraft {
         Kind::ALL.into_iter().find(|kind| kind.name() == word).ok_or_else(unknown)
     }
 
-    /// Returns the event that began on `line`, or which field is missing.
-    pub(super) fn finish(self, line: u64) -> Result<Event, String> {
+    /// Fills the fields that are missing from those with other names.
+    fn use_other_names(&mut self) -> Result<(), String> {
+        // Porcupine's operations have their function in their input.
+        if !self.has(Field::F)
+            && let Some((_, _, Value::Map(input))) = self.extras.iter().find(|(extra, ..)| *extra == Extra::Input)
+        {
+            for (name, value) in input.clone() {
+                let (Value::Text(name) | Value::Keyword(name)) = name else { continue };
+                match Field::named(name.to_ascii_lowercase().as_bytes()) {
+                    Some(field) => self.set(field, value)?,
+                    None => self.add_other_field(name, value),
+                }
+            }
+            self.take(Extra::Input);
+        }
+        for (field, extra) in [(Field::Process, Extra::Process), (Field::F, Extra::F)] {
+            if let Some((_, value)) = self.take(extra).filter(|_| !self.has(field)) {
+                self.set(field, value)?;
+            }
+        }
+        if let Some((name, status)) = self.take(Extra::Type).filter(|_| self.kind.is_none()) {
+            let [name, found] = [self.spelling.of(&name), status.description()];
+            let wrong = || format!("{name} must be one of ok, fail and unknown, not {found}");
+            self.kind = Some(kind_of_status(&status).ok_or_else(wrong)?);
+        }
+        // Under such a name, it need not be a time.
+        self.time = self.time.or_else(|| self.take_time(Extra::Time).ok().flatten());
+        Ok(())
+    }
+
+    /// Returns what began on `line`, or which field is missing.
+    pub(super) fn finish(mut self, line: u64) -> Result<Item, String> {
+        self.use_other_names()?;
+        let has_start = self.extras.iter().any(|(extra, ..)| *extra == Extra::Start);
+        let is_whole = has_start && self.kind != Some(Kind::Invoke) && (self.kind.is_none() || self.time.is_none());
+        let [input, output] = [Extra::Input, Extra::Output].map(|extra| self.take(extra).map(|(_, value)| value));
+        if self.value.is_none() {
+            let is_asked = is_whole || self.kind == Some(Kind::Invoke);
+            self.value = if is_asked { input } else { output.clone().or(input) };
+        }
+        let mut entry = Entry::new(self.event(line, is_whole)?);
+        entry.set_time(self.time);
+        entry.index = self.index;
+        entry.is_anonymous = self.process.is_none();
+        entry.is_final = self.take(Extra::Final).is_some_and(|(_, value)| value == Value::Bool(true));
+        let whole = match is_whole.then(|| self.whole(&entry, output)).transpose() {
+            Err(message) if self.kind.is_none() => return Err(message),
+            // With a type, it may be an ordinary event: see `Events`.
+            whole => whole.ok().flatten().map(Box::new),
+        };
+        Ok(Item { entry, whole })
+    }
+
+    fn event(&mut self, line: u64, is_whole: bool) -> Result<Event, String> {
         // Elle's short form leaves the function out.
         let f =
             self.f.clone().or_else(|| self.value.as_ref().filter(|value| value.is_transaction()).map(|_| "txn".into()));
@@ -176,29 +259,49 @@ impl EventDraft {
         if let Some(message) = self.no_f.clone().filter(|_| !is_fault) {
             return Err(message);
         }
-        let f = f.or_else(|| is_fault.then(|| "".into()));
-        let (Some(kind), Some(process), Some(f)) = (self.kind, &self.process, f) else {
-            return Err(self.missing_field());
-        };
-        let mistyped = |name: &&Arc<str>| strsim::damerau_levenshtein(name, Field::Value.name()) == 1;
-        if self.value.is_none()
-            && let Some(name) = self.others.iter().find(mistyped)
-        {
-            // An event may have no value. It would then be read as nil, and a misspelt field would go unnoticed.
-            let (value, name) = (self.spelling.of(Field::Value.name()), self.spelling.of(name));
-            return Err(format!("the event has no {value}; is {name} a typing error?"));
+        let Some(kind) = self.kind.or(is_whole.then_some(Kind::Ok)) else { return Err(self.missing(Field::Type)) };
+        let Some(f) = f.or_else(|| is_fault.then(|| "".into())) else { return Err(self.missing(Field::F)) };
+        // An event may do without these. A misspelt field would then go unnoticed.
+        for (field, is_missing) in [(Field::Process, self.process.is_none()), (Field::Value, self.value.is_none())] {
+            if is_missing && self.others.iter().any(|name| strsim::damerau_levenshtein(name, field.name()) == 1) {
+                return Err(self.missing(field));
+            }
         }
-        let process = process.clone();
-        let value = self.value.unwrap_or(Value::Nil);
-        Ok(Event { line, process, kind, f, key: self.key, value, error: self.error, time: self.time })
+        // Whole operations without a process may overlap. Single events without one follow each other.
+        let process = self.process.clone().unwrap_or(Value::Int(if is_whole { line.cast_signed() } else { 0 }));
+        let value = self.value.take().unwrap_or(Value::Nil);
+        Ok(Event { line, process, kind, f, key: self.key.take(), value, error: self.error.take(), time: None })
     }
 
-    fn missing_field(&self) -> String {
-        let needed = [Field::Process, Field::Type, Field::F];
-        let absent = |field: &Field| self.seen & (1 << *field as u8) == 0;
-        let Some(field) = needed.into_iter().find(absent) else {
-            return "the event is incomplete".to_owned();
+    /// The invocation and the completion of an operation that has one line. Without an end, or with an error, its
+    /// outcome is unknown, unless the line says what it is.
+    fn whole(&mut self, entry: &Entry, output: Option<Value>) -> Result<[Entry; 2], String> {
+        let [start, end] = [self.take_time(Extra::Start)?, self.take_time(Extra::End)?];
+        if start.zip(end).is_some_and(|(start, end)| end.0 < start.0) {
+            return Err("the operation ends before it starts; leave the end out if there was no answer".to_owned());
+        }
+        let [mut first, mut last] = [(); 2].map(|()| Entry { shares_line: true, index: None, ..entry.clone() });
+        first.set_time(start);
+        last.set_time(end.or(start));
+        (first.event.kind, first.event.error) = (Kind::Invoke, None);
+        let is_read = ["read", "get", "dequeue", "drain", "generate"].contains(&&*entry.event.f);
+        if is_read && output.is_none() {
+            first.event.value = Value::Nil;
+        }
+        let is_refused = !is_read && output == Some(Value::Bool(false));
+        last.event.kind = match self.kind {
+            Some(Kind::Ok) if end.is_none() => return Err("the operation has an answer, but no end".to_owned()),
+            None if end.is_none() || entry.event.error.is_some() => Kind::Info,
+            Some(Kind::Ok) | None if is_refused => Kind::Fail,
+            kind => kind.unwrap_or(Kind::Ok),
         };
+        if let Some(output) = output.filter(|_| !is_refused) {
+            last.event.value = output;
+        }
+        Ok([first, last])
+    }
+
+    fn missing(&self, field: Field) -> String {
         let name = self.spelling.of(field.name());
         let mistyped = closest_name(field.name(), self.others.iter().map(|name| &**name));
         let hint = mistyped.map(|near| format!("; is {} a typing error?", self.spelling.of(near)));

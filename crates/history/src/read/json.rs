@@ -11,13 +11,14 @@ use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, Seq
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::edn::MAX_DEPTH;
+use super::entry::{Extra, Item};
 use super::event_draft::{EventDraft, Field, Spelling};
 use super::string_cache::StringCache;
 use crate::value::is_name;
 use crate::{Event, ReadError, Value};
 
 /// Parses the event on a line.
-pub(super) fn event(text: &[u8], line: u64, names: &mut StringCache) -> Result<Event, ReadError> {
+pub(super) fn event(text: &[u8], line: u64, names: &mut StringCache) -> Result<Item, ReadError> {
     let mut json = serde_json::Deserializer::from_slice(text);
     let read = json.deserialize_any(Object { names });
     let read = read.and_then(|draft| json.end().map(|()| draft));
@@ -30,6 +31,13 @@ pub(super) fn event(text: &[u8], line: u64, names: &mut StringCache) -> Result<E
         ReadError { line, column, message: format!("{message}{hint}") }
     })?;
     draft.finish(line).map_err(|message| ReadError { line, column: None, message })
+}
+
+/// Parses a text that is one value.
+pub(super) fn value(text: &str) -> Option<Value> {
+    let mut json = serde_json::Deserializer::from_str(text);
+    let value = json.deserialize_any(Form { names: &mut StringCache::default(), depth: 1 }).ok()?;
+    json.end().ok().map(|()| value)
 }
 
 struct Object<'a> {
@@ -46,19 +54,23 @@ impl<'de> Visitor<'de> for Object<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<EventDraft, A::Error> {
         let mut draft = EventDraft::new(Spelling::Json);
         while let Some(name) = map.next_key::<Name<'de>>()?.map(|name| name.0) {
-            let Some(field) = Field::named(name.as_bytes()) else {
+            let field = Field::named(name.as_bytes()).or_else(|| Field::named(name.to_ascii_lowercase().as_bytes()));
+            if field.is_none() && Extra::named(&name).is_none() {
                 if Field::is_mistyped(&name) {
                     return Err(Error::custom(Spelling::Json.unknown_field(&name)));
                 }
-                // Jepsen's events have others, such as an index.
+                // Jepsen's events have others, such as a node.
                 map.next_value::<IgnoredAny>()?;
                 continue;
-            };
+            }
             let value = map.next_value_seed(Form { names: &mut *self.names, depth: 1 })?;
             if value.depth() >= MAX_DEPTH {
                 return Err(too_deep());
             }
-            draft.set(field, value).map_err(Error::custom)?;
+            match field {
+                Some(field) => draft.set(field, value).map_err(Error::custom)?,
+                None => draft.add_other_field(self.names.share(&name), value),
+            }
         }
         Ok(draft)
     }

@@ -1,13 +1,11 @@
 //! Reads a history that is one JSON array of objects, in any layout.
 
-use std::io::{self, BufRead};
+use std::io::{self, BufRead, Read};
 
-use super::json;
+use super::entry::Item;
 use super::string_cache::StringCache;
-use crate::{Event, ReadError};
-
-/// Maximum length of an object. No event is that long.
-const MAX_OBJECT_BYTES: usize = 64 << 20;
+use super::{MAX_EVENT_BYTES, json, too_long};
+use crate::ReadError;
 
 /// The objects of an array.
 #[derive(Debug)]
@@ -73,7 +71,7 @@ impl<R: BufRead> JsonArray<R> {
         }
     }
 
-    pub(super) fn next_event(&mut self) -> Result<Option<Event>, ReadError> {
+    pub(super) fn next_event(&mut self) -> Result<Option<Item>, ReadError> {
         if self.text.is_empty() {
             match self.next_byte()? {
                 Some(b'{') => self.text.push(b'{'),
@@ -90,9 +88,12 @@ impl<R: BufRead> JsonArray<R> {
         let (mut scan, mut done) = (Scan::default(), 0);
         while !scan.read(&self.text[done..]) {
             done = self.text.len();
-            let read = self.inner.read_until(b'}', &mut self.text).map_err(|error| self.broken(&error))?;
-            if read == 0 || self.text.len() > MAX_OBJECT_BYTES {
+            let read = self.inner.by_ref().take(MAX_EVENT_BYTES).read_until(b'}', &mut self.text);
+            if read.map_err(|error| self.broken(&error))? == 0 {
                 return Err(self.error("this object does not end"));
+            }
+            if self.text.len() as u64 > MAX_EVENT_BYTES {
+                return Err(self.error(too_long("this object")));
             }
         }
         let event = json::event(&self.text, self.line, &mut self.names);

@@ -4,13 +4,11 @@ use std::io::{self, BufRead, Read};
 use std::mem;
 
 use super::edn::Reader;
+use super::entry::Item;
 use super::event_draft::{EventDraft, Field, Spelling};
-use super::json;
 use super::string_cache::StringCache;
-use crate::{Event, Format, ReadError, Value};
-
-/// Maximum length of a line. No event is that long, and a file without line breaks is not a history.
-const MAX_LINE_BYTES: u64 = 64 << 20;
+use super::{MAX_EVENT_BYTES, json, too_long};
+use crate::{Format, Kind, ReadError, Value};
 
 /// The form of a line in a log, for messages.
 const EXPECTED: &str = "expected `PROCESS :invoke :read nil`, optionally after `INFO  jepsen.util - `";
@@ -36,6 +34,8 @@ pub(super) struct Lines<R> {
     format: LineFormat,
     /// Whether the lines of a log name the logger.
     has_logger: bool,
+    /// Whether the last event had an error, which may go on in the next lines.
+    is_in_error: bool,
     names: StringCache,
     /// The number of the current line.
     line: u64,
@@ -45,7 +45,15 @@ pub(super) struct Lines<R> {
 impl<R: BufRead> Lines<R> {
     pub(super) fn new(reader: Reader<R>, format: LineFormat) -> Self {
         let (inner, next) = reader.into_rest();
-        Self { inner, format, has_logger: false, names: StringCache::default(), line: next - 1, text: Vec::new() }
+        Self {
+            inner,
+            format,
+            has_logger: false,
+            is_in_error: false,
+            names: StringCache::default(),
+            line: next - 1,
+            text: Vec::new(),
+        }
     }
 
     /// JSON objects. The first brace was skipped.
@@ -62,7 +70,7 @@ impl<R: BufRead> Lines<R> {
         }
     }
 
-    pub(super) fn next_event(&mut self) -> Result<Option<Event>, ReadError> {
+    pub(super) fn next_event(&mut self) -> Result<Option<Item>, ReadError> {
         while self.next_line()? {
             if self.text.trim_ascii().is_empty() {
                 self.text.clear();
@@ -70,9 +78,15 @@ impl<R: BufRead> Lines<R> {
             }
             let event = match self.format {
                 LineFormat::Json => json::event(&self.text, self.line, &mut self.names).map(Some),
+                LineFormat::Log if self.is_in_error && !has_operation(&self.text) => Ok(None),
                 LineFormat::Log => {
                     self.has_logger |= prefix_length(&self.text) > 0;
-                    self.parse_with(parse_log_line)
+                    let item = self.parse_with(parse_log_line);
+                    if let Ok(Some(Item { entry, .. })) = &item {
+                        let has_error = entry.event.error.is_some() || self.text.ends_with(b"\t");
+                        self.is_in_error = has_error && matches!(entry.event.kind, Kind::Info | Kind::Fail);
+                    }
+                    item
                 }
                 LineFormat::Map => self.parse_with(parse_map),
             };
@@ -97,10 +111,10 @@ impl<R: BufRead> Lines<R> {
     fn next_line(&mut self) -> Result<bool, ReadError> {
         self.line += 1;
         let fault = |message| Err(ReadError { line: self.line, column: None, message });
-        let mut limited = self.inner.by_ref().take(MAX_LINE_BYTES);
+        let mut limited = self.inner.by_ref().take(MAX_EVENT_BYTES);
         match limited.read_until(b'\n', &mut self.text) {
             Err(error) => return fault(format!("reading failed: {error}")),
-            Ok(_) if limited.limit() == 0 => return fault(format!("the line has more than {MAX_LINE_BYTES} bytes")),
+            Ok(_) if limited.limit() == 0 => return fault(too_long("the line")),
             Ok(_) if self.text.is_empty() => return Ok(false),
             Ok(_) => {}
         }
@@ -117,7 +131,7 @@ impl<R: BufRead> Lines<R> {
 /// The forms on a line.
 type Line = Reader<io::Empty>;
 
-fn parse_map(line: &mut Line) -> Result<Option<Event>, ReadError> {
+fn parse_map(line: &mut Line) -> Result<Option<Item>, ReadError> {
     let Some(first) = line.start(0)? else { return Ok(None) };
     let event = line.event_from(first)?;
     if line.start(0)?.is_some() {
@@ -126,7 +140,7 @@ fn parse_map(line: &mut Line) -> Result<Option<Event>, ReadError> {
     Ok(Some(event))
 }
 
-fn parse_log_line(line: &mut Line) -> Result<Option<Event>, ReadError> {
+fn parse_log_line(line: &mut Line) -> Result<Option<Item>, ReadError> {
     let text = line.text_from(0);
     if text.windows(PROGRAM_LOG.len()).any(|part| part == PROGRAM_LOG) {
         let message =
@@ -180,8 +194,26 @@ fn parse_error(line: &mut Line) -> Result<Option<Value>, ReadError> {
     Ok(Some(Value::Text(text.trim_ascii().into())))
 }
 
+/// Whether a text begins with a process and a keyword.
+fn begins_operation(text: &[u8]) -> bool {
+    let mut words = text.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+    let (Some(process), Some([b':', kind @ ..])) = (words.next(), words.next()) else { return false };
+    let is_kind = Kind::ALL.iter().any(|known| known.name().as_bytes() == kind);
+    process.iter().all(u8::is_ascii_digit) || process.starts_with(b":") && is_kind
+}
+
+/// Whether a line is meant as an operation, even if it has a mistake.
+fn has_operation(text: &[u8]) -> bool {
+    let has_kind = |word: &[u8]| Kind::ALL.iter().any(|kind| word.strip_prefix(b":") == Some(kind.name().as_bytes()));
+    let rest = &text[prefix_length(text)..];
+    begins_operation(rest) || rest.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).take(2).any(has_kind)
+}
+
 /// Number of bytes before the operation on a line of a log. Newer logs name the logger after the dash.
 fn prefix_length(text: &[u8]) -> usize {
+    if begins_operation(text) {
+        return 0;
+    }
     let dash = text.windows(3).position(|window| window == b" - ").map_or(0, |at| at + 3);
     let logger = b"jepsen.util ";
     dash + if text[dash..].starts_with(logger) { logger.len() } else { 0 }

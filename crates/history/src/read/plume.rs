@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{BufRead, Read};
 
+use super::entry::Item;
+use super::{MAX_EVENT_BYTES, too_long, too_much};
 use crate::{Event, Kind, ReadError, Value};
 
 /// The transactions of a file.
@@ -13,8 +15,13 @@ pub(super) struct Plume<R> {
     inner: R,
     /// The first byte, which was read to recognise the format.
     first: Option<u8>,
-    events: VecDeque<Event>,
+    /// Each with its line, its session, whether it has failed, and its steps.
+    transactions: VecDeque<(u64, i64, bool, Vec<Value>)>,
+    completion: Option<Event>,
 }
+
+/// Approximate memory of a step, in the invocation and the completion.
+const STEP_BYTES: usize = 320;
 
 /// A step of a transaction: `[:r KEY VALUE]` or `[:w KEY VALUE]`, with the session and the transaction.
 type Step = (Value, i64, i64);
@@ -31,18 +38,26 @@ fn step(text: &str) -> Option<Step> {
 
 impl<R: BufRead> Plume<R> {
     pub(super) fn new(inner: R, first: u8) -> Self {
-        Self { inner, first: Some(first), events: VecDeque::new() }
+        Self { inner, first: Some(first), transactions: VecDeque::new(), completion: None }
     }
 
-    pub(super) fn next_event(&mut self) -> Result<Option<Event>, ReadError> {
+    /// The whole file is read for the first event, if it fits into this many bytes.
+    pub(super) fn next_event(&mut self, bytes: usize) -> Result<Option<Item>, ReadError> {
         if let Some(first) = self.first.take() {
-            self.read(first)?;
+            self.read(first, bytes)?;
         }
-        Ok(self.events.pop_front())
+        if let Some(completion) = self.completion.take() {
+            return Ok(Some(completion.into()));
+        }
+        let Some((line, session, has_failed, steps)) = self.transactions.pop_front() else { return Ok(None) };
+        let (process, value) = (Value::Int(session), Value::List(steps));
+        let event =
+            Event { line, process, kind: Kind::Invoke, f: "txn".into(), key: None, value, error: None, time: None };
+        self.completion = Some(Event { kind: if has_failed { Kind::Fail } else { Kind::Ok }, ..event.clone() });
+        Ok(Some(event.into()))
     }
 
-    fn read(&mut self, first: u8) -> Result<(), ReadError> {
-        let mut transactions: Vec<(u64, i64, bool, Vec<Value>)> = Vec::new();
+    fn read(&mut self, first: u8, most_bytes: usize) -> Result<(), ReadError> {
         let mut known: BTreeMap<(i64, i64), usize> = BTreeMap::new();
         let start = [first];
         let mut text = start.as_slice().chain(&mut self.inner);
@@ -51,9 +66,12 @@ impl<R: BufRead> Plume<R> {
             bytes.clear();
             number += 1;
             let error = |message: String| ReadError { line: number, column: None, message };
-            let read = text.read_until(b'\n', &mut bytes).map_err(|fault| error(format!("reading failed: {fault}")))?;
-            if read == 0 {
-                break;
+            let read = text.by_ref().take(MAX_EVENT_BYTES).read_until(b'\n', &mut bytes);
+            match read.map_err(|fault| error(format!("reading failed: {fault}")))? as u64 {
+                0 => return Ok(()),
+                MAX_EVENT_BYTES => return Err(error(too_long("the line"))),
+                _ if number as usize > most_bytes / STEP_BYTES => return Err(error(too_much(most_bytes))),
+                _ => {}
             }
             let line = String::from_utf8_lossy(&bytes);
             if line.trim().is_empty() {
@@ -63,26 +81,12 @@ impl<R: BufRead> Plume<R> {
                 let found: String = line.trim().chars().take(60).collect();
                 error(format!("expected r(KEY,VALUE,SESSION,TRANSACTION) or w(…), found {found:?}"))
             })?;
-            let place = *known.entry((session, transaction)).or_insert(transactions.len());
-            if transaction == -1 || place == transactions.len() {
-                transactions.push((number, session, transaction == -1, vec![step]));
+            let place = *known.entry((session, transaction)).or_insert(self.transactions.len());
+            if transaction == -1 || place == self.transactions.len() {
+                self.transactions.push_back((number, session, transaction == -1, vec![step]));
             } else {
-                transactions[place].3.push(step);
+                self.transactions[place].3.push(step);
             }
         }
-        for (line, session, has_failed, steps) in transactions {
-            let event = |kind| Event {
-                line,
-                process: Value::Int(session),
-                kind,
-                f: "txn".into(),
-                key: None,
-                value: Value::List(steps.clone()),
-                error: None,
-                time: None,
-            };
-            self.events.extend([event(Kind::Invoke), event(if has_failed { Kind::Fail } else { Kind::Ok })]);
-        }
-        Ok(())
     }
 }

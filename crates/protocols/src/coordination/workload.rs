@@ -9,6 +9,7 @@ use crate::raft::Request;
 use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
+use seedstorm_history::HistoryOp;
 use seedstorm_model::workload::{Outcome, Workload};
 
 /// Settings of the clients.
@@ -88,6 +89,10 @@ impl Workload<Coordination> for Load {
 
     fn outcome(_op: &Request<Op>, reply: &Reply) -> Outcome {
         reply.outcome()
+    }
+
+    fn to_history_op(op: &Request<Op>, reply: Option<&Reply>) -> HistoryOp {
+        super::export::history_op(op, reply)
     }
 
     /// Sessions make every attempt repeatable.

@@ -49,8 +49,9 @@ pub(super) fn promise(operations: &[Operation]) -> &'static str {
 }
 
 /// What comes out was put in, and after a drain, nothing that was put in is missing.
-pub(super) fn total_queue(operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
-    let (wanted, found) = (put_in(operations), came_out(operations)?);
+pub(super) fn total_queue(first: &[Value], operations: &[Operation]) -> Result<Vec<Anomaly>, ReadError> {
+    let (mut wanted, found) = (put_in(operations), came_out(operations)?);
+    first.iter().for_each(|element| _ = wanted.entry(element).or_default());
     let mut anomalies = Vec::new();
     if let Some((element, places)) = found.iter().find(|(element, _)| !wanted.contains_key(*element)) {
         let sentence = format!("{element} came out of the queue, but was never put in");
@@ -62,9 +63,15 @@ pub(super) fn total_queue(operations: &[Operation]) -> Result<Vec<Anomaly>, Read
         let confirmed: Vec<usize> = places.iter().filter(is_confirmed).copied().collect();
         (confirmed.len() > found.get(element).map_or(0, Vec::len)).then(|| (element, confirmed[0]))
     });
-    if let Some((element, place)) = lost {
+    let old = first.iter().find(|element| !found.contains_key(element)).map(|element| (element, drain));
+    if let Some((element, place)) = lost.map(|(&element, place)| (element, place)).or(old) {
         let sentence = format!("{element} was put in, and the drained queue did not have it");
-        anomalies.push(anomaly("lost", "a confirmed element never came out", sentence, vec![place, drain]));
+        anomalies.push(anomaly(
+            "lost",
+            "a confirmed element never came out",
+            sentence,
+            [place, drain][usize::from(place == drain)..].to_vec(),
+        ));
     }
     Ok(anomalies)
 }

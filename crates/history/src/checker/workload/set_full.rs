@@ -17,8 +17,9 @@ struct Read<'a> {
 /// An element counts once its addition was confirmed or a read had it. It may become visible late, but the last read
 /// must have it. Also returns how long each took from its confirmation until all later reads had it, in nanoseconds, if
 /// the history has times.
-pub(super) fn set_full(operations: &[Operation]) -> Result<(Vec<Anomaly>, Vec<i64>), ReadError> {
-    let is_add = |(_, operation): &(usize, &Operation)| &*operation.f == "add";
+pub(super) fn set_full(first: &[Value], operations: &[Operation]) -> Result<(Vec<Anomaly>, Vec<i64>), ReadError> {
+    let is_add = |(_, operation): &(usize, &Operation)| &*operation.f != "read";
+    let first: BTreeSet<&Value> = first.iter().collect();
     let adds: BTreeMap<&Value, (usize, &Operation)> =
         operations.iter().enumerate().filter(is_add).map(|(place, add)| (&add.input, (place, add))).collect();
     let mut reads: Vec<Read<'_>> = Vec::new();
@@ -30,11 +31,17 @@ pub(super) fn set_full(operations: &[Operation]) -> Result<(Vec<Anomaly>, Vec<i6
             let sentence = format!("a read returned {twice} twice");
             return wrong("duplicate-elements", "a set has an element twice", sentence, vec![place]);
         }
-        if let Some(other) = list.iter().find(|element| !adds.contains_key(element)) {
+        if let Some(other) = list.iter().find(|element| !adds.contains_key(element) && !first.contains(element)) {
             let sentence = format!("a read returned {other}, which was never added");
             return wrong("unexpected", "an element came from nowhere", sentence, vec![place]);
         }
         reads.push(Read { place, operation, elements });
+    }
+    if let Some(last) = reads.last()
+        && let Some(old) = first.difference(&last.elements).next()
+    {
+        let sentence = format!("{old} was there at first, and the last read did not have it");
+        return wrong("lost", "a confirmed element is missing at the end", sentence, vec![last.place]);
     }
     let mut stable_after = Vec::new();
     for (element, &(place, add)) in &adds {
@@ -50,8 +57,9 @@ pub(super) fn set_full(operations: &[Operation]) -> Result<(Vec<Anomaly>, Vec<i6
             let sentence = format!("{element} was added, and the last read did not have it");
             return wrong("lost", "a confirmed element is missing at the end", sentence, vec![place, missing.place]);
         }
-        stable_after
-            .extend(missing.operation.times[0].zip(add.times[1]).map(|(missed, added)| (missed - added).max(0)));
+        stable_after.extend(
+            missing.operation.times[0].zip(add.times[1]).map(|(missed, added)| missed.saturating_sub(added).max(0)),
+        );
     }
     Ok((Vec::new(), stable_after))
 }
@@ -59,6 +67,7 @@ pub(super) fn set_full(operations: &[Operation]) -> Result<(Vec<Anomaly>, Vec<i6
 /// How long confirmed elements of a `set-full` took to become visible to all reads, in nanoseconds, in any order.
 #[must_use]
 pub fn stability_times(operations: &[Operation]) -> Vec<i64> {
-    let times = |(_, of_key): (_, Cow<'_, [Operation]>)| set_full(&of_key).map(|(_, times)| times).unwrap_or_default();
+    let times =
+        |(_, of_key): (_, Cow<'_, [Operation]>)| set_full(&[], &of_key).map(|(_, times)| times).unwrap_or_default();
     by_key(operations).into_iter().flat_map(times).collect()
 }

@@ -1,0 +1,249 @@
+//! From a file to a history that can be judged. A file leaves much unsaid: the order of its events, whether `1` is `"1"`,
+//! what its operations are about, and what was there at first. Each decision is told as a [`Remark`], and each that
+//! could be wrong comes with another [`Reading`], which an option chooses.
+
+mod first;
+mod order;
+mod subject;
+mod types;
+
+use std::io::BufRead;
+
+use serde::Serialize;
+
+use super::checker::{
+    self, Consistency, FailMeaning, HistoryModel, Initial, Level, ObjectModel, Operation, Shape, Table, Transactions,
+    Workload,
+};
+use super::linearizability::{Limits, Verdict};
+use super::read::{Entry, too_much};
+use super::{Event, Format, ReadError, Value, events};
+pub use order::Order;
+
+/// Maximum number of operations of a history for which other first values are looked for.
+const MAX_REREAD_OPERATIONS: usize = 100_000;
+
+/// What is asked about a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// Whether transactions have this level.
+    Has(Level),
+    /// Whether registers keep this promise.
+    Keeps(Consistency),
+    /// Whether an object is linearizable.
+    Linearizable,
+    /// The strongest of these that holds.
+    Strongest,
+}
+
+/// What the user says about a file. The default says nothing.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// What a failed operation means.
+    pub failed: Option<FailMeaning>,
+    /// What tells the order of the events.
+    pub order: Option<Order>,
+    /// What the clients used.
+    pub model: Option<HistoryModel>,
+    /// What is asked. By default, whether objects are linearizable, and transactions serializable.
+    pub question: Option<Question>,
+    /// What the operations do.
+    pub table: Option<Table>,
+    /// What was there at first: for one key, or for all.
+    pub initial: Vec<(Option<Value>, Value)>,
+    /// Whether values never contain keys.
+    pub has_plain_values: bool,
+    /// Whether `1`, `1.0` and `"1"` are three values.
+    pub has_exact_types: bool,
+    /// Whether a read that returns nil says nothing, as for Knossos.
+    pub nil_is_unknown: bool,
+}
+
+/// The events of a file, in the order of their lines.
+#[derive(Clone, Debug)]
+pub struct Transcript {
+    entries: Vec<Entry>,
+    format: Format,
+    bytes: usize,
+}
+
+impl Transcript {
+    /// Reads a file, which may take about this many bytes of memory.
+    ///
+    /// # Errors
+    /// If the text is no history, or if it is too large.
+    pub fn read(reader: impl BufRead, format: Option<Format>, most_bytes: usize) -> Result<Self, ReadError> {
+        let mut events = events(reader, format);
+        let mut transcript = Self { entries: Vec::new(), format: format.unwrap_or(Format::Edn), bytes: 0 };
+        while let Some(mut entry) = events.next_entry(most_bytes)? {
+            if transcript.entries.is_empty() {
+                transcript.format = events.format().unwrap_or(transcript.format);
+            }
+            let Event { line, key, value, error, .. } = &entry.event;
+            let heap: usize =
+                [key.as_ref(), Some(value), error.as_ref()].into_iter().flatten().map(Value::heap_bytes).sum();
+            transcript.bytes += size_of::<Entry>() + heap;
+            let place = u32::try_from(transcript.entries.len()).ok().filter(|_| transcript.bytes <= most_bytes);
+            entry.place =
+                place.ok_or_else(|| ReadError { line: *line, column: None, message: too_much(most_bytes) })?;
+            transcript.entries.push(entry);
+        }
+        Ok(transcript)
+    }
+
+    /// The format of the file.
+    #[must_use]
+    pub const fn format(&self) -> Format {
+        self.format
+    }
+
+    /// Its approximate memory, in bytes.
+    #[must_use]
+    pub const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Its events.
+    pub fn events(&self) -> impl Iterator<Item = &Event> {
+        self.entries.iter().map(|entry| &entry.event)
+    }
+}
+
+/// When something is worth telling.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Concerns {
+    /// Whatever the verdict is.
+    Any,
+    /// If the history holds, as a warning: it may hide a violation.
+    Holds,
+    /// If the history does not hold: it may be the cause.
+    Violation,
+}
+
+/// A decision about what a file does not say, or a likely cause of a violation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Remark {
+    /// What it is about, in a word.
+    pub about: &'static str,
+    /// What was found, and what was done.
+    pub text: String,
+    /// When it is worth telling.
+    #[serde(skip)]
+    pub concerns: Concerns,
+}
+
+/// Another way to read a file.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Reading {
+    /// The options that choose it, as the words of a command line.
+    pub words: Vec<String>,
+    /// All its options.
+    pub options: Options,
+    /// The verdict that it may change.
+    pub concerns: Concerns,
+}
+
+/// The remarks and the other readings so far.
+#[derive(Debug)]
+struct Notes<'a> {
+    options: &'a Options,
+    remarks: Vec<Remark>,
+    readings: Vec<Reading>,
+}
+
+impl Notes<'_> {
+    fn remark(&mut self, about: &'static str, concerns: Concerns, text: impl Into<String>) {
+        self.remarks.push(Remark { about, text: text.into(), concerns });
+    }
+
+    fn reading(&mut self, words: &[&str], concerns: Concerns, change: impl FnOnce(&mut Options)) {
+        let mut options = self.options.clone();
+        change(&mut options);
+        self.readings.push(Reading { words: words.iter().map(|&word| word.to_owned()).collect(), options, concerns });
+    }
+}
+
+/// A history that is ready to be judged.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Recording {
+    /// What a failed operation means.
+    pub failed: FailMeaning,
+    /// What the clients used; `None` if they did nothing.
+    pub model: Option<HistoryModel>,
+    /// What is asked.
+    pub question: Option<Question>,
+    /// The operations in the order of their invocations. Failed ones are among them if the model judges these.
+    pub operations: Vec<Operation>,
+    /// How they were recorded.
+    pub shape: Shape,
+    /// What was there at first.
+    pub initial: Initial,
+    /// What was decided.
+    pub remarks: Vec<Remark>,
+    /// What could be decided otherwise.
+    pub readings: Vec<Reading>,
+}
+
+impl Recording {
+    /// Decides what the options leave open.
+    ///
+    /// # Errors
+    /// If the events do not form operations of one model, or if an option does not fit them.
+    pub fn new(transcript: Transcript, options: &Options) -> Result<Self, ReadError> {
+        let Transcript { entries, format, .. } = transcript;
+        let mut notes = Notes { options, remarks: Vec::new(), readings: Vec::new() };
+        let by_format = if format == Format::Log { FailMeaning::Observed } else { FailMeaning::NotHappened };
+        let failed = options.failed.unwrap_or(by_format);
+        let kept = if failed == FailMeaning::NotHappened { FailMeaning::Marked } else { failed };
+        let (mut operations, finals) = order::operations(entries, format, kept, &mut notes)?;
+        let shape = match &options.table {
+            None => checker::normalise(&mut operations, options.has_plain_values),
+            Some(table) => table.translate(&mut operations).map(|()| Shape::default())?,
+        };
+        let (mut model, mut initial) = (None, Initial::default());
+        if !operations.is_empty() {
+            types::unify(&mut operations, &mut notes);
+            let subject = subject::determine(&mut operations, &finals, &mut notes)?;
+            initial = first::determine(subject, format, &operations, &mut notes)?;
+            let judges_failed = matches!(
+                subject.model,
+                HistoryModel::Lists | HistoryModel::Registers | HistoryModel::Workload(Workload::Kafka)
+            );
+            operations.retain(|operation| judges_failed || !operation.has_failed);
+            model = Some(subject.model);
+        }
+        let Notes { remarks, readings, .. } = notes;
+        Ok(Self { failed, model, question: options.question, operations, shape, initial, remarks, readings })
+    }
+
+    /// Whether the history is what is asked; `None` if a limit was reached, or if the strongest level is asked for.
+    ///
+    /// # Errors
+    /// If the model does not have one of the operations.
+    pub fn holds(&self, limits: Limits<'_>) -> Result<Option<bool>, ReadError> {
+        let Self { operations, initial, .. } = self;
+        Ok(match (self.model, self.question) {
+            (None, _) | (_, Some(Question::Strongest)) => None,
+            (Some(HistoryModel::Workload(workload)), _) => Some(workload.check_from(initial, operations)?.is_empty()),
+            (Some(HistoryModel::Objects(ObjectModel::Register)), Some(Question::Keeps(promise))) => {
+                checker::check_consistency_from(initial, promise, operations)?.map(|anomalies| anomalies.is_empty())
+            }
+            (Some(HistoryModel::Objects(kind)), _) => {
+                match checker::check_objects(initial, kind, operations, limits)?.verdict {
+                    Verdict::Unknown => None,
+                    verdict => Some(verdict == Verdict::Linearizable),
+                }
+            }
+            (Some(model), question) => {
+                let level = if let Some(Question::Has(level)) = question { level } else { Level::default() };
+                let result =
+                    Transactions { model, initial, operations, limits, wants_order: false }.check(level)?.result;
+                Some(result.anomalies.is_empty()).filter(|&holds| !holds || result.is_whole)
+            }
+        })
+    }
+}
