@@ -5,6 +5,8 @@ mod lists;
 mod mutated;
 mod random;
 mod recorded;
+mod unsaid;
+mod workloads;
 
 use std::io::Write;
 use std::process::Stdio;
@@ -285,10 +287,11 @@ fn a_diagram_overwrites_a_file_only_with_force() {
 }
 
 #[test]
-fn no_diagram_is_written_for_a_linearizable_history() {
-    let lab = lab();
-    let said = lab.run(&["history", "fresh.log", "--explain", "why.html"]);
-    assert_eq!(said.code, 0);
+fn no_page_is_written_if_nothing_is_known() {
+    let lab = Sandbox::new();
+    lab.write("hard.edn", &slow_history(false));
+    let said = lab.run(&["history", "hard.edn", "--memory", "1MiB", "--explain", "why.html"]);
+    assert_eq!(said.code, 6);
     assert!(said.err.contains("note: why.html was not written: there is nothing to explain"), "{}", said.err);
     assert!(!lab.files().contains(&"why.html".to_owned()));
 }

@@ -146,6 +146,11 @@ impl<R: BufRead> Events<R> {
         }
     }
 
+    /// The first line so far that was skipped because it continues the text of an error.
+    pub(crate) const fn continued(&self) -> Option<u64> {
+        if let State::Lines(lines) = &self.state { lines.continued } else { None }
+    }
+
     /// The next event. A format that must be read at once may take this many bytes.
     pub(crate) fn next_entry(&mut self, bytes: usize) -> Result<Option<Entry>, ReadError> {
         if let Some(completion) = self.completion.take() {

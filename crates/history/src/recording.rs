@@ -66,6 +66,8 @@ pub struct Transcript {
     entries: Vec<Entry>,
     format: Format,
     bytes: usize,
+    /// The first line that only continues the text of an error.
+    continued: Option<u64>,
 }
 
 impl Transcript {
@@ -75,7 +77,8 @@ impl Transcript {
     /// If the text is no history, or if it is too large.
     pub fn read(reader: impl BufRead, format: Option<Format>, most_bytes: usize) -> Result<Self, ReadError> {
         let mut events = events(reader, format);
-        let mut transcript = Self { entries: Vec::new(), format: format.unwrap_or(Format::Edn), bytes: 0 };
+        let mut transcript =
+            Self { entries: Vec::new(), format: format.unwrap_or(Format::Edn), bytes: 0, continued: None };
         while let Some(mut entry) = events.next_entry(most_bytes)? {
             if transcript.entries.is_empty() {
                 transcript.format = events.format().unwrap_or(transcript.format);
@@ -88,6 +91,7 @@ impl Transcript {
             entry.place =
                 place.ok_or_else(|| ReadError { line: *line, column: None, message: too_much(most_bytes) })?;
             transcript.entries.push(entry);
+            transcript.continued = events.continued();
         }
         Ok(transcript)
     }
@@ -194,8 +198,13 @@ impl Recording {
     /// # Errors
     /// If the events do not form operations of one model, or if an option does not fit them.
     pub fn new(transcript: Transcript, options: &Options) -> Result<Self, ReadError> {
-        let Transcript { entries, format, .. } = transcript;
+        let Transcript { entries, format, continued, .. } = transcript;
         let mut notes = Notes { options, remarks: Vec::new(), readings: Vec::new() };
+        if let Some(line) = continued {
+            let text =
+                format!("line {line}, as a part of an error's text; history.edn beside this file has no such lines");
+            notes.remark("skipped", Concerns::Any, text);
+        }
         let by_format = if format == Format::Log { FailMeaning::Observed } else { FailMeaning::NotHappened };
         let failed = options.failed.unwrap_or(by_format);
         let kept = if failed == FailMeaning::NotHappened { FailMeaning::Marked } else { failed };
@@ -216,7 +225,13 @@ impl Recording {
             operations.retain(|operation| judges_failed || !operation.has_failed);
             model = Some(subject.model);
         }
-        let Notes { remarks, readings, .. } = notes;
+        let Notes { mut remarks, readings, .. } = notes;
+        // Most levels of transactions know no real time.
+        let is_timed =
+            [Question::Has(Level::StrictSerializable), Question::Strongest].map(Some).contains(&options.question);
+        if !is_timed && matches!(model, Some(HistoryModel::Lists | HistoryModel::Registers)) {
+            remarks.retain(|remark| remark.about != "order" || remark.concerns == Concerns::Any);
+        }
         Ok(Self { failed, model, question: options.question, operations, shape, initial, remarks, readings })
     }
 

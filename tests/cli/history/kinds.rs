@@ -5,7 +5,7 @@ use crate::lab::Sandbox;
 /// Operations that follow each other: the client, the name, the argument, and the answer, or how it ended otherwise.
 type Step<'a> = (u32, &'a str, &'a str, &'a str);
 
-fn sequence(steps: &[Step<'_>]) -> String {
+pub(super) fn sequence(steps: &[Step<'_>]) -> String {
     let events = |&(process, f, input, output): &Step<'_>| {
         let (end, value) = if [":info", ":fail"].contains(&output) { (output, input) } else { (":ok", output) };
         format!(
@@ -48,7 +48,8 @@ fn transactions_on_registers() {
     let lost = "[[:r x nil] [:w x 1]]";
     let lost = [(lost, lost), ("[[:r x nil] [:w x 2]]", "[[:r x nil] [:w x 2]]")];
     assert_eq!(txns(&lost, "strongest"), "0: read-committed, and nothing stronger");
-    let first = [("[[:r x nil]]", "[[:r x 5]]")];
+    let first = [("[[:r x nil]]", "[[:r x 5]]"), ("[[:r x nil]]", "[[:r x 6]]")];
+    assert_eq!(txns(&first[..1], "serializable"), "0: serializable");
     assert_eq!(txns(&first, "serializable"), "1: not serializable");
 }
 

@@ -82,7 +82,7 @@ fn compressed_files_are_read_and_times_that_run_backwards_are_told() {
     let text = fs::read_to_string(directory().join("independent-tuples.edn")).unwrap();
     lab.write("back.edn", &text.replace(":time 3", ":time 0"));
     let said = lab.run(&["history", "back.edn"]);
-    assert!(said.err.contains("backwards in line 3"), "{}", said.err);
+    assert!(said.unwrapped().contains("backwards in line 3"), "{}", said.out);
     let words: Vec<&str> = said.out.split_whitespace().collect();
     assert!(words.join(" ").contains("--plain-values reads them as they are, with another verdict"), "{}", said.out);
 }

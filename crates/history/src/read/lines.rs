@@ -36,6 +36,8 @@ pub(super) struct Lines<R> {
     has_logger: bool,
     /// Whether the last event had an error, which may go on in the next lines.
     is_in_error: bool,
+    /// The first line that was skipped as a part of an error.
+    pub(super) continued: Option<u64>,
     names: StringCache,
     /// The number of the current line.
     line: u64,
@@ -50,6 +52,7 @@ impl<R: BufRead> Lines<R> {
             format,
             has_logger: false,
             is_in_error: false,
+            continued: None,
             names: StringCache::default(),
             line: next - 1,
             text: Vec::new(),
@@ -78,7 +81,10 @@ impl<R: BufRead> Lines<R> {
             }
             let event = match self.format {
                 LineFormat::Json => json::event(&self.text, self.line, &mut self.names).map(Some),
-                LineFormat::Log if self.is_in_error && !has_operation(&self.text) => Ok(None),
+                LineFormat::Log if self.is_in_error && !has_operation(&self.text) => {
+                    self.continued.get_or_insert(self.line);
+                    Ok(None)
+                }
                 LineFormat::Log => {
                     self.has_logger |= prefix_length(&self.text) > 0;
                     let item = self.parse_with(parse_log_line);

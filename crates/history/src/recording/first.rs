@@ -160,7 +160,7 @@ fn described(initial: &Initial) -> String {
         parts.push(format!("{} more keys had values", own.len() - MAX_NAMED));
     }
     match initial.of(None) {
-        all if parts.is_empty() => parts.push(format!("it held {}", short(all))),
+        all if parts.is_empty() => parts.push(format!("the object held {}", short(all))),
         Value::Nil => {}
         all => parts.push(format!("all others held {}", short(all))),
     }

@@ -27,7 +27,10 @@ fn messages_for_an_invalid_event_name_the_field() {
     );
     edn("{:process 0, :f :a, :f :b, :type :ok}", "line 1, column 21: the field :f occurs twice");
     edn("{:process [0]}", "line 1, column 2: :process must be a number or a name, not a list");
-    edn("{:time 1.5}", "line 1, column 2: :time must be a whole number of nanoseconds, not \"1.5\"");
+    edn(
+        "{:time :now}",
+        "line 1, column 2: :time must be a number, or a date such as \"2026-01-31T12:00:00.25Z\", not :now",
+    );
     edn("{:process 0, :type}", "line 1, column 19: the field :type has no value");
     edn(
         "[7]",

@@ -1,0 +1,221 @@
+//! What a file does not say: first values, the order of events, types, and what operations are about.
+
+use std::fmt::Write;
+use std::path::Path;
+
+use super::kinds::sequence;
+use crate::lab::{ProgramOutput, Sandbox};
+
+fn run(history: &str, args: &[&str]) -> ProgramOutput {
+    let lab = Sandbox::new();
+    lab.write("history", history);
+    lab.run(&[&["history", "history"], args].concat())
+}
+
+/// Asserts the exit code, and that all these texts are printed.
+#[track_caller]
+pub(super) fn gives(history: &str, args: &[&str], code: i32, texts: &[&str]) {
+    let said = run(history, args);
+    let all = said.unwrapped() + &said.err;
+    assert!(
+        said.code == code && texts.iter().all(|text| all.contains(text)),
+        "{}: {}{}",
+        said.code,
+        said.out,
+        said.err
+    );
+}
+
+/// Each row of the tables in the shared cases has a file, and what is right.
+#[test]
+fn the_shared_cases_get_what_their_tables_say() {
+    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/cases");
+    let mut checked = 0;
+    for folder in ["histories", "histories-3"] {
+        let Ok(table) = std::fs::read_to_string(cases.join(folder).join("README.md")) else {
+            return println!("skipped: shared data not present");
+        };
+        for cells in
+            table.lines().map(|row| row.split('|').map(str::trim).collect::<Vec<_>>()).filter(|cells| cells.len() > 4)
+        {
+            let names = cells[1].replace(".{txt,edn}", ".txt, .edn");
+            let stem = names.split('.').next().unwrap_or_default();
+            let files = names.split(", ").map(|name| {
+                cases.join(folder).join(if name.starts_with('.') { [stem, name].concat() } else { name.to_owned() })
+            });
+            for file in files.filter(|file| file.is_file()) {
+                let expected = match (stem, cells[3].split("exit ").nth(1)) {
+                    // The first also gives one identifier twice. The second is only to be commented on.
+                    ("error-of-two-lines" | "nil-read-after-writes", _) => 1,
+                    ("all-unknown-txns" | "all-failed", _) => 5,
+                    (_, Some(code)) => code[..1].parse().unwrap(),
+                    (_, None) => 0,
+                };
+                let level = cells[2].split('`').find_map(|part| part.strip_prefix("--level "));
+                let level = level.map_or(vec![], |level| vec!["--level", level]);
+                let said = Sandbox::new()
+                    .run(&[&["history", file.to_str().unwrap(), "--no-explanation"], &level[..]].concat());
+                assert_eq!(said.code, expected, "{}: {}{}", file.display(), said.out, said.err);
+                checked += 1;
+            }
+        }
+    }
+    assert!(checked >= 44, "{checked}");
+}
+
+#[test]
+fn a_first_value_is_what_no_write_explains() {
+    let read = |value| (0, "read", "nil", value);
+    gives(&sequence(&[read("7"), (1, "write", "1", "1")]), &[], 0, &["held 7 at first", "warning:"]);
+    gives(&sequence(&[read("7"), (1, "write", "1", "1")]), &["--initial", "nil"], 1, &[]);
+    gives(&sequence(&[(1, "cas", "[2 0]", ":fail"), read("0")]), &[], 0, &["held 0"]);
+    gives(&sequence(&[(1, "write", "1", "1"), read("7")]), &[], 1, &[]);
+    let failed = sequence(&[(1, "write", "1", ":fail"), read("1")]);
+    gives(
+        &failed,
+        &[],
+        1,
+        &["only the failed write of line 1 wrote", "with --failed unknown, it holds", "with --initial 1"],
+    );
+    gives(&failed, &["--failed", "unknown"], 0, &[]);
+    gives(&sequence(&[(0, "append", "\"a\"", "nil"), (0, "get", "nil", "\"olda\"")]), &[], 0, &["held \"old\""]);
+    gives(&sequence(&[(0, "append", "\"a\"", "nil"), (0, "get", "nil", "\"aa\"")]), &[], 1, &[]);
+    gives(&sequence(&[read("5"), (0, "add", "2", "2"), read("7")]), &[], 0, &["held 5"]);
+    let twice = sequence(&[(0, "add", "2", "2"), read("4")]);
+    gives(&twice, &[], 1, &["with --initial 2, it holds"]);
+    gives(&twice, &["--initial", "2"], 0, &["as --initial says"]);
+    gives(&twice, &["--initial", "many"], 2, &["needs a number"]);
+}
+
+#[test]
+fn each_key_has_a_first_value_of_its_own() {
+    let keys = sequence(&[(0, "read", "[:a nil]", "[:a 1]"), (0, "read", "[:b nil]", "[:b 2]")]);
+    gives(&keys, &[], 0, &[":a held 1, :b held 2 at first"]);
+    gives(&keys, &["--initial", "1"], 1, &[]);
+    gives(&keys, &["--initial", "1", "--initial", "b=2"], 0, &[]);
+    gives(&keys, &["--initial", r#"{"a": 1, "b": 3}"#], 1, &[]);
+    gives(&keys, &["--initial", "c=2"], 2, &["no key \"c\""]);
+    let bank = sequence(&[(0, "read", "nil", "{:a 4, :b 6}")]);
+    gives(&bank, &["--initial", "5"], 0, &["bank"]);
+    gives(&bank, &["--initial", "4"], 1, &["wrong-total"]);
+}
+
+fn timed(events: &[(u32, &str, &str, &str, &str)]) -> String {
+    let line = |(process, kind, f, value, time): &(u32, &str, &str, &str, &str)| {
+        format!("{{:process {process}, :type :{kind}, :f :{f}, :value {value}, {time}}}\n")
+    };
+    events.iter().map(line).collect()
+}
+
+/// A write and a read of nothing, in this order of lines, with these indices or times.
+fn write_and_read([a, b, c, d]: [&str; 4], reader: u32) -> String {
+    timed(&[
+        (0, "invoke", "write", "1", a),
+        (0, "ok", "write", "1", b),
+        (reader, "invoke", "read", "nil", c),
+        (reader, "ok", "read", "nil", d),
+    ])
+}
+
+#[test]
+fn events_happen_in_the_order_of_their_index_or_time() {
+    let joined = write_and_read([":time 5", ":time 6", ":time 1", ":time 2"], 1);
+    gives(&joined, &[], 0, &["that of the times", "with --order lines, it does not hold"]);
+    gives(&joined, &["--order", "lines"], 1, &[]);
+    gives(&joined, &["--order", "index"], 2, &["history:1:"]);
+    gives(
+        &write_and_read([":index 0 :time 5", ":index 1 :time 6", ":index 2 :time 1", ":index 3 :time 2"], 1),
+        &[],
+        1,
+        &[],
+    );
+    gives(
+        &write_and_read([":index 0 :time 5", ":index 1 :time 6", ":index 0 :time 1", ":index 1 :time 2"], 1),
+        &[],
+        0,
+        &["index is not used"],
+    );
+    let equal = [":time 1", ":time 2", ":time 2", ":time 3"];
+    gives(&write_and_read(equal, 1), &[], 1, &["times are equal", "with --order times, it holds"]);
+    gives(&write_and_read(equal, 0), &["--order", "times"], 1, &[]);
+    gives(&write_and_read([":time 5", ":time 1", ":time 6", ":time 7"], 0), &[], 1, &["runs backwards in line 2"]);
+    gives(&write_and_read([":time 5", "", ":time 1", ":time 7"], 1), &[], 0, &["line 2 has no time"]);
+}
+
+#[test]
+fn one_value_has_several_spellings() {
+    for read in ["\"1\"", "1.0"] {
+        let history = sequence(&[(0, "write", "1", "1"), (0, "read", "nil", read)]);
+        gives(&history, &[], 0, &["count as one value", "with --exact-types, it does not hold"]);
+        gives(&history, &["--exact-types"], 1, &[]);
+    }
+    gives(&sequence(&[(0, "write", "1", "1"), (0, "read", "nil", "\"01\"")]), &[], 1, &[]);
+    gives(&sequence(&[(0, "add", "1", "1"), (0, "add", "2", "2"), (0, "read", "nil", "\"3\"")]), &[], 0, &["counter"]);
+}
+
+#[test]
+fn values_and_answers_show_what_operations_are_about() {
+    let locks = |one, other| sequence(&[(0, "acquire", one, one), (1, "acquire", other, other)]);
+    gives(&locks(":a", ":b"), &[], 0, &["name locks", "with --plain-values, it does not hold"]);
+    gives(&locks(":a", ":a"), &[], 1, &[]);
+    gives(&locks("0", "1"), &[], 1, &[]);
+    let reads = [(0, "read", "nil", "{0 5, 1 5}"), (0, "read", "nil", "{0 4, 1 6}")];
+    gives(&sequence(&reads), &[], 0, &["bank", "with --model register, it does not hold"]);
+    let nil = sequence(&[(0, "write", "1", "1"), (0, "read", "nil", "nil")]);
+    gives(&nil, &[], 1, &["Knossos"]);
+    gives(&nil, &["--nil-is-unknown"], 0, &[]);
+    let future = sequence(&[(0, "txn", "[[:r x nil] [:w x 1]]", "[[:r x 1] [:w x 1]]")]);
+    gives(&future, &["--level", "read-committed"], 1, &["future-read"]);
+}
+
+#[test]
+fn tables_and_single_lines_are_histories() {
+    for (value, code) in [(1, 0), (2, 1)] {
+        let events = format!(
+            "Client;Type;F;Value;Time\r\n0;invoke;write;1;2026-01-01 10:00:00,1\r\n0;ok;write;1;2026-01-01 10:00:00,2\r\n\
+             1;invoke;read;;2026-01-01 10:00:01\r\n1;ok;read;{value};2026-01-01 10:00:02\r\n"
+        );
+        gives(&events, &[], code, &[]);
+        gives(&format!("op,value,start,end\nread,{value},3,4\nwrite,1,1.5,2\n"), &[], code, &[]);
+        let lab = Sandbox::new();
+        let wide: Vec<u8> = format!("\u{feff}{events}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        std::fs::write(lab.path("wide.csv"), wide).unwrap();
+        assert_eq!(lab.run(&["history", "wide.csv"]).code, code);
+    }
+    let unanswered = r#"{"ClientId": 0, "Input": {"Op": "write", "Value": 1}, "Call": 1}
+                        {"ClientId": 1, "Input": {"Op": "read"}, "Output": 1, "Call": 5, "Return": 6}"#;
+    gives(unanswered, &[], 0, &["1 with unknown outcome"]);
+    gives("op,value,start,end\nwrite,1,2,1\n", &[], 2, &["history:2: the operation ends before it starts"]);
+    gives("{:type :invoke :f :read}\n{:type :invoke :f :read}\n", &[], 2, &["history:2:", "neither has a process"]);
+    let error = "0\t:invoke\t:write\t1\n0\t:info\t:write\t1\tno answer - none\n  at all\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t1\n";
+    gives(error, &[], 0, &["skipped line 3", "history.edn"]);
+    gives(&error.replace("1\t:invoke", "1\t:invok"), &[], 2, &["history:4:"]);
+}
+
+#[test]
+fn a_history_that_holds_is_explained_by_its_order() {
+    let lab = Sandbox::new();
+    let write = ["invoke", "ok"].map(|kind| (0, kind, "write", "\"<b>\"", ""));
+    lab.write("late", &timed(&[write[0], (1, "invoke", "read", "nil", ""), write[1], (1, "ok", "read", "nil", "")]));
+    let said = lab.run(&["history", "late", "--explain", "why.html"]);
+    assert!(said.unwrapped().contains(r#"2 1 read → nil; then nil 1 0 write "<b>"; then "<b>""#), "{}", said.out);
+    let page = lab.read("why.html");
+    assert!(page.contains("late: linearizable") && page.contains("class=\"path\"") && !page.contains("<b>"), "{page}");
+    lab.write("blind.txt", "r(1,2,0,0)\nw(1,1,1,1)\nw(2,1,1,1)\nr(2,1,2,2)\nw(1,2,2,2)\n");
+    let said = lab.run(&["history", "blind.txt", "--explain", "why.html", "--force", "--json"]).json();
+    assert_eq!((&said["orders"][0]["lines"], &said["picture"]), (&serde_json::json!([2, 4, 1]), &"why.html".into()));
+}
+
+/// Clients that write registers of their own, and two that disagree: a search for a sequential order tries everything.
+#[test]
+fn the_time_limit_ends_every_search() {
+    let mut text = String::new();
+    for (process, n) in (0..30).flat_map(|process| (0..8).map(move |n| (process, n))) {
+        for kind in ["invoke", "ok"] {
+            let _ = writeln!(text, "{{:process {process}, :type :{kind}, :f :write, :key {process}, :value {n}}}");
+        }
+    }
+    text += &sequence(&[(40, "write", "1", "1"), (40, "write", "2", "2"), (40, "read", "nil", "1")]);
+    let said = run(&text, &["--level", "sequential", "--timeout", "50ms", "--json"]);
+    assert_eq!((said.code, said.json()["why"].as_str()), (6, Some("the time limit of 50ms was reached")));
+}
