@@ -17,6 +17,7 @@ const GRACE: Duration = Duration::from_millis(60);
 /// Sets a flag when a time limit is reached or the program is interrupted. It ends when it is dropped.
 #[derive(Debug)]
 pub(super) struct StopTimer {
+    start: Instant,
     over: Arc<AtomicBool>,
     thread: Option<(Sender<()>, JoinHandle<()>)>,
 }
@@ -41,7 +42,7 @@ impl StopTimer {
                 }
             }
         });
-        Self { over, thread: Some((done, thread)) }
+        Self { start: Instant::now(), over, thread: Some((done, thread)) }
     }
 
     /// Does some work, which gets the flag that ends it. Returns `None` if it has not ended soon after that was set; it
@@ -62,6 +63,15 @@ impl StopTimer {
                 Err(RecvTimeoutError::Disconnected) => std::panic::resume_unwind(thread.join().err()?),
             }
         }
+    }
+
+    /// The flag that ends a search.
+    pub(super) fn flag(&self) -> &AtomicBool {
+        &self.over
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.start.elapsed()
     }
 
     pub(super) fn has_fired(&self) -> bool {

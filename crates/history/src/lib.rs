@@ -3,9 +3,10 @@
 //! The readers know no models and check nothing. They turn text into [`Event`]s, one at a time, and report malformed
 //! text with its position and what was expected. Only the current event is in memory, never the whole text.
 //!
-//! These formats are read ([`Format`]): the EDN histories and the logs of [Jepsen](https://github.com/jepsen-io/jepsen),
-//! one EDN map per line as in the fixtures of Porcupine, and JSON lines and CSV for hand-written recorders. What a file
-//! does not say, such as what was there at first, is decided in [`recording`].
+//! These formats are read ([`Format`]): the EDN histories and the logs of
+//! [Jepsen](https://github.com/jepsen-io/jepsen), one EDN map per line as in the fixtures of Porcupine, and JSON lines
+//! and CSV for hand-written recorders. What a file does not say, such as what was there at first, is decided in
+//! [`recording`].
 //!
 //! The module `edn` contains our own EDN reader. Of the existing crates, `edn-rs` is deprecated, and `clojure-reader`
 //! takes about twice as long and rejects values that histories may contain: `##NaN`, and `\u0041` in a string.

@@ -105,17 +105,19 @@ pub fn value(text: &str) -> Result<Value, ReadError> {
 ///
 /// The iterator ends after the first error.
 pub fn events<R: BufRead>(reader: R, format: Option<Format>) -> Events<R> {
-    Events { state: State::Closed(reader, format), completion: None, has_invocations: false }
+    Events { state: State::Closed(reader, format), completion: None, has_invocations: false, anonymous: 0 }
 }
 
-/// The events of a history, in the order of their lines: see [`events`]. [`Recording`](crate::recording::Recording) puts
-/// them into the order in which they happened.
+/// The events of a history, in the order of their lines: see [`events`]. [`Recording`](crate::recording::Recording)
+/// puts them into the order in which they happened.
 #[derive(Debug)]
 pub struct Events<R> {
     state: State<R>,
     /// The second event of an operation that has one line.
     completion: Option<Entry>,
     has_invocations: bool,
+    /// Number of whole operations without a process.
+    anonymous: i64,
 }
 
 #[derive(Debug)]
@@ -146,8 +148,8 @@ impl<R: BufRead> Events<R> {
         }
     }
 
-    /// The first line so far that was skipped because it continues the text of an error.
-    pub(crate) const fn continued(&self) -> Option<u64> {
+    /// The first line so far that was skipped because it continues the text of an error, and the number of such lines.
+    pub(crate) const fn continued(&self) -> Option<[u64; 2]> {
         if let State::Lines(lines) = &self.state { lines.continued } else { None }
     }
 
@@ -176,9 +178,17 @@ impl<R: BufRead> Events<R> {
         let Some(item) = next? else { return Ok(None) };
         // Where invocations have lines of their own, a completion may still tell when its operation began.
         self.has_invocations |= item.entry.event.kind == Kind::Invoke;
-        let Some([invocation, completion]) = item.whole.filter(|_| !self.has_invocations).map(|both| *both) else {
-            return Ok(Some(item.entry));
-        };
+        let Some(whole) = item.whole.filter(|_| !self.has_invocations) else { return Ok(Some(item.entry)) };
+        let mut both = whole.map_err(|message| {
+            self.state = State::Over;
+            ReadError { line: item.entry.event.line, column: None, message }
+        })?;
+        // Whole operations without a process may overlap, unlike single events.
+        if item.entry.is_anonymous {
+            both.iter_mut().for_each(|entry| entry.event.process = Value::Int(self.anonymous));
+            self.anonymous += 1;
+        }
+        let [invocation, completion] = *both;
         self.completion = Some(completion);
         Ok(Some(invocation))
     }
@@ -198,10 +208,7 @@ fn open<R: BufRead>(reader: R, format: Option<Format>) -> Result<State<R>, ReadE
     let mut reader = Reader::new(reader);
     reader.skip_mark();
     let begin = reader.upcoming();
-    let is_table = format
-        .map_or(!begin.trim_ascii().starts_with(b"{") && !begin.trim_ascii().starts_with(b"["), |format| {
-            format == Format::Csv
-        });
+    let is_table = format.is_none_or(|format| format == Format::Csv);
     if let Some(header) = is_table.then(|| Header::find(begin)).flatten() {
         reader.skip(header.bytes);
         return Ok(State::Csv(Box::new(Csv::new(reader.into_rest().0, header))));

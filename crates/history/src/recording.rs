@@ -1,6 +1,6 @@
-//! From a file to a history that can be judged. A file leaves much unsaid: the order of its events, whether `1` is `"1"`,
-//! what its operations are about, and what was there at first. Each decision is told as a [`Remark`], and each that
-//! could be wrong comes with another [`Reading`], which an option chooses.
+//! From a file to a history that can be judged. A file leaves much unsaid: the order of its events, whether `1` is
+//! `"1"`, what its operations are about, and what was there at first. Each decision is told as a [`Remark`], and each
+//! that could be wrong comes with another [`Reading`], which an option chooses.
 
 mod first;
 mod order;
@@ -8,6 +8,7 @@ mod subject;
 mod types;
 
 use std::io::BufRead;
+use std::sync::atomic::AtomicBool;
 
 use serde::Serialize;
 
@@ -60,14 +61,23 @@ pub struct Options {
     pub nil_is_unknown: bool,
 }
 
+impl Options {
+    fn asks_for_real_time(&self) -> bool {
+        matches!(
+            self.question,
+            Some(Question::Has(Level::StrictSerializable) | Question::Strongest | Question::Linearizable)
+        )
+    }
+}
+
 /// The events of a file, in the order of their lines.
 #[derive(Clone, Debug)]
 pub struct Transcript {
     entries: Vec<Entry>,
     format: Format,
     bytes: usize,
-    /// The first line that only continues the text of an error.
-    continued: Option<u64>,
+    /// The first line that only continues the text of an error, and the number of such lines.
+    continued: Option<[u64; 2]>,
 }
 
 impl Transcript {
@@ -198,11 +208,24 @@ impl Recording {
     /// # Errors
     /// If the events do not form operations of one model, or if an option does not fit them.
     pub fn new(transcript: Transcript, options: &Options) -> Result<Self, ReadError> {
+        Self::until(transcript, options, || None)
+    }
+
+    /// As [`new`](Self::new). `stop` is called before the searches for first values, and returns the flag that ends
+    /// them. Once that is set, the first values may be wrong, and so may any verdict.
+    ///
+    /// # Errors
+    /// As those of [`new`](Self::new).
+    pub fn until<'a>(
+        transcript: Transcript,
+        options: &Options,
+        stop: impl FnOnce() -> Option<&'a AtomicBool>,
+    ) -> Result<Self, ReadError> {
         let Transcript { entries, format, continued, .. } = transcript;
         let mut notes = Notes { options, remarks: Vec::new(), readings: Vec::new() };
-        if let Some(line) = continued {
-            let text =
-                format!("line {line}, as a part of an error's text; history.edn beside this file has no such lines");
+        if let Some([line, count]) = continued {
+            let more = if count > 1 { format!(" and {} more", count - 1) } else { String::new() };
+            let text = format!("line {line}{more}, as text of errors; history.edn beside this file has no such lines");
             notes.remark("skipped", Concerns::Any, text);
         }
         let by_format = if format == Format::Log { FailMeaning::Observed } else { FailMeaning::NotHappened };
@@ -217,7 +240,7 @@ impl Recording {
         if !operations.is_empty() {
             types::unify(&mut operations, &mut notes);
             let subject = subject::determine(&mut operations, &finals, &mut notes)?;
-            initial = first::determine(subject, format, &operations, &mut notes)?;
+            initial = first::determine(subject, format, &operations, stop(), &mut notes)?;
             let judges_failed = matches!(
                 subject.model,
                 HistoryModel::Lists | HistoryModel::Registers | HistoryModel::Workload(Workload::Kafka)
@@ -227,9 +250,7 @@ impl Recording {
         }
         let Notes { mut remarks, readings, .. } = notes;
         // Most levels of transactions know no real time.
-        let is_timed =
-            [Question::Has(Level::StrictSerializable), Question::Strongest].map(Some).contains(&options.question);
-        if !is_timed && matches!(model, Some(HistoryModel::Lists | HistoryModel::Registers)) {
+        if !options.asks_for_real_time() && matches!(model, Some(HistoryModel::Lists | HistoryModel::Registers)) {
             remarks.retain(|remark| remark.about != "order" || remark.concerns == Concerns::Any);
         }
         Ok(Self { failed, model, question: options.question, operations, shape, initial, remarks, readings })

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant;
 
 use serde::Serialize;
 
@@ -36,13 +35,17 @@ pub(super) struct Judge<'a> {
     pub(super) source: &'a str,
     pub(super) read: Arc<LoadedHistory>,
     pub(super) console: &'a mut Console,
-    start: Instant,
     timer: StopTimer,
 }
 
 impl<'a> Judge<'a> {
-    pub(super) fn new(args: &'a Args, source: &'a str, read: LoadedHistory, console: &'a mut Console) -> Self {
-        Self { args, source, read: Arc::new(read), console, start: Instant::now(), timer: StopTimer::new(args.timeout) }
+    pub(super) fn new(
+        args: &'a Args,
+        source: &'a str,
+        (read, timer): (LoadedHistory, StopTimer),
+        console: &'a mut Console,
+    ) -> Self {
+        Self { args, source, read: Arc::new(read), console, timer }
     }
 
     /// Does some work with the history, unless the time is over or the program is interrupted before it ends.
@@ -57,7 +60,7 @@ impl<'a> Judge<'a> {
     }
 
     pub(super) fn note_checked(&self, what: &str) {
-        self.console.print_note(&format!("{what} checked in {:.3} s", self.start.elapsed().as_secs_f64()));
+        self.console.print_note(&format!("{what} checked in {:.3} s", self.timer.elapsed().as_secs_f64()));
     }
 
     /// Why the timer has ended a search, if it has.
@@ -111,9 +114,10 @@ impl<'a> Judge<'a> {
         let options = reading.options.clone();
         let found = self.work("reading it in another way", move |read, stop| {
             let Some(transcript) = read.transcript.clone() else { return Ok(None) };
-            let other = Recording::new(transcript, &options)?;
+            let other = Recording::until(transcript, &options, || Some(stop))?;
             let steps = MAX_READING_STEPS[0] + MAX_READING_STEPS[1] * other.operations.len() as u64;
-            other.holds(Limits { steps, bytes: MAX_ASIDE_BYTES, stop: Some(stop) })
+            let holds = other.holds(Limits { steps, bytes: MAX_ASIDE_BYTES, stop: Some(stop) })?;
+            Ok(holds.filter(|_| !stop.load(Ordering::Relaxed)))
         });
         let valid = found.ok()?.flatten();
         let is_told = valid.map_or(reading.concerns == Concerns::Any, |valid| valid != holds);

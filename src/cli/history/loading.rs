@@ -1,5 +1,6 @@
 //! Opens a history, unpacks and decodes it, and reads it.
 
+use std::cell::OnceCell;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -8,6 +9,7 @@ use flate2::read::MultiGzDecoder;
 use super::Args;
 use crate::cli::error::CliError;
 use crate::cli::spinner::Spinner;
+use crate::cli::stop_timer::StopTimer;
 use crate::report::history::text::EventCounts;
 use seedstorm_history::recording::{Recording, Transcript};
 use seedstorm_history::{Format, ReadError};
@@ -59,7 +61,8 @@ impl Args {
         Ok(Box::new(BufReader::with_capacity(BUFFER_BYTES, Utf16 { inner: reader, unit })))
     }
 
-    pub(super) fn load(&self, source: &str) -> Result<LoadedHistory, CliError> {
+    /// Also returns the timer, which was started when the file had been read.
+    pub(super) fn load(&self, source: &str) -> Result<(LoadedHistory, StopTimer), CliError> {
         let options = self.options()?;
         let _spinner = Spinner::start("reading");
         let mut reader = self.open()?;
@@ -75,7 +78,9 @@ impl Args {
             }
             let (format, kept) =
                 (transcript.format(), (transcript.bytes() <= MAX_REREAD_BYTES).then(|| transcript.clone()));
-            Ok(LoadedHistory { format, tally, recording: Recording::new(transcript, &options)?, transcript: kept })
+            let (timer, start) = (OnceCell::new(), || StopTimer::new(self.timeout));
+            let recording = Recording::until(transcript, &options, || Some(timer.get_or_init(start).flag()))?;
+            Ok((LoadedHistory { format, tally, recording, transcript: kept }, timer.into_inner().unwrap_or_else(start)))
         };
         read().map_err(|error| CliError::in_history(source, error))
     }

@@ -180,7 +180,7 @@ pub fn text(transactions: &TransactionsReport<'_>, format: TextFormat) -> String
         (true, false) if transactions.model == HistoryModel::Registers => {
             out.line(
                 TextStyle::Warning,
-                "unknown: no anomaly was found, and no order of the writes either; with --timeout, the search goes on",
+                "unknown: no anomaly was found, but within the limits, no order of the writes was found either",
             );
         }
         (true, false) => out.line(TextStyle::Warning, "unknown: there are too many dependencies to check all of them"),

@@ -219,3 +219,38 @@ fn the_time_limit_ends_every_search() {
     let said = run(&text, &["--level", "sequential", "--timeout", "50ms", "--json"]);
     assert_eq!((said.code, said.json()["why"].as_str()), (6, Some("the time limit of 50ms was reached")));
 }
+
+#[test]
+fn one_line_says_in_many_ways_how_an_operation_ended() {
+    let history = |write: &str| {
+        format!(r#"[{{"op": "write", "value": 1, "start": 1, {write}}}, {{"op": "read", "start": 5, "end": 6}}]"#)
+    };
+    for confirmed in
+        [r#""end": 2, "error": """#, r#""duration": 1.5"#, r#""stop": 2, "result": "ok""#, r#""end": 2, "ok": true"#]
+    {
+        gives(&history(confirmed), &[], 1, &[]);
+    }
+    for other in [
+        r#""end": 2, "success": false"#,
+        r#""end": -1, "status": "timeout""#,
+        r#""end": 2, "result": "fail""#,
+        r#""end": 7"#,
+    ] {
+        gives(&history(other), &[], 0, &[]);
+    }
+    gives(&history(r#""end": 0, "status": "ok""#), &[], 2, &["ends before it starts"]);
+    gives("op,value,start,until\nread,1,1,2\n", &[], 2, &["has an answer, but no \"end\""]);
+    gives(&format!(";; process, type, f, value\n{}", sequence(&[(0, "write", "1", "1")])), &[], 0, &[]);
+}
+
+#[test]
+fn reads_with_two_sources_hide_no_other_violation() {
+    let steps: Vec<String> = (0..12).flat_map(|key| [format!("[[:r {key} 0]]"), format!("[[:w {key} 0]]")]).collect();
+    let mut steps: Vec<&str> = steps.iter().map(String::as_str).collect();
+    let history = |steps: &[&str]| sequence(&steps.iter().map(|&steps| (0, "txn", steps, steps)).collect::<Vec<_>>());
+    gives(&history(&steps), &[], 0, &["12 keys held 0"]);
+    steps.extend(["[[:w x 5] [:w y 5]]", "[[:w x 6] [:w y 6]]", "[[:r x 5] [:r y 6]]"]);
+    gives(&history(&steps), &[], 1, &["no-serial-order"]);
+    gives(&history(&["[[:r x 7] [:w x 8]]", "[[:r x 8] [:w x 7]]"]), &[], 0, &["held 7"]);
+    gives(&history(&["[[:w x 1] [:r y 1]]", "[[:w y 1] [:r x 1]]"]), &[], 1, &["G1c"]);
+}

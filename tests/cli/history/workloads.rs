@@ -47,6 +47,8 @@ fn a_log_loses_and_skips_nothing() {
     judged(&[(2, all), (2, "drop"), (2, "assign"), (2, "[5 2]")], 0, "kafka");
     judged(&[(2, "assign"), (2, "[0 1] [5 2]")], 1, "unseen:");
     judged(&[(2, "[5 2] [9 3]")], 1, "lost-write:");
+    let poll = (2, "poll", "[[:poll]]", "[[:poll {\"9\" [[1 2]]}]]");
+    gives(&sequence(&[(0, "send", "[[:send 9 1]]", "[[:send 9 [0 1]]]"), poll]), &[], 1, &["lost-write", "one key"]);
     judged(&[(3, all), (2, "[0 1] [9 3]")], 1, "int-poll-skip:");
     judged(&[(3, all), (2, "[0 1]"), (2, "[9 3]")], 1, "poll-skip:");
     judged(&[(2, all), (2, "[9 3]")], 1, "nonmonotonic-poll:");
@@ -80,7 +82,8 @@ fn the_history_of_every_protocol_is_judged_and_a_wrong_answer_in_it_is_found() {
         if let Some(at) = history.rfind(answer).filter(|_| !answer.is_empty()) {
             // The right answer comes first, so the wrong one is not taken for a first value.
             let (start, end) = (history[..at].rfind('\n').unwrap() + 1, at + history[at..].find('\n').unwrap() + 1);
-            let line = history[start..end].replacen(answer, &format!("{answer}{wrong}"), 1);
+            let line =
+                history[start..end].replace(":value -", ":value ").replacen(answer, &format!("{answer}{wrong}"), 1);
             let fields = &line[line.find(", :f ").unwrap()..line.find(", :value").unwrap()];
             let (_, rest) = line.split_once(", ").unwrap();
             let again = format!("{{:process 999, :type :invoke{fields}}}\n{{:process 999, {rest}");

@@ -1,11 +1,13 @@
 //! What objects held before the first operation.
 //!
 //! It is given, or it is what a read shows that no write can explain. A write explains a read if it has the value and
-//! began before the read ended, even if it failed: then the read is the mistake. Without such a read, nothing was there.
+//! began before the read ended, even if it failed: then the read is the mistake. Without such a read, nothing was
+//! there.
 
 mod candidates;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 
 use super::touch::{Touch, touches};
 use super::{HistoryModel, ObjectModel, Operation, check_objects};
@@ -18,6 +20,9 @@ const MAX_TRIAL_STEPS: [u64; 2] = [10_000, 20];
 
 /// Maximum number of combinations of first values that are tried for registers that change together.
 const MAX_COMBINATIONS: usize = 64;
+
+/// The flag that ends searches.
+type Stop<'a> = Option<&'a AtomicBool>;
 
 /// What objects held at first. By default it is nothing: nil, an empty text or collection, 0, or a free lock.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,15 +93,22 @@ impl Initial {
     /// What reads show. The operations include those that have failed.
     ///
     /// Unless `has_real_time` is set, a transaction may read from one that began later, so a value that was written at
-    /// any time is not the first one. The exception is 0, with which many tests begin.
+    /// any time is not the first one. Exceptions are 0, with which many tests begin, and a value that its
+    /// reader overwrites.
     #[must_use]
     pub fn shown(model: HistoryModel, operations: &[Operation], has_real_time: bool) -> Self {
-        Self::default().or_shown(model, operations, has_real_time)
+        Self::default().or_shown(model, operations, has_real_time, None)
     }
 
     /// Adds what reads show of the keys that have no value of their own.
     #[must_use]
-    pub(crate) fn or_shown(mut self, model: HistoryModel, operations: &[Operation], has_real_time: bool) -> Self {
+    pub(crate) fn or_shown(
+        mut self,
+        model: HistoryModel,
+        operations: &[Operation],
+        has_real_time: bool,
+        stop: Stop<'_>,
+    ) -> Self {
         let mut open: Vec<(Option<&Value>, Candidates)> = Vec::new();
         for (key, touches) in touches(model, operations) {
             if key.is_some_and(|key| self.by_key.contains_key(key)) {
@@ -113,8 +125,8 @@ impl Initial {
             }
         }
         match model {
-            HistoryModel::Objects(ObjectModel::Registers) => self.try_together(operations, &open),
-            HistoryModel::Objects(kind) => self.try_each(kind, operations, open),
+            HistoryModel::Objects(ObjectModel::Registers) => self.try_together(operations, &open, stop),
+            HistoryModel::Objects(kind) => self.try_each(kind, operations, open, stop),
             _ => {}
         }
         self
@@ -133,30 +145,39 @@ impl Initial {
         self
     }
 
-    fn is_refuted(&self, kind: ObjectModel, operations: &[Operation]) -> bool {
-        let limits =
-            Limits { steps: MAX_TRIAL_STEPS[0] + MAX_TRIAL_STEPS[1] * operations.len() as u64, ..Limits::default() };
+    fn is_refuted(&self, kind: ObjectModel, operations: &[Operation], stop: Stop<'_>) -> bool {
+        let limits = Limits {
+            steps: MAX_TRIAL_STEPS[0] + MAX_TRIAL_STEPS[1] * operations.len() as u64,
+            stop,
+            ..Limits::default()
+        };
         check_objects(self, kind, operations, limits)
             .map_or(true, |result| matches!(result.verdict, Verdict::Illegal(_)))
     }
 
     /// Takes for each key the first value that its history does not refute. If it refutes all, one that was read
     /// before any change explains best what went wrong later.
-    fn try_each(&mut self, kind: ObjectModel, operations: &[Operation], open: Vec<(Option<&Value>, Candidates)>) {
+    fn try_each(
+        &mut self,
+        kind: ObjectModel,
+        operations: &[Operation],
+        open: Vec<(Option<&Value>, Candidates)>,
+        stop: Stop<'_>,
+    ) {
         let mut of_keys: BTreeMap<Option<&Value>, Vec<Operation>> =
             open.iter().map(|(key, _)| (*key, Vec::new())).collect();
         for operation in operations.iter().filter(|operation| !open.is_empty() && !operation.has_failed) {
             of_keys.get_mut(&operation.key.as_ref()).into_iter().for_each(|of_key| of_key.push(operation.clone()));
         }
         for (key, Candidates { values, is_early }) in open {
-            let fitting = values.iter().find(|&value| !Self::all(value.clone()).is_refuted(kind, &of_keys[&key]));
+            let fitting = values.iter().find(|&value| !Self::all(value.clone()).is_refuted(kind, &of_keys[&key], stop));
             if let Some(value) = fitting.or(values.first().filter(|_| is_early)) {
                 self.set(key.cloned(), value.clone());
             }
         }
     }
 
-    fn try_together(&mut self, operations: &[Operation], open: &[(Option<&Value>, Candidates)]) {
+    fn try_together(&mut self, operations: &[Operation], open: &[(Option<&Value>, Candidates)], stop: Stop<'_>) {
         if open.is_empty() {
             return;
         }
@@ -168,7 +189,7 @@ impl Initial {
                 trial.set(key.cloned(), values[combination % values.len()].clone());
                 combination /= values.len();
             }
-            if !trial.is_refuted(ObjectModel::Registers, &operations) {
+            if !trial.is_refuted(ObjectModel::Registers, &operations, stop) {
                 *self = trial;
                 return;
             }
@@ -180,7 +201,7 @@ impl Initial {
 
     /// What accounts held that transfers changed: the balance that most first reads agree with. An account has another
     /// one if that was read before any transfer had changed it.
-    pub(crate) fn or_common_balance(mut self, operations: &[Operation]) -> Self {
+    pub(crate) fn or_common_balance(mut self, operations: &[Operation], stop: Stop<'_>) -> Self {
         let all = touches(HistoryModel::Objects(ObjectModel::Registers), operations);
         let balances: Vec<_> = all.iter().map(|(&key, touches)| (key, Candidates::of_first_sum(touches))).collect();
         let mut votes: BTreeMap<&Value, usize> = BTreeMap::new();
@@ -191,7 +212,7 @@ impl Initial {
             !is_given && of_key.is_early && !of_key.values.is_empty() && !of_key.values.contains(&self.all)
         };
         let open: Vec<_> = balances.iter().filter(|of_key| is_own(of_key)).cloned().collect();
-        self.try_together(operations, &open);
+        self.try_together(operations, &open, stop);
         self
     }
 

@@ -15,7 +15,8 @@ const MAX_STRICTER_STEPS: [u64; 2] = [200_000_000, 5_000];
 /// Maximum numbers of choices and of transactions that are shown of a conflict.
 const MAX_SHOWN: [usize; 2] = [6, 24];
 
-/// Searches for an order with this level, and takes the steps for it from `limits`. The footprints get their hints here.
+/// Searches for an order with this level, and takes the steps for it from `limits`. The footprints get their hints
+/// here.
 pub(super) fn find_order(
     operations: &[Operation],
     mut footprints: Vec<Footprint>,

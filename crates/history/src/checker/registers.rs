@@ -180,6 +180,14 @@ impl<'a> Accesses<'a> {
     /// Searches for an order, with each source of the ambiguous reads if these are few.
     fn order(&self, keys: &[&Value], limits: &mut Limits<'_>) -> Found {
         let (footprints, ambiguous) = self.footprints(keys);
+        // A conflict without these reads is certain.
+        if !ambiguous.is_empty() {
+            let mut certain = footprints.clone();
+            ambiguous.iter().rev().for_each(|&[place, read]| _ = certain[place].reads.remove(read));
+            if let conflict @ Found::Conflict(_) = find_order(self.operations, certain, self.level, limits) {
+                return conflict;
+            }
+        }
         let mut search = |is_initial: &dyn Fn(usize, u32) -> bool| {
             let mut footprints = footprints.clone();
             for (n, &[place, read]) in ambiguous.iter().enumerate() {
@@ -274,8 +282,8 @@ impl<'a> Accesses<'a> {
     }
 }
 
-/// Checks transactions on registers for an isolation level. `first` is what registers hold at first; if it is nil, reads
-/// show it: see [`Initial::shown`].
+/// Checks transactions on registers for an isolation level. `first` is what registers hold at first; if it is nil,
+/// reads show it: see [`Initial::shown`].
 ///
 /// # Errors
 /// If an operation is not a transaction on registers, or if a value is written to a register twice.

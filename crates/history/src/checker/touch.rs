@@ -55,7 +55,7 @@ impl<'a> Touch<'a> {
 
 fn effect<'a>(f: &str, input: &'a Value, output: Option<&'a Value>) -> Option<Effect<'a>> {
     match (f, input) {
-        ("read" | "r" | "get" | "dequeue" | "drain", _) => output.map(Effect::Saw),
+        ("read" | "r" | "get" | "dequeue" | "drain" | super::FINAL_READ, _) => output.map(Effect::Saw),
         ("write" | "w" | "put", _) => Some(Effect::Wrote(input)),
         ("cas", Value::List(pair)) if pair.len() == 2 => Some(Effect::Swapped(&pair[0], &pair[1])),
         ("add" | "append" | "enqueue" | "broadcast", _) => Some(Effect::Added(input)),

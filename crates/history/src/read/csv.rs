@@ -31,7 +31,12 @@ impl Header {
     pub(super) fn find(text: &[u8]) -> Option<Self> {
         let mut bytes = 0;
         for line in text.split_inclusive(|byte| b"\r\n".contains(byte)).take(2 * MAX_LINES_ABOVE) {
-            for delimiter in *b",;\t|" {
+            if line.trim_ascii_start().starts_with(b"{") || line.trim_ascii_start().starts_with(b"[") {
+                return None;
+            }
+            // In EDN, a semicolon begins a comment.
+            let is_comment = line.starts_with(b";;") || line.starts_with(b"; ");
+            for delimiter in b",;\t|".iter().copied().filter(|_| !is_comment) {
                 let names: Vec<String> = line.split(|&byte| byte == delimiter).map(column_name).collect();
                 let known: Vec<Extra> = names.iter().filter_map(|name| Extra::named(name)).collect();
                 if known.len() > 1 && known.contains(&Extra::F) {

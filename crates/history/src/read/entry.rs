@@ -14,6 +14,8 @@ pub(crate) struct Entry {
     pub(crate) moment: Option<Moment>,
     /// Whether its time is not a whole number.
     pub(crate) has_fraction: bool,
+    /// Whether it has no time, but a field that may be meant as one.
+    pub(crate) has_odd_time: bool,
     /// Jepsen's `:final?`: it is a read after all faults have ended.
     pub(crate) is_final: bool,
     /// Whether it names no process.
@@ -25,7 +27,17 @@ pub(crate) struct Entry {
 impl Entry {
     pub(super) const fn new(event: Event) -> Self {
         let (has_fraction, is_final, is_anonymous, shares_line) = (false, false, false, false);
-        Self { event, place: 0, index: None, moment: None, has_fraction, is_final, is_anonymous, shares_line }
+        Self {
+            event,
+            place: 0,
+            index: None,
+            moment: None,
+            has_fraction,
+            has_odd_time: false,
+            is_final,
+            is_anonymous,
+            shares_line,
+        }
     }
 
     pub(super) fn set_time(&mut self, time: Option<(Moment, bool)>) {
@@ -35,11 +47,11 @@ impl Entry {
     }
 }
 
-/// What a line has: an event and, if it is a whole operation, its invocation.
+/// What a line has: an event and, if it may be a whole operation, the two events of that or why it is none.
 #[derive(Debug)]
 pub(super) struct Item {
     pub(super) entry: Entry,
-    pub(super) whole: Option<Box<[Entry; 2]>>,
+    pub(super) whole: Option<Result<Box<[Entry; 2]>, String>>,
 }
 
 impl From<Event> for Item {
@@ -59,6 +71,8 @@ pub(super) enum Extra {
     Time,
     Start,
     End,
+    Duration,
+    Success,
     Input,
     Output,
 }
@@ -80,7 +94,11 @@ impl Extra {
             b"f" | b"op" | b"operation" | b"function" => Self::F,
             b"time" | b"timestamp" | b"ts" => Self::Time,
             b"start" | b"starttime" | b"begin" | b"call" | b"calltime" | b"invoked" | b"invoketime" => Self::Start,
-            b"end" | b"endtime" | b"finish" | b"return" | b"returntime" | b"returned" | b"completed" => Self::End,
+            b"end" | b"endtime" | b"finish" | b"stop" | b"return" | b"returntime" | b"returned" | b"completed" => {
+                Self::End
+            }
+            b"duration" | b"latency" | b"elapsed" => Self::Duration,
+            b"ok" | b"success" => Self::Success,
             b"input" | b"argument" => Self::Input,
             b"output" | b"result" => Self::Output,
             _ => return None,

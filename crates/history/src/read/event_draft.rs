@@ -1,5 +1,7 @@
 //! An event that is being read: which fields it has, and which values they accept.
 
+mod whole;
+
 use std::sync::Arc;
 
 use super::entry::{Entry, Extra, Item, kind_of_status};
@@ -223,16 +225,19 @@ impl EventDraft {
             let wrong = || format!("{name} must be one of ok, fail and unknown, not {found}");
             self.kind = Some(kind_of_status(&status).ok_or_else(wrong)?);
         }
-        // Under such a name, it need not be a time.
-        self.time = self.time.or_else(|| self.take_time(Extra::Time).ok().flatten());
         Ok(())
     }
 
     /// Returns what began on `line`, or which field is missing.
     pub(super) fn finish(mut self, line: u64) -> Result<Item, String> {
         self.use_other_names()?;
-        let has_start = self.extras.iter().any(|(extra, ..)| *extra == Extra::Start);
-        let is_whole = has_start && self.kind != Some(Kind::Invoke) && (self.kind.is_none() || self.time.is_none());
+        // Under another name, it need not be a time.
+        let other_time = self.take_time(Extra::Time);
+        self.time = self.time.or(other_time.clone().ok().flatten());
+        let is_whole = self.extras.iter().any(|(extra, ..)| *extra == Extra::Start) && self.kind != Some(Kind::Invoke);
+        if is_whole {
+            self.find_status();
+        }
         let [input, output] = [Extra::Input, Extra::Output].map(|extra| self.take(extra).map(|(_, value)| value));
         if self.value.is_none() {
             let is_asked = is_whole || self.kind == Some(Kind::Invoke);
@@ -243,11 +248,8 @@ impl EventDraft {
         entry.index = self.index;
         entry.is_anonymous = self.process.is_none();
         entry.is_final = self.take(Extra::Final).is_some_and(|(_, value)| value == Value::Bool(true));
-        let whole = match is_whole.then(|| self.whole(&entry, output)).transpose() {
-            Err(message) if self.kind.is_none() => return Err(message),
-            // With a type, it may be an ordinary event: see `Events`.
-            whole => whole.ok().flatten().map(Box::new),
-        };
+        entry.has_odd_time = other_time.is_err() && self.time.is_none();
+        let whole = is_whole.then(|| self.whole(&entry, output).map(Box::new));
         Ok(Item { entry, whole })
     }
 
@@ -267,38 +269,9 @@ impl EventDraft {
                 return Err(self.missing(field));
             }
         }
-        // Whole operations without a process may overlap. Single events without one follow each other.
-        let process = self.process.clone().unwrap_or(Value::Int(if is_whole { line.cast_signed() } else { 0 }));
+        let process = self.process.clone().unwrap_or(Value::Int(0));
         let value = self.value.take().unwrap_or(Value::Nil);
         Ok(Event { line, process, kind, f, key: self.key.take(), value, error: self.error.take(), time: None })
-    }
-
-    /// The invocation and the completion of an operation that has one line. Without an end, or with an error, its
-    /// outcome is unknown, unless the line says what it is.
-    fn whole(&mut self, entry: &Entry, output: Option<Value>) -> Result<[Entry; 2], String> {
-        let [start, end] = [self.take_time(Extra::Start)?, self.take_time(Extra::End)?];
-        if start.zip(end).is_some_and(|(start, end)| end.0 < start.0) {
-            return Err("the operation ends before it starts; leave the end out if there was no answer".to_owned());
-        }
-        let [mut first, mut last] = [(); 2].map(|()| Entry { shares_line: true, index: None, ..entry.clone() });
-        first.set_time(start);
-        last.set_time(end.or(start));
-        (first.event.kind, first.event.error) = (Kind::Invoke, None);
-        let is_read = ["read", "get", "dequeue", "drain", "generate"].contains(&&*entry.event.f);
-        if is_read && output.is_none() {
-            first.event.value = Value::Nil;
-        }
-        let is_refused = !is_read && output == Some(Value::Bool(false));
-        last.event.kind = match self.kind {
-            Some(Kind::Ok) if end.is_none() => return Err("the operation has an answer, but no end".to_owned()),
-            None if end.is_none() || entry.event.error.is_some() => Kind::Info,
-            Some(Kind::Ok) | None if is_refused => Kind::Fail,
-            kind => kind.unwrap_or(Kind::Ok),
-        };
-        if let Some(output) = output.filter(|_| !is_refused) {
-            last.event.value = output;
-        }
-        Ok([first, last])
     }
 
     fn missing(&self, field: Field) -> String {

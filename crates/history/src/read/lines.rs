@@ -36,8 +36,8 @@ pub(super) struct Lines<R> {
     has_logger: bool,
     /// Whether the last event had an error, which may go on in the next lines.
     is_in_error: bool,
-    /// The first line that was skipped as a part of an error.
-    pub(super) continued: Option<u64>,
+    /// The first line that was skipped as a part of an error, and the number of such lines.
+    pub(super) continued: Option<[u64; 2]>,
     names: StringCache,
     /// The number of the current line.
     line: u64,
@@ -82,7 +82,7 @@ impl<R: BufRead> Lines<R> {
             let event = match self.format {
                 LineFormat::Json => json::event(&self.text, self.line, &mut self.names).map(Some),
                 LineFormat::Log if self.is_in_error && !has_operation(&self.text) => {
-                    self.continued.get_or_insert(self.line);
+                    self.continued.get_or_insert([self.line, 0])[1] += 1;
                     Ok(None)
                 }
                 LineFormat::Log => {
@@ -210,9 +210,11 @@ fn begins_operation(text: &[u8]) -> bool {
 
 /// Whether a line is meant as an operation, even if it has a mistake.
 fn has_operation(text: &[u8]) -> bool {
-    let has_kind = |word: &[u8]| Kind::ALL.iter().any(|kind| word.strip_prefix(b":") == Some(kind.name().as_bytes()));
+    let has_kind =
+        |word: &[u8]| Kind::ALL.iter().any(|kind| word.strip_prefix(b":").unwrap_or(word) == kind.name().as_bytes());
     let rest = &text[prefix_length(text)..];
-    begins_operation(rest) || rest.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).take(2).any(has_kind)
+    begins_operation(rest)
+        || rest.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).nth(1).is_some_and(has_kind)
 }
 
 /// Number of bytes before the operation on a line of a log. Newer logs name the logger after the dash.

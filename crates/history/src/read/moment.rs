@@ -32,6 +32,12 @@ impl Moment {
         value.number().is_some() || matches!(value, Value::Text(text) if text.parse::<i64>().is_ok())
     }
 
+    pub(super) fn plus(self, more: Self) -> Option<Self> {
+        let billionths = i64::from(self.billionths) + i64::from(more.billionths);
+        let whole = self.whole.checked_add(more.whole)?.checked_add(billionths / BILLION)?;
+        Some(Self { whole, billionths: (billionths % BILLION) as u32 })
+    }
+
     /// In nanoseconds. The unit of a time that `has_fractions` is seconds, or the largest one that it fits with.
     pub(crate) fn nanoseconds(self, has_fractions: bool) -> i64 {
         let in_unit =

@@ -1,6 +1,7 @@
 //! What was there at first, by the options or by the reads, and what else may explain a read.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
 
 use super::subject::Subject;
 use super::types::plain;
@@ -15,6 +16,7 @@ pub(super) fn determine(
     subject: Subject,
     format: Format,
     operations: &[Operation],
+    stop: Option<&AtomicBool>,
     notes: &mut Notes<'_>,
 ) -> Result<Initial, ReadError> {
     let (model, options) = (subject.model, notes.options);
@@ -37,9 +39,9 @@ pub(super) fn determine(
             model != HistoryModel::Registers || options.question == Some(Question::Has(Level::StrictSerializable));
         let is_weak = matches!(options.question, Some(Question::Keeps(_)));
         initial = match (subject.has_accounts, is_weak) {
-            (true, _) => initial.or_common_balance(operations),
+            (true, _) => initial.or_common_balance(operations, stop),
             (_, true) => initial.or_unexplained(operations),
-            _ => initial.or_shown(model, operations, has_real_time),
+            _ => initial.or_shown(model, operations, has_real_time, stop),
         };
         tell_shown(&initial, &before, notes);
         suggest(model, &initial, operations, notes);
@@ -186,7 +188,9 @@ fn tell_shown(initial: &Initial, given: &Initial, notes: &mut Notes<'_>) {
 
 /// Adds the readings in which the first reads found what was there before.
 fn suggest(model: HistoryModel, initial: &Initial, operations: &[Operation], notes: &mut Notes<'_>) {
-    if matches!(model, HistoryModel::Workload(_)) || operations.len() > super::MAX_REREAD_OPERATIONS {
+    if matches!(model, HistoryModel::Workload(workload) if workload != Workload::FinalCounter)
+        || operations.len() > super::MAX_REREAD_OPERATIONS
+    {
         return;
     }
     let suspects = initial.suspects(model, operations);

@@ -40,6 +40,18 @@ pub(super) fn operations(
     // Completions alone say nothing about what came before what.
     let has_order = format != Format::Plume && entries.iter().any(is_invocation);
     let order = if has_order { sort(&mut entries, notes)? } else { Order::Lines };
+    if !has_order && format != Format::Plume && notes.options.asks_for_real_time() {
+        notes.remark(
+            "order",
+            Concerns::Any,
+            "none in real time: without invocations, all transactions count as concurrent",
+        );
+    }
+    if let Some(entry) = entries.iter().find(|entry| entry.has_odd_time) {
+        let text =
+            format!("the time in line {} is not used: it is neither a number nor as in ISO 8601", entry.event.line);
+        notes.remark("order", Concerns::Any, text);
+    }
     check_anonymous(&entries)?;
     let positions = if order == Order::Times { positions(&entries, notes) } else { Vec::new() };
     let position = |at: u64| positions.get(at as usize).map_or(at, |&position| position.into());
@@ -105,6 +117,14 @@ fn sort(entries: &mut [Entry], notes: &mut Notes<'_>) -> Result<Order, ReadError
         None | Some(Order::Index) if sort_by_index(entries, notes) => Order::Index,
         _ => sort_by_times(entries, notes),
     };
+    if let Some(line) = time_goes_back(entries).filter(|_| order == Order::Index && asked.is_none()) {
+        notes.remark(
+            "order",
+            Concerns::Any,
+            format!("that of the index, by which the time runs backwards in line {line}"),
+        );
+        notes.reading(&["--order", "times"], Concerns::Any, |options| options.order = Some(Order::Times));
+    }
     if asked.is_none() && !entries.is_sorted_by_key(|entry| entry.place) && !entries[0].shares_line {
         notes.reading(&["--order", "lines"], Concerns::Any, |options| options.order = Some(Order::Lines));
     }
@@ -132,11 +152,15 @@ fn sort_by_index(entries: &mut [Entry], notes: &mut Notes<'_>) -> bool {
     false
 }
 
-fn sort_by_times(entries: &mut [Entry], notes: &mut Notes<'_>) -> Order {
+/// The line of the first event with an earlier time than the one before it.
+fn time_goes_back(entries: &[Entry]) -> Option<u64> {
     let timed = || entries.iter().filter(|entry| entry.moment.is_some());
+    timed().zip(timed().skip(1)).find(|(one, next)| next.moment < one.moment).map(|(_, next)| next.event.line)
+}
+
+fn sort_by_times(entries: &mut [Entry], notes: &mut Notes<'_>) -> Order {
     let untimed = entries.iter().find(|entry| entry.moment.is_none()).map(|entry| entry.event.line);
-    let back =
-        timed().zip(timed().skip(1)).find(|(one, next)| next.moment < one.moment).map(|(_, next)| next.event.line);
+    let back = time_goes_back(entries);
     if back.is_none() && !entries[0].shares_line && notes.options.order.is_none() {
         keep_lines(entries, untimed, notes);
         return Order::Lines;

@@ -184,17 +184,26 @@ fn mark_final_reads(operations: &mut [Operation], finals: &BTreeSet<u64>) {
     }
 }
 
-/// Makes the name of a lock its key, if all operations have one in their value. The name of their own process is none.
+/// Makes the name of a lock its key, if all operations have one in their value. A release without one is of the
+/// lock that its process asked for last. The name of the process itself is none.
 fn name_locks(operations: &mut [Operation], notes: &mut Notes<'_>) {
     let name = |operation: &Operation| match &operation.input {
         _ if operation.key.is_some() => None,
         map @ Value::Map(_) => ["lock", "key", "name"].into_iter().find_map(|field| map.field(field)).cloned(),
         other => Some(other.clone()).filter(|name| *name != Value::Nil),
     };
-    let Some(names) = operations.iter().map(name).collect::<Option<Vec<Value>>>() else { return };
+    let mut latest: BTreeMap<&Value, Option<Value>> = BTreeMap::new();
+    let names = operations.iter().map(|operation| {
+        let latest = latest.entry(&operation.process).or_default();
+        *latest = name(operation).or_else(|| latest.take().filter(|_| &*operation.f == "release"));
+        latest.clone()
+    });
+    let Some(names) = names.collect::<Option<Vec<Value>>>() else { return };
     let Some(other) = names.iter().find(|name| **name != names[0]) else { return };
     if operations.iter().zip(&names).all(|(operation, name)| super::types::is_same(&operation.process, name)) {
-        return;
+        let text =
+            "the values name the clients, so there is one lock; if they are locks, write them in a field \"key\"";
+        return notes.remark("keys", Concerns::Violation, text);
     }
     let [one, other] = [&names[0], other].map(Value::description);
     let text = format!("values such as {one} and {other} name locks; --plain-values takes all as one lock");

@@ -1,5 +1,5 @@
-//! One value that is written in two ways: `1`, `1.0` and `"1"`, or `:a` and `"a"`. Stores and languages turn one into the
-//! other, so a file that has two of them means one. Keys and values are looked at apart.
+//! One value that is written in two ways: `1`, `1.0` and `"1"`, or `:a` and `"a"`. Stores and languages turn one into
+//! the other, so a file that has two of them means one. Keys and values are looked at apart.
 
 use std::collections::BTreeMap;
 
@@ -49,7 +49,7 @@ fn visit(value: &mut Value, role: Role, wanted: Role, each: &mut impl FnMut(&mut
 
 /// Calls `each` with all keys, or with all values, that are no collections.
 fn visit_all(operations: &mut [Operation], wanted: Role, mut each: impl FnMut(&mut Value)) {
-    for Operation { key, input, output, .. } in operations {
+    for Operation { f, key, input, output, .. } in operations {
         key.iter_mut().for_each(|key| visit(key, Role::Key, wanted, &mut each));
         for value in [input, output] {
             match (value.is_transaction(), value) {
@@ -60,6 +60,13 @@ fn visit_all(operations: &mut [Operation], wanted: Role, mut each: impl FnMut(&m
                         if wanted == Role::Value {
                             visit(&mut parts[2], Role::Value, wanted, &mut each);
                         }
+                    }
+                }
+                (_, keys) if &**f == "assign" || &**f == "subscribe" => visit(keys, Role::Key, wanted, &mut each),
+                (_, Value::List(steps)) if &**f == "send" => {
+                    for step in steps {
+                        let Value::List(parts) = step else { continue };
+                        parts.get_mut(1).into_iter().for_each(|key| visit(key, Role::Key, wanted, &mut each));
                     }
                 }
                 (_, value) => visit(value, Role::Value, wanted, &mut each),
@@ -87,10 +94,11 @@ fn two_spellings(operations: &mut [Operation], role: Role, has_sums: bool) -> Op
 
 pub(super) fn unify(operations: &mut [Operation], notes: &mut Notes<'_>) {
     let has = |names: &[&str]| operations.iter().any(|operation| names.contains(&&*operation.f));
-    // In the answers of logs and of stores with revisions, keys stand among numbers of another kind.
-    if notes.options.has_exact_types || has(&["send", "poll", "transact"]) {
+    // In the answers of a store with revisions, keys stand among numbers of another kind.
+    if notes.options.has_exact_types || has(&["transact"]) {
         return;
     }
+    let (has_logs, has_appends) = (has(&["send", "poll"]), has(&["append"]));
     let is_list = |operation: &Operation| matches!(operation.output, Value::List(_));
     let counters = [HistoryModel::Objects(ObjectModel::Counter), HistoryModel::Workload(Workload::FinalCounter)];
     let is_counter = notes.options.model.is_some_and(|model| counters.contains(&model));
@@ -98,6 +106,10 @@ pub(super) fn unify(operations: &mut [Operation], notes: &mut Notes<'_>) {
     let mut has_merged = false;
     for (role, name) in [(Role::Key, "key"), (Role::Value, "value")] {
         let Some([one, other]) = two_spellings(operations, role, has_sums && role == Role::Value) else { continue };
+        // Offsets are no messages, and "1.0" is not "1" if something is appended to it.
+        if role == Role::Value && (has_logs || has_appends && one.number().is_none()) {
+            continue;
+        }
         visit_all(operations, role, |value| plain(value).into_iter().for_each(|meant| *value = meant));
         let text = format!(
             "{one} and {other} count as one {name}, and so do others like them; --exact-types tells them apart"

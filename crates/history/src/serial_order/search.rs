@@ -1,5 +1,5 @@
-//! Makes the choices of a polygraph, and learns from each cycle which of them do not go together (conflict-driven clause
-//! learning: Marques-Silva and Sakallah, 1999).
+//! Makes the choices of a polygraph, and learns from each cycle which of them do not go together (conflict-driven
+//! clause learning: Marques-Silva and Sakallah, 1999).
 //!
 //! A *choice* is a pair of chains. A *literal* is one of its two orders: twice its number, plus one if the second chain
 //! comes first. A *clause* has literals of which at least one must hold.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::Value;
 use crate::checker::interpret::text;
 use crate::checker::touch::{Effect, Touch};
-use crate::checker::{HistoryModel, ObjectModel};
+use crate::checker::{HistoryModel, ObjectModel, Workload};
 
 /// Maximum number of reads that are looked at where each takes long, and of values that are tried.
 const MAX_TRIED: usize = 16;
@@ -25,7 +25,7 @@ pub(super) struct Candidates {
 pub(super) fn is_sum(model: HistoryModel, touches: &[Touch<'_>]) -> bool {
     let has_sums = matches!(model, HistoryModel::Objects(ObjectModel::Counter | ObjectModel::Registers));
     has_sums && touches.iter().any(|touch| touch.change().is_some())
-        || model == HistoryModel::Objects(ObjectModel::Counter)
+        || matches!(model, HistoryModel::Objects(ObjectModel::Counter) | HistoryModel::Workload(Workload::FinalCounter))
 }
 
 /// When the first of these changes was confirmed.
@@ -50,6 +50,7 @@ fn first_given<'a>(touches: &[Touch<'a>]) -> BTreeMap<&'a Value, u64> {
 impl Candidates {
     pub(super) fn of(model: HistoryModel, touches: &[Touch<'_>], has_real_time: bool) -> Self {
         match model {
+            HistoryModel::Workload(_) => Self::default(),
             _ if is_sum(model, touches) => Self::of_sum(touches, model != HistoryModel::Objects(ObjectModel::Counter)),
             HistoryModel::Registers | HistoryModel::Objects(ObjectModel::Registers) => {
                 Self::of_register(touches, |value| has_real_time || *value == Value::Int(0))
@@ -68,9 +69,12 @@ impl Candidates {
         let since = possible_since(touches);
         let changed = first_confirmed(touches, replaces);
         let mut shown: Vec<(bool, &Value)> = Vec::new();
-        for touch in touches {
+        for (place, touch) in touches.iter().enumerate() {
             let Some((value, at)) = touch.seen() else { continue };
-            let is_explained = since.get(value).is_some_and(|&since| since < at || !is_timed(value));
+            // A version that is overwritten cannot come from a transaction that began after that.
+            let own = || touches[place..].iter().take_while(|next| std::ptr::eq(next.by, touch.by));
+            let is_timed = || is_timed(value) || own().any(|next| replaces(next.effect));
+            let is_explained = since.get(value).is_some_and(|&since| since < at || !is_timed());
             if !is_explained && shown.len() < MAX_TRIED && shown.iter().all(|(_, other)| *other != value) {
                 shown.push((touch.by.invoked < changed, value));
             }
