@@ -33,8 +33,9 @@ impl Judge<'_> {
             let found = self.work("checking", move |read, _| {
                 checker::check_consistency_from(&read.recording.initial, consistency, &read.recording.operations)
             })?;
+            let is_strongest = asked.is_none() && (claim.is_empty() || anomalies.is_some());
             anomalies = found.flatten();
-            claim = format!("{consistency}{}", if asked.is_some() { "" } else { ", and nothing stronger" });
+            claim = format!("{consistency}{}", if is_strongest { ", and nothing stronger" } else { "" });
             if anomalies.as_ref().is_some_and(Vec::is_empty) {
                 break;
             }

@@ -18,7 +18,7 @@ pub(super) use drawing::Drawing;
 use seedstorm_history::Value;
 use seedstorm_history::checker::Operation;
 use seedstorm_history::explain::{Explanation, Possible, Step, label};
-use seedstorm_history::recording::Remark;
+use seedstorm_history::recording::{Concerns, Remark};
 
 /// Number of operations shown around the culprit, in addition to open ones that an order needs.
 const SURROUNDING_OPERATIONS: usize = 20;
@@ -182,7 +182,7 @@ pub(super) fn write_remarks(page: &mut String, remarks: &[Remark]) -> fmt::Resul
     let write = |remark: &Remark| {
         writeln!(page, "<p class=\"dim\">{}: {}.</p>", capitalise(remark.about), Escaped(&remark.text))
     };
-    remarks.iter().try_for_each(write)
+    remarks.iter().filter(|remark| remark.concerns != Concerns::Holds).try_for_each(write)
 }
 
 const LEGEND: &str = "<span class=\"k-ok\"></span>answered<span class=\"k-refused\"></span>refused\

@@ -16,7 +16,7 @@ use seedstorm_history::recording::Remark;
 const MAX_STEPS: [usize; 2] = [40, 5_000];
 
 /// Number of steps in one drawing.
-const DRAWN_TOGETHER: usize = 50;
+const DRAWN_TOGETHER: usize = 15;
 
 /// The order of the operations on one key, in a JSON document.
 #[derive(Clone, Debug, Serialize)]

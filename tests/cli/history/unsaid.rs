@@ -66,9 +66,9 @@ fn the_shared_cases_get_what_their_tables_say() {
 #[test]
 fn a_first_value_is_what_no_write_explains() {
     let read = |value| (0, "read", "nil", value);
-    gives(&sequence(&[read("7"), (1, "write", "1", "1")]), &[], 0, &["held 7 at first", "warning:"]);
+    gives(&sequence(&[read("7"), (1, "write", "1", "1")]), &[], 0, &["was 7 at first", "warning:"]);
     gives(&sequence(&[read("7"), (1, "write", "1", "1")]), &["--initial", "nil"], 1, &[]);
-    gives(&sequence(&[(1, "cas", "[2 0]", ":fail"), read("0")]), &[], 0, &["held 0"]);
+    gives(&sequence(&[(1, "cas", "[2 0]", ":fail"), read("0")]), &[], 0, &["was 0"]);
     gives(&sequence(&[(1, "write", "1", "1"), read("7")]), &[], 1, &[]);
     let failed = sequence(&[(1, "write", "1", ":fail"), read("1")]);
     gives(
@@ -78,9 +78,9 @@ fn a_first_value_is_what_no_write_explains() {
         &["only the failed write of line 1 wrote", "with --failed unknown, it holds", "with --initial 1"],
     );
     gives(&failed, &["--failed", "unknown"], 0, &[]);
-    gives(&sequence(&[(0, "append", "\"a\"", "nil"), (0, "get", "nil", "\"olda\"")]), &[], 0, &["held \"old\""]);
+    gives(&sequence(&[(0, "append", "\"a\"", "nil"), (0, "get", "nil", "\"olda\"")]), &[], 0, &["was \"old\""]);
     gives(&sequence(&[(0, "append", "\"a\"", "nil"), (0, "get", "nil", "\"aa\"")]), &[], 1, &[]);
-    gives(&sequence(&[read("5"), (0, "add", "2", "2"), read("7")]), &[], 0, &["held 5"]);
+    gives(&sequence(&[read("5"), (0, "add", "2", "2"), read("7")]), &[], 0, &["was 5"]);
     let twice = sequence(&[(0, "add", "2", "2"), read("4")]);
     gives(&twice, &[], 1, &["with --initial 2, it holds"]);
     gives(&twice, &["--initial", "2"], 0, &["as --initial says"]);
@@ -189,6 +189,7 @@ fn tables_and_single_lines_are_histories() {
     gives("{:type :invoke :f :read}\n{:type :invoke :f :read}\n", &[], 2, &["history:2:", "neither has a process"]);
     let error = "0\t:invoke\t:write\t1\n0\t:info\t:write\t1\tno answer - none\n  at all\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t1\n";
     gives(error, &[], 0, &["skipped line 3", "history.edn"]);
+    gives(&error.replace('\n', "\r"), &[], 2, &["carriage return"]);
     gives(&error.replace("1\t:invoke", "1\t:invok"), &[], 2, &["history:4:"]);
 }
 
@@ -239,6 +240,10 @@ fn one_line_says_in_many_ways_how_an_operation_ended() {
         gives(&history(other), &[], 0, &[]);
     }
     gives(&history(r#""end": 0, "status": "ok""#), &[], 2, &["ends before it starts"]);
+    gives(&history(r#""end": 2, "ok": "no""#), &[], 2, &["true or false"]);
+    gives("op,value,start,end,result\nwrite,1,1,2,timeout\nread,,3,4,ok\n", &[], 0, &["1 with unknown outcome"]);
+    gives(r#"{"op": "read", "result": "error", "start": 1, "end": 2}"#, &[], 0, &["was \"error\""]);
+    gives("op,start,duration\nread,2026-01-01T00:00:00Z,12\n", &[], 2, &["unit of a duration"]);
     gives("op,value,start,until\nread,1,1,2\n", &[], 2, &["has an answer, but no \"end\""]);
     gives(&format!(";; process, type, f, value\n{}", sequence(&[(0, "write", "1", "1")])), &[], 0, &[]);
 }
@@ -252,5 +257,24 @@ fn reads_with_two_sources_hide_no_other_violation() {
     steps.extend(["[[:w x 5] [:w y 5]]", "[[:w x 6] [:w y 6]]", "[[:r x 5] [:r y 6]]"]);
     gives(&history(&steps), &[], 1, &["no-serial-order"]);
     gives(&history(&["[[:r x 7] [:w x 8]]", "[[:r x 8] [:w x 7]]"]), &[], 0, &["held 7"]);
+    gives(&history(&["[[:r x 1] [:w x 2]]", "[[:r x nil] [:w x 1]]"]), &[], 0, &[]);
+    gives(
+        &history(&["[[:r x 1] [:w x 2]]", "[[:r x 0] [:w x 1]]"]),
+        &[],
+        0,
+        &["held 0", "with --initial nil, it does not"],
+    );
     gives(&history(&["[[:w x 1] [:r y 1]]", "[[:w y 1] [:r x 1]]"]), &[], 1, &["G1c"]);
+}
+
+#[test]
+fn a_conflict_among_thousands_of_transactions_is_named() {
+    let mut text = String::new();
+    for n in 1..=2_400 {
+        let _ = writeln!(text, "w({},{n},0,{n})", n % 50);
+        if n == 1_500 {
+            text += "w(70,1,0,9001)\nw(71,1,0,9001)\nw(70,2,0,9002)\nw(71,2,0,9002)\nr(70,1,0,9003)\nr(71,2,0,9003)\n";
+        }
+    }
+    gives(&text, &[], 1, &["T1501 and T1502 both wrote 70", "T1503: line 1505"]);
 }

@@ -60,6 +60,9 @@ fn a_log_loses_and_skips_nothing() {
 #[test]
 fn the_history_of_every_protocol_is_judged_and_a_wrong_answer_in_it_is_found() {
     let lab = Sandbox::new();
+    let nodes_as_clients = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/coordination/no-nonces.json");
+    lab.run(&["run", nodes_as_clients.to_str().unwrap(), "--seed", "1", "--history", "run.jsonl"]);
+    gives(&lab.read("run.jsonl"), &[], 0, &["revisions"]);
     // Each with a text in answers, and what makes the last of them wrong.
     let protocols = [
         ("paxos", ":ok, :f :propose, :value \"", "x"),

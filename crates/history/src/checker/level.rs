@@ -78,8 +78,8 @@ pub struct Transactions<'a> {
 }
 
 impl Transactions<'_> {
-    /// Steps that take some seconds, for a check without a time limit.
-    pub const DEFAULT_STEPS: u64 = 2_000_000_000;
+    /// Steps that take less than a minute, for a check without a time limit.
+    pub const DEFAULT_STEPS: u64 = 500_000_000;
 
     /// Checks them for an isolation level. Other anomalies are left out.
     ///

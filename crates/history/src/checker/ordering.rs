@@ -2,6 +2,7 @@
 //! for one that keeps the order of each client, then for any. Most systems give the first kind, which is found soonest.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
 
 use super::list_append::{Anomaly, name, order_of_time};
 use super::{Level, Operation};
@@ -10,7 +11,12 @@ use crate::linearizability::Limits;
 use crate::serial_order::{self, Conflict, Footprint, Found};
 
 /// Maximum number of steps for an order of a stricter kind than was asked for, plus a number for each transaction.
-const MAX_STRICTER_STEPS: [u64; 2] = [200_000_000, 5_000];
+const MAX_STRICTER_STEPS: [u64; 2] = [50_000_000, 1_000];
+
+/// Number of neighbours among which a conflict is looked for before all transactions are searched together, and
+/// maximum number of steps for that.
+const WINDOW: usize = 1_000;
+const MAX_WINDOW_STEPS: u64 = 2_000_000;
 
 /// Maximum numbers of choices and of transactions that are shown of a conflict.
 const MAX_SHOWN: [usize; 2] = [6, 24];
@@ -32,11 +38,11 @@ pub(super) fn find_order(
         footprint.hint = [operation.invoked, operation.returned.unwrap_or(operation.invoked)];
         footprint.writes.retain(|_| is_needed);
     }
+    let (has_snapshots, stop) = (level == Level::SnapshotIsolation, limits.stop);
     let mut search = |footprints: &[Footprint], earlier: &[[usize; 2]], is_stricter: bool| {
         let most = MAX_STRICTER_STEPS[0] + MAX_STRICTER_STEPS[1] * operations.len() as u64;
         let steps = if is_stricter { most.min(limits.steps / 3) } else { limits.steps };
-        let (mut found, taken) =
-            serial_order::search(footprints, level == Level::SnapshotIsolation, earlier, Limits { steps, ..*limits });
+        let (mut found, taken) = serial_order::search(footprints, has_snapshots, earlier, Limits { steps, ..*limits });
         limits.steps = limits.steps.saturating_sub(taken);
         if let Found::Order(order) = &mut found {
             order.retain(|&place| is_needed[place]);
@@ -63,7 +69,36 @@ pub(super) fn find_order(
     }
     let in_sessions: Vec<[usize; 2]> =
         sessions.values().flat_map(|places| places.windows(2)).map(|pair| [pair[0], pair[1]]).collect();
-    search(&footprints, &in_sessions, true).or_else(|| search(&footprints, &[], false)).unwrap_or(Found::Unknown)
+    search(&footprints, &in_sessions, true)
+        .or_else(|| local_conflict(&footprints, has_snapshots, stop).map(Found::Conflict))
+        .or_else(|| search(&footprints, &[], false))
+        .unwrap_or(Found::Unknown)
+}
+
+/// A conflict among neighbours in a long history. Without their reads from others, they can only have more orders.
+fn local_conflict(footprints: &[Footprint], has_snapshots: bool, stop: Option<&AtomicBool>) -> Option<Conflict> {
+    let mut places: Vec<usize> = (0..footprints.len()).filter(|_| footprints.len() > 2 * WINDOW).collect();
+    places.sort_by_key(|&place| footprints[place].hint[1]);
+    (0..places.len()).step_by(WINDOW * 3 / 4).find_map(|start| {
+        let mut window = places[start..places.len().min(start + WINDOW)].to_vec();
+        window.sort_unstable();
+        let within = |&(key, writer): &(u32, Option<u32>)| match writer {
+            Some(writer) => window.binary_search(&(writer as usize)).ok().map(|near| (key, Some(near as u32))),
+            None => Some((key, None)),
+        };
+        let part = |&place: &usize| Footprint {
+            reads: footprints[place].reads.iter().filter_map(within).collect(),
+            ..footprints[place].clone()
+        };
+        let limits = Limits { steps: MAX_WINDOW_STEPS, stop, ..Limits::default() };
+        let parts: Vec<Footprint> = window.iter().map(part).collect();
+        let (Found::Conflict(Conflict { who, choices }), _) = serial_order::search(&parts, has_snapshots, &[], limits)
+        else {
+            return None;
+        };
+        let choices = choices.into_iter().map(|(key, pair)| (key, pair.map(|near| window[near]))).collect();
+        Some(Conflict { who: who.into_iter().map(|near| window[near]).collect(), choices })
+    })
 }
 
 /// The anomaly of transactions that have no order with this level.

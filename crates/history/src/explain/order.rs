@@ -11,7 +11,8 @@ use crate::{ReadError, Value};
 pub struct KeyOrder {
     /// The key, if there are keys.
     pub key: Option<Value>,
-    /// The operations. It has those with an unknown outcome only if others need them.
+    /// The operations. It has those with an unknown outcome only if others need them. Only the first 5,000 of all
+    /// keys have their state.
     pub steps: Vec<Step>,
 }
 
@@ -23,8 +24,10 @@ impl KeyOrder {
     }
 }
 
-/// Maximum length of the text of a state. States that grow would otherwise take quadratic memory.
+/// Maximum length of the text of a state, and maximum number of steps that have one. States that grow would otherwise
+/// take quadratic time and memory.
 const MAX_STATE_BYTES: usize = 400;
+const MAX_STATES: usize = 5_000;
 
 /// Finds an order for each key. Returns `None` if there is none, or if a limit is reached.
 ///
@@ -44,24 +47,28 @@ fn orders_of<M: Begin + Describe>(
     operations: &[Operation],
     limits: Limits<'_>,
 ) -> Result<Option<Vec<KeyOrder>>, ReadError> {
-    let mut orders = Vec::new();
+    let (mut orders, mut described) = (Vec::new(), 0);
     for part in partition_by_key::<M>(operations)? {
         let model = M::begin(initial, part.key.as_ref())?;
         let (Verdict::Linearizable, order, _) = find_order(&model, &part.calls, limits) else { return Ok(None) };
         let (mut state, mut steps) = (model.initial(), Vec::new());
         for call in order {
-            let op = &part.calls[call].op;
-            state = model.step(&state, op).unwrap_or(state);
-            let mut text = model.state_beside(op, &state);
-            if let Some(cut) = (text.len().saturating_sub(MAX_STATE_BYTES)..)
-                .find(|&at| text.is_char_boundary(at))
-                .filter(|&at| at > 0)
-            {
-                text = format!("…{}", &text[cut..]);
+            let (op, mut text) = (&part.calls[call].op, String::new());
+            if described < MAX_STATES {
+                described += 1;
+                state = model.step(&state, op).unwrap_or(state);
+                text = end_of(model.state_beside(op, &state));
             }
             steps.push(Step { place: part.places[call], state: text });
         }
         orders.push(KeyOrder { key: part.key.clone(), steps });
     }
     Ok(Some(orders))
+}
+
+fn end_of(text: String) -> String {
+    match (text.len().saturating_sub(MAX_STATE_BYTES)..).find(|&at| text.is_char_boundary(at)) {
+        Some(cut @ 1..) => format!("…{}", &text[cut..]),
+        _ => text,
+    }
 }

@@ -36,7 +36,9 @@ impl Header {
             }
             // In EDN, a semicolon begins a comment.
             let is_comment = line.starts_with(b";;") || line.starts_with(b"; ");
-            for delimiter in b",;\t|".iter().copied().filter(|_| !is_comment) {
+            for delimiter in
+                b",;\t|".iter().copied().filter(|&byte| !is_comment && (byte == b';' || !line.starts_with(b";")))
+            {
                 let names: Vec<String> = line.split(|&byte| byte == delimiter).map(column_name).collect();
                 let known: Vec<Extra> = names.iter().filter_map(|name| Extra::named(name)).collect();
                 if known.len() > 1 && known.contains(&Extra::F) {
@@ -102,6 +104,7 @@ impl<R: BufRead> Csv<R> {
             let text =
                 str::from_utf8(cell).map_or_else(|_| cell.iter().map(|&byte| byte as char).collect(), String::from);
             match Field::named(name.as_bytes()) {
+                Some(Field::Value) if text.is_empty() => draft.set(Field::Value, Value::Nil)?,
                 _ if text.is_empty() => {}
                 Some(field @ (Field::Type | Field::F)) => draft.set(field, value(&text.to_ascii_lowercase()))?,
                 Some(field) => draft.set(field, value(&text))?,

@@ -131,7 +131,7 @@ impl EventDraft {
     pub(super) fn add_other_field(&mut self, name: Arc<str>, value: Value) {
         match Extra::named(&name) {
             Some(Extra::Index) => self.index = value.number(),
-            Some(extra) if value != Value::Nil => self.extras.push((extra, name, value)),
+            Some(extra) if value != Value::Nil || extra == Extra::Success => self.extras.push((extra, name, value)),
             Some(_) => {}
             None => self.others.push(name),
         }
@@ -236,12 +236,12 @@ impl EventDraft {
         self.time = self.time.or(other_time.clone().ok().flatten());
         let is_whole = self.extras.iter().any(|(extra, ..)| *extra == Extra::Start) && self.kind != Some(Kind::Invoke);
         if is_whole {
-            self.find_status();
+            self.find_status()?;
         }
         let [input, output] = [Extra::Input, Extra::Output].map(|extra| self.take(extra).map(|(_, value)| value));
-        if self.value.is_none() {
+        if self.value.as_ref().is_none_or(|value| *value == Value::Nil) {
             let is_asked = is_whole || self.kind == Some(Kind::Invoke);
-            self.value = if is_asked { input } else { output.clone().or(input) };
+            self.value = if is_asked { input } else { output.clone().or(input) }.or(self.value.take());
         }
         let mut entry = Entry::new(self.event(line, is_whole)?);
         entry.set_time(self.time);

@@ -153,6 +153,10 @@ fn parse_log_line(line: &mut Line) -> Result<Option<Item>, ReadError> {
             "this is the log of the program; the history is in history.edn or history.txt, in the same directory";
         return Err(line.place().error_at(message));
     }
+    // All that follows would be taken as the error of the first operation.
+    if text.split(|&byte| byte == b'\r').skip(1).any(has_operation) {
+        return Err(line.place().error_at("the lines end with a carriage return alone; save the file with line feeds"));
+    }
     line.skip(prefix_length(text));
     line.skip_blank();
     let begin = line.place();

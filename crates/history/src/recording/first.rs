@@ -162,7 +162,7 @@ fn described(initial: &Initial) -> String {
         parts.push(format!("{} more keys had values", own.len() - MAX_NAMED));
     }
     match initial.of(None) {
-        all if parts.is_empty() => parts.push(format!("the object held {}", short(all))),
+        all if parts.is_empty() => parts.push(format!("the value was {}", short(all))),
         Value::Nil => {}
         all => parts.push(format!("all others held {}", short(all))),
     }
@@ -184,6 +184,7 @@ fn tell_shown(initial: &Initial, given: &Initial, notes: &mut Notes<'_>) {
          is wrong; --initial says what was"
     );
     notes.remark("initial", Concerns::Holds, warning);
+    notes.reading(&["--initial", "nil"], Concerns::Holds, |options| options.initial.push((None, Value::Nil)));
 }
 
 /// Adds the readings in which the first reads found what was there before.

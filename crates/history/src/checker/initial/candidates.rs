@@ -53,9 +53,9 @@ impl Candidates {
             HistoryModel::Workload(_) => Self::default(),
             _ if is_sum(model, touches) => Self::of_sum(touches, model != HistoryModel::Objects(ObjectModel::Counter)),
             HistoryModel::Registers | HistoryModel::Objects(ObjectModel::Registers) => {
-                Self::of_register(touches, |value| has_real_time || *value == Value::Int(0))
+                Self::of_register(touches, has_real_time)
             }
-            HistoryModel::Objects(ObjectModel::Register) => Self::of_register(touches, |_| true),
+            HistoryModel::Objects(ObjectModel::Register) => Self::of_register(touches, true),
             HistoryModel::Objects(ObjectModel::Text) => Self::of_text(touches),
             HistoryModel::Objects(ObjectModel::Set) => Self::of_set(touches),
             HistoryModel::Objects(ObjectModel::Queue) => Self::of_queue(touches),
@@ -64,8 +64,7 @@ impl Candidates {
         }
     }
 
-    /// `is_timed` tells for which values it matters when they were written.
-    fn of_register(touches: &[Touch<'_>], is_timed: impl Fn(&Value) -> bool) -> Self {
+    fn of_register(touches: &[Touch<'_>], has_real_time: bool) -> Self {
         let since = possible_since(touches);
         let changed = first_confirmed(touches, replaces);
         let mut shown: Vec<(bool, &Value)> = Vec::new();
@@ -73,15 +72,19 @@ impl Candidates {
             let Some((value, at)) = touch.seen() else { continue };
             // A version that is overwritten cannot come from a transaction that began after that.
             let own = || touches[place..].iter().take_while(|next| std::ptr::eq(next.by, touch.by));
-            let is_timed = || is_timed(value) || own().any(|next| replaces(next.effect));
+            let is_timed = || has_real_time || *value == Value::Int(0) || own().any(|next| replaces(next.effect));
             let is_explained = since.get(value).is_some_and(|&since| since < at || !is_timed());
             if !is_explained && shown.len() < MAX_TRIED && shown.iter().all(|(_, other)| *other != value) {
                 shown.push((touch.by.invoked < changed, value));
             }
         }
+        // Without real time, a write of a value may always explain its reads if another value is needed as the first.
+        if shown.iter().any(|(_, value)| !since.contains_key(value)) {
+            shown.retain(|(_, value)| has_real_time || !since.contains_key(value));
+        }
         let is_early = shown.first().is_some_and(|(is_early, _)| *is_early);
         // If nothing was there, the other values came from nowhere.
-        if shown.iter().any(|&(was_early, value)| *value == Value::Nil && (was_early || !is_early)) {
+        if shown.iter().any(|&(was_early, value)| *value == Value::Nil && (was_early || !is_early || !has_real_time)) {
             return Self::default();
         }
         Self { values: shown.into_iter().map(|(_, value)| value.clone()).collect(), is_early }
