@@ -68,10 +68,10 @@ fn a_service_without_requests_can_hold() {
     let idle = || Service::new("test", "nodes without requests").server(|_| pending::<()>()).invariant::<AllRun>();
     let text = r#"{ "seedstorm": 1, "protocol": "test", "nodes": { "client": 1, "server": 2 }, "run_for": "5s" }"#;
     let check = |text: &str| Check::new(seedstorm_tokio::runner(idle), Document::parse(text).unwrap()).unwrap();
-    check(text).seeds(3);
+    assert_eq!(check(text).seeds(3).evaluated["all_run"], 3);
     let silent = || Service::new("test", "nothing is checked").server(|_| pending::<()>()).invariant::<Silent>();
-    let unchecked = || Check::new(seedstorm_tokio::runner(silent), Document::parse(text).unwrap()).unwrap().seeds(3);
-    assert!(catch_unwind(unchecked).unwrap_err().downcast_ref::<String>().unwrap().contains("silent"));
+    let unchecked = Check::new(seedstorm_tokio::runner(silent), Document::parse(text).unwrap()).unwrap().seeds(3);
+    assert_eq!(unchecked.evaluated["silent"], 0);
     // With clients that ask, their answers must be judged.
     let asking = text.replace("\"run_for\"", r#""workload": { "clients": 1, "ops": 5 }, "run_for""#);
     let vacuous = catch_unwind(|| check(&asking).seeds(3)).unwrap_err();
