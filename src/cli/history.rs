@@ -214,7 +214,7 @@ pub(super) fn execute(args: &Args, console: &mut Console) -> Result<Exit, CliErr
         }
         Some(HistoryModel::Objects(kind)) => args.check_level(&source, Some(kind)).and_then(|()| judge.objects(kind)),
     };
-    // Nobody waits while a large history is freed.
+    // Freeing a large history takes time, so it happens in the background.
     let read = judge.read;
     std::thread::spawn(move || drop(read));
     exit

@@ -1,6 +1,7 @@
 //! Checks recorded histories: pairs events into operations, interprets these as operations of a
 //! [model](super::linearizability), and checks each key by itself.
 
+mod anomaly;
 mod begun;
 mod consistency;
 mod initial;
@@ -23,12 +24,13 @@ use std::sync::atomic::Ordering;
 
 use super::linearizability::{Call, Interner, Limits, SearchStats, Verdict, check};
 use super::{ReadError, Value};
+pub use anomaly::Anomaly;
 pub(crate) use begun::{Begin, Begun, with_model};
 pub use consistency::{Consistency, check_consistency, check_consistency_from};
 pub use initial::Initial;
 pub use interpret::FromHistory;
 pub use level::{Level, TransactionCheck, Transactions, strongest_level, transactions};
-pub use list_append::{Anomaly, ListAppendResult, LocalAnomaly, list_append, list_append_at};
+pub use list_append::{ListAppendResult, LocalAnomaly, list_append, list_append_at};
 pub use pairing::{FailMeaning, Operation, pair};
 pub use registers::register_transactions;
 use seedstorm_base::suggest::unknown_name;

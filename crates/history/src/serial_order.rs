@@ -9,6 +9,8 @@
 
 mod graph;
 mod search;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 

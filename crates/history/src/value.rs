@@ -69,13 +69,17 @@ impl Value {
         }
     }
 
+    /// The function, the key and the value, if this is a step of a transaction.
+    pub(crate) fn step(&self) -> Option<(&str, &Self, &Self)> {
+        let Self::List(parts) = self else { return None };
+        let [Self::Keyword(f) | Self::Text(f), key, value] = parts.as_slice() else { return None };
+        Some((f, key, value))
+    }
+
     /// Whether this is a list of steps such as `[:r 1 nil]` or `[:append 1 2]`.
     pub(super) fn is_transaction(&self) -> bool {
-        let is_step = |step: &Self| {
-            let Self::List(parts) = step else { return false };
-            let [Self::Keyword(f) | Self::Text(f), _, _] = parts.as_slice() else { return false };
-            ["r", "read", "w", "write", "append", "add", "take"].contains(&&**f)
-        };
+        let names = ["r", "read", "w", "write", "append", "add", "take"];
+        let is_step = |step: &Self| step.step().is_some_and(|(f, ..)| names.contains(&f));
         matches!(self, Self::List(steps) if !steps.is_empty() && steps.iter().all(is_step))
     }
 

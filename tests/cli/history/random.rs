@@ -220,7 +220,7 @@ fn compare(kind: Kind, model: HistoryModel, question: Question, rule: Rule) {
 
         let (verdict, shown) = judge(kind, &file, &options);
         assert_eq!(verdict, Some(oracle::holds(rule, &shown, &calls)), "{rule:?}, {shown:?} is shown:\n{file}");
-        // A first value that nobody writes is found. One of a sum is not, unless it is read early.
+        // A first value that no operation writes is found. One of a sum is not, unless it is read early.
         let is_plain = first.iter().flatten().all(|&value| value >= 20) && kind != Kind::Counter;
         assert!(verdict == Some(true) || !expected || !is_plain, "{rule:?}, {first:?} is not found:\n{file}");
 

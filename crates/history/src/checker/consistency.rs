@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::list_append::Anomaly;
+use super::Anomaly;
 use super::{Initial, Operation, name_in};
 use crate::{ReadError, Value};
 

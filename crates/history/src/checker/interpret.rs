@@ -113,9 +113,8 @@ pub(super) fn parse_steps(operation: &Operation) -> Result<Vec<Micro<Value, Valu
     let list = if operation.is_answered() { &operation.output } else { &operation.input };
     let Value::List(parts) = list else { return Err(operation.unexpected(expected)) };
     let parse = |part: &Value| {
-        let Value::List(part) = part else { return None };
-        let [Value::Keyword(f) | Value::Text(f), key, value] = part.as_slice() else { return None };
-        match &**f {
+        let (f, key, value) = part.step()?;
+        match f {
             "read" | "r" => Some(Micro::Read(key.clone(), value.clone())),
             "write" | "w" => Some(Micro::Write(key.clone(), value.clone())),
             "add" => value.number().map(|more| Micro::Add(key.clone(), more)),

@@ -87,7 +87,7 @@ impl Transactions<'_> {
     /// If an operation is no such transaction, or if two wrote the same.
     pub fn check(&mut self, level: Level) -> Result<TransactionCheck, ReadError> {
         let check = if self.model == HistoryModel::Registers { check_registers } else { check_lists };
-        check(self.initial, self.operations, level, self.wants_order, &mut self.limits)
+        check(self, level)
     }
 
     /// The strongest level that they have, if they have one, with the anomalies that forbid the next one.

@@ -17,11 +17,11 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Serialize;
-
+use super::anomaly::{Anomaly, anomaly_from_finding, name};
 use super::lost_update::lost_update;
+use super::ordering::order_of_time;
 use super::{Level, Operation};
-use crate::serializability::{self, Dependency, Edge, Transaction, TxnStatus, VersionOrder};
+use crate::serializability::{self, Transaction, TxnStatus, VersionOrder};
 use crate::{ReadError, Value};
 
 /// An anomaly of a single transaction or a single list.
@@ -65,23 +65,6 @@ impl LocalAnomaly {
     }
 }
 
-/// Evidence that transactions are not serializable.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Anomaly {
-    /// Its name, such as `G-single` or `incompatible-order`.
-    pub name: &'static str,
-    /// A short description.
-    pub about: &'static str,
-    /// The evidence; for a cycle, one sentence per edge.
-    pub sentences: Vec<String>,
-    /// The edges, if it is a cycle.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub edges: Vec<Edge>,
-    /// The transactions concerned, as indices into the history: the transaction with index 0 is called `T1`.
-    #[serde(skip)]
-    pub who: Vec<usize>,
-}
-
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListAppendResult {
@@ -109,13 +92,7 @@ pub(super) enum MicroOp<'a> {
 pub(super) fn is_list_append(operations: &[Operation]) -> bool {
     fn steps(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
         let steps = if let Value::List(steps) = value { steps.as_slice() } else { &[] };
-        steps.iter().filter_map(|step| match step {
-            Value::List(parts) => match parts.as_slice() {
-                [Value::Keyword(f) | Value::Text(f), .., value] => Some((&**f, value)),
-                _ => None,
-            },
-            _ => None,
-        })
+        steps.iter().filter_map(Value::step).map(|(f, _, value)| (f, value))
     }
     let asked = || operations.iter().flat_map(|operation| steps(&operation.input));
     let found = || operations.iter().flat_map(|operation| steps(&operation.output)).map(|(_, value)| value);
@@ -144,9 +121,8 @@ pub(super) fn micros(operation: &Operation) -> Result<Vec<MicroOp<'_>>, ReadErro
 }
 
 fn micro(part: &Value, is_answered: bool) -> Option<MicroOp<'_>> {
-    let Value::List(part) = part else { return None };
-    let [Value::Keyword(f) | Value::Text(f), key, value] = part.as_slice() else { return None };
-    match (&**f, value) {
+    let (f, key, value) = part.step()?;
+    match (f, value) {
         ("append", element) => Some(MicroOp::Append(key, element)),
         ("r" | "read", _) if !is_answered => Some(MicroOp::Read(key, None)),
         ("r" | "read", Value::List(list)) => Some(MicroOp::Read(key, Some(list))),
@@ -184,11 +160,6 @@ struct Checker<'a> {
     local_anomalies: BTreeMap<LocalAnomaly, Anomaly>,
 }
 
-/// The name of a transaction in messages.
-pub(super) fn name(place: usize) -> String {
-    format!("T{}", place + 1)
-}
-
 /// A list as text. Of a long list only the end is shown.
 fn list_text(list: &[Value]) -> String {
     const MAX_SHOWN: usize = 8;
@@ -220,25 +191,6 @@ pub fn list_append_at(operations: &[Operation], level: Level) -> Result<ListAppe
     }
     result.anomalies.retain(|anomaly| level.forbids(anomaly.name));
     Ok(result)
-}
-
-/// Pairs of transactions of which the first had ended when the second began. Pairs that follow from others are left
-/// out.
-pub(super) fn order_of_time(operations: &[Operation]) -> Vec<[usize; 2]> {
-    let returned = |(place, operation): (usize, &Operation)| operation.returned.map(|at| (at, place));
-    let mut returns: Vec<(u64, usize)> = operations.iter().enumerate().filter_map(returned).collect();
-    returns.sort_unstable();
-    let (mut returns, mut last, mut pairs) = (returns.into_iter().peekable(), Vec::<(u64, usize)>::new(), Vec::new());
-    for (place, operation) in operations.iter().enumerate() {
-        while let Some(ended) = returns.next_if(|&(at, _)| at < operation.invoked) {
-            // What had ended when this one began comes before it, and so before all later ones.
-            let began = operations[ended.1].invoked;
-            last.retain(|&(at, _)| at > began);
-            last.push(ended);
-        }
-        pairs.extend(last.iter().map(|&(_, earlier)| [earlier, place]));
-    }
-    pairs
 }
 
 fn check_lists(operations: &[Operation], earlier: &[[usize; 2]]) -> Result<ListAppendResult, ReadError> {
@@ -478,31 +430,6 @@ impl<'a> Checker<'a> {
         let serializability::Analysis { findings, is_whole } =
             serializability::check_in_time(&transactions, &orders, earlier);
         (findings.into_iter().map(anomaly_from_finding).collect(), is_whole)
-    }
-}
-
-/// Elle's name of a cycle that contains the order of time.
-fn name_in_time(anomaly: serializability::Anomaly) -> &'static str {
-    match anomaly {
-        serializability::Anomaly::G0 => "G0-realtime",
-        serializability::Anomaly::GSingle => "G-single-realtime",
-        serializability::Anomaly::GNonadjacent => "G-nonadjacent-realtime",
-        serializability::Anomaly::G2Item => "G2-item-realtime",
-        _ => "G1c-realtime",
-    }
-}
-
-pub(super) fn anomaly_from_finding(finding: serializability::AnomalyWitness) -> Anomaly {
-    let mut places: Vec<usize> = finding.edges.iter().flat_map(|edge| edge.places).collect();
-    places.sort_unstable();
-    places.dedup();
-    let depends_on_time = finding.edges.iter().any(|edge| edge.dependency == Dependency::Rt);
-    Anomaly {
-        name: if depends_on_time { name_in_time(finding.anomaly) } else { finding.anomaly.name() },
-        about: finding.anomaly.about(),
-        sentences: finding.sentences().collect(),
-        edges: finding.edges,
-        who: places,
     }
 }
 

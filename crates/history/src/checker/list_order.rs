@@ -3,21 +3,16 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use super::level::TransactionCheck;
-use super::list_append::{Anomaly, MicroOp, list_append_at, micros, name};
-use super::ordering::{find_order, no_order};
+use super::anomaly::{Anomaly, name};
+use super::level::{TransactionCheck, Transactions};
+use super::list_append::{MicroOp, list_append_at, micros};
+use super::ordering::find_order;
 use super::{Initial, Level, Operation};
-use crate::linearizability::Limits;
-use crate::serial_order::{Footprint, Found};
+use crate::serial_order::Footprint;
 use crate::{ReadError, Value};
 
-pub(super) fn check_lists(
-    initial: &Initial,
-    operations: &[Operation],
-    level: Level,
-    wants_order: bool,
-    limits: &mut Limits<'_>,
-) -> Result<TransactionCheck, ReadError> {
+pub(super) fn check_lists(all: &mut Transactions<'_>, level: Level) -> Result<TransactionCheck, ReadError> {
+    let Transactions { initial, operations, wants_order, .. } = *all;
     let (operations, lost) = without_first_elements(initial, operations)?;
     let mut check = TransactionCheck::from(list_append_at(&operations, level)?);
     check.result.anomalies.extend(lost);
@@ -25,11 +20,8 @@ pub(super) fn check_lists(
     let is_open = level == Level::SnapshotIsolation || wants_order && level > Level::ReadCommitted;
     if check.result.anomalies.is_empty() && is_open {
         let (footprints, keys) = footprints(&operations)?;
-        match find_order(&operations, footprints, level, limits) {
-            Found::Order(order) => (check.result.is_whole, check.order) = (true, Some(order)),
-            Found::Conflict(conflict) => check.result.anomalies.push(no_order(&conflict, &keys, level)),
-            Found::Unknown => check.result.is_whole &= level != Level::SnapshotIsolation,
-        }
+        check.result.is_whole &= level != Level::SnapshotIsolation;
+        check.add(find_order(&operations, footprints, level, &mut all.limits), &keys, level);
     }
     Ok(check)
 }

@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Operation;
-use super::list_append::{Anomaly, MicroOp, micros, name};
+use super::anomaly::{Anomaly, name};
+use super::list_append::{MicroOp, micros};
 use crate::{ReadError, Value};
 
 /// Maximum number of transactions per list that are compared with each other.

@@ -2,9 +2,9 @@
 //! for one that keeps the order of each client, then for any. Most systems give the first kind, which is found soonest.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicBool;
 
-use super::list_append::{Anomaly, name, order_of_time};
+use super::anomaly::{Anomaly, name};
+use super::level::TransactionCheck;
 use super::{Level, Operation};
 use crate::Value;
 use crate::linearizability::Limits;
@@ -12,11 +12,6 @@ use crate::serial_order::{self, Conflict, Footprint, Found};
 
 /// Maximum number of steps for an order of a stricter kind than was asked for, plus a number for each transaction.
 const MAX_STRICTER_STEPS: [u64; 2] = [50_000_000, 1_000];
-
-/// Number of neighbours among which a conflict is looked for before all transactions are searched together, and
-/// maximum number of steps for that.
-const WINDOW: usize = 1_000;
-const MAX_WINDOW_STEPS: u64 = 2_000_000;
 
 /// Maximum numbers of choices and of transactions that are shown of a conflict.
 const MAX_SHOWN: [usize; 2] = [6, 24];
@@ -29,7 +24,7 @@ pub(super) fn find_order(
     level: Level,
     limits: &mut Limits<'_>,
 ) -> Found {
-    // What has failed, or what nobody has seen and has no answer, need not have happened.
+    // A transaction without an answer is left out, unless another one read what it wrote.
     let mut is_needed: Vec<bool> = operations.iter().map(|operation| operation.returned.is_some()).collect();
     for &(_, writer) in footprints.iter().flat_map(|footprint| &footprint.reads) {
         writer.into_iter().for_each(|writer| is_needed[writer as usize] = true);
@@ -38,7 +33,7 @@ pub(super) fn find_order(
         footprint.hint = [operation.invoked, operation.returned.unwrap_or(operation.invoked)];
         footprint.writes.retain(|_| is_needed);
     }
-    let (has_snapshots, stop) = (level == Level::SnapshotIsolation, limits.stop);
+    let has_snapshots = level == Level::SnapshotIsolation;
     let mut search = |footprints: &[Footprint], earlier: &[[usize; 2]], is_stricter: bool| {
         let most = MAX_STRICTER_STEPS[0] + MAX_STRICTER_STEPS[1] * operations.len() as u64;
         let steps = if is_stricter { most.min(limits.steps / 3) } else { limits.steps };
@@ -69,40 +64,22 @@ pub(super) fn find_order(
     }
     let in_sessions: Vec<[usize; 2]> =
         sessions.values().flat_map(|places| places.windows(2)).map(|pair| [pair[0], pair[1]]).collect();
-    search(&footprints, &in_sessions, true)
-        .or_else(|| local_conflict(&footprints, has_snapshots, stop).map(Found::Conflict))
-        .or_else(|| search(&footprints, &[], false))
-        .unwrap_or(Found::Unknown)
+    search(&footprints, &in_sessions, true).or_else(|| search(&footprints, &[], false)).unwrap_or(Found::Unknown)
 }
 
-/// A conflict among neighbours in a long history. Without their reads from others, they can only have more orders.
-fn local_conflict(footprints: &[Footprint], has_snapshots: bool, stop: Option<&AtomicBool>) -> Option<Conflict> {
-    let mut places: Vec<usize> = (0..footprints.len()).filter(|_| footprints.len() > 2 * WINDOW).collect();
-    places.sort_by_key(|&place| footprints[place].hint[1]);
-    (0..places.len()).step_by(WINDOW * 3 / 4).find_map(|start| {
-        let mut window = places[start..places.len().min(start + WINDOW)].to_vec();
-        window.sort_unstable();
-        let within = |&(key, writer): &(u32, Option<u32>)| match writer {
-            Some(writer) => window.binary_search(&(writer as usize)).ok().map(|near| (key, Some(near as u32))),
-            None => Some((key, None)),
-        };
-        let part = |&place: &usize| Footprint {
-            reads: footprints[place].reads.iter().filter_map(within).collect(),
-            ..footprints[place].clone()
-        };
-        let limits = Limits { steps: MAX_WINDOW_STEPS, stop, ..Limits::default() };
-        let parts: Vec<Footprint> = window.iter().map(part).collect();
-        let (Found::Conflict(Conflict { who, choices }), _) = serial_order::search(&parts, has_snapshots, &[], limits)
-        else {
-            return None;
-        };
-        let choices = choices.into_iter().map(|(key, pair)| (key, pair.map(|near| window[near]))).collect();
-        Some(Conflict { who: who.into_iter().map(|near| window[near]).collect(), choices })
-    })
+impl TransactionCheck {
+    /// Adds what the search for an order with this level has found. `keys` are those of the footprints.
+    pub(super) fn add(&mut self, found: Found, keys: &[&Value], level: Level) {
+        match found {
+            Found::Order(order) => (self.result.is_whole, self.order) = (true, Some(order)),
+            Found::Conflict(conflict) => self.result.anomalies.push(no_order(&conflict, keys, level)),
+            Found::Unknown => {}
+        }
+    }
 }
 
 /// The anomaly of transactions that have no order with this level.
-pub(super) fn no_order(conflict: &Conflict, keys: &[&Value], level: Level) -> Anomaly {
+fn no_order(conflict: &Conflict, keys: &[&Value], level: Level) -> Anomaly {
     let sentence = |&(key, [one, other]): &(u32, [usize; 2])| {
         format!("{} and {} both wrote {}", name(one), name(other), keys[key as usize])
     };
@@ -119,4 +96,23 @@ pub(super) fn no_order(conflict: &Conflict, keys: &[&Value], level: Level) -> An
     let about = "in whichever order the writes took effect, these transactions depend on each other in a cycle";
     let who = conflict.who.iter().copied().take(MAX_SHOWN[1]).collect();
     Anomaly { name, about, sentences, edges: Vec::new(), who }
+}
+
+/// Pairs of transactions of which the first had ended when the second began. Pairs that follow from others are left
+/// out.
+pub(super) fn order_of_time(operations: &[Operation]) -> Vec<[usize; 2]> {
+    let returned = |(place, operation): (usize, &Operation)| operation.returned.map(|at| (at, place));
+    let mut returns: Vec<(u64, usize)> = operations.iter().enumerate().filter_map(returned).collect();
+    returns.sort_unstable();
+    let (mut returns, mut last, mut pairs) = (returns.into_iter().peekable(), Vec::<(u64, usize)>::new(), Vec::new());
+    for (place, operation) in operations.iter().enumerate() {
+        while let Some(ended) = returns.next_if(|&(at, _)| at < operation.invoked) {
+            // What had ended when this one began comes before it, and so before all later ones.
+            let began = operations[ended.1].invoked;
+            last.retain(|&(at, _)| at > began);
+            last.push(ended);
+        }
+        pairs.extend(last.iter().map(|&(_, earlier)| [earlier, place]));
+    }
+    pairs
 }

@@ -7,10 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::anomaly::{Anomaly, anomaly_from_finding, name};
 use super::interpret::parse_steps;
-use super::level::{TransactionCheck, transactions};
-use super::list_append::{Anomaly, ListAppendResult, anomaly_from_finding, name, order_of_time};
-use super::ordering::{find_order, no_order};
+use super::level::{TransactionCheck, Transactions, transactions};
+use super::list_append::ListAppendResult;
+use super::ordering::{find_order, order_of_time};
 use super::{HistoryModel, Initial, Level, Operation};
 use crate::linearizability::Limits;
 use crate::linearizability::models::Micro;
@@ -295,13 +296,8 @@ pub fn register_transactions(
     transactions(HistoryModel::Registers, first, operations, level)
 }
 
-pub(super) fn check_registers(
-    initial: &Initial,
-    operations: &[Operation],
-    level: Level,
-    wants_order: bool,
-    limits: &mut Limits<'_>,
-) -> Result<TransactionCheck, ReadError> {
+pub(super) fn check_registers(all: &mut Transactions<'_>, level: Level) -> Result<TransactionCheck, ReadError> {
+    let Transactions { initial, operations, wants_order, .. } = *all;
     let steps: Vec<Steps> = operations.iter().map(parse_steps).collect::<Result<_, _>>()?;
     let mut anomalies = Anomalies::default();
     let accesses = Accesses::collect(initial, operations, level, &steps, &mut anomalies)?;
@@ -330,11 +326,7 @@ pub(super) fn check_registers(
     let is_whole = is_whole && analysis.is_whole || level == Level::ReadCommitted;
     let mut check = TransactionCheck::from(ListAppendResult { anomalies, is_whole, keys: keys.len(), appends, reads });
     if check.result.anomalies.is_empty() && level > Level::ReadCommitted && (wants_order || !is_whole) {
-        match accesses.order(&keys, limits) {
-            Found::Order(order) => (check.result.is_whole, check.order) = (true, Some(order)),
-            Found::Conflict(conflict) => check.result.anomalies.push(no_order(&conflict, &keys, level)),
-            Found::Unknown => {}
-        }
+        check.add(accesses.order(&keys, &mut all.limits), &keys, level);
     }
     Ok(check)
 }

@@ -76,9 +76,7 @@ pub(super) fn touches(model: HistoryModel, operations: &[Operation]) -> BTreeMap
         if !has_steps {
             add(by.key.as_ref(), effect(&by.f, &by.input, answer));
         } else if let Value::List(steps) = answer.unwrap_or(&by.input) {
-            for step in steps {
-                let Value::List(parts) = step else { continue };
-                let [Value::Keyword(f) | Value::Text(f), key, value] = parts.as_slice() else { continue };
+            for (f, key, value) in steps.iter().filter_map(Value::step) {
                 add(Some(key), effect(f, value, answer.map(|_| value)));
             }
         }

@@ -10,8 +10,8 @@ mod set_full;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Anomaly;
 use super::interpret::parse_steps;
-use super::list_append::Anomaly;
 use super::{Initial, Operation};
 use crate::linearizability::models::Micro;
 use crate::{ReadError, Value};

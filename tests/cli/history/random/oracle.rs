@@ -35,7 +35,7 @@ pub(super) enum Rule {
     RealTime,
     Sessions,
     Serial,
-    /// Each call runs in an earlier state, since which nobody has written its keys.
+    /// Each call runs in an earlier state, since which no other call has written its keys.
     Snapshots,
     /// Each read is of any earlier state.
     Committed,

@@ -171,7 +171,7 @@ impl Candidates {
         Self::of_lists([as_asked, shown.iter().map(|(value, _)| *value).collect()], false)
     }
 
-    /// The elements that all reads begin with, and that nobody has appended.
+    /// The elements that all reads begin with, and that no transaction has appended.
     fn of_list(touches: &[Touch<'_>]) -> Self {
         let mut reads = touches.iter().filter_map(Touch::seen).map(|(seen, _)| match seen {
             Value::List(elements) => elements.as_slice(),
