@@ -67,7 +67,7 @@ impl Files {
             Change::Rename { from, to, .. } => {
                 holds(from) || holds(to) || self.seen.names_of(file).any(|path| is_in(path, to))
             }
-            Change::Write { .. } | Change::SetLength { .. } | Change::Sync { .. } => false,
+            Change::Write { .. } | Change::SetLength { .. } | Change::Sync { .. } | Change::SyncAll => false,
         }
     }
 }
@@ -87,7 +87,11 @@ impl Durable for Files {
 
     fn apply(&mut self, change: Change) {
         self.seen.apply(&change);
-        let Change::Sync { file } = change else { return self.cached.push(change) };
+        let file = match change {
+            Change::Sync { file } => file,
+            Change::SyncAll => return self.cached.drain(..).for_each(|change| self.durable.apply(&change)),
+            _ => return self.cached.push(change),
+        };
         let names = match file {
             Some(file) => self.cached.iter().rposition(|change| self.is_about(change, file)).map_or(0, |last| last + 1),
             None => self.cached.len(),
@@ -104,7 +108,7 @@ impl Durable for Files {
     }
 
     fn flushes(change: &Change) -> bool {
-        matches!(change, Change::Sync { .. })
+        matches!(change, Change::Sync { .. } | Change::SyncAll)
     }
 
     fn lose_cache(&mut self, by_file: bool, keep: &mut dyn FnMut(u64) -> u64) {
@@ -180,6 +184,13 @@ mod tests {
         assert_eq!(left(None), (1, 0o644, 1, None));
         assert_eq!(left(Some(Change::Sync { file: Some(1) })), (2, 0o400, 3, None));
         assert_eq!(left(Some(Change::Sync { file: None })), (2, 0o400, 3, Some(2)));
+    }
+
+    #[test]
+    fn a_sync_of_everything_keeps_names_and_data() {
+        let changes = [create("/log", 1), Change::Write { file: 1, at: 0, data: [7].into(), time: 2 }];
+        let length = |sync| left_of(changes.iter().cloned().chain([sync])).length(1);
+        assert_eq!([length(Change::Sync { file: None }), length(Change::SyncAll)], [0, 1]);
     }
 
     #[test]

@@ -21,7 +21,7 @@ use std::fmt::{self, Debug};
 use libc::{EBADF, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, c_int};
 use seedstorm_base::ids::NodeId;
 
-pub use address::{Family, address_of};
+pub use address::{Family, Way, address_of, address6_of};
 pub use connection::Sent;
 use connection::{Connection, Ends};
 pub use segment::Segment;
@@ -130,17 +130,17 @@ impl Sockets {
     /// A message has arrived. `draw` draws a random number.
     pub fn receive(&mut self, from: NodeId, segment: Segment, draw: impl FnOnce() -> u64) {
         let link = match segment {
-            Segment::Datagram { ports, local, bytes } => return self.receive_datagram(from, ports, local, bytes),
-            Segment::Unreachable { ports, local } => return self.receive_unreachable(from, ports, local),
+            Segment::Datagram { ports, way, bytes } => return self.receive_datagram(from, ports, way, bytes),
+            Segment::Unreachable { ports, way } => return self.receive_unreachable(from, ports, way),
             _ => segment.link().expect("all others have one"),
         };
         let key = (link.connection, !link.is_back);
-        if let Segment::Open { link, ports: [there, here], local, progress } = segment
+        if let Segment::Open { link, ports: [there, here], way, progress } = segment
             && !self.connections.contains_key(&key)
         {
             // Never 0, which stands for an unknown token.
             let link = Link { token: draw() as u32 | 1, ..link.reverse() };
-            return self.receive_open(Ends { peer: from, ports: [here, there], local }, link, progress);
+            return self.receive_open(Ends { peer: from, ports: [here, there], way }, link, progress);
         }
         let Some(connection) = self.connections.get_mut(&key).filter(|connection| connection.owns(from, link)) else {
             if !matches!(segment, Segment::Reset { .. }) {
@@ -165,11 +165,11 @@ impl Sockets {
 
     /// The listener for a connection to this port. One at a certain address comes first; several with `SO_REUSEPORT`
     /// share the connections.
-    fn listener(&self, wanted: u16, local: Option<Family>, connection: u64) -> Option<c_int> {
+    fn listener(&self, wanted: u16, way: Way, connection: u64) -> Option<c_int> {
         let listens = |socket: &Socket| matches!(socket.kind, Kind::Listener { port, .. } if port == wanted);
         let fits = |is_certain: bool| {
             let fits =
-                move |socket: &Socket| socket.address.is_some() == is_certain && listens(socket) && socket.hears(local);
+                move |socket: &Socket| socket.address.is_some() == is_certain && listens(socket) && socket.hears(way);
             self.sockets.iter().filter(move |(_, socket)| fits(socket)).map(|(&fd, _)| fd)
         };
         [true, false].into_iter().find_map(|is_certain| {
@@ -179,7 +179,7 @@ impl Sockets {
     }
 
     fn receive_open(&mut self, ends: Ends, link: Link, progress: Progress) {
-        let fd = self.listener(ends.ports[0], ends.local, link.connection);
+        let fd = self.listener(ends.ports[0], ends.way, link.connection);
         let Some(socket) = fd.and_then(|fd| self.sockets.get(&fd)) else {
             return self.sent.push((ends.peer, Segment::Reset { link: Link { token: 0, ..link } }));
         };
@@ -194,8 +194,8 @@ impl Sockets {
 
     /// Offers an established connection to the service.
     fn offer(&mut self, key: Key) {
-        let Ends { ports: [port, _], local, .. } = self.connections[&key].ends;
-        let listener = self.listener(port, local, key.0).and_then(|fd| Some((fd, self.sockets.get_mut(&fd)?)));
+        let Ends { ports: [port, _], way, .. } = self.connections[&key].ends;
+        let listener = self.listener(port, way, key.0).and_then(|fd| Some((fd, self.sockets.get_mut(&fd)?)));
         if let Some((fd, Socket { kind: Kind::Listener { waiting, .. }, .. })) = listener {
             waiting.push_back(key);
             self.note_news(fd);

@@ -30,7 +30,8 @@ impl Tree {
         };
         match self.kind(file).ok_or(ENOENT)? {
             FileKind::Folder if rights != R_OK || has(libc::O_CREAT) => return Err(EISDIR),
-            FileKind::File | FileKind::Symlink(_) if has(libc::O_DIRECTORY) => return Err(ENOTDIR),
+            FileKind::File | FileKind::Symlink(_) | FileKind::Socket if has(libc::O_DIRECTORY) => return Err(ENOTDIR),
+            FileKind::Socket => return Err(libc::ENXIO),
             FileKind::Symlink(_) => return Err(ELOOP),
             FileKind::File | FileKind::Folder => self.allow(file, rights)?,
         }
@@ -43,6 +44,14 @@ impl Tree {
     /// The name is taken, or its folder cannot be written.
     pub fn make_folder(&self, at: &Found, mode: u32, time: FileTime) -> Result<Change, c_int> {
         self.create(at, FileKind::Folder, mode & 0o1777, time)
+    }
+
+    /// `bind` of a Unix socket.
+    ///
+    /// # Errors
+    /// The name is taken, or its folder cannot be written.
+    pub fn make_socket(&self, at: &Found, mode: u32, time: FileTime) -> Result<Change, c_int> {
+        self.create(at, FileKind::Socket, mode, time)
     }
 
     /// `symlink`. The target need not exist.

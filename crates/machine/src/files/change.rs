@@ -92,6 +92,8 @@ pub enum Change {
         /// The file; `None` stands for all names.
         file: Option<FileId>,
     },
+    /// Makes all earlier changes durable.
+    SyncAll,
 }
 
 impl Debug for Change {
@@ -100,6 +102,7 @@ impl Debug for Change {
             Self::Create { path, file, kind: FileKind::File, .. } => write!(f, "create {path} as file {file}"),
             Self::Create { path, kind: FileKind::Folder, .. } => write!(f, "create folder {path}"),
             Self::Create { path, kind: FileKind::Symlink(to), .. } => write!(f, "create {path} as a link to {to}"),
+            Self::Create { path, kind: FileKind::Socket, .. } => write!(f, "create socket {path}"),
             Self::Link { path, file, .. } => write!(f, "give file {file} the name {path}"),
             Self::Remove { path, .. } => write!(f, "remove {path}"),
             Self::Rename { from, to, .. } => write!(f, "rename {from} to {to}"),
@@ -111,6 +114,7 @@ impl Debug for Change {
             Self::SetLength { file, length, .. } => write!(f, "set the length of file {file} to {length}"),
             Self::Sync { file: Some(file) } => write!(f, "sync file {file}"),
             Self::Sync { file: None } => write!(f, "sync names"),
+            Self::SyncAll => write!(f, "sync everything"),
         }
     }
 }

@@ -42,6 +42,8 @@ pub enum FileKind {
     Folder,
     /// A symbolic link to this path.
     Symlink(String),
+    /// The name of a Unix socket.
+    Socket,
 }
 
 /// The times of a file.

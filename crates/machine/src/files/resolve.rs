@@ -118,7 +118,7 @@ impl Tree {
                     has_slash |= is_last && target.ends_with('/');
                     left.extend(names(target));
                 }
-                Some(FileKind::File) if needs_folder => return Err(ENOTDIR),
+                Some(FileKind::File | FileKind::Socket) if needs_folder => return Err(ENOTDIR),
                 None if !is_last && !is_mounted(&next) => return Err(ENOENT),
                 _ => here = next,
             }

@@ -122,6 +122,7 @@ impl Tree {
             FileKind::File => (0o100_000, names.count(), self.length(file)),
             FileKind::Folder => (0o040_000, names.map(of_folder).sum(), BLOCK),
             FileKind::Symlink(target) => (0o120_000, names.count(), target.len() as u64),
+            FileKind::Socket => (0o140_000, names.count(), 0),
         };
         Ok(Status { inode: inode_of(file), mode: format | mode, links: links as u64, length, times: *times })
     }
@@ -162,7 +163,7 @@ impl Tree {
                 self.data.entry(file).and_modify(|all| all.set_length(length));
                 self.modify(file, time);
             }
-            Change::Sync { .. } => {}
+            Change::Sync { .. } | Change::SyncAll => {}
         }
     }
 

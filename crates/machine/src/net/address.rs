@@ -1,12 +1,13 @@
-//! Addresses: node 0 is 10.0.0.1, node 1 is 10.0.0.2, and so on.
+//! Addresses: node 0 is 10.0.0.1 and `fd00::1`, node 1 is 10.0.0.2 and `fd00::2`, and so on.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use libc::{AF_INET, AF_INET6, c_int};
 use seedstorm_base::ids::NodeId;
 
-/// The address of the first node.
+/// The addresses of the first node.
 const FIRST: u32 = u32::from_be_bytes([10, 0, 0, 1]);
+const FIRST6: u128 = 0xfd00 << 112 | 1;
 
 /// The address of a port of a node.
 #[must_use]
@@ -14,19 +15,47 @@ pub fn address_of(node: NodeId, port: u16) -> SocketAddr {
     SocketAddr::new(IpAddr::V4(Ipv4Addr::from_bits(FIRST + node.0)), port)
 }
 
-/// The family of an address that leads back to its own node by the loopback interface.
-pub(super) fn local_family(ip: IpAddr) -> Option<Family> {
-    let ip = ip.to_canonical();
-    let family = if ip.is_ipv4() { Family::V4 } else { Family::V6 };
-    (ip.is_loopback() || ip.is_unspecified()).then_some(family)
+/// The address of version 6 of a node.
+#[must_use]
+pub fn address6_of(node: NodeId) -> Ipv6Addr {
+    Ipv6Addr::from_bits(FIRST6 + u128::from(node.0))
 }
 
-/// The address of a port of a node, as seen by the loopback interface of this family, or by the network.
-pub(super) fn address_by(local: Option<Family>, node: NodeId, port: u16) -> SocketAddr {
-    match local {
-        None => address_of(node, port),
-        Some(Family::V4) => (Ipv4Addr::LOCALHOST, port).into(),
-        Some(Family::V6) => (Ipv6Addr::LOCALHOST, port).into(),
+/// How a node is reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Way {
+    /// By the network, with IPv4.
+    Network,
+    /// By its own loopback interface.
+    Loopback(Family),
+    /// By the network, with IPv6.
+    Network6,
+}
+
+impl Way {
+    /// The way to an address.
+    pub(super) fn to(ip: IpAddr) -> Self {
+        let ip = ip.to_canonical();
+        match (ip.is_loopback() || ip.is_unspecified(), ip.is_ipv4()) {
+            (true, true) => Self::Loopback(Family::V4),
+            (true, false) => Self::Loopback(Family::V6),
+            (false, true) => Self::Network,
+            (false, false) => Self::Network6,
+        }
+    }
+
+    pub(super) fn is_of_version_6(self) -> bool {
+        matches!(self, Self::Loopback(Family::V6) | Self::Network6)
+    }
+
+    /// The address of a port of a node that is reached this way.
+    pub(super) fn address(self, node: NodeId, port: u16) -> SocketAddr {
+        match self {
+            Self::Network => address_of(node, port),
+            Self::Loopback(Family::V4) => (Ipv4Addr::LOCALHOST, port).into(),
+            Self::Loopback(Family::V6) => (Ipv6Addr::LOCALHOST, port).into(),
+            Self::Network6 => (address6_of(node), port).into(),
+        }
     }
 }
 
@@ -35,7 +64,7 @@ pub(super) fn node_at(ip: IpAddr, me: NodeId) -> Option<NodeId> {
     match ip.to_canonical() {
         ip if ip.is_loopback() || ip.is_unspecified() => Some(me),
         IpAddr::V4(ip) => ip.to_bits().checked_sub(FIRST).map(NodeId),
-        IpAddr::V6(_) => None,
+        IpAddr::V6(ip) => ip.to_bits().checked_sub(FIRST6)?.try_into().ok().map(NodeId),
     }
 }
 

@@ -9,7 +9,7 @@ use libc::{
 };
 use seedstorm_base::ids::NodeId;
 
-use super::address::{Family, address_by, local_family, node_at};
+use super::address::{Family, Way, node_at};
 use super::connection::{Connection, Ends};
 use super::options::{Name, Options};
 use super::socket::{Datagrams, Kind, Socket};
@@ -131,7 +131,7 @@ impl Sockets {
     /// The ports on which programs accept connections, and whether other nodes can reach each.
     pub fn listened(&self) -> impl Iterator<Item = (u16, bool)> {
         self.sockets.values().filter_map(|socket| match socket.kind {
-            Kind::Listener { port, .. } => Some((port, socket.hears(None))),
+            Kind::Listener { port, .. } => Some((port, socket.hears(Way::Network))),
             _ => None,
         })
     }
@@ -146,8 +146,8 @@ impl Sockets {
         let key = next.ok_or(Failure::Wait)?;
         self.sockets.insert(new, Socket::new(family, Kind::Stream(key), blocks, options));
         self.streams.insert(key, new);
-        let Ends { peer, ports: [_, port], local } = self.connections[&key].ends;
-        Ok(family.shown(address_by(local, peer, port)))
+        let Ends { peer, ports: [_, port], way } = self.connections[&key].ends;
+        Ok(family.shown(way.address(peer, port)))
     }
 
     /// Connects a socket. `drawn` is a number that no other connection has.
@@ -174,7 +174,7 @@ impl Sockets {
             Kind::Listener { .. } | Kind::Stream(_) => return Err(EISCONN.into()),
         };
         let port = port.unwrap_or_else(|| self.free_port(true));
-        let (key, ends) = ((drawn, false), Ends { peer: node, ports: [port, to.port()], local: local_family(to.ip()) });
+        let (key, ends) = ((drawn, false), Ends { peer: node, ports: [port, to.port()], way: Way::to(to.ip()) });
         self.connections.insert(key, Connection::open(ends, drawn, &tuning, self.now, &mut self.sent));
         self.streams.insert(key, fd);
         self.socket(fd)?.kind = Kind::Stream(key);
@@ -343,11 +343,11 @@ impl Sockets {
             Kind::Listener { port, .. } => return Ok(socket.bound_to(me, *port)),
             Kind::Stream(key) => {
                 let connection = self.connections.get(key).ok_or(ENOTCONN)?;
-                let Ends { peer, ports: [own, other], local } = connection.ends;
+                let Ends { peer, ports: [own, other], way } = connection.ends;
                 match of_peer {
                     true if !connection.has_peer() => return Err(ENOTCONN),
-                    true => address_by(local, peer, other),
-                    false => address_by(local, me, own),
+                    true => way.address(peer, other),
+                    false => way.address(me, own),
                 }
             }
         };

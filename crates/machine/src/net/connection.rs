@@ -4,7 +4,7 @@
 use libc::{ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE, ETIMEDOUT, c_int};
 use seedstorm_base::ids::NodeId;
 
-use super::address::Family;
+use super::address::Way;
 use super::incoming::Incoming;
 use super::keep_alive::{Due, KeepAlive, Rule};
 use super::outgoing::{Item, Outgoing, Overdue, stamp};
@@ -35,8 +35,8 @@ pub(super) struct Ends {
     pub(super) peer: NodeId,
     /// The port on this side, and the one on the other.
     pub(super) ports: [u16; 2],
-    /// The local address that it was opened to, if it does not leave its node.
-    pub(super) local: Option<Family>,
+    /// The way by which it was opened.
+    pub(super) way: Way,
 }
 
 #[derive(Clone, Debug)]
@@ -134,9 +134,9 @@ impl Connection {
 
     fn send(&mut self, number: u32, item: Item, now: u64, sent: &mut Sent) {
         let (link, progress) = (self.link, self.incoming.progress(stamp(now)));
-        let Ends { peer, ports, local } = self.ends;
+        let Ends { peer, ports, way } = self.ends;
         let segment = match item {
-            Item::Open => Segment::Open { link, ports, local, progress },
+            Item::Open => Segment::Open { link, ports, way, progress },
             Item::Data(bytes) => Segment::Data { link, number, progress, bytes },
             Item::End => Segment::End { link, number, progress },
         };

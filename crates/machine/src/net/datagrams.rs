@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, c_int};
 use seedstorm_base::ids::NodeId;
 
-use super::address::{Family, address_by, local_family, node_at};
+use super::address::{Way, node_at};
 use super::segment::{Bytes, Segment};
 use super::socket::{Datagrams, Kind};
 use super::{Answer, Failure, Sockets};
@@ -18,8 +18,8 @@ const DATAGRAMS_WAITING: usize = 256;
 impl Sockets {
     /// The socket for datagrams that have come from `source` to this port. One that is connected to the source comes
     /// first; others with `SO_REUSEPORT` share the sources.
-    fn receiver(&mut self, port: u16, source: SocketAddr, local: Option<Family>) -> Option<(c_int, &mut Datagrams)> {
-        let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(local));
+    fn receiver(&mut self, port: u16, source: SocketAddr, way: Way) -> Option<(c_int, &mut Datagrams)> {
+        let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(way));
         let fits = fits.filter_map(|(&fd, socket)| match &mut socket.kind {
             Kind::Datagrams(it) if it.port == Some(port) && it.peer.is_none_or(|peer| peer == source) => Some((fd, it)),
             _ => None,
@@ -30,16 +30,10 @@ impl Sockets {
         Some(fits.swap_remove(connected.or(sender.checked_rem(fits.len()))?))
     }
 
-    pub(super) fn receive_datagram(
-        &mut self,
-        from: NodeId,
-        [source, target]: [u16; 2],
-        local: Option<Family>,
-        bytes: Bytes,
-    ) {
-        let address = address_by(local, from, source);
-        let Some((fd, socket)) = self.receiver(target, address, local) else {
-            return self.sent.push((from, Segment::Unreachable { ports: [target, source], local }));
+    pub(super) fn receive_datagram(&mut self, from: NodeId, [source, target]: [u16; 2], way: Way, bytes: Bytes) {
+        let address = way.address(from, source);
+        let Some((fd, socket)) = self.receiver(target, address, way) else {
+            return self.sent.push((from, Segment::Unreachable { ports: [target, source], way }));
         };
         if socket.waiting.len() < DATAGRAMS_WAITING {
             socket.waiting.push_back((address, bytes));
@@ -49,9 +43,9 @@ impl Sockets {
 
     /// A datagram from this node has reached a port without a socket. As on Linux, only a socket that is connected to
     /// it gets an error.
-    pub(super) fn receive_unreachable(&mut self, from: NodeId, [there, here]: [u16; 2], local: Option<Family>) {
-        let address = address_by(local, from, there);
-        if let Some((fd, socket)) = self.receiver(here, address, local)
+    pub(super) fn receive_unreachable(&mut self, from: NodeId, [there, here]: [u16; 2], way: Way) {
+        let address = way.address(from, there);
+        if let Some((fd, socket)) = self.receiver(here, address, way)
             && socket.peer.is_some()
         {
             socket.error = Some(ECONNREFUSED);
@@ -68,7 +62,7 @@ impl Sockets {
 
     /// Says where datagrams go that are sent without an address.
     pub(super) fn connect_datagrams(&mut self, fd: c_int, to: SocketAddr, node: NodeId) -> Result<(), c_int> {
-        self.datagrams(fd)?.peer = Some(address_by(local_family(to.ip()), node, to.port()));
+        self.datagrams(fd)?.peer = Some(Way::to(to.ip()).address(node, to.port()));
         self.bind_datagrams(fd).map(|_| ())
     }
 
@@ -125,8 +119,8 @@ impl Sockets {
         }
         let port = self.bind_datagrams(fd)?;
         if let Some(node) = node {
-            let (ports, local) = ([port, to.port()], local_family(to.ip()));
-            self.sent.push((node, Segment::Datagram { ports, local, bytes: Bytes(from.into()) }));
+            let (ports, way) = ([port, to.port()], Way::to(to.ip()));
+            self.sent.push((node, Segment::Datagram { ports, way, bytes: Bytes(from.into()) }));
         }
         Ok(from.len())
     }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug};
 use std::rc::Rc;
 
-use super::address::Family;
+use super::address::Way;
 
 /// One direction of a connection. Both have the number that the side that opened it has drawn.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -74,8 +74,8 @@ pub enum Segment {
         link: Link,
         /// The port on this side, and the one on the other.
         ports: [u16; 2],
-        /// The local address that it was sent to, if it has not left its node.
-        local: Option<Family>,
+        /// The way by which it was sent.
+        way: Way,
         /// What the sender takes.
         progress: Progress,
     },
@@ -116,8 +116,8 @@ pub enum Segment {
     Datagram {
         /// The port on this side, and the one on the other.
         ports: [u16; 2],
-        /// The local address that it was sent to, if it has not left its node.
-        local: Option<Family>,
+        /// The way by which it was sent.
+        way: Way,
         /// The data.
         bytes: Bytes,
     },
@@ -126,7 +126,7 @@ pub enum Segment {
         /// The port on this side, and the one that has sent it.
         ports: [u16; 2],
         /// As in the datagram.
-        local: Option<Family>,
+        way: Way,
     },
 }
 
@@ -139,7 +139,7 @@ impl Segment {
     pub fn answer_for_dead(&self) -> Option<Self> {
         match *self {
             Self::Reset { .. } | Self::Unreachable { .. } => None,
-            Self::Datagram { ports: [from, to], local, .. } => Some(Self::Unreachable { ports: [to, from], local }),
+            Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
             _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
         }
     }

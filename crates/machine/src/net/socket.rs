@@ -7,7 +7,7 @@ use libc::{IPPROTO_IPV6, IPV6_V6ONLY, SO_REUSEPORT, SOL_SOCKET, c_int};
 use seedstorm_base::ids::NodeId;
 
 use super::Key;
-use super::address::{Family, address_by, local_family};
+use super::address::{Family, Way};
 use super::options::Options;
 use super::segment::Bytes;
 
@@ -68,15 +68,15 @@ impl Socket {
         }
     }
 
-    /// Whether it gets what comes by the loopback interface of this family, or by the network.
-    pub(super) fn hears(&self, local: Option<Family>) -> bool {
-        self.families(self.address)[usize::from(local == Some(Family::V6))]
-            && self.address.is_none_or(|address| local_family(address) == local)
+    /// Whether it gets what comes this way.
+    pub(super) fn hears(&self, way: Way) -> bool {
+        self.families(self.address)[usize::from(way.is_of_version_6())]
+            && self.address.is_none_or(|address| Way::to(address) == way)
     }
 
     /// Whether it can send to its own node, or to another. One on the loopback interface reaches no other.
     pub(super) fn reaches(&self, is_own: bool) -> bool {
-        is_own || self.address.and_then(local_family).is_none()
+        is_own || !matches!(self.address.map(Way::to), Some(Way::Loopback(_)))
     }
 
     /// Whether both cannot have the same port, if this one is bound to `address`.
@@ -92,7 +92,7 @@ impl Socket {
     pub(super) fn bound_to(&self, me: NodeId, port: u16) -> SocketAddr {
         match (&self.kind, self.address, self.family) {
             (_, Some(address), _) => (address, port).into(),
-            (Kind::Datagrams(Datagrams { peer: Some(peer), .. }), ..) => address_by(local_family(peer.ip()), me, port),
+            (Kind::Datagrams(Datagrams { peer: Some(peer), .. }), ..) => Way::to(peer.ip()).address(me, port),
             (.., Family::V4) => (Ipv4Addr::UNSPECIFIED, port).into(),
             (.., Family::V6) => (Ipv6Addr::UNSPECIFIED, port).into(),
         }

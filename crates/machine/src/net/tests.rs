@@ -295,7 +295,7 @@ fn late_copies_do_not_open_a_connection_again() {
     network.close(1);
     network.run(SECOND);
     let link = Link { connection: 7, token: 0, is_back: false };
-    let open = Segment::Open { link, ports: [32_768, 80], local: None, progress: Progress::default() };
+    let open = Segment::Open { link, ports: [32_768, 80], way: Way::Network, progress: Progress::default() };
     for segment in std::iter::once(open).chain(copies) {
         network.flying.push((network.now + 1, [0, 1], segment));
     }
