@@ -32,6 +32,9 @@ pub struct Files {
     pub seen: Tree,
 }
 
+/// The folder whose files are only in memory, whatever is synced.
+pub const IN_MEMORY: &str = "/dev/shm";
+
 /// Number of bytes that a disk writes at once.
 const SECTOR: u64 = 512;
 
@@ -140,6 +143,7 @@ impl Durable for Files {
                 }
             }
         }
+        self.durable.names.retain(|path, _| path == IN_MEMORY || !is_in(path, IN_MEMORY));
         self.durable.drop_nameless();
         self.seen = self.durable.clone();
     }
@@ -191,6 +195,11 @@ mod tests {
         let changes = [create("/log", 1), Change::Write { file: 1, at: 0, data: [7].into(), time: 2 }];
         let length = |sync| left_of(changes.iter().cloned().chain([sync])).length(1);
         assert_eq!([length(Change::Sync { file: None }), length(Change::SyncAll)], [0, 1]);
+    }
+
+    #[test]
+    fn shared_memory_does_not_outlast_a_power_failure() {
+        assert_eq!(after_power_failure([create("/dev/shm/a", 1), create("/b", 2), Change::SyncAll]), ["/b"]);
     }
 
     #[test]

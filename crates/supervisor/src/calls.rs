@@ -9,6 +9,7 @@ mod links;
 mod mapped;
 mod names;
 mod pairs;
+mod passing;
 mod paths;
 mod process;
 mod shared;
@@ -16,8 +17,11 @@ mod signals;
 mod sockets;
 mod status;
 mod time;
+mod timers;
 mod transfer;
+mod unix;
 mod waiting;
+mod watching;
 
 use libc::c_long;
 use syscalls::Sysno;
@@ -51,7 +55,6 @@ const REFUSED: &[c_long] = &[
     libc::SYS_epoll_pwait2,
     libc::SYS_pidfd_open,
     libc::SYS_pidfd_send_signal,
-    libc::SYS_timer_create,
     libc::SYS_landlock_create_ruleset,
     libc::SYS_perf_event_open,
     libc::SYS_pkey_alloc,
@@ -83,6 +86,8 @@ impl<W: World> Machine<W> {
             .or_else(|| self.call_path(thread, call))
             .or_else(|| self.call_name(thread, call))
             .or_else(|| self.call_status(thread, call))
+            .or_else(|| self.call_timer(thread, call))
+            .or_else(|| self.call_watching(thread, call))
             .or_else(|| self.call_info(thread, call))
             .or_else(|| self.call_limits(thread, call))
             .unwrap_or_else(|| Answer::Unknown(call.name()))

@@ -62,6 +62,9 @@ impl std::error::Error for StartError {}
 /// Where programs are looked for, as on a machine that has just been installed.
 const PLACES: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
+/// Hides `rdrand` and `rdseed` from OpenSSL and its descendants, which then ask the system.
+const NO_CHANCE: &str = "OPENSSL_ia32cap=~0x4000000000000000:~0x40000";
+
 impl Command {
     /// The file of the program.
     ///
@@ -121,7 +124,7 @@ impl Command {
         let text = |text: &str| CString::new(text).map_err(|_| StartError::ZeroByte);
         let args =
             std::iter::once(&self.program).chain(&self.args).map(|arg| text(arg)).collect::<Result<Vec<_>, _>>()?;
-        let always = ["PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/root", "LANG=C", "TZ=UTC"];
+        let always = ["PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/root", "LANG=C", "TZ=UTC", NO_CHANCE];
         let name = |variable: &str| variable.split('=').next().map(str::to_owned);
         let is_kept = |usual: &&str| self.env.iter().all(|own| name(own) != name(usual));
         let env = always.into_iter().filter(is_kept).chain(self.env.iter().map(String::as_str));

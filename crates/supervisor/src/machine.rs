@@ -8,6 +8,7 @@ mod inside;
 mod loading;
 mod objects;
 mod preempt;
+mod programs;
 mod real;
 mod run;
 mod snapshot;
@@ -16,8 +17,9 @@ mod thread;
 
 pub(crate) use exec::USER;
 
+pub use programs::Errand;
 pub use snapshot::Snapshot;
-pub(crate) use thread::{Alarm, Answer, Descriptor, Next, Process, Shared, State, Thread, Wait};
+pub(crate) use thread::{Alarm, Answer, Descriptor, Memory, Next, Process, Shared, State, Thread, Timer, View, Wait};
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -25,7 +27,7 @@ use std::fs::File;
 use std::rc::Rc;
 
 use libc::pid_t;
-use seedstorm_machine::files::{FileId, UMASK};
+use seedstorm_machine::files::FileId;
 
 use crate::board::Board;
 use crate::clock::Clock;
@@ -50,6 +52,7 @@ pub(crate) enum Event {
     Timeout { thread: usize, wait: u64 },
     Timer { object: usize, set: u64 },
     Alarm { process: usize, set: u64 },
+    Interval { process: usize, id: i32, set: u64 },
 }
 
 /// What the clocks of a machine show, in nanoseconds.
@@ -95,6 +98,8 @@ pub struct Machine<W: World> {
     pub(crate) contents: BTreeMap<FileId, File>,
     /// Those of them that programs can change through memory.
     pub(crate) mapped: BTreeSet<FileId>,
+    /// The objects of `inotify`.
+    pub(crate) watchers: Vec<usize>,
     next_memory: usize,
     /// System V shared memory, by its number from 1.
     pub(crate) shared: Vec<Shared>,
@@ -114,7 +119,7 @@ pub struct Machine<W: World> {
     /// After how many system calls of others they look again in any case.
     looks_after: u64,
     events: BinaryHeap<Reverse<(u64, u64, Event)>>,
-    scheduled: u64,
+    pub(crate) scheduled: u64,
     waits: u64,
     /// Since when some thread has always been ready.
     busy_since: Option<u64>,
@@ -169,7 +174,7 @@ impl<W: World> Machine<W> {
             objects: Vec::new(),
             contents: BTreeMap::new(),
             mapped: BTreeSet::new(),
-
+            watchers: Vec::new(),
             next_memory: 0,
             shared: Vec::new(),
             printed: 0,
@@ -191,38 +196,9 @@ impl<W: World> Machine<W> {
             unknown: None,
             seat: Some(seat),
         };
-        machine.add_first(real, program.to_string_lossy().into_owned());
+        let output = machine.add_object(Kind::Output);
+        machine.add_program((real, &program), [output; 2]);
         Ok(machine)
-    }
-
-    fn add_first(&mut self, real: pid_t, program: String) {
-        let (input, output) = (self.add_object(Kind::Nothing), self.add_object(Kind::Output));
-        let descriptor = |object| Descriptor { object, closes_on_exec: false };
-        self.tables.push(BTreeMap::from([(0, descriptor(input)), (1, descriptor(output)), (2, descriptor(output))]));
-        self.objects[input].users = 1;
-        self.objects[output].users = 2;
-        let id = self.new_id();
-        self.processes.push(Process {
-            real,
-            id,
-            parent: None,
-            memory: 0,
-            files: 0,
-            threads: Vec::new(),
-            handlers: [0; 65],
-            restarts: [false; 65],
-            senders: [0; 65],
-            limits: BTreeMap::new(),
-            patience: 0,
-            folder: "/root".to_owned(),
-            umask: UMASK,
-            program,
-            alarm: Alarm::default(),
-            ended: None,
-            is_reaped: false,
-        });
-        let thread = self.add_thread(real, id, 0);
-        self.begin_program(thread);
     }
 
     /// A number that stands for all that its programs have done: each system call, its time and its data.
@@ -362,6 +338,7 @@ impl<W: World> Machine<W> {
             }
             Event::Timer { object, set } => self.expire(object, set),
             Event::Alarm { process, set } => self.ring(process, set),
+            Event::Interval { process, id, set } => self.end_interval(process, id, set),
         }
     }
 
@@ -467,18 +444,6 @@ impl<W: World> Machine<W> {
     fn put_back(&mut self, index: usize, next: Next) {
         self.threads[index].state = State::Ready(next);
         self.ready.push(index);
-    }
-}
-
-impl<W: World> Machine<W> {
-    /// Ends all programs at once. Their sockets are closed.
-    pub fn kill(&mut self) {
-        let running: Vec<usize> =
-            (0..self.processes.len()).filter(|&process| self.processes[process].ended.is_none()).collect();
-        for process in running {
-            guest::kill(self.processes[process].real);
-            self.end_process(process, libc::SIGKILL);
-        }
     }
 }
 

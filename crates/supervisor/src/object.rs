@@ -22,7 +22,7 @@ pub(crate) struct Watch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Channel {
     Pipe,
-    /// A pair of sockets of this type.
+    /// Unix sockets of this type.
     Sockets(i32),
 }
 
@@ -33,28 +33,116 @@ impl Channel {
     }
 }
 
-/// One end of a pipe or of a pair of sockets. What arrives is in `inbox`.
+/// A part of what has arrived: a message, or bytes of a stream.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Parcel {
+    pub(crate) length: usize,
+    /// The objects whose descriptors travel with it.
+    pub(crate) objects: Vec<usize>,
+    /// The name of the socket that has sent a message.
+    pub(crate) sender: Vec<u8>,
+}
+
+/// Who a Unix socket is.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Identity {
+    /// A path, or a zero byte and any others; empty if it has none.
+    pub(crate) name: Vec<u8>,
+    /// The id of the process that has connected it, or has let it listen.
+    pub(crate) process: u32,
+}
+
+/// One end of a pipe, or a Unix socket. What arrives is in `inbox`.
 #[derive(Clone, Debug)]
 pub(crate) struct Pipe {
     pub(crate) channel: Channel,
-    pub(crate) peer: usize,
+    /// `None` if it is a socket without a connection.
+    pub(crate) peer: Option<usize>,
     pub(crate) inbox: VecDeque<u8>,
-    /// The lengths of the messages in the inbox, if the channel has messages.
-    pub(crate) lengths: VecDeque<usize>,
+    pub(crate) parcels: VecDeque<Parcel>,
     pub(crate) can_write: bool,
     /// Whether nothing more will arrive.
     pub(crate) has_end: bool,
+    pub(crate) own: Identity,
+    pub(crate) other: Identity,
+    /// Whether it has come from a listener, whose name it shows.
+    pub(crate) is_accepted: bool,
+    /// What stands for its name on the disk.
+    pub(crate) file: Option<FileId>,
+    /// If it listens: the connections that wait, and how many may.
+    pub(crate) backlog: Option<(VecDeque<usize>, usize)>,
+    /// For how long reading and writing may wait; 0 stands for ever.
+    pub(crate) timeouts: [u64; 2],
 }
 
 impl Pipe {
-    /// How many bytes can be read at once.
+    pub(crate) fn new(channel: Channel, peer: Option<usize>) -> Self {
+        Self {
+            channel,
+            peer,
+            inbox: VecDeque::new(),
+            parcels: VecDeque::new(),
+            can_write: true,
+            has_end: false,
+            own: Identity::default(),
+            other: Identity::default(),
+            is_accepted: false,
+            file: None,
+            backlog: None,
+            timeouts: [0; 2],
+        }
+    }
+
+    /// How many bytes there are to read.
     pub(crate) fn unread(&self) -> usize {
-        self.lengths.front().copied().unwrap_or(self.inbox.len())
+        self.parcels.front().filter(|_| self.channel.has_messages()).map_or(self.inbox.len(), |next| next.length)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.inbox.is_empty() && self.lengths.is_empty()
+        self.parcels.is_empty()
     }
+
+    pub(crate) fn push(&mut self, bytes: &[u8], parcel: Parcel) {
+        self.inbox.extend(bytes);
+        match self.parcels.back_mut() {
+            Some(last) if !self.channel.has_messages() && last.objects.is_empty() && parcel.objects.is_empty() => {
+                last.length += bytes.len();
+            }
+            _ => self.parcels.push_back(Parcel { length: bytes.len(), ..parcel }),
+        }
+    }
+
+    /// What a read gets. As on Linux, it ends behind bytes that have come with descriptors. What does not fit of a
+    /// message is lost, unless the program only looks.
+    pub(crate) fn take(&mut self, most: usize, peeks: bool) -> (Vec<u8>, Parcel) {
+        let (mut length, mut last, mut count) = (0, Parcel::default(), 0);
+        let has_messages = self.channel.has_messages();
+        for parcel in &self.parcels {
+            (length, last, count) = (length + parcel.length, parcel.clone(), count + 1);
+            if has_messages || length >= most || !parcel.objects.is_empty() {
+                break;
+            }
+        }
+        let bytes: Vec<u8> = self.inbox.iter().take(length.min(most)).copied().collect();
+        if !peeks {
+            let left = if has_messages { 0 } else { length - bytes.len() };
+            self.inbox.drain(..length - left);
+            self.parcels.drain(..count);
+            if left > 0 {
+                self.parcels.push_front(Parcel { length: left, ..Parcel::default() });
+            }
+        }
+        (bytes, last)
+    }
+}
+
+/// What `inotify` watches, and the events that were not read.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Watcher {
+    /// By their numbers: a file, or the path of one that is not on the disk, and the events that are asked for.
+    pub(crate) watches: BTreeMap<i32, (Result<FileId, String>, u32)>,
+    pub(crate) latest: i32,
+    pub(crate) events: VecDeque<Vec<u8>>,
 }
 
 /// An open file of the machine.
@@ -100,7 +188,7 @@ pub(crate) enum Kind {
     Socket,
     /// A socket that asks about the network, with the answers that wait.
     Links(VecDeque<Vec<u8>>),
-    Pipe(Pipe),
+    Pipe(Box<Pipe>),
     Epoll(BTreeMap<(i32, usize), Watch>),
     Counter {
         value: u64,
@@ -117,6 +205,7 @@ pub(crate) enum Kind {
         mask: u64,
         waiting: VecDeque<i32>,
     },
+    Watcher(Watcher),
     Closed,
 }
 

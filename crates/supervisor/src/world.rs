@@ -1,6 +1,7 @@
 //! What reaches the programs of a machine from outside.
 
-use seedstorm_machine::files::{Change, FileId, Tree};
+use seedstorm_base::ids::NodeId;
+use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::net::Sockets;
 
 /// Chance, network and disk of a machine. The machine asks nothing else, so equal answers give equal runs.
@@ -17,9 +18,8 @@ pub trait World {
     /// Changes its files.
     fn change(&mut self, change: Change);
 
-    /// Writes everything to the disk that concerns this file, or only names for `None`. Returns a number for
-    /// [`sync_result`](World::sync_result).
-    fn sync(&mut self, file: Option<FileId>) -> u64;
+    /// Begins a change that is a sync. Returns a number for [`sync_result`](World::sync_result).
+    fn sync(&mut self, sync: Change) -> u64;
 
     /// The result of a sync, as a number of `errno`: 0 if everything has reached the disk. `None` if it is not
     /// finished.
@@ -28,6 +28,11 @@ pub trait World {
     /// Whether the disk has no room for more data. If the answer is yes, programs are told so.
     fn is_full(&mut self) -> bool {
         false
+    }
+
+    /// The node that the machine is.
+    fn node(&self) -> NodeId {
+        NodeId(0)
     }
 
     /// The name of the machine.

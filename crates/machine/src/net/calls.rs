@@ -337,10 +337,8 @@ impl Sockets {
         let address = match &socket.kind {
             Kind::Datagrams(it) if of_peer => it.peer.ok_or(ENOTCONN)?,
             Kind::Idle(_) | Kind::Listener { .. } if of_peer => return Err(ENOTCONN),
-            Kind::Idle(port) | Kind::Datagrams(Datagrams { port, .. }) => {
-                return Ok(socket.bound_to(me, port.unwrap_or(0)));
-            }
-            Kind::Listener { port, .. } => return Ok(socket.bound_to(me, *port)),
+            Kind::Idle(port) | Kind::Datagrams(Datagrams { port, .. }) => socket.bound_to(me, port.unwrap_or(0)),
+            Kind::Listener { port, .. } => socket.bound_to(me, *port),
             Kind::Stream(key) => {
                 let connection = self.connections.get(key).ok_or(ENOTCONN)?;
                 let Ends { peer, ports: [own, other], way } = connection.ends;

@@ -55,9 +55,9 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
             libc::SO_REUSEADDR | libc::SO_REUSEPORT | libc::SO_KEEPALIVE | libc::SO_BROADCAST | libc::SO_OOBINLINE,
         )
         | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK)
-        | (IPPROTO_IPV6, libc::IPV6_V6ONLY)
+        | (IPPROTO_IPV6, libc::IPV6_V6ONLY | libc::IPV6_RECVERR | libc::IPV6_RECVPKTINFO)
         // What `IP_PKTINFO` adds to each message may be absent.
-        | (IPPROTO_IP, libc::IP_RECVERR | libc::IP_PKTINFO) => (Flag, 0),
+        | (IPPROTO_IP, libc::IP_RECVERR | libc::IP_PKTINFO | libc::IP_FREEBIND) => (Flag, 0),
         (IPPROTO_TCP, libc::TCP_QUICKACK) => (Flag, 1),
         (IPPROTO_TCP, libc::TCP_KEEPIDLE) => (Number(1, 32_767), 7_200),
         (IPPROTO_TCP, libc::TCP_KEEPINTVL) => (Number(1, 32_767), 75),
@@ -68,8 +68,11 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
         (IPPROTO_TCP, libc::TCP_MAXSEG) => (Number(88, 32_767), 536),
         (IPPROTO_IP, libc::IP_TTL) => (Number(1, 255), 64),
         (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => (Number(0, 255), 64),
-        (IPPROTO_IP, libc::IP_TOS) => (Number(0, 255), 0),
-        (IPPROTO_IP, libc::IP_MTU_DISCOVER) => (Number(0, 5), 1),
+        (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => (Number(0, 255), 0),
+        (IPPROTO_IP, libc::IP_MTU_DISCOVER) | (IPPROTO_IPV6, libc::IPV6_MTU_DISCOVER) => (Number(0, 5), 1),
+        // Java sets them on each socket for datagrams.
+        (IPPROTO_IP, libc::IP_MULTICAST_ALL) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_ALL) => (Flag, 1),
+        (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS) => (Number(0, 255), 1),
         _ => return None,
     })
 }

@@ -89,6 +89,8 @@ impl<W: World> Machine<W> {
             }
             libc::SYS_fcntl => self.control(thread, call),
             libc::SYS_mmap => self.map(thread, call),
+            libc::SYS_sync | libc::SYS_syncfs => self.sync_all(thread),
+            libc::SYS_memfd_create => self.make_nameless(thread, b),
             libc::SYS_msync => self.sync_mapped(thread, call),
             _ => return self.call_open(thread, call),
         })
@@ -265,6 +267,7 @@ impl<W: World> Machine<W> {
             libc::FIONREAD => {
                 let count = match &self.objects[object].kind {
                     Kind::Pipe(pipe) => pipe.unread() as u32,
+                    Kind::Watcher(watcher) => watcher.events.iter().map(Vec::len).sum::<usize>() as u32,
                     Kind::Socket => self.world.sockets().unread(socket_of(object)) as u32,
                     _ => return failure(libc::ENOTTY),
                 };

@@ -65,6 +65,7 @@ impl<W: World> Machine<W> {
             _ => Ok(()),
         };
         written.expect("there is memory for the file");
+        self.announce(&change);
         self.world.change(change);
     }
 
@@ -149,7 +150,14 @@ impl<W: World> Machine<W> {
 
     /// The same by its number, or for all names.
     pub(super) fn sync_file(&mut self, thread: usize, file: Option<FileId>) -> Answer {
-        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(file));
+        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(Change::Sync { file }));
+        self.await_sync(thread)
+    }
+
+    /// `sync` and `syncfs`.
+    pub(super) fn sync_all(&mut self, thread: usize) -> Answer {
+        self.note_all_writes();
+        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(Change::SyncAll));
         self.await_sync(thread)
     }
 

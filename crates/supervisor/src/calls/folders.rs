@@ -41,6 +41,7 @@ impl<W: World> Machine<W> {
             let kind = match tree.kind(file) {
                 Some(FileKind::Folder) => libc::DT_DIR,
                 Some(FileKind::Symlink(_)) => libc::DT_LNK,
+                Some(FileKind::Socket) => libc::DT_SOCK,
                 _ => libc::DT_REG,
             };
             entries.insert(name.to_owned(), kind);

@@ -6,7 +6,7 @@ use crate::guest;
 use crate::machine::{Answer, Machine, USER};
 use crate::world::World;
 
-const MEMORY: u64 = 8 << 30;
+pub(super) const MEMORY: u64 = 8 << 30;
 const NO_LIMIT: u64 = u64::MAX;
 
 /// The limit of a resource.
@@ -47,12 +47,15 @@ const TEXTS: &[(&str, &str)] = &[
 /// Places that programs look at, and where nothing is.
 const ABSENT: &[&str] = &[
     "/proc/cgroups",
-    "/proc/net/if_inet6",
     "/proc/net/ipv6_route",
     "/proc/self/coredump_filter",
     "/proc/self/oom_score_adj",
     "/proc/sys/crypto",
     "/proc/version_signature",
+    "/proc/pressure",
+    "/sys/block",
+    "/sys/dev/block",
+    "/sys/kernel/mm/hugepages",
     "/sys/fs/cgroup",
     "/sys/devices/system/cpu/cpu",
     "/sys/devices/system/node",
@@ -92,13 +95,18 @@ impl<W: World> Machine<W> {
             return Some(Told::Text(text.into_bytes()));
         }
         if path == "/etc/hosts" {
-            return Some(Told::Text(format!("127.0.0.1 localhost\n{}", self.world.hosts()).into_bytes()));
+            return Some(Told::Text(
+                format!("127.0.0.1 localhost\n::1 ip6-localhost\n{}", self.world.hosts()).into_bytes(),
+            ));
         }
         if path == "/etc/hostname" {
             return Some(Told::Text(format!("{}\n", self.world.name()).into_bytes()));
         }
         if !path.starts_with("/proc") && !path.starts_with("/sys") {
             return None;
+        }
+        if path == "/proc/net/if_inet6" {
+            return Some(Told::Text(super::links::addresses6(self.world.node()).into_bytes()));
         }
         if path == "/proc/uptime" {
             return Some(Told::Text(format!("{}.00 0.00\n", self.boot() / SECOND).into_bytes()));
@@ -107,6 +115,15 @@ impl<W: World> Machine<W> {
             let name = process.name();
             let (before, after) = ("0 ".repeat(18), "0 ".repeat(28));
             let text = format!("{} ({name}) S 1 {before}100000000 2000 {after}\n", process.id);
+            return Some(Told::Text(text.into_bytes()));
+        }
+        if path == "/proc/self/status" {
+            let (name, id, threads) = (process.name(), process.id, process.threads.len());
+            let (owner, processors) = (format!("\t{USER}").repeat(4), u64::MAX >> (64 - self.world.processors()));
+            let text = format!(
+                "Name:\t{name}\nTgid:\t{id}\nPid:\t{id}\nTracerPid:\t0\nUid:{owner}\nGid:{owner}\nVmSize:\t100000 kB\n\
+                 VmRSS:\t8000 kB\nThreads:\t{threads}\nCpus_allowed:\t{processors:x}\nMems_allowed:\t1\n"
+            );
             return Some(Told::Text(text.into_bytes()));
         }
         if path == "/proc/self/maps" {

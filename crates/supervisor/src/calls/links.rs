@@ -1,10 +1,11 @@
 //! What the machine tells about its network, by the protocol `netlink`: its own interface, and the one to itself.
 
 use std::collections::VecDeque;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 
 use libc::c_int;
-use seedstorm_machine::net::address_of;
+use seedstorm_base::ids::NodeId;
+use seedstorm_machine::net::{address_of, address6_of};
 
 use super::{Call, DONE, failure};
 use crate::bytes::{half, word};
@@ -45,15 +46,19 @@ struct Interface {
     name: &'static [u8],
     address: [u8; 4],
     prefix: u8,
+    /// The same of version 6.
+    address6: (Ipv6Addr, u8),
     is_own: bool,
 }
 
 impl Interface {
     /// All of a machine.
-    fn all(own: [u8; 4]) -> [Self; 2] {
+    fn all(node: NodeId) -> [Self; 2] {
+        let IpAddr::V4(own) = address_of(node, 0).ip() else { unreachable!("it is the address of version 4") };
+        let [near, far] = [(Ipv6Addr::LOCALHOST, 128), (address6_of(node), 64)];
         [
-            Self { index: 1, name: b"lo\0", address: [127, 0, 0, 1], prefix: 8, is_own: true },
-            Self { index: 2, name: b"eth0\0", address: own, prefix: 8, is_own: false },
+            Self { index: 1, name: b"lo\0", address: [127, 0, 0, 1], prefix: 8, address6: near, is_own: true },
+            Self { index: 2, name: b"eth0\0", address: own.octets(), prefix: 8, address6: far, is_own: false },
         ]
     }
 
@@ -112,15 +117,30 @@ impl Interface {
         })
     }
 
-    fn address(&self) -> Vec<u8> {
+    /// Its address of this family.
+    fn address(&self, family: c_int) -> Vec<u8> {
         let scope = if self.is_own { libc::RT_SCOPE_HOST } else { libc::RT_SCOPE_UNIVERSE };
-        let mut bytes = vec![libc::AF_INET as u8, self.prefix, libc::IFA_F_PERMANENT as u8, scope];
+        let prefix = if family == libc::AF_INET { self.prefix } else { self.address6.1 };
+        let mut bytes = vec![family as u8, prefix, libc::IFA_F_PERMANENT as u8, scope];
         bytes.extend(u32::from(self.index).to_le_bytes());
-        bytes.extend(attribute(libc::IFA_ADDRESS, &self.address));
-        bytes.extend(attribute(libc::IFA_LOCAL, &self.address));
-        bytes.extend(attribute(libc::IFA_LABEL, self.name));
+        if family == libc::AF_INET {
+            bytes.extend(attribute(libc::IFA_ADDRESS, &self.address));
+            bytes.extend(attribute(libc::IFA_LOCAL, &self.address));
+            bytes.extend(attribute(libc::IFA_LABEL, self.name));
+        } else {
+            bytes.extend(attribute(libc::IFA_ADDRESS, &self.address6.0.octets()));
+        }
         bytes
     }
+}
+
+/// The addresses of version 6 of a node, as `/proc/net/if_inet6` has them.
+pub(super) fn addresses6(node: NodeId) -> String {
+    let line = |Interface { index, name, address6: (address, prefix), is_own, .. }| {
+        let (name, scope) = (name[..name.len() - 1].escape_ascii().to_string(), u8::from(is_own) << 4);
+        format!("{:032x} {index:02x} {prefix:02x} {scope:02x} 80 {name:>8}\n", address.to_bits())
+    };
+    Interface::all(node).map(line).concat()
 }
 
 impl<W: World> Machine<W> {
@@ -133,11 +153,8 @@ impl<W: World> Machine<W> {
         Answer::Return(self.open_object(thread, object, flags))
     }
 
-    fn interfaces(&mut self) -> [Interface; 2] {
-        match address_of(self.world.sockets().me(), 0).ip() {
-            IpAddr::V4(own) => Interface::all(own.octets()),
-            IpAddr::V6(_) => unreachable!("nodes have addresses of version 4"),
-        }
+    fn interfaces(&self) -> [Interface; 2] {
+        Interface::all(self.world.node())
     }
 
     /// Answers a question of `ioctl` about interfaces: for one, its name comes first, then there is room for the
@@ -199,7 +216,13 @@ impl<W: World> Machine<W> {
         let interfaces = self.interfaces();
         let told = match kind {
             libc::RTM_GETLINK => interfaces.map(|it| message(libc::RTM_NEWLINK, sequence, &it.link())).concat(),
-            libc::RTM_GETADDR => interfaces.map(|it| message(libc::RTM_NEWADDR, sequence, &it.address())).concat(),
+            libc::RTM_GETADDR => {
+                let asked = request.get(HEADER).map_or(libc::AF_UNSPEC, |&family| family.into());
+                let families =
+                    [libc::AF_INET, libc::AF_INET6].into_iter().filter(|&it| [libc::AF_UNSPEC, it].contains(&asked));
+                let addresses = families.flat_map(|family| interfaces.iter().map(move |it| it.address(family)));
+                addresses.flat_map(|address| message(libc::RTM_NEWADDR, sequence, &address)).collect()
+            }
             libc::RTM_GETROUTE => message(libc::RTM_NEWROUTE, sequence, &interfaces[1].route()),
             _ => return None,
         };
@@ -210,9 +233,7 @@ impl<W: World> Machine<W> {
     pub(super) fn store_link_address(&self, thread: usize, to: u64, length: u64, is_system: bool) {
         let port = if is_system { 0 } else { PORT };
         let bytes = [libc::AF_NETLINK as u32, port, 0].map(u32::to_le_bytes).concat();
-        let room = half(&self.load(thread, length, 4), 0) as usize;
-        self.store(thread, to, &bytes[..room.min(bytes.len())]);
-        self.store(thread, length, &(bytes.len() as u32).to_le_bytes());
+        self.store_name(thread, [to, length], &bytes);
     }
 
     pub(super) fn call_link_socket(&mut self, thread: usize, call: Call) -> Answer {

@@ -8,11 +8,11 @@
 use std::fs::File;
 use std::os::unix::fs::{FileExt, MetadataExt};
 
-use seedstorm_machine::files::{Change, FileId, LARGEST};
+use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, LARGEST};
 
 use super::{Call, DONE, failure};
 use crate::guest;
-use crate::machine::{Answer, Machine};
+use crate::machine::{Answer, Machine, Memory, View};
 use crate::object::Kind;
 use crate::pages::PAGE;
 use crate::world::World;
@@ -20,13 +20,35 @@ use crate::world::World;
 impl<W: World> Machine<W> {
     /// `mmap`. Only shared memory in which the program may write comes here.
     pub(super) fn map(&mut self, thread: usize, call: Call) -> Answer {
-        if let Some(Kind::File(open)) = self.object(thread, call.args[4]).map(|object| &self.objects[object].kind) {
-            if !(open.reads && open.writes) {
-                return failure(libc::EACCES);
-            }
-            self.mapped.insert(open.file);
+        let Some(Kind::File(open)) = self.object(thread, call.args[4]).map(|object| &self.objects[object].kind) else {
+            return Answer::Real;
+        };
+        if !(open.reads && open.writes) {
+            return failure(libc::EACCES);
         }
-        Answer::Real
+        let file = open.file;
+        self.mapped.insert(file);
+        self.map_shared(thread, Memory::File(file), call.args)
+    }
+
+    /// Lets the real kernel map memory, and remembers where.
+    pub(super) fn map_shared(&mut self, thread: usize, memory: Memory, args: [u64; 6]) -> Answer {
+        let result = self.real_call(thread, libc::SYS_mmap, args);
+        if let Ok(start) = u64::try_from(result) {
+            let (views, addresses) = (&mut self.processes[self.threads[thread].process].views, start..start + args[1]);
+            views.retain(|view| view.addresses.start < start || view.addresses.end > addresses.end);
+            views.push(View { addresses, memory, offset: args[5] });
+        }
+        Answer::Return(result)
+    }
+
+    /// `memfd_create`: a file that has no name.
+    pub(super) fn make_nameless(&mut self, thread: usize, flags: u64) -> Answer {
+        let (path, file, time) = (format!("{IN_MEMORY}/memfd:"), self.world.files().new_file(), self.file_time());
+        self.world.change(Change::Create { path: path.clone(), file, kind: FileKind::File, mode: 0o777, time });
+        self.world.change(Change::Remove { path: path.clone(), time });
+        let closes = if flags as u32 & libc::MFD_CLOEXEC == 0 { 0 } else { libc::O_CLOEXEC };
+        self.open_file(thread, &path, file, libc::O_RDWR | closes)
     }
 
     /// `msync`. It syncs the whole file.

@@ -37,7 +37,10 @@ impl<W: World> Machine<W> {
 
     /// A name on the disk that nothing has.
     fn new_name(&self, thread: usize, path: PathAt) -> Result<Found, i32> {
-        let found = self.find(thread, path, Last::Name)?;
+        self.as_new(thread, self.find(thread, path, Last::Name)?)
+    }
+
+    pub(super) fn as_new(&self, thread: usize, found: Found) -> Result<Found, i32> {
         match self.place(thread, &found) {
             Place::Free if self.has_parent(thread, &found) => Ok(found),
             Place::Free => Err(libc::ENOENT),

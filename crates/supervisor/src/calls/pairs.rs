@@ -1,33 +1,41 @@
-//! Pipes, and pairs of sockets: two ends on one machine.
-
-use std::collections::VecDeque;
+//! Pipes, and Unix sockets that are connected: two ends on one machine.
 
 use super::transfer::Moved;
 use super::{Call, DONE, failure};
 use crate::machine::{Answer, Machine};
-use crate::object::{Channel, Kind, PIPE, Pipe, WHOLE};
+use crate::object::{Channel, Kind, PIPE, Parcel, Pipe, WHOLE};
 use crate::world::World;
+
+/// The channel of Unix sockets with this type and these flags.
+pub(super) fn channel_of(flags: i32) -> Option<Channel> {
+    let kind = flags & 0xf;
+    [libc::SOCK_STREAM, libc::SOCK_DGRAM, libc::SOCK_SEQPACKET].contains(&kind).then_some(Channel::Sockets(kind))
+}
 
 impl<W: World> Machine<W> {
     /// `socketpair`.
     pub(super) fn open_sockets(&mut self, thread: usize, call: Call) -> Answer {
         let [family, flags, _, to, ..] = call.args;
-        match flags as i32 & 0xf {
+        match channel_of(flags as i32) {
             _ if family as i32 != libc::AF_UNIX => failure(libc::EOPNOTSUPP),
-            kind @ (libc::SOCK_STREAM | libc::SOCK_DGRAM | libc::SOCK_SEQPACKET) => {
-                self.open_pair(thread, Channel::Sockets(kind), to, flags as i32)
-            }
-            _ => failure(libc::ESOCKTNOSUPPORT),
+            Some(channel) => self.open_pair(thread, channel, to, flags as i32),
+            None => failure(libc::ESOCKTNOSUPPORT),
         }
+    }
+
+    /// Makes two ends for the process with this id. Of a pipe, the first one reads.
+    pub(crate) fn add_pair(&mut self, channel: Channel, process: u32) -> [usize; 2] {
+        let first = self.objects.len();
+        [(channel != Channel::Pipe, first + 1), (true, first)].map(|(can_write, peer)| {
+            let mut pipe = Pipe { can_write, ..Pipe::new(channel, Some(peer)) };
+            pipe.other.process = process;
+            self.add_object(Kind::Pipe(Box::new(pipe)))
+        })
     }
 
     /// Makes two ends, and stores their descriptors.
     pub(super) fn open_pair(&mut self, thread: usize, channel: Channel, to: u64, flags: i32) -> Answer {
-        let ends = [self.objects.len(), self.objects.len() + 1];
-        for (can_write, peer) in [(channel != Channel::Pipe, ends[1]), (true, ends[0])] {
-            let (inbox, lengths) = (VecDeque::new(), VecDeque::new());
-            self.add_object(Kind::Pipe(Pipe { channel, peer, inbox, lengths, can_write, has_end: false }));
-        }
+        let ends = self.add_pair(channel, self.processes[self.threads[thread].process].id);
         for (index, object) in ends.into_iter().enumerate() {
             let fd = self.open_object(thread, object, flags);
             if fd < 0 {
@@ -38,30 +46,47 @@ impl<W: World> Machine<W> {
         DONE
     }
 
-    /// Reads from an end. What does not fit of a message is lost, unless the program only looks.
-    pub(super) fn take_from_pair(&mut self, object: usize, most: usize, peeks: bool) -> Moved {
-        let Kind::Pipe(pipe) = &mut self.objects[object].kind else { return Moved::Error(libc::EBADF) };
-        if pipe.channel == Channel::Pipe && pipe.can_write {
-            return Moved::Error(libc::EBADF);
+    /// The end that an object is.
+    pub(crate) fn end(&mut self, object: usize) -> Option<&mut Pipe> {
+        match &mut self.objects[object].kind {
+            Kind::Pipe(pipe) => Some(pipe),
+            _ => None,
         }
-        if pipe.is_empty() {
-            return if pipe.has_end { Moved::Bytes(Vec::new()) } else { Moved::Wait };
-        }
-        let bytes: Vec<u8> = pipe.inbox.iter().take(most.min(pipe.unread())).copied().collect();
-        if !peeks {
-            pipe.inbox.drain(..pipe.lengths.pop_front().unwrap_or(bytes.len()));
-            let peer = pipe.peer;
-            self.changed(peer);
-        }
-        Moved::Bytes(bytes)
     }
 
-    pub(super) fn put_into_pair(&mut self, object: usize, bytes: &[u8]) -> Moved {
-        let Kind::Pipe(Pipe { channel, peer, can_write: true, .. }) = self.objects[object].kind else {
-            return Moved::Error(libc::EBADF);
-        };
-        let other = match &mut self.objects[peer].kind {
-            Kind::Pipe(other) if !other.has_end => other,
+    /// Reads from an end. The caller gives back the objects that have come along.
+    pub(super) fn take_from_pair(&mut self, object: usize, most: usize, peeks: bool) -> (Moved, Parcel) {
+        let without = |moved| (moved, Parcel::default());
+        let Some(pipe) = self.end(object) else { return without(Moved::Error(libc::EBADF)) };
+        let has_datagrams = pipe.channel == Channel::Sockets(libc::SOCK_DGRAM);
+        match pipe.channel {
+            Channel::Pipe if pipe.can_write => return without(Moved::Error(libc::EBADF)),
+            Channel::Sockets(libc::SOCK_STREAM) if pipe.peer.is_none() => return without(Moved::Error(libc::EINVAL)),
+            _ if pipe.peer.is_none() && !has_datagrams => return without(Moved::Error(libc::ENOTCONN)),
+            _ if pipe.is_empty() => return without(if pipe.has_end { Moved::Bytes(Vec::new()) } else { Moved::Wait }),
+            _ => {}
+        }
+        let (peer, (bytes, parcel)) = (pipe.peer, pipe.take(most, peeks));
+        match peer {
+            _ if peeks => parcel.objects.iter().for_each(|&object| self.objects[object].users += 1),
+            Some(peer) => self.changed(peer),
+            None => self.wake_for_files(),
+        }
+        (Moved::Bytes(bytes), parcel)
+    }
+
+    /// Writes to an end, or sends a datagram to another socket. These objects travel along.
+    pub(super) fn put_into_pair(
+        &mut self,
+        (object, to): (usize, Option<usize>),
+        bytes: &[u8],
+        objects: Vec<usize>,
+    ) -> Moved {
+        let Some(pipe) = self.end(object).filter(|pipe| pipe.can_write) else { return Moved::Error(libc::EBADF) };
+        let (channel, sender) = (pipe.channel, pipe.own.name.clone());
+        let Some(peer) = to.or(pipe.peer) else { return Moved::Error(libc::ENOTCONN) };
+        let other = match self.end(peer) {
+            Some(other) if !other.has_end => other,
             _ if channel == Channel::Sockets(libc::SOCK_DGRAM) => return Moved::Error(libc::ECONNREFUSED),
             _ => return Moved::Error(libc::EPIPE),
         };
@@ -70,53 +95,28 @@ impl<W: World> Machine<W> {
         if count < bytes.len().min(WHOLE) {
             return Moved::Wait;
         }
-        other.inbox.extend(&bytes[..count]);
-        other.lengths.extend(channel.has_messages().then_some(count));
+        if count > 0 || channel.has_messages() {
+            other.push(&bytes[..count], Parcel { length: count, objects: objects.clone(), sender });
+            objects.into_iter().for_each(|object| self.objects[object].users += 1);
+        }
         self.changed(peer);
         Moved::Count(count)
     }
 
-    /// Calls for sockets, about an end of a pair of this type.
-    pub(super) fn call_pair(&mut self, thread: usize, (object, kind): (usize, i32), call: Call) -> Answer {
-        let [_, b, c, d, e, _] = call.args;
-        match call.number {
-            libc::SYS_getsockname | libc::SYS_getpeername => {
-                self.store_value(thread, [b, c], &(libc::AF_UNIX as u16).to_le_bytes());
-                DONE
-            }
-            libc::SYS_shutdown => self.shut_down_pair(object, b as i32),
-            libc::SYS_getsockopt | libc::SYS_setsockopt if b as i32 != libc::SOL_SOCKET => failure(libc::EOPNOTSUPP),
-            libc::SYS_setsockopt if matches!(c as i32, libc::SO_RCVBUF | libc::SO_SNDBUF) => DONE,
-            libc::SYS_getsockopt => {
-                let value = match c as i32 {
-                    libc::SO_TYPE => kind,
-                    libc::SO_DOMAIN => libc::AF_UNIX,
-                    libc::SO_PROTOCOL | libc::SO_ERROR | libc::SO_ACCEPTCONN => 0,
-                    libc::SO_RCVBUF | libc::SO_SNDBUF => PIPE as i32,
-                    option => return Answer::Unknown(format!("the option {option} of a pair of sockets")),
-                };
-                self.store_value(thread, [d, e], &value.to_le_bytes());
-                DONE
-            }
-            libc::SYS_setsockopt => Answer::Unknown(format!("the option {c} of a pair of sockets")),
-            _ => failure(libc::EINVAL),
-        }
-    }
-
-    fn shut_down_pair(&mut self, object: usize, how: i32) -> Answer {
-        let Kind::Pipe(Pipe { peer, .. }) = self.objects[object].kind else { return failure(libc::ENOTSOCK) };
-        let ended: &[usize] = match how {
-            libc::SHUT_RD => &[object],
-            libc::SHUT_WR => &[peer],
-            libc::SHUT_RDWR => &[object, peer],
-            _ => return failure(libc::EINVAL),
+    pub(super) fn shut_down_pair(&mut self, object: usize, how: i32) -> Result<Answer, i32> {
+        let peer = self.end(object).and_then(|pipe| pipe.peer);
+        let ended = match how {
+            libc::SHUT_RD => [Some(object), None],
+            libc::SHUT_WR => [peer, None],
+            libc::SHUT_RDWR => [Some(object), peer],
+            _ => return Err(libc::EINVAL),
         };
-        for &end in ended {
-            if let Kind::Pipe(pipe) = &mut self.objects[end].kind {
+        for end in ended.into_iter().flatten() {
+            if let Some(pipe) = self.end(end) {
                 pipe.has_end = true;
                 self.changed(end);
             }
         }
-        DONE
+        Ok(DONE)
     }
 }

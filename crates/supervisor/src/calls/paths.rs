@@ -11,7 +11,7 @@ use super::info::Told;
 use super::{Call, DONE, failure};
 use crate::command::{Command, StartError};
 use crate::machine::{Answer, Machine};
-use crate::object::{Channel, Kind, OpenFile, Pipe};
+use crate::object::{Channel, Kind, OpenFile};
 use crate::world::World;
 
 /// The folder in which a process sees its descriptors.
@@ -47,7 +47,11 @@ pub(super) enum Place {
 impl<W: World> Machine<W> {
     /// Follows a path that a program names.
     pub(super) fn find(&self, thread: usize, (folder, path): PathAt, last: Last) -> Result<Found, i32> {
-        let path = self.text(thread, path);
+        self.find_path(thread, folder, &self.text(thread, path), last)
+    }
+
+    /// The same for a path that is known already.
+    pub(super) fn find_path(&self, thread: usize, folder: u64, path: &str, last: Last) -> Result<Found, i32> {
         if path.is_empty() {
             return Err(libc::ENOENT);
         }
@@ -60,7 +64,7 @@ impl<W: World> Machine<W> {
             let Kind::Folder(open) = &self.objects[object].kind else { return Err(libc::ENOTDIR) };
             &open.path
         };
-        let mut found = self.world.files().resolve(base, &path, last, |folder| self.is_mounted(folder))?;
+        let mut found = self.world.files().resolve(base, path, last, |folder| self.is_mounted(folder))?;
         let standard = ["/dev/stdin", "/dev/stdout", "/dev/stderr"].iter().position(|name| *name == found.path);
         if let Some(fd) = standard.map(|fd| fd.to_string()).or(found.path.strip_prefix("/dev/fd/").map(str::to_owned)) {
             found.path = format!("{DESCRIPTORS}/{fd}");
@@ -228,7 +232,7 @@ impl<W: World> Machine<W> {
         Ok(file)
     }
 
-    fn open_file(&mut self, thread: usize, path: &str, file: FileId, flags: i32) -> Answer {
+    pub(super) fn open_file(&mut self, thread: usize, path: &str, file: FileId, flags: i32) -> Answer {
         let has_data = flags & libc::O_PATH == 0;
         let access = flags & libc::O_ACCMODE;
         let real = self.real_path(file);
@@ -243,13 +247,19 @@ impl<W: World> Machine<W> {
             // `O_SYNC` contains it.
             syncs: flags & libc::O_DSYNC != 0,
         };
+        self.tell_watchers(file, libc::IN_OPEN);
         self.open_as(thread, Kind::File(open), &real, real_access | flags & libc::O_CLOEXEC)
+    }
+
+    /// Lets a thread open a real file.
+    pub(super) fn open_real(&mut self, thread: usize, real: &str, flags: i32) -> i64 {
+        let real = self.clock.pages.lend(0, format!("{real}\0").as_bytes());
+        self.real_call(thread, libc::SYS_openat, [HERE, real, flags as u64, 0, 0, 0])
     }
 
     /// Makes an object whose stand-in is this real file.
     fn open_as(&mut self, thread: usize, kind: Kind, real: &str, flags: i32) -> Answer {
-        let real = self.clock.pages.lend(0, format!("{real}\0").as_bytes());
-        let fd = self.real_call(thread, libc::SYS_openat, [libc::AT_FDCWD as u64, real, flags as u64, 0, 0, 0]);
+        let fd = self.open_real(thread, real, flags);
         if fd >= 0 {
             let object = self.add_object(kind);
             self.set_descriptor(thread, fd as i32, object, flags & libc::O_CLOEXEC != 0);
@@ -261,7 +271,8 @@ impl<W: World> Machine<W> {
     fn open_again(&mut self, thread: usize, object: usize, flags: i32) -> Result<Answer, i32> {
         match self.objects[object].kind {
             _ if flags & libc::O_NOFOLLOW != 0 => Err(libc::ELOOP),
-            Kind::Output | Kind::Nothing | Kind::Pipe(Pipe { channel: Channel::Pipe, .. }) => {
+            Kind::Pipe(ref pipe) if pipe.channel != Channel::Pipe => Err(libc::ENXIO),
+            Kind::Output | Kind::Nothing | Kind::Pipe(_) => {
                 let patience = if self.objects[object].is_patient { 0 } else { libc::O_NONBLOCK };
                 Ok(Answer::Return(self.open_object(thread, object, patience | flags & libc::O_CLOEXEC)))
             }

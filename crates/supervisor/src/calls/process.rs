@@ -1,5 +1,7 @@
 //! Threads and processes: how they begin and end, and what they ask about themselves.
 
+use std::collections::BTreeMap;
+
 use libc::pid_t;
 
 use super::{Call, DONE, failure};
@@ -158,6 +160,8 @@ impl<W: World> Machine<W> {
             umask: it.umask,
             program,
             alarm: Alarm::default(),
+            timers: BTreeMap::new(),
+            views: it.views.clone(),
             ended: None,
             is_reaped: false,
         });
@@ -224,6 +228,7 @@ impl<W: World> Machine<W> {
             while !matches!(guest::wait(leader), Stop::Gone(_)) {}
         }
         self.processes[process].ended = Some(status);
+        self.processes[process].timers.clear();
         for (_, descriptor) in std::mem::take(&mut self.tables[self.processes[process].files]) {
             self.release(descriptor.object);
         }

@@ -1,51 +1,69 @@
-//! System V shared memory: new memory that children inherit. Other processes cannot attach to it.
+//! System V shared memory. A piece stays for as long as the machine runs.
+
+use std::rc::Rc;
 
 use super::{Call, DONE, failure};
-use crate::machine::{Answer, Machine, Shared};
+use crate::guest;
+use crate::machine::{Answer, Machine, Memory, Shared, USER, View};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
     pub(super) fn share(&mut self, thread: usize, call: Call) -> Answer {
         let [a, b, c, ..] = call.args;
         match call.number {
-            libc::SYS_shmget => return self.find_shared(a, b, c as i32),
-            libc::SYS_shmdt => return DONE,
+            libc::SYS_shmget => return self.find_shared(a as u32 as u64, b, c as i32),
+            libc::SYS_shmdt => return self.detach(thread, a),
             _ => {}
         }
-        let Some(shared) = self.shared.get_mut((a as usize).wrapping_sub(1)) else { return failure(libc::EINVAL) };
+        let index = (a as u32 as usize).wrapping_sub(1);
+        let Some(Shared { key, size, content }) = self.shared.get(index).cloned() else { return failure(libc::EINVAL) };
         match (call.number, b as i32) {
-            (libc::SYS_shmat, _) if shared.is_attached => {
-                Answer::Unknown("System V memory that is attached twice".to_owned())
-            }
             (libc::SYS_shmat, _) => {
-                shared.is_attached = true;
-                let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
-                let args = [b, shared.size, access as u64, flags as u64, u64::MAX, 0];
-                Answer::Return(self.real_call(thread, libc::SYS_mmap, args))
+                let writes = if c as i32 & libc::SHM_RDONLY == 0 { libc::PROT_WRITE } else { 0 };
+                let flags = libc::MAP_SHARED | if b == 0 { 0 } else { libc::MAP_FIXED_NOREPLACE };
+                let fd = self.open_real(thread, &guest::path_of(&content), libc::O_RDWR) as u64;
+                let args = [b, size, (libc::PROT_READ | writes) as u64, flags as u64, fd, 0];
+                let answer = self.map_shared(thread, Memory::Shared(index), args);
+                self.real_call(thread, libc::SYS_close, [fd, 0, 0, 0, 0, 0]);
+                answer
             }
             (_, libc::IPC_STAT) => {
-                // A `shmid_ds`, of which only the size is told.
+                let views = self.processes.iter().filter(|it| it.ended.is_none()).flat_map(|it| &it.views);
+                // A `shmid_ds`: the key, the owner and the creator, the size, and how often it is attached.
                 let mut words = [0; 14];
-                words[6] = shared.size;
+                (words[0], words[1], words[2], words[6]) =
+                    (key | USER << 32, USER | USER << 32, USER | 0o600 << 32, size);
+                words[11] = views.filter(|view| view.memory == Memory::Shared(index)).count() as u64;
                 self.store(thread, c, &words.map(u64::to_le_bytes).concat());
                 DONE
             }
             (_, libc::IPC_RMID) => {
-                shared.key = libc::IPC_PRIVATE as u64;
+                self.shared[index].key = libc::IPC_PRIVATE as u64;
                 DONE
             }
             (_, command) => Answer::Unknown(format!("the command {command} of shmctl")),
         }
     }
 
+    fn detach(&mut self, thread: usize, start: u64) -> Answer {
+        let views = &mut self.processes[self.threads[thread].process].views;
+        let is_it = |view: &View| view.addresses.start == start && matches!(view.memory, Memory::Shared(_));
+        let Some(view) = views.iter().rposition(is_it).map(|place| views.remove(place)) else {
+            return failure(libc::EINVAL);
+        };
+        Answer::Return(self.real_call(thread, libc::SYS_munmap, [start, view.addresses.end - start, 0, 0, 0, 0]))
+    }
+
     fn find_shared(&mut self, key: u64, size: u64, flags: i32) -> Answer {
         let (is_private, creates) = (key == libc::IPC_PRIVATE as u64, flags & libc::IPC_CREAT != 0);
         match self.shared.iter().position(|shared| !is_private && shared.key == key) {
             Some(_) if creates && flags & libc::IPC_EXCL != 0 => failure(libc::EEXIST),
+            Some(index) if size > self.shared[index].size => failure(libc::EINVAL),
             Some(index) => Answer::Return(index as i64 + 1),
             None if !is_private && !creates => failure(libc::ENOENT),
+            None if !(1..=super::info::MEMORY).contains(&size) => failure(libc::EINVAL),
             None => {
-                self.shared.push(Shared { key, size, is_attached: false });
+                self.shared.push(Shared { key, size, content: Rc::new(guest::in_memory(&[], size)) });
                 Answer::Return(self.shared.len() as i64)
             }
         }

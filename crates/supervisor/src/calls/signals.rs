@@ -107,7 +107,7 @@ impl<W: World> Machine<W> {
     }
 
     /// Replaces what the real kernel tells a process about the origin of a signal.
-    pub(crate) fn name_sender(&self, process: usize, info: &mut [u8]) {
+    pub(crate) fn name_sender(&mut self, process: usize, info: &mut [u8]) {
         // Places in a `siginfo_t`.
         const CODE: usize = 8;
         const PROCESS: usize = 16;
@@ -116,6 +116,11 @@ impl<W: World> Machine<W> {
         let (signal, code) = (half(info, 0) as i32, half(info, CODE) as i32);
         if !matches!(code, libc::SI_USER | libc::SI_TKILL) {
             return;
+        }
+        if let Some((id, overrun, value)) = self.take_from_timer(process, signal) {
+            info[CODE..][..4].copy_from_slice(&libc::SI_TIMER.to_le_bytes());
+            return info[PROCESS..][..16]
+                .copy_from_slice(&[u64::from(overrun) << 32 | id as u64, value].map(u64::to_le_bytes).concat());
         }
         let sender = self.processes[process].senders[signal as usize];
         let child = || self.processes.iter().rfind(|child| child.id == sender && child.parent == Some(process));
@@ -150,14 +155,7 @@ impl<W: World> Machine<W> {
     /// Sends a signal to a group: a process with all that it has started, or everything if the group is 0 or -1.
     fn signal_group(&mut self, thread: usize, group: i32, signal: i32) -> Answer {
         let leader = group.unsigned_abs();
-        let is_in = |mut process: usize| loop {
-            let it = &self.processes[process];
-            match it.parent {
-                _ if group >= -1 || it.id == leader => return true,
-                Some(parent) => process = parent,
-                None => return false,
-            }
-        };
+        let is_in = |process| group >= -1 || self.ancestors(process).any(|it| self.processes[it].id == leader);
         let own = self.threads[thread].process;
         let is_meant = |&process: &usize| {
             self.processes[process].ended.is_none() && is_in(process) && !(group == -1 && process == own)
@@ -276,6 +274,7 @@ impl<W: World> Machine<W> {
             waiting.push_back(signal);
         }
         self.changed(object);
+        self.take_from_timer(process, signal);
         true
     }
 }

@@ -1,6 +1,6 @@
-//! Sockets. Only IPv4 exists, as on a machine where IPv6 is off.
+//! Sockets of the network.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 
 use libc::c_int;
 use seedstorm_machine::net::{Failure, Family};
@@ -8,7 +8,7 @@ use seedstorm_machine::net::{Failure, Family};
 use super::{Call, DONE, failure};
 use crate::bytes::half;
 use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Channel, Kind, Pipe, socket_of};
+use crate::object::{Channel, Kind, socket_of};
 use crate::world::World;
 
 /// Largest number of bytes of an option's value that matter.
@@ -21,37 +21,43 @@ impl<W: World> Machine<W> {
         if family as i32 == libc::AF_NETLINK {
             return self.link_socket(thread, protocol as i32, kind);
         }
-        if family as i32 != libc::AF_INET {
-            return failure(libc::EAFNOSUPPORT);
+        if family as i32 == libc::AF_UNIX {
+            return self.unix_socket(thread, kind);
         }
+        let Some(family) = Family::of(family as i32) else { return failure(libc::EAFNOSUPPORT) };
         let is_stream = match kind & 0xf {
             libc::SOCK_STREAM => true,
             libc::SOCK_DGRAM => false,
             _ => return failure(libc::EPERM),
         };
         let object = self.add_object(Kind::Socket);
-        self.world.sockets().open(socket_of(object), Family::V4, is_stream, true);
+        self.world.sockets().open(socket_of(object), family, is_stream, true);
         Answer::Return(self.open_object(thread, object, kind))
     }
 
     pub(super) fn load_address(&self, thread: usize, from: u64) -> Option<SocketAddr> {
-        let bytes = self.load(thread, from, 8);
-        let family = u16::from_le_bytes([bytes[0], bytes[1]]);
-        let address = Ipv4Addr::new(bytes[4], bytes[5], bytes[6], bytes[7]);
+        let bytes = self.load(thread, from, 24);
         let port = u16::from_be_bytes([bytes[2], bytes[3]]);
-        (i32::from(family) == libc::AF_INET).then(|| (address, port).into())
+        Some(match Family::of(u16::from_le_bytes([bytes[0], bytes[1]]).into())? {
+            Family::V4 => (*bytes[4..].first_chunk::<4>()?, port).into(),
+            Family::V6 => (*bytes[8..].first_chunk::<16>()?, port).into(),
+        })
     }
 
-    /// Stores an address as far as there is room, and its length.
     pub(super) fn store_address(&self, thread: usize, to: u64, length: u64, address: SocketAddr) {
-        let SocketAddr::V4(address) = address else { return };
-        let mut bytes = [0; 16];
-        bytes[0] = libc::AF_INET as u8;
-        bytes[2..4].copy_from_slice(&address.port().to_be_bytes());
-        bytes[4..8].copy_from_slice(&address.ip().octets());
+        let port = address.port().to_be_bytes();
+        let bytes = match address {
+            SocketAddr::V4(it) => [&[libc::AF_INET as u8, 0][..], &port, &it.ip().octets(), &[0; 8]].concat(),
+            SocketAddr::V6(it) => [&[libc::AF_INET6 as u8, 0][..], &port, &[0; 4], &it.ip().octets(), &[0; 4]].concat(),
+        };
+        self.store_name(thread, [to, length], &bytes);
+    }
+
+    /// Stores an address as far as the number at `length` allows, and there its whole length.
+    pub(super) fn store_name(&self, thread: usize, [to, length]: [u64; 2], name: &[u8]) {
         let room = half(&self.load(thread, length, 4), 0) as usize;
-        self.store(thread, to, &bytes[..room.min(16)]);
-        self.store(thread, length, &16_u32.to_le_bytes());
+        self.store(thread, to, &name[..room.min(name.len())]);
+        self.store(thread, length, &(name.len() as u32).to_le_bytes());
     }
 
     pub(super) fn call_socket(&mut self, thread: usize, object: usize, call: Call) -> Option<Answer> {
@@ -74,8 +80,9 @@ impl<W: World> Machine<W> {
         match self.objects[object].kind {
             Kind::Socket => {}
             Kind::Links(_) => return Some(self.call_link_socket(thread, call)),
-            Kind::Pipe(Pipe { channel: Channel::Sockets(kind), .. }) => {
-                return Some(self.call_pair(thread, (object, kind), call));
+            Kind::Pipe(ref pipe) => {
+                let Channel::Sockets(kind) = pipe.channel else { return Some(failure(libc::ENOTSOCK)) };
+                return Some(self.call_unix(thread, (object, kind), call).unwrap_or_else(failure));
             }
             _ => return Some(failure(libc::ENOTSOCK)),
         }
@@ -113,7 +120,10 @@ impl<W: World> Machine<W> {
 
     /// Waits for an object, unless it is a socket that has waited for as long as this option allows.
     pub(super) fn await_object(&mut self, thread: usize, object: usize, option: c_int, error: c_int) -> Answer {
-        let timeout = self.world.sockets().timeout(socket_of(object), option);
+        let timeout = match self.end(object) {
+            Some(pipe) => Some(pipe.timeouts[usize::from(option == libc::SO_SNDTIMEO)]).filter(|&timeout| timeout > 0),
+            None => self.world.sockets().timeout(socket_of(object), option),
+        };
         if self.has_expired(thread, timeout) { failure(error) } else { Answer::Block(Wait::Files) }
     }
 

@@ -5,14 +5,14 @@ use std::os::unix::fs::MetadataExt;
 
 use libc::{AT_EMPTY_PATH, AT_SYMLINK_NOFOLLOW};
 use seedstorm_machine::files::{
-    BLOCK, Change, FileId, FileKind, FileTime, Found, INSTALLED_AT, Last, Status, Times, timespec,
+    BLOCK, Change, FileId, FileKind, FileTime, Found, IN_MEMORY, INSTALLED_AT, Last, Status, Times, is_in, timespec,
 };
 
 use super::paths::{HERE, PathAt, Place};
 use super::{Call, DONE, failure};
 use crate::bytes::{SECOND, word};
 use crate::machine::{Answer, Machine, USER};
-use crate::object::{Channel, Kind, Pipe};
+use crate::object::{Channel, Kind};
 use crate::world::World;
 
 /// The permissions of the system's folders. Databases refuse a folder that others can read.
@@ -28,9 +28,9 @@ fn of_system(path: &str, mode: u32, length: u64) -> Status {
 }
 
 /// The bytes of a `struct stat`.
-fn stat(status: &Status) -> Vec<u8> {
+fn stat(status: &Status, device: u64) -> Vec<u8> {
     let Times { accessed, modified, changed, .. } = status.times;
-    let mut words = vec![1, status.inode, status.links, u64::from(status.mode) | USER << 32, USER, 0];
+    let mut words = vec![device, status.inode, status.links, u64::from(status.mode) | USER << 32, USER, 0];
     words.extend([status.length, BLOCK, status.blocks()]);
     words.extend([accessed, modified, changed].into_iter().flat_map(timespec).map(i64::cast_unsigned));
     words.resize(18, 0);
@@ -38,15 +38,15 @@ fn stat(status: &Status) -> Vec<u8> {
 }
 
 /// The bytes of a `struct statx`.
-fn statx(status: &Status) -> Vec<u8> {
+fn statx(status: &Status, device: u64) -> Vec<u8> {
     /// All that `stat` tells, and the time of creation.
     const KNOWN: u64 = 0xfff;
     let Times { accessed, modified, changed, created } = status.times;
     let mut words = vec![KNOWN | BLOCK << 32, 0, status.links | USER << 32, USER | u64::from(status.mode) << 32];
     words.extend([status.inode, status.length, status.blocks(), 0]);
     words.extend([accessed, created, changed, modified].into_iter().flat_map(timespec).map(i64::cast_unsigned));
-    // It is no device, and is on device 1.
-    words.extend([0, 1 << 32]);
+    // It is no device itself.
+    words.extend([0, device << 32]);
     words.resize(32, 0);
     words.into_iter().flat_map(u64::to_le_bytes).collect()
 }
@@ -114,10 +114,12 @@ impl<W: World> Machine<W> {
                 None => return Ok(Answer::Unknown(format!("the file {}", found.path))),
             },
         };
+        // MariaDB does not sync files that are on the same device as this folder.
+        let device = if matches!(subject, Subject::Named(found) if is_in(&found.path, IN_MEMORY)) { 2 } else { 1 };
         match (call.number, subject) {
-            (libc::SYS_stat | libc::SYS_lstat | libc::SYS_fstat, _) => self.store(thread, b, &stat(&status)),
-            (libc::SYS_newfstatat, _) => self.store(thread, c, &stat(&status)),
-            (libc::SYS_statx, _) => self.store(thread, e, &statx(&status)),
+            (libc::SYS_stat | libc::SYS_lstat | libc::SYS_fstat, _) => self.store(thread, b, &stat(&status, device)),
+            (libc::SYS_newfstatat, _) => self.store(thread, c, &stat(&status, device)),
+            (libc::SYS_statx, _) => self.store(thread, e, &statx(&status, device)),
             (_, Subject::Object(_)) => {}
             (number, Subject::Named(found)) => match number {
                 libc::SYS_access => self.access(thread, found, &status, b as i32)?,
@@ -151,13 +153,13 @@ impl<W: World> Machine<W> {
     }
 
     fn object_status(&self, object: usize) -> Status {
+        let socket = || of_system("socket", libc::S_IFSOCK | 0o777, 0);
         match self.objects[object].kind {
             Kind::Text { .. } => of_system("text", libc::S_IFREG | 0o444, 0),
             Kind::Nothing | Kind::Random | Kind::Zeros => of_system("device", libc::S_IFCHR | 0o666, 0),
-            Kind::Pipe(Pipe { channel: Channel::Pipe, .. }) | Kind::Output => {
-                of_system("pipe", libc::S_IFIFO | 0o600, 0)
-            }
-            Kind::Socket | Kind::Links(_) | Kind::Pipe(_) => of_system("socket", libc::S_IFSOCK | 0o777, 0),
+            Kind::Pipe(ref pipe) if pipe.channel != Channel::Pipe => socket(),
+            Kind::Pipe(_) | Kind::Output => of_system("pipe", libc::S_IFIFO | 0o600, 0),
+            Kind::Socket | Kind::Links(_) => socket(),
             _ => of_system("other", 0o600, 0),
         }
     }

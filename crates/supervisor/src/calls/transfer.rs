@@ -3,10 +3,12 @@
 use seedstorm_machine::files::{Change, LARGEST};
 use seedstorm_machine::net::Failure;
 
+use super::passing::CONTROL_LENGTH;
+use super::unix::address_of;
 use super::{Call, failure};
 use crate::bytes::word;
 use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Channel, Kind, socket_of};
+use crate::object::{Channel, Kind, Parcel, socket_of};
 use crate::world::World;
 
 /// At most as much is read or written at once.
@@ -16,7 +18,7 @@ const PRINTED: u64 = 64 << 20;
 /// How many bytes its files may hold. The simulation keeps three copies of them in memory.
 const HELD: u64 = 512 << 20;
 
-/// The flags of messages that are answered. The last four change nothing here.
+/// The flags of messages that are answered. The last three change nothing here.
 const FLAGS: i32 = libc::MSG_DONTWAIT
     | libc::MSG_NOSIGNAL
     | libc::MSG_PEEK
@@ -84,7 +86,7 @@ impl<W: World> Machine<W> {
         };
         let is_message =
             matches!(call.number, libc::SYS_recvfrom | libc::SYS_sendto | libc::SYS_recvmsg | libc::SYS_sendmsg);
-        if let Some(refusal) = is_message.then(|| self.refuse_message(thread, object, call, flags)).flatten() {
+        if let Some(refusal) = is_message.then(|| self.refuse_message(object, flags)).flatten() {
             return Some(refusal);
         }
         if at.is_some_and(|at| at as i64 <= -1) {
@@ -111,12 +113,10 @@ impl<W: World> Machine<W> {
     }
 
     /// The answer to a call for messages that cannot be made.
-    fn refuse_message(&self, thread: usize, object: usize, call: Call, flags: i32) -> Option<Answer> {
-        // The place of `msg_controllen`.
-        let has_control = || call.number == libc::SYS_sendmsg && word(&self.load(thread, call.args[1] + 40, 8), 0) > 0;
+    fn refuse_message(&self, object: usize, flags: i32) -> Option<Answer> {
         match &self.objects[object].kind {
             Kind::Pipe(pipe) if pipe.channel == Channel::Pipe => Some(failure(libc::ENOTSOCK)),
-            Kind::Pipe(_) if has_control() => Some(Answer::Unknown("descriptors in a message (SCM_RIGHTS)".to_owned())),
+
             Kind::Socket | Kind::Pipe(_) | Kind::Links(_) => {
                 (flags & !FLAGS != 0).then(|| Answer::Unknown(format!("the flag {:#x} of a message", flags & !FLAGS)))
             }
@@ -166,10 +166,20 @@ impl<W: World> Machine<W> {
         if before > 0 && self.readiness(object) & libc::EPOLLERR as u32 != 0 {
             return Answer::Return(before as i64);
         }
+        let mut parcel = Parcel::default();
         let mut moved = match self.objects[object].kind {
             Kind::Socket => self.receive(thread, object, call, most, transfer.flags),
             Kind::Links(_) => self.take_link(thread, object, call, (most, transfer.flags)),
-            Kind::Pipe(_) => self.take_from_pair(object, most, has(libc::MSG_PEEK)),
+            Kind::Pipe(_) => {
+                let moved;
+                (moved, parcel) = self.take_from_pair(object, most, has(libc::MSG_PEEK));
+                if let (Moved::Bytes(_), Some((to, length))) = (&moved, self.sender_place(thread, call)) {
+                    let name = if parcel.sender.is_empty() { Vec::new() } else { address_of(&parcel.sender) };
+                    self.store_name(thread, [to, length], &name);
+                }
+                moved
+            }
+            Kind::Watcher(_) => self.take_events(object, most),
             _ => self.take(object, most, transfer.at),
         };
         if let Moved::Bytes(bytes) = &moved {
@@ -180,13 +190,20 @@ impl<W: World> Machine<W> {
                 self.store(thread, to, part);
                 rest = after;
             }
+            let (control, is_control_cut) = self.unpack(thread, call, transfer.flags, &parcel);
             if call.number == libc::SYS_recvmsg {
-                // No control data, and whether the message was cut.
                 let flags = if message.is_some_and(|whole| whole > most) { libc::MSG_TRUNC } else { 0 };
-                self.store(thread, call.args[1] + 40, &[0, 0, flags].map(i32::to_le_bytes).concat());
+                let flags =
+                    flags | if is_control_cut { libc::MSG_CTRUNC } else { 0 } | transfer.flags & libc::MSG_CMSG_CLOEXEC;
+                self.store(
+                    thread,
+                    call.args[1] + CONTROL_LENGTH,
+                    &[control as i32, 0, flags].map(i32::to_le_bytes).concat(),
+                );
             }
             match message {
                 Some(whole) if has(libc::MSG_TRUNC) => moved = Moved::Count(whole),
+                None if !parcel.objects.is_empty() => {}
                 None if has(libc::MSG_WAITALL) && !has(libc::MSG_PEEK) && (1..most).contains(&bytes.len()) => {
                     self.threads[thread].written += bytes.len();
                     // The end or an error may be there already.
@@ -258,6 +275,10 @@ impl<W: World> Machine<W> {
                 if at.is_none() {
                     open.position += bytes.len() as u64;
                 }
+                let file = open.file;
+                if !bytes.is_empty() {
+                    self.tell_watchers(file, libc::IN_ACCESS);
+                }
                 Moved::Bytes(bytes)
             }
             Kind::Folder(_) => Moved::Error(libc::EISDIR),
@@ -300,24 +321,23 @@ impl<W: World> Machine<W> {
         let parts = left_of(&transfer.parts, before).into_iter();
         let bytes = parts.map(|(from, length)| self.load(thread, from, length)).collect::<Vec<_>>().concat();
         let target = match call.number {
-            libc::SYS_sendto if call.args[4] != 0 => self.load_address(thread, call.args[4]),
-            libc::SYS_sendmsg => {
-                let name = word(&self.load(thread, call.args[1], 8), 0);
-                if name == 0 { None } else { self.load_address(thread, name) }
-            }
+            libc::SYS_sendto => Some([call.args[4], call.args[5]]),
+            libc::SYS_sendmsg => Some(self.load(thread, call.args[1], 16)).map(|name| [word(&name, 0), word(&name, 8)]),
             _ => None,
         };
-        let moved = match (&self.objects[object].kind, target) {
-            (Kind::Socket, to) => match self.world.sockets().send_to(socket_of(object), &bytes, to) {
+        let target = target.filter(|&[address, _]| address != 0);
+        let to = target.and_then(|[address, _]| self.load_address(thread, address));
+        let moved = match &self.objects[object].kind {
+            Kind::Socket => match self.world.sockets().send_to(socket_of(object), &bytes, to) {
                 Ok(count) => Moved::Count(count),
                 Err(Failure::Wait) => Moved::Wait,
                 Err(Failure::Error(error)) => Moved::Error(error),
             },
-            (Kind::Links(_), _) => match self.ask_about_links(object, &bytes) {
+            Kind::Links(_) => match self.ask_about_links(object, &bytes) {
                 true => Moved::Count(bytes.len()),
                 false => return Answer::Unknown("a request about the network".to_owned()),
             },
-            (Kind::Pipe(_), _) => self.put_into_pair(object, &bytes),
+            Kind::Pipe(_) => self.send_parcel((thread, object), call, target, &bytes).unwrap_or_else(Moved::Error),
             _ => self.put(object, &bytes, transfer.at),
         };
         if let Moved::Count(count) = moved {
@@ -326,7 +346,7 @@ impl<W: World> Machine<W> {
         let moved = match (moved, &self.objects[object].kind) {
             (Moved::Count(count), Kind::File(open)) if open.syncs => {
                 self.threads[thread].written = count;
-                self.threads[thread].sync = Some(self.world.sync(Some(open.file)));
+                self.threads[thread].sync = Some(self.world.sync(Change::Sync { file: Some(open.file) }));
                 return self.written(thread);
             }
             (Moved::Count(count), Kind::Pipe(_) | Kind::Socket) if count < bytes.len() => {

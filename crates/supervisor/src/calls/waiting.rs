@@ -17,6 +17,16 @@ impl<W: World> Machine<W> {
             libc::SYS_poll | libc::SYS_ppoll => self.poll(thread, call),
             libc::SYS_select | libc::SYS_pselect6 => self.select(thread, call),
             libc::SYS_timerfd_settime => self.set_timer(thread, call),
+            libc::SYS_timerfd_gettime => {
+                match self.object(thread, call.args[0]).map(|object| &self.objects[object].kind) {
+                    Some(Kind::Timer { next, interval, .. }) => {
+                        self.store_times(thread, call.args[1], [*interval, next.saturating_sub(self.now)]);
+                        DONE
+                    }
+                    Some(_) => failure(libc::EINVAL),
+                    None => failure(libc::EBADF),
+                }
+            }
             _ => return None,
         })
     }
@@ -191,10 +201,7 @@ impl<W: World> Machine<W> {
         if first > 0 {
             self.at(time, Event::Timer { object, set });
         }
-        if old != 0 {
-            let words = left.iter().flat_map(|time| [time / SECOND, time % SECOND]);
-            self.store(thread, old, &words.flat_map(u64::to_le_bytes).collect::<Vec<u8>>());
-        }
+        self.store_times(thread, old, left);
         DONE
     }
 }

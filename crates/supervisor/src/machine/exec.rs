@@ -18,6 +18,8 @@ impl<W: World> Machine<W> {
     pub(crate) fn begin_program(&mut self, thread: usize) {
         let process = self.threads[thread].process;
         self.processes[process].memory = self.new_memory();
+        self.processes[process].timers.clear();
+        self.processes[process].views.clear();
         // Handlers are gone; what is ignored stays so.
         self.processes[process].handlers.iter_mut().filter(|handler| **handler != 1).for_each(|handler| *handler = 0);
         let table = self.processes[process].files;

@@ -19,8 +19,12 @@ impl<W: World> Machine<W> {
             Kind::Socket => return self.world.sockets().ready(socket_of(object)),
             Kind::Closed => 0,
             Kind::Pipe(pipe) => {
-                let peer = match &self.objects[pipe.peer].kind {
-                    Kind::Pipe(peer) => Some(peer),
+                if let Some((waiting, _)) = &pipe.backlog {
+                    return when(!waiting.is_empty(), EPOLLIN) as u32;
+                }
+                let peer = match pipe.peer.map(|peer| &self.objects[peer].kind) {
+                    Some(Kind::Pipe(peer)) => Some(peer),
+                    None if pipe.channel != Channel::Sockets(libc::SOCK_DGRAM) => return (EPOLLOUT | EPOLLHUP) as u32,
                     _ => None,
                 };
                 let has_room = peer.is_none_or(|peer| peer.inbox.len() + WHOLE <= PIPE);
@@ -42,6 +46,7 @@ impl<W: World> Machine<W> {
             Kind::Timer { expired, .. } => when(*expired > 0, EPOLLIN),
             Kind::Signals { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
             Kind::Links(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),
+            Kind::Watcher(watcher) => when(!watcher.events.is_empty(), EPOLLIN),
             Kind::Output => EPOLLOUT,
             Kind::Nothing
             | Kind::File(_)
@@ -82,12 +87,20 @@ impl<W: World> Machine<W> {
                 let _ = self.world.sockets().close(socket_of(object));
             }
             Kind::Pipe(pipe) => {
-                if let Kind::Pipe(other) = &mut self.objects[pipe.peer].kind {
+                if let Some(peer) = pipe.peer
+                    && let Some(other) = self.end(peer)
+                {
                     other.has_end |= pipe.can_write && pipe.channel != Channel::Sockets(libc::SOCK_DGRAM);
-                    self.changed(pipe.peer);
+                    self.changed(peer);
                 }
+                // Nobody will get the descriptors and the connections that wait in it.
+                let passed = pipe.parcels.into_iter().flat_map(|parcel| parcel.objects);
+                let waiting = pipe.backlog.into_iter().flat_map(|(waiting, _)| waiting);
+                passed.chain(waiting).for_each(|object| self.release(object));
             }
+            Kind::Watcher(_) => self.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {
+                self.tell_watchers(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
                 self.forget_content(open.file);
                 self.wake_for_files();
             }

@@ -36,6 +36,8 @@ pub struct Snapshot<W: World> {
     machine: Machine<W>,
     processes: Vec<ProcessImage>,
     memories: Memories,
+    /// The numbers that `memories` has for the pieces of System V memory.
+    shared: Vec<u64>,
 }
 
 impl<W: World> std::fmt::Debug for Snapshot<W> {
@@ -52,11 +54,12 @@ impl<W: World + Clone> Machine<W> {
     pub fn snapshot(&mut self) -> Result<Snapshot<W>, String> {
         copy::prepare(&self.clock.pages);
         let (mut memories, mut processes) = (Memories::default(), Vec::new());
+        let shared = self.shared.iter().map(|piece| memories.keep_whole(&piece.content)).collect();
         for index in (0..self.processes.len()).filter(|&index| self.processes[index].ended.is_none()) {
             let image = self.image(index, &mut memories);
             processes.push(image.map_err(|why| format!("{} {why}", self.processes[index].name()))?);
         }
-        Ok(Snapshot { machine: self.twin(), processes, memories })
+        Ok(Snapshot { machine: self.twin(), processes, memories, shared })
     }
 
     fn image(&self, index: usize, memories: &mut Memories) -> Result<ProcessImage, String> {
@@ -110,7 +113,7 @@ impl<W: World + Clone> Machine<W> {
             // They are made again from the disk.
             contents: BTreeMap::new(),
             mapped: self.mapped.clone(),
-
+            watchers: self.watchers.clone(),
             shared: self.shared.clone(),
             ready: self.ready.clone(),
             away: self.away.clone(),
@@ -131,6 +134,9 @@ impl<W: World + Clone> Snapshot<W> {
     pub fn restore(&self) -> Result<Machine<W>, String> {
         let (mut machine, seat) = (self.machine.twin(), Seat::take());
         let memories = self.memories.copy();
+        for (piece, &inode) in machine.shared.iter_mut().zip(&self.shared) {
+            piece.content = Rc::new(memories.content(inode)?);
+        }
         let mut forks = Vec::new();
         for image in &self.processes {
             seat.invite(image.fork.first().0);

@@ -1,8 +1,12 @@
 //! Threads and processes: what they are doing, and what they wait for.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::ops::Range;
+use std::rc::Rc;
 
 use libc::{pid_t, user_regs_struct};
+use seedstorm_machine::files::FileId;
 
 use super::spin::Place;
 
@@ -31,7 +35,7 @@ pub(crate) enum Wait {
     /// For the disk.
     Disk,
     Futex {
-        memory: usize,
+        memory: Memory,
         address: u64,
         bits: u32,
     },
@@ -144,6 +148,9 @@ pub(crate) struct Process {
     /// The path of its program.
     pub(crate) program: String,
     pub(crate) alarm: Alarm,
+    pub(crate) timers: BTreeMap<i32, Timer>,
+    /// Where it has mapped what others may have mapped elsewhere, the latest last.
+    pub(crate) views: Vec<View>,
     /// The status with which it ended.
     pub(crate) ended: Option<i32>,
     pub(crate) is_reaped: bool,
@@ -166,12 +173,47 @@ pub(crate) struct Alarm {
     pub(crate) every: u64,
 }
 
+/// A timer of POSIX.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timer {
+    pub(crate) is_wall: bool,
+    pub(crate) signal: Option<i32>,
+    /// The id of the thread that gets the signal, if it is a certain one.
+    pub(crate) taker: Option<u32>,
+    /// What the signal carries.
+    pub(crate) value: u64,
+    pub(crate) alarm: Alarm,
+    /// How often it has expired since its signal was last taken, and how often in vain before that.
+    pub(crate) expired: u32,
+    pub(crate) overrun: u32,
+}
+
 /// A piece of System V shared memory.
 #[derive(Clone)]
 pub(crate) struct Shared {
     pub(crate) key: u64,
     pub(crate) size: u64,
-    pub(crate) is_attached: bool,
+    pub(crate) content: Rc<File>,
+}
+
+/// Whose the word of a futex is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Memory {
+    /// That of a process.
+    Own(usize),
+    /// Processes that share it have it from their parent, at the same address.
+    Inherited,
+    File(FileId),
+    /// System V memory with this index.
+    Shared(usize),
+}
+
+/// Addresses at which a process sees shared memory, from this offset on.
+#[derive(Clone, Debug)]
+pub(crate) struct View {
+    pub(crate) addresses: Range<u64>,
+    pub(crate) memory: Memory,
+    pub(crate) offset: u64,
 }
 
 #[derive(Clone, Copy, Debug)]

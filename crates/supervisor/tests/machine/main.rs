@@ -101,6 +101,28 @@ fn flags_masks_and_limits_have_the_effects_of_the_real_kernel() {
 }
 
 #[test]
+fn unix_sockets_and_the_descriptors_in_them_are_those_of_the_real_kernel() {
+    compare("unix");
+}
+
+#[test]
+fn watches_timers_and_shared_memory_are_those_of_the_real_kernel() {
+    compare("notices");
+}
+
+#[test]
+fn a_machine_has_addresses_of_version_6() {
+    let folder = tempfile::tempdir().unwrap();
+    let Some(program) = compiled("unix", folder.path()) else { return };
+    let ran = run(&[program.to_str().unwrap(), "version 6"], 1);
+    let lines: Vec<&str> = ran.printed.lines().skip(1).collect();
+    assert_eq!(
+        lines,
+        ["from ::1", "from fd00::1", "from ::ffff:10.0.0.1", "ENETUNREACH", "ENETUNREACH", "at ::ffff:127.0.0.1"]
+    );
+}
+
+#[test]
 fn what_is_not_known_ends_the_run_with_its_name() {
     let folder = tempfile::tempdir().unwrap();
     let Some(program) = compiled("unknown", folder.path()) else { return };

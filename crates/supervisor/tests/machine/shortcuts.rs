@@ -25,35 +25,41 @@ fn with_each(names: &[&str], check: impl Fn(&str, &Command)) {
 
 #[test]
 fn a_run_is_the_same_if_calls_are_answered_inside() {
-    with_each(&["talks", "calls", "sockets", "options", "chance", "races", "waits"], |name, command| {
-        for seed in 0..if name == "talks" { 12 } else { 1 } {
-            let mut machine = start(command, seed).unwrap();
-            let ran = finish(&mut machine, |_| ()).unwrap();
-            assert_eq!(ran, plain(command, seed), "{name}, seed {seed}");
-            if name == "talks" {
-                assert_eq!(ran.printed, "40 answers, 0 wrong\n");
-                let [stopped, inside] = machine.calls();
-                assert!(inside > stopped, "{inside} calls were answered inside, and {stopped} were not");
+    with_each(
+        &["talks", "calls", "sockets", "options", "unix", "notices", "chance", "races", "waits"],
+        |name, command| {
+            for seed in 0..if name == "talks" { 12 } else { 1 } {
+                let mut machine = start(command, seed).unwrap();
+                let ran = finish(&mut machine, |_| ()).unwrap();
+                assert_eq!(ran, plain(command, seed), "{name}, seed {seed}");
+                if name == "talks" {
+                    assert_eq!(ran.printed, "40 answers, 0 wrong\n");
+                    let [stopped, inside] = machine.calls();
+                    assert!(inside > stopped, "{inside} calls were answered inside, and {stopped} were not");
+                }
             }
-        }
-    });
+        },
+    );
 }
 
 /// Before each turn, the machine is replaced by a copy.
 #[test]
 fn a_copy_goes_on_as_its_original_would() {
-    with_each(&["keeps", "talks", "calls", "sockets", "options", "chance", "races", "waits"], |name, command| {
-        let (mut turns, mut copies) = (0, 0);
-        let ran = finish(&mut start(command, 1).unwrap(), |machine| {
-            turns += 1;
-            if let Some(snapshot) = (turns < 60).then(|| machine.snapshot().ok()).flatten() {
-                *machine = snapshot.restore().unwrap();
-                copies += 1;
-            }
-        });
-        assert_eq!(ran.unwrap(), plain(command, 1), "{name}");
-        assert!(copies * 2 > turns.min(60), "{name}: {copies} copies in {turns} turns");
-    });
+    with_each(
+        &["keeps", "talks", "calls", "sockets", "options", "unix", "notices", "chance", "races", "waits"],
+        |name, command| {
+            let (mut turns, mut copies) = (0, 0);
+            let ran = finish(&mut start(command, 1).unwrap(), |machine| {
+                turns += 1;
+                if let Some(snapshot) = (turns < 60).then(|| machine.snapshot().ok()).flatten() {
+                    *machine = snapshot.restore().unwrap();
+                    copies += 1;
+                }
+            });
+            assert_eq!(ran.unwrap(), plain(command, 1), "{name}");
+            assert!(copies * 2 > turns.min(60), "{name}: {copies} copies in {turns} turns");
+        },
+    );
 }
 
 /// The program changes all that a fork would share.

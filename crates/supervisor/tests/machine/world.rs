@@ -2,7 +2,7 @@
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
-use seedstorm_machine::files::{Change, FileId, Tree};
+use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::net::Sockets;
 use seedstorm_supervisor::{Clocks, Command, Machine, World};
 
@@ -38,7 +38,7 @@ impl World for Alone {
         self.files.apply(&change);
     }
 
-    fn sync(&mut self, _: Option<FileId>) -> u64 {
+    fn sync(&mut self, _: Change) -> u64 {
         0
     }
 

@@ -26,19 +26,34 @@ struct Memory {
     content: File,
     /// The parts of the original that it has.
     parts: Vec<(u64, u64)>,
+    is_whole: bool,
 }
 
 fn length(content: &File) -> u64 {
     content.metadata().map_or(0, |status| status.len())
 }
 
+fn inode(content: &File) -> u64 {
+    content.metadata().map_or(0, |status| status.ino())
+}
+
+fn copy_of(old: &File) -> File {
+    let content = guest::in_memory(&[], length(old));
+    for part in guest::touched(old) {
+        let mut bytes = vec![0; (part.end - part.start) as usize];
+        let copied = old.read_exact_at(&mut bytes, part.start).and_then(|()| content.write_all_at(&bytes, part.start));
+        copied.expect("there is memory for the copy");
+    }
+    content
+}
+
 impl Memories {
     /// Keeps what a process has in a mapping.
     fn keep(&mut self, process: pid_t, mapping: &Mapping) -> Result<(), String> {
         let size = mapping.addresses.end - mapping.addresses.start;
-        let new = || Memory { content: guest::in_memory(&[], 0), parts: Vec::new() };
-        let Memory { content, parts } = self.0.entry(mapping.inode).or_insert_with(new);
-        if parts.contains(&(mapping.offset, size)) {
+        let new = || Memory { content: guest::in_memory(&[], 0), parts: Vec::new(), is_whole: false };
+        let Memory { content, parts, is_whole } = self.0.entry(mapping.inode).or_insert_with(new);
+        if *is_whole || parts.contains(&(mapping.offset, size)) {
             return Ok(());
         }
         if size > LARGEST {
@@ -60,18 +75,21 @@ impl Memories {
         Ok(())
     }
 
+    /// Keeps a piece of System V memory, which no process need have. Returns its number.
+    pub(super) fn keep_whole(&mut self, original: &File) -> u64 {
+        self.0.insert(inode(original), Memory { content: copy_of(original), parts: Vec::new(), is_whole: true });
+        inode(original)
+    }
+
     pub(super) fn copy(&self) -> Self {
-        let copy = |(&inode, Memory { content: old, .. }): (&u64, &Memory)| {
-            let content = guest::in_memory(&[], length(old));
-            for part in guest::touched(old) {
-                let mut bytes = vec![0; (part.end - part.start) as usize];
-                let copied =
-                    old.read_exact_at(&mut bytes, part.start).and_then(|()| content.write_all_at(&bytes, part.start));
-                copied.expect("there is memory for the copy");
-            }
-            (inode, Memory { content, parts: Vec::new() })
+        let copy = |(&inode, old): (&u64, &Memory)| {
+            (inode, Memory { content: copy_of(&old.content), parts: Vec::new(), ..*old })
         };
         Self(self.0.iter().map(copy).collect())
+    }
+
+    pub(super) fn content(&self, inode: u64) -> Result<File, String> {
+        self.0[&inode].content.try_clone().map_err(|error| format!("the system can't open more files: {error}"))
     }
 }
 
@@ -117,7 +135,6 @@ impl Region {
 impl<W: World> Machine<W> {
     /// The shared memory of a process. What is not on the disk is added to `memories`.
     pub(super) fn regions_of(&self, process: pid_t, memories: &mut Memories) -> Result<Vec<Region>, String> {
-        let inode = |content: &File| content.metadata().map_or(0, |status| status.ino());
         let files: BTreeMap<u64, FileId> =
             self.contents.iter().map(|(file, content)| (inode(content), *file)).collect();
         let pages = self.clock.pages.inode();

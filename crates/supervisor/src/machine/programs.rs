@@ -1,0 +1,101 @@
+//! The programs that a machine is told to run: its first one, and errands beside it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use libc::pid_t;
+use seedstorm_machine::files::UMASK;
+
+use super::{Alarm, Descriptor, Machine, Process};
+use crate::command::{Command, StartError};
+use crate::guest;
+use crate::object::{Channel, Kind};
+use crate::world::World;
+
+/// A program that runs beside the first one, and whose standard output goes to whoever has started it.
+#[derive(Clone, Copy, Debug)]
+pub struct Errand {
+    process: usize,
+    /// The end of a pipe from which its output is read.
+    output: usize,
+}
+
+impl<W: World> Machine<W> {
+    /// Adds a process that has no parent, with its standard output and error. Returns its index.
+    pub(super) fn add_program(&mut self, (real, program): (pid_t, &Path), [output, errors]: [usize; 2]) -> usize {
+        let standard = [self.add_object(Kind::Nothing), output, errors];
+        standard.iter().for_each(|&object| self.objects[object].users += 1);
+        self.tables.push((0..).zip(standard.map(|object| Descriptor { object, closes_on_exec: false })).collect());
+        let (id, index) = (self.new_id(), self.processes.len());
+        self.processes.push(Process {
+            real,
+            id,
+            parent: None,
+            memory: 0,
+            files: self.tables.len() - 1,
+            threads: Vec::new(),
+            handlers: [0; 65],
+            restarts: [false; 65],
+            senders: [0; 65],
+            limits: BTreeMap::new(),
+            patience: 0,
+            folder: "/root".to_owned(),
+            umask: UMASK,
+            program: program.to_string_lossy().into_owned(),
+            alarm: Alarm::default(),
+            timers: BTreeMap::new(),
+            views: Vec::new(),
+            ended: None,
+            is_reaped: false,
+        });
+        let thread = self.add_thread(real, id, index);
+        self.begin_program(thread);
+        index
+    }
+
+    /// Starts another program, which runs from the next turn on.
+    ///
+    /// # Errors
+    /// It can't run here.
+    pub fn begin_errand(&mut self, command: &Command) -> Result<Errand, StartError> {
+        let (real, program) = command.start()?;
+        let ([output, written], errors) = (self.add_pair(Channel::Pipe, 0), self.add_object(Kind::Nothing));
+        self.objects[output].users = 1;
+        Ok(Errand { process: self.add_program((real, &program), [written, errors]), output })
+    }
+
+    /// What an errand has printed since the last call, and whether it has succeeded, once it has ended. If it has
+    /// printed anything, it may need another turn.
+    pub fn look_at(&mut self, errand: Errand) -> (Vec<u8>, Option<bool>) {
+        let printed = self.end(errand.output).map(|pipe| pipe.take(usize::MAX, false).0).unwrap_or_default();
+        if !printed.is_empty() {
+            self.wake_for_files();
+        }
+        (printed, self.processes[errand.process].ended.map(|status| status == 0))
+    }
+
+    /// Ends an errand, with all that it has started.
+    pub fn end_errand(&mut self, errand: Errand) {
+        self.kill_those(|machine, process| machine.ancestors(process).any(|it| it == errand.process));
+        self.release(errand.output);
+    }
+
+    /// A process, its parent, and so on.
+    pub(crate) fn ancestors(&self, process: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(process), |&process| self.processes[process].parent)
+    }
+
+    /// Ends all programs at once. Their sockets are closed.
+    pub fn kill(&mut self) {
+        self.kill_those(|_, _| true);
+    }
+
+    fn kill_those(&mut self, is_meant: impl Fn(&Self, usize) -> bool) {
+        for process in 0..self.processes.len() {
+            if self.processes[process].ended.is_none() && is_meant(self, process) {
+                guest::kill(self.processes[process].real);
+                self.end_process(process, libc::SIGKILL);
+            }
+        }
+    }
+}
