@@ -48,7 +48,7 @@ pub mod task {
 }
 
 #[cfg(feature = "programs")]
-pub use seedstorm_program::Program;
+pub use seedstorm_program::{Fact as LoggedFact, Program};
 
 #[cfg(feature = "sim")]
 pub use seedstorm;

@@ -84,6 +84,9 @@ pub struct ScenarioResults {
     /// Why its runs took longer than they had to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slowdowns: Vec<String>,
+    /// The facts that it declares by patterns. One that no run has reported is noted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub patterns: Vec<String>,
 }
 
 impl ScenarioResults {

@@ -93,6 +93,13 @@ impl<'e> Job<'e> {
         value.get("max_seeds").or(value.get("most_seeds")).and_then(serde_json::Value::as_u64)
     }
 
+    /// The facts that the scenario finds by patterns, and does not forbid.
+    #[must_use]
+    pub fn patterns(&self) -> Vec<String> {
+        let drawn = prepare(self.runner, &self.document, Seed(0));
+        drawn.map(|(scenario, _)| self.runner.expected_facts(&scenario)).unwrap_or_default()
+    }
+
     /// The bugs that can be injected: those of the protocol, and those that the scenario defines itself.
     #[must_use]
     pub fn bugs(&self) -> Vec<BugInfo> {

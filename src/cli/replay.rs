@@ -150,7 +150,9 @@ pub(super) fn check_reproducer<'e>(
     let runner = runner_for(runners, &document).map_err(|error| place(error, "scenario"))?;
     let layout = scenario.nodes.layout(runner.groups()).map_err(|error| place(error, "scenario"))?;
     let checked = draw::validate(&reproducer.plan, &layout, &scenario.network.zones, scenario.run_for);
-    let checked = checked.and_then(|()| runner.names().check_plan(&reproducer.plan));
+    let (names, own) = (runner.names(), runner.own_facts(&scenario));
+    let facts: Vec<&str> = names.facts.iter().copied().chain(own.iter().map(|fact| fact.name.as_str())).collect();
+    let checked = checked.and_then(|()| draw::Names { facts: &facts, ..names }.check_plan(&reproducer.plan));
     checked.map_err(|error| place(ScenarioError::from(error), "plan"))?;
     Ok(runner)
 }

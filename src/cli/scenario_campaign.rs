@@ -65,6 +65,7 @@ impl ScenarioCampaign<'_> {
             too_few: Vec::new(),
             blind_spot: job.runner.blind_spot().map(str::to_owned),
             slowdowns: job.runner.take_slowdowns(),
+            patterns: job.patterns(),
         };
         // What is missing in one shard may be present in another.
         if !self.is_shard && !interrupted {

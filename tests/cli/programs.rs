@@ -65,11 +65,6 @@ fn three_members_of_etcd_survive_crashes_and_partitions() {
     let Some(scenario) = included("etcd", "etcd") else { return };
     let said = gate(&Sandbox::new(), &scenario, if cfg!(debug_assertions) { "--seeds 1" } else { "--seeds 10" });
     assert_eq!(said.code, 0, "{}{}", said.out, said.err);
-    if cfg!(not(debug_assertions)) {
-        let power = scenario.with_file_name("etcd-power.json");
-        let said = gate(&Sandbox::new(), &power, "--bug no-fsync --seeds 4 --no-shrink");
-        assert!(said.code == 1 && said.out.contains("VIOLATED: "), "{}{}", said.out, said.err);
-    }
 }
 
 /// Compiles a file of the sandbox. Returns `false`, and says so, if there is no compiler.

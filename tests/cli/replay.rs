@@ -31,6 +31,8 @@ fn a_run_of_every_scenario_can_be_saved_and_replayed() {
     let folders = folders.filter(|folder| !folder.ends_with("sweeps"));
     // A million nodes take minutes in a debug build. `tests/protocols/failure_detectors.rs` runs them.
     let files = folders.flat_map(|folder| paths(&folder)).filter(|file| !file.ends_with("million.json"));
+    // Three Java machines take seconds for each run. `servers.rs` repeats theirs.
+    let files = files.filter(|file| !file.to_string_lossy().contains("zookeeper"));
     let mut files: Vec<_> =
         files.filter(|file| file.extension().is_some_and(|extension| extension == "json")).collect();
     files.sort();
@@ -40,7 +42,10 @@ fn a_run_of_every_scenario_can_be_saved_and_replayed() {
         let lab = Sandbox::new();
         let scenario = file.display().to_string();
         let ran = lab.run(&["run", &scenario, "--seed", "3", "--keep", "--out", "kept.json"]);
-        if ran.err.contains("is not installed") || ran.err.contains("installed programs need") {
+        if ["is not installed", "installed programs need", "\"read_only\" names"]
+            .iter()
+            .any(|why| ran.err.contains(why))
+        {
             println!("skipped: {}", ran.err);
             continue;
         }

@@ -35,7 +35,7 @@ use seedstorm_model::fault::draw::Names;
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
 use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{Properties, PropertyInfo};
-use seedstorm_model::protocol::{BugInfo, Protocol, ProtocolInfo, Schemas};
+use seedstorm_model::protocol::{BugInfo, OwnFact, Protocol, ProtocolInfo, Schemas};
 use seedstorm_model::workload::Workload;
 use typed::ProtocolSetup;
 pub use typed::{TypedScenario, sim};
@@ -156,6 +156,17 @@ pub trait Runner: Sync {
     /// contradict each other. Each begins with the path of its field.
     fn doubts(&self, _scenario: &Scenario) -> Vec<String> {
         Vec::new()
+    }
+
+    /// The kinds of fact that a concrete scenario declares, besides those of its protocol.
+    fn own_facts(&self, _scenario: &Scenario) -> Vec<OwnFact> {
+        Vec::new()
+    }
+
+    /// The names of those that are worth a note if they are never reported.
+    fn expected_facts(&self, scenario: &Scenario) -> Vec<String> {
+        let own = self.own_facts(scenario).into_iter();
+        own.filter(|fact| fact.is_expected && !scenario.never.contains(&fact.name)).map(|fact| fact.name).collect()
     }
 
     /// How long an event takes, compared with one of a state machine. Searches have budgets of events.
@@ -372,6 +383,10 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
 
     fn doubts(&self, scenario: &Scenario) -> Vec<String> {
         ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.doubts(scenario)).unwrap_or_default()
+    }
+
+    fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
+        ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.own_facts()).unwrap_or_default()
     }
 
     fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {

@@ -183,6 +183,11 @@ pub trait Protocol: 'static {
         Vec::new()
     }
 
+    /// The kinds of fact that these settings declare, besides [`FACTS`](Protocol::FACTS).
+    fn own_facts(_config: &ConfigOf<Self>) -> Vec<OwnFact> {
+        Vec::new()
+    }
+
     /// The facts and roles that cannot occur under these settings, each with the reason. A scenario that waits for one
     /// of them, or aims at it, is told so before the first run.
     fn ruled_out(_config: &ConfigOf<Self>) -> Vec<(&'static str, &'static str)> {
@@ -245,6 +250,15 @@ pub struct Setup<'a, T> {
     pub bug: Option<&'static str>,
     /// The nodes and their groups.
     pub layout: &'a ClusterLayout,
+}
+
+/// A kind of fact that a scenario declares.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct OwnFact {
+    /// Its name, in snake case.
+    pub name: String,
+    /// Whether it is worth a note if no run reports it.
+    pub is_expected: bool,
 }
 
 /// Worst-case timing of a healed core and its clients.

@@ -1,171 +1,195 @@
-//! Clients: a connection has one request at a time.
+//! Clients: each operation is a conversation with a server, in the protocol of its program.
 
 mod etcd;
-mod http;
+pub(crate) mod http;
+mod line;
+mod mariadb;
+mod nats;
+mod postgres;
 mod redis;
+mod sql;
+mod versions;
+mod zookeeper;
+
+use std::cell::RefMut;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
 
 use seedstorm_base::ids::{NodeId, OpId};
-use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, Sockets, address_of};
-use seedstorm_protocols::kv::{Op, Reply};
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_machine::net::{Segment, Sockets};
+use seedstorm_protocols::kv::{Answer, Op, Reply};
 use serde::{Deserialize, Serialize};
 
 pub use http::Requests as HttpRequests;
+use line::{Line, Network};
+pub use sql::Sql;
 
-/// The result of parsing what has arrived.
-pub(crate) enum Parsed {
-    /// There must be more.
-    Incomplete,
-    Reply(Reply),
-    /// The server has failed, and may have done it or not.
+/// Why an operation has no answer.
+#[derive(Debug, PartialEq, Eq)]
+enum Failed {
+    /// It has had no effect, and may succeed later.
+    Busy,
+    /// It has had no effect, for this reason.
+    Refused(&'static str),
+    /// It may have had its effect or not.
     Unclear,
+    /// No operation can succeed with this setting, for this reason.
+    Setting(&'static str, String),
 }
+
+impl Failed {
+    /// The failure of a step that changes nothing.
+    fn harmless(self) -> Self {
+        if self == Self::Unclear { Self::Busy } else { self }
+    }
+}
+
+const NO_SUCH_OPERATION: Failed = Failed::Refused("the program has no such operation");
 
 /// How clients ask the program.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClientKind {
     /// Redis' protocol: `GET`, `SET`, `APPEND`, and a script for `cas`.
     #[default]
     Redis,
+    /// The same, at the primary that the sentinel at `port` names.
+    Sentinel {
+        /// How many replicas must confirm each operation, also a read (`WAIT`).
+        replicas: u32,
+    },
     /// etcd's gateway, which takes JSON over HTTP. It has no `append`.
     Etcd,
+    /// ZooKeeper's protocol. Each operation reads a node, and writes it unless its version has changed.
+    Zookeeper,
+    /// The same with the last message of a subject, in a stream of NATS' JetStream with up to three replicas.
+    Nats,
+    /// PostgreSQL's protocol, with the statements under `sql`.
+    Postgres,
+    /// The protocol of MariaDB and MySQL, with the statements under `sql`.
+    Mariadb,
     /// HTTP, with a request for each operation.
     Http(HttpRequests),
 }
 
-impl ClientKind {
-    /// What to send; `None` if the program has no such operation.
-    fn request(&self, op: &Op) -> Option<Vec<u8>> {
-        match self {
-            Self::Redis => redis::request(op),
-            Self::Etcd => etcd::request(op),
-            Self::Http(requests) => requests.request(op),
-        }
-    }
-
-    /// Whether a connection is used again after an answer. Not every server of HTTP allows that.
-    fn keeps_connections(&self) -> bool {
-        !matches!(self, Self::Http(_))
-    }
-
-    fn parse(&self, op: &Op, received: &[u8], is_closed: bool) -> Parsed {
-        match self {
-            Self::Redis => redis::parse(op, received),
-            Self::Etcd => etcd::parse(op, received),
-            Self::Http(requests) => requests.parse(op, received, is_closed),
-        }
-    }
+/// How clients ask, and whom they can.
+pub(crate) struct Manner {
+    pub(crate) kind: ClientKind,
+    pub(crate) sql: Sql,
+    pub(crate) port: u16,
+    pub(crate) servers: Vec<NodeId>,
 }
 
-/// A request on its way.
-struct Request {
-    id: OpId,
-    op: Op,
-    server: NodeId,
-    socket: i32,
-    /// What is left to send.
-    unsent: Vec<u8>,
-    received: Vec<u8>,
-}
-
-/// The requests of the clients on a node.
-#[derive(Default)]
-pub(crate) struct Requests {
-    open: Vec<Request>,
-    /// Connections that wait for another request, with their servers.
-    idle: Vec<(NodeId, i32)>,
-    opened: i32,
-}
-
-impl Requests {
-    /// Sends a request to a server. `drawn` is a random number.
-    pub(crate) fn begin(
-        &mut self,
-        (id, op): (OpId, Op),
-        (kind, port): (&ClientKind, u16),
-        server: NodeId,
-        sockets: &mut Sockets,
-        drawn: u64,
-    ) -> Option<Reply> {
-        let Some(unsent) = kind.request(&op) else {
-            return Some(Reply::Refused("the program has no such operation"));
+impl Manner {
+    async fn ask(&self, network: &Rc<Network>, server: NodeId, op: &Op) -> Result<Answer, Failed> {
+        let mut line = Line::open(network, (server, self.port))?;
+        let answer = match &self.kind {
+            ClientKind::Redis => redis::ask(&mut line, op).await,
+            ClientKind::Sentinel { replicas } => redis::ask_primary(&mut line, *replicas, op).await,
+            ClientKind::Etcd => etcd::ask(&mut line, op).await,
+            ClientKind::Zookeeper => zookeeper::ask(&mut line, op).await,
+            ClientKind::Nats => nats::ask(&mut line, self.servers.len().min(3), op).await,
+            ClientKind::Postgres => self.sql.ask(postgres::Session(&mut line), op).await,
+            ClientKind::Mariadb => self.sql.ask(mariadb::Session(&mut line), op).await,
+            // Not every server of HTTP allows another request on a connection.
+            ClientKind::Http(requests) => return requests.ask(&mut line, op).await,
         };
-        if let Some(place) = self.idle.iter().rposition(|&(to, _)| to == server) {
-            let (_, socket) = self.idle.remove(place);
-            self.open.push(Request { id, op, server, socket, unsent, received: Vec::new() });
-            return None;
-        }
-        let socket = FIRST_DESCRIPTOR + self.opened;
-        self.opened += 1;
-        sockets.open(socket, Family::V4, true, false);
-        match sockets.connect(socket, address_of(server, port), server, drawn) {
-            Ok(()) | Err(Failure::Wait | Failure::Error(libc::EINPROGRESS)) => {
-                self.open.push(Request { id, op, server, socket, unsent, received: Vec::new() });
-                None
-            }
-            Err(Failure::Error(_)) => Some(Reply::Busy),
-        }
+        answer.inspect(|_| line.keep())
+    }
+}
+
+type Conversation = Pin<Box<dyn Future<Output = Result<Answer, Failed>>>>;
+
+/// The clients on a node.
+pub(crate) struct Clients {
+    manner: Rc<Manner>,
+    network: Rc<Network>,
+    open: Vec<(OpId, Conversation)>,
+}
+
+impl Clients {
+    pub(crate) fn new(manner: Rc<Manner>, sockets: Sockets, seed: u64) -> Self {
+        Self { manner, network: Rc::new(Network::new(sockets, seed)), open: Vec::new() }
     }
 
-    /// Goes on with all requests as far as possible. Returns the replies.
-    pub(crate) fn go_on(&mut self, kind: &ClientKind, sockets: &mut Sockets) -> Vec<(OpId, Reply)> {
+    pub(crate) fn sockets(&self) -> RefMut<'_, Sockets> {
+        self.network.sockets.borrow_mut()
+    }
+
+    /// A message has arrived.
+    pub(crate) fn receive(&self, from: NodeId, segment: Segment) {
+        let drawn = self.network.draw();
+        self.sockets().receive(from, segment, || drawn);
+    }
+
+    /// Begins to ask a server.
+    pub(crate) fn begin(&mut self, id: OpId, op: Op, server: NodeId) {
+        let (manner, network) = (Rc::clone(&self.manner), Rc::clone(&self.network));
+        self.open.push((id, Box::pin(async move { manner.ask(&network, server, &op).await })));
+    }
+
+    /// Goes on with all operations as far as possible. Returns the replies.
+    pub(crate) fn go_on(&mut self) -> Vec<(OpId, Reply)> {
         let mut replies = Vec::new();
-        self.open.retain_mut(|request| match request.go_on(kind, sockets) {
-            Parsed::Incomplete => true,
-            ended => {
-                let is_kept = kind.keeps_connections() && matches!(ended, Parsed::Reply(Reply::Answer(_)));
-                if let Parsed::Reply(reply) = ended {
-                    replies.push((request.id, reply));
-                }
-                if is_kept {
-                    self.idle.push((request.server, request.socket));
-                } else {
-                    let _ = sockets.close(request.socket);
-                }
-                false
+        self.open.retain_mut(|(id, conversation)| {
+            let Poll::Ready(result) = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
+                return true;
+            };
+            match result {
+                Ok(answer) => replies.push((*id, Reply::Answer(answer))),
+                Err(Failed::Busy) => replies.push((*id, Reply::Busy)),
+                Err(Failed::Refused(why)) => replies.push((*id, Reply::Refused(why))),
+                Err(Failed::Unclear) => {}
+                Err(Failed::Setting(field, why)) => give_up(ScenarioError::new(format!("params.{field}"), why)),
             }
+            false
         });
-        // An idle connection is closed if the server has closed it or has sent unexpected data.
-        self.idle.retain(|&(_, socket)| {
-            let is_quiet = sockets.ready(socket) & libc::EPOLLIN as u32 == 0;
-            if !is_quiet {
-                let _ = sockets.close(socket);
-            }
-            is_quiet
-        });
+        self.network.close_disturbed();
         replies
     }
 }
 
-impl Request {
-    fn go_on(&mut self, kind: &ClientKind, sockets: &mut Sockets) -> Parsed {
-        if !self.unsent.is_empty() && sockets.ready(self.socket) & libc::EPOLLOUT as u32 != 0 {
-            match sockets.write(self.socket, &self.unsent) {
-                Ok(count) => _ = self.unsent.drain(..count),
-                Err(Failure::Wait) => {}
-                // The connection was refused, so the request has no effect.
-                Err(Failure::Error(libc::ECONNREFUSED)) => return Parsed::Reply(Reply::Busy),
-                Err(Failure::Error(_)) => return Parsed::Unclear,
-            }
-        }
-        let mut bytes = [0; 4096];
-        loop {
-            match sockets.read(self.socket, &mut bytes, false) {
-                Ok((0, _)) => {
-                    let last = kind.parse(&self.op, &self.received, true);
-                    return if matches!(last, Parsed::Incomplete) { Parsed::Unclear } else { last };
-                }
-                Ok((count, _)) => self.received.extend(&bytes[..count]),
-                Err(Failure::Wait) => break,
-                Err(Failure::Error(libc::ECONNREFUSED)) => return Parsed::Reply(Reply::Busy),
-                Err(Failure::Error(_)) => return Parsed::Unclear,
-            }
-            let parsed = kind.parse(&self.op, &self.received, false);
-            if !matches!(parsed, Parsed::Incomplete) {
-                return parsed;
-            }
-        }
-        Parsed::Incomplete
+/// Replaces names in a text. What is put in is not looked at again.
+fn fill(text: &str, values: &[(&str, String)]) -> String {
+    let (mut filled, mut rest) = (String::new(), text);
+    while let Some(next) = rest.chars().next() {
+        let own = &rest[..next.len_utf8()];
+        let (name, value) =
+            values.iter().find(|(name, _)| rest.starts_with(name)).map_or((own, own), |(name, value)| (name, value));
+        filled += value;
+        rest = &rest[name.len()..];
+    }
+    filled
+}
+
+/// A request for an operation, from one for each kind. `quote` writes a value.
+fn request_for(op: &Op, [get, put, append, cas]: [&str; 4], quote: impl Fn(&str) -> String) -> Result<String, Failed> {
+    let (text, values) = match op {
+        Op::Get(_) => (get, vec![]),
+        Op::Put(_, value) => (put, vec![("{value}", value)]),
+        Op::Append(_, value) => (append, vec![("{value}", value)]),
+        Op::Cas { old, new, .. } => (cas, vec![("{old}", old), ("{new}", new)]),
+    };
+    let values = values.into_iter().map(|(name, value)| (name, quote(value.text())));
+    let values: Vec<_> = values.chain([("{key}", op.key().0.to_string())]).collect();
+    if text.is_empty() { Err(NO_SUCH_OPERATION) } else { Ok(fill(text, &values)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_protocols::kv::Key;
+
+    use super::*;
+
+    #[test]
+    fn values_stay_text() {
+        let op = Op::Cas { key: Key(7), old: "{new}".into(), new: "ä{key}".into() };
+        let request = request_for(&op, ["", "", "", "{key}: {old} to {new}"], |value| format!("<{value}>"));
+        assert_eq!(request.unwrap(), "7: <{new}> to <ä{key}>");
+        assert_eq!(request_for(&op, ["a", "b", "c", ""], str::to_owned), Err(NO_SUCH_OPERATION));
     }
 }

@@ -1,23 +1,24 @@
 //! A node: a machine whose programs run, or clients.
 
 use std::fmt::{self, Debug};
+use std::rc::Rc;
 
 use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::rng::content_hash;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::hosts::Hosts;
-use seedstorm_machine::net::Segment;
+use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
 use seedstorm_protocols::kv::{Op, Reply};
-use seedstorm_supervisor::World;
 
-use crate::client::Requests;
+use crate::client::{Clients, Manner};
+use crate::fact::Fact;
 use crate::remembered::{Cause, Host, Remembered, Shortcuts};
 use crate::server::Outset;
 use crate::settings::{Settings, servers};
-use crate::world::Surroundings;
 
 /// What all nodes of a run share.
 #[derive(Debug)]
@@ -35,7 +36,7 @@ pub enum Timer {
 }
 
 enum Role {
-    Clients(Box<Surroundings>, Requests),
+    Clients(Clients),
     Server(Box<Remembered>),
 }
 
@@ -50,11 +51,11 @@ impl Node {
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
         match &mut self.role {
             Role::Server(server) => server.turn(cause, &mut self.alarm, io),
-            Role::Clients(surroundings, _) => {
-                surroundings.sockets.now = io.now().0;
+            Role::Clients(clients) => {
+                clients.sockets().now = io.now().0;
                 match cause {
-                    Cause::Message(from, segment) => surroundings.receive(from, segment, io.now().0),
-                    Cause::Timer => surroundings.sockets.resend(),
+                    Cause::Message(from, segment) => clients.receive(from, segment),
+                    Cause::Timer => clients.sockets().resend(),
                     Cause::Boot | Cause::Synced(_) | Cause::SyncFailed(..) => {}
                 }
                 self.serve_clients(io);
@@ -63,10 +64,10 @@ impl Node {
     }
 
     fn serve_clients(&mut self, io: &mut Io<'_, Self>) {
-        let Role::Clients(surroundings, requests) = &mut self.role else { return };
-        let replies = requests.go_on(&io.config().settings.client, &mut surroundings.sockets);
-        replies.into_iter().for_each(|(id, reply)| io.reply(id, reply));
-        self.alarm.end_turn(&mut surroundings.sockets, None, Timer::Next, io);
+        let Role::Clients(clients) = &mut self.role else { return };
+        clients.sockets().now = io.now().0;
+        clients.go_on().into_iter().for_each(|(id, reply)| io.reply(id, reply));
+        self.alarm.end_turn(&mut clients.sockets(), None, Timer::Next, io);
     }
 }
 
@@ -81,13 +82,14 @@ impl Process for Node {
     type Disk = Files;
     type Op = Op;
     type Reply = Reply;
-    type Fact = ();
+    type Fact = Fact;
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
         let (Config { settings, layout, hosts }, me) = (io.config(), io.me());
         let role = if layout.group_of(me) == 0 {
-            let surroundings = Surroundings::new((me, layout.len()), io.choose(u64::MAX), disk.seen.clone());
-            Role::Clients(Box::new(surroundings), Requests::default())
+            let Settings { client, sql, port, .. } = settings.clone();
+            let manner = Rc::new(Manner { kind: client, sql, port, servers: servers(layout) });
+            Role::Clients(Clients::new(manner, Sockets::new(me, layout.len()), io.choose(u64::MAX)))
         } else {
             let program = settings.program(me, layout);
             let mut program = program.unwrap_or_else(|why| give_up(ScenarioError::new("params", why.message)));
@@ -112,16 +114,9 @@ impl Process for Node {
     }
 
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
-        let Role::Clients(surroundings, requests) = &mut self.role else { return };
-        let Settings { client, port, .. } = &io.config().settings;
+        let Role::Clients(clients) = &mut self.role else { return };
         let servers = servers(&io.config().layout);
-        let server = servers[io.choose(servers.len() as u64) as usize];
-        surroundings.sockets.now = io.now().0;
-        let drawn = surroundings.random();
-        let refused = requests.begin((id, op), (client, *port), server, &mut surroundings.sockets, drawn);
-        if let Some(reply) = refused {
-            io.reply(id, reply);
-        }
+        clients.begin(id, op, servers[io.choose(servers.len() as u64) as usize]);
         self.serve_clients(io);
     }
 
@@ -144,13 +139,17 @@ impl Process for Node {
         }
     }
 
+    fn fact_kind(fact: &Fact) -> u32 {
+        content_hash(&fact.name) as u32
+    }
+
     const OUTLIVED_BY_MACHINE: bool = true;
 
     fn last_messages(&mut self) -> Vec<(NodeId, Segment)> {
         match &mut self.role {
-            Role::Clients(surroundings, _) => {
-                surroundings.sockets.close_all();
-                surroundings.sockets.take_sent()
+            Role::Clients(clients) => {
+                clients.sockets().close_all();
+                clients.sockets().take_sent()
             }
             Role::Server(server) => {
                 server.running().kill();
@@ -168,7 +167,7 @@ impl Debug for Node {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut fields = f.debug_struct("Node");
         match &self.role {
-            Role::Clients(surroundings, _) => _ = fields.field("sockets", &surroundings.sockets),
+            Role::Clients(clients) => _ = fields.field("sockets", &*clients.sockets()),
             Role::Server(server) => server.server().into_iter().for_each(|server| server.describe(&mut fields)),
         }
         fields.finish()

@@ -4,6 +4,9 @@ use std::fmt;
 
 use seedstorm_supervisor::Command;
 
+use crate::fact::Pattern;
+use crate::status::{Question, Way};
+
 /// How many processors programs see, unless told otherwise. With one, many runtimes would start one thread only.
 pub(crate) const PROCESSORS: u32 = 2;
 
@@ -19,6 +22,10 @@ pub struct Program {
     pub(crate) port: Option<u16>,
     /// Whether it is stopped at each system call.
     pub(crate) is_plain: bool,
+    /// The paths of files that belong to its log, and the patterns of facts in that.
+    pub(crate) logs: Vec<String>,
+    pub(crate) facts: Vec<(String, Pattern)>,
+    pub(crate) questions: Vec<Question>,
 }
 
 impl Program {
@@ -26,7 +33,25 @@ impl Program {
     pub fn new<T: Into<String>>(program: impl Into<String>, args: impl IntoIterator<Item = T>) -> Self {
         let args = args.into_iter().map(Into::into).collect();
         let command = Command { program: program.into(), args, ..Command::default() };
-        Self { command, files: Vec::new(), processors: PROCESSORS, port: None, is_plain: false }
+        Self {
+            command,
+            files: Vec::new(),
+            processors: PROCESSORS,
+            port: None,
+            is_plain: false,
+            logs: Vec::new(),
+            facts: Vec::new(),
+            questions: Vec::new(),
+        }
+    }
+
+    /// Its own command, and those of its questions.
+    pub(crate) fn commands(&self) -> impl Iterator<Item = &Command> {
+        let asking = self.questions.iter().filter_map(|question| match &question.way {
+            Way::Command(command) => Some(command),
+            Way::Port { .. } => None,
+        });
+        std::iter::once(&self.command).chain(asking)
     }
 
     /// Sets an environment variable.
@@ -47,6 +72,17 @@ impl Program {
     #[must_use]
     pub fn read_only(mut self, path: impl Into<String>) -> Self {
         self.command.read_only.push(path.into());
+        self
+    }
+
+    /// Reports a [`Fact`](crate::Fact) of this name for each line that it prints and in which this regular expression
+    /// matches.
+    ///
+    /// # Panics
+    /// The pattern is invalid, or matches an empty text.
+    #[must_use]
+    pub fn fact(mut self, name: &str, pattern: &str) -> Self {
+        self.facts.push((name.to_owned(), Pattern::new(pattern).unwrap_or_else(|why| panic!("{why}"))));
         self
     }
 

@@ -13,15 +13,18 @@ use seedstorm_machine::net::Segment;
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::{Group, Voters};
 use seedstorm_model::property::{ClusterView, PropertyInfo};
-use seedstorm_model::protocol::{HealedTiming, ParamError, Protocol, ProtocolInfo, Setup};
+use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, ProtocolInfo, Setup};
 use seedstorm_protocols::kv;
 use seedstorm_protocols::kv::check::Linearizable;
 use seedstorm_supervisor::Command;
 use serde_json::Value;
 
+use crate::check::{ElectionSafety, LogMatching, MonotoneTerms};
 use crate::node::{Config, Node};
+use crate::program::Program;
 use crate::remembered::{Shortcuts, take_slowdowns};
 use crate::settings::{Settings, servers};
+
 use crate::version::version_of;
 use crate::world::recorded;
 
@@ -38,7 +41,7 @@ struct AnyProgram;
 
 impl Protocol for AnyProgram {
     type Node = Node;
-    type Checks = (Linearizable,);
+    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable);
     type Workload = kv::Requests;
     type Params = Settings;
 
@@ -48,11 +51,15 @@ impl Protocol for AnyProgram {
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
     /// Clients go by their own, and all machines must agree on their names.
-    const SHARED_PARAMS: &'static [&'static str] = &["client", "port", "names"];
+    const SHARED_PARAMS: &'static [&'static str] = &["client", "sql", "port", "names"];
 
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
         seedstorm_model::protocol::Schemas::of::<Settings, kv::KvParams>()
+    }
+
+    fn own_facts(config: &Config) -> Vec<OwnFact> {
+        config.settings.own_facts()
     }
 
     fn voters(_: &Node) -> Option<Voters> {
@@ -117,17 +124,17 @@ impl Programs {
     }
 }
 
-/// The command of the servers, and those of single nodes and of upgrades.
-fn commands(scenario: &Scenario) -> Vec<Command> {
-    let command = |changed: &Params| {
+/// The program of the servers, and those of single nodes and of upgrades.
+fn programs(scenario: &Scenario) -> Vec<Program> {
+    let program = |changed: &Params| {
         let layout = scenario.nodes.layout(AnyProgram::GROUPS).ok()?;
         let mut params = scenario.params.clone();
         params.extend(changed.clone());
         let settings: Settings = parse_settings(&Value::Object(params), "params").ok()?;
-        Some(settings.program(*servers(&layout).first()?, &layout).ok()?.command)
+        settings.program(*servers(&layout).first()?, &layout).ok()
     };
     let upgrades = scenario.faults.upgrade.iter().map(|upgrade| &upgrade.params);
-    [&Params::new()].into_iter().chain(scenario.params_of.values()).chain(upgrades).filter_map(command).collect()
+    [&Params::new()].into_iter().chain(scenario.params_of.values()).chain(upgrades).filter_map(program).collect()
 }
 
 /// Runs a plan twice more, the second time without answers inside programs, and finds the first system call that
@@ -161,6 +168,10 @@ impl Runner for Programs {
         Self::typed().check(scenario)
     }
 
+    fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
+        Self::typed().own_facts(scenario)
+    }
+
     fn doubts(&self, scenario: &Scenario) -> Vec<String> {
         Self::typed().doubts(scenario)
     }
@@ -171,7 +182,7 @@ impl Runner for Programs {
     }
 
     fn missing(&self, scenario: &Scenario) -> Option<String> {
-        commands(scenario).iter().find_map(|command| {
+        programs(scenario).iter().flat_map(Program::commands).find_map(|command| {
             let absent = command.read_only.iter().find(|path| !Path::new(path).exists());
             let absent = absent.map(|path| format!("there is no {path}, which \"read_only\" names"));
             command.find().err().map(|why| why.to_string()).or(absent)
@@ -179,7 +190,7 @@ impl Runner for Programs {
     }
 
     fn installed(&self, scenario: &Scenario) -> Option<String> {
-        let mut commands = commands(scenario);
+        let mut commands: Vec<Command> = programs(scenario).into_iter().map(|program| program.command).collect();
         let mut known = BTreeSet::new();
         commands.retain(|command| known.insert(command.program.clone()));
         let versions: Vec<String> = commands.iter().filter_map(version_of).collect();

@@ -17,6 +17,7 @@ use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::net::{Segment, Sent};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 
+use crate::fact::Fact;
 use crate::server::{Outset, Server, ServerSnapshot, Situation, Written};
 
 /// How many snapshots of each node a thread keeps.
@@ -65,7 +66,7 @@ pub(crate) fn take_slowdowns() -> Vec<String> {
 }
 
 /// A node that has a server.
-pub(crate) trait Host: Process<Msg = Segment, Disk = Files> {
+pub(crate) trait Host: Process<Msg = Segment, Disk = Files, Fact = Fact> {
     /// Its timer for all that the server waits for.
     const ALARM: Self::Timer;
 }
@@ -93,6 +94,7 @@ struct Told {
 #[derive(Clone)]
 struct Done {
     written: Written,
+    facts: Vec<Fact>,
     sent: Sent,
     next_turn: Option<u64>,
     ended: Option<String>,
@@ -126,7 +128,14 @@ impl Told {
         }
         let (written, wakes_at) = server.work(self.situation, points);
         let (sent, next_turn) = server.world().outgoing(wakes_at);
-        Done { written, sent, next_turn, ended: server.take_end(), fingerprint: server.fingerprint() }
+        Done {
+            written,
+            facts: server.take_facts(),
+            sent,
+            next_turn,
+            ended: server.take_end(),
+            fingerprint: server.fingerprint(),
+        }
     }
 }
 
@@ -134,6 +143,7 @@ impl Done {
     /// It writes before anything is sent, since a crash in the middle of a turn must not lose what an answer promises.
     fn pass_on<P: Host>(self, alarm: &mut Alarm, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         let syncs = self.written.pass_on(io);
+        self.facts.into_iter().for_each(|fact| io.fact(fact));
         alarm.send(self.sent, self.next_turn, P::ALARM, io);
         self.ended.into_iter().for_each(|how| io.refuse(how));
         syncs

@@ -12,8 +12,10 @@ use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_supervisor::{Clocks, Machine, Snapshot};
 
+use crate::fact::{Fact, RESTARTED};
 use crate::program::Program;
 use crate::start::start;
+use crate::status::Inquiry;
 use crate::world::Surroundings;
 
 /// What clocks that count from boot show at the start, since programs subtract from it.
@@ -97,6 +99,7 @@ struct Care {
     listens_by: Option<u64>,
     /// How the program has ended, if it has.
     ended: Option<String>,
+    inquiries: Vec<Inquiry>,
 }
 
 /// A machine with its program.
@@ -124,10 +127,10 @@ impl Server {
         let mut surroundings = Surroundings::new(place, seed, files);
         (surroundings.name, surroundings.hosts) = (name, hosts);
         let (machine, listens_by) = (start(&program, surroundings), program.port.map(|_| now + LISTENS_WITHIN));
-        let syncs = Syncs::default();
+        let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));
         Self {
             machine,
-            care: Care { program, syncs, restarts_at: None, has_restarted: false, listens_by, ended: None },
+            care: Care { program, syncs, restarts_at: None, has_restarted: false, listens_by, ended: None, inquiries },
         }
     }
 
@@ -164,13 +167,12 @@ impl Server {
         let Situation { now, wall, has_full_disk } = situation;
         (self.machine.world.sockets.now, self.machine.world.has_full_disk) = (now, has_full_disk);
         if self.care.restarts_at.is_some_and(|at| at <= now) {
-            self.restart();
+            self.restart(now);
         }
         let mut wakes_at = self.care.restarts_at;
         if self.care.restarts_at.is_none() {
             std::mem::swap(points, &mut self.machine.world.points);
-            let clocks = Clocks { wall, boot: UPTIME + now };
-            wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| end_run(unknown));
+            wakes_at = self.run(now, Clocks { wall, boot: UPTIME + now });
             std::mem::swap(points, &mut self.machine.world.points);
             self.care.ended = self.machine.ended();
             self.check_libraries();
@@ -185,6 +187,16 @@ impl Server {
             (wakes_at, self.care.ended) = (self.care.restarts_at, None);
         }
         (Written { was_refused, changes: std::mem::take(&mut self.machine.world.changes) }, wakes_at)
+    }
+
+    /// A turn of the machine, between the steps of its inquiries. Returns when either goes on.
+    fn run(&mut self, now: u64, clocks: Clocks) -> Option<u64> {
+        for inquiry in &mut self.care.inquiries {
+            inquiry.before(&mut self.machine, now).unwrap_or_else(|why| end_run(why.to_string()));
+        }
+        let wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| end_run(unknown));
+        let next = |inquiry: &mut Inquiry| if inquiry.after(&mut self.machine, now) { now + 1 } else { inquiry.due };
+        self.care.inquiries.iter_mut().map(next).chain(wakes_at).min()
     }
 
     /// The disk has these syncs to do.
@@ -236,12 +248,17 @@ impl Server {
     }
 
     /// Starts the program again, on the same machine.
-    fn restart(&mut self) {
+    fn restart(&mut self, now: u64) {
+        self.care.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
+        self.care.inquiries = Inquiry::all(&self.care.program.questions, now);
         // Children may have outlived it, with their sockets.
         self.machine.kill();
         let empty = Surroundings::new((NodeId(0), 0), 0, Tree::default());
         let surroundings = std::mem::replace(&mut self.machine.world, empty);
         self.machine = start(&self.care.program, surroundings);
+        if !self.care.program.facts.is_empty() || !self.care.inquiries.is_empty() {
+            self.machine.world.log.facts.push(Fact::new(RESTARTED, Vec::new()));
+        }
         (self.care.restarts_at, self.care.syncs, self.care.has_restarted) = (None, Syncs::default(), true);
     }
 
@@ -281,10 +298,15 @@ impl Server {
         std::mem::take(&mut self.machine.world.reports)
     }
 
+    /// The facts that were found since the last call.
+    pub fn take_facts(&mut self) -> Vec<Fact> {
+        std::mem::take(&mut self.machine.world.log.facts)
+    }
+
     /// The end of what its programs have printed.
     #[must_use]
     pub fn printed(&self) -> String {
-        self.machine.world.printed()
+        self.machine.world.log.end()
     }
 
     /// The last lines that a program has printed. Many tell the reason first, and then that they end.
@@ -300,9 +322,10 @@ impl Server {
 }
 
 impl Server {
-    /// Adds what it has printed last, and its sockets.
+    /// Adds what it has answered and printed last, and its sockets.
     pub fn describe(&self, fields: &mut fmt::DebugStruct<'_, '_>) {
         const SHOWN: usize = 10;
+        self.care.inquiries.iter().for_each(|inquiry| inquiry.describe(fields));
         let text = self.printed();
         let lines: Vec<&str> = text.lines().collect();
         if !lines.is_empty() {

@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
-use seedstorm_machine::net::address_of;
+use seedstorm_machine::net::{address_of, address6_of};
 use seedstorm_model::process::{ClusterLayout, Group};
-use seedstorm_model::protocol::ParamError;
+use seedstorm_model::protocol::{OwnFact, ParamError};
 use seedstorm_supervisor::Command;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::client::ClientKind;
+use crate::client::{ClientKind, Sql};
+use crate::fact::{Pattern, RESTARTED, unanswered};
 use crate::program::{PROCESSORS, Program};
+use crate::status::{Question, Status};
+
+/// How many kinds of facts a scenario may have.
+const MOST_FACTS: usize = 100;
 
 /// A text, or its parts.
 #[derive(Deserialize)]
@@ -43,8 +48,8 @@ fn texts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, 
 #[serde(deny_unknown_fields, default)]
 pub struct Settings {
     /// The command of each server, as in a shell: a program with its arguments. A long one may be a list of parts. In
-    /// it, `{index}` is the server's number from 0, `{address}` its IP address, and `{each TEXT}` is TEXT for each
-    /// server, with commas between.
+    /// it, `{index}` is the server's number from 0, `{address}` and `{address6}` are its IP addresses, and
+    /// `{each TEXT}` is TEXT for each server, with commas between.
     #[serde(deserialize_with = "joined")]
     #[cfg_attr(feature = "schema", schemars(with = "Parts"))]
     pub command: String,
@@ -65,8 +70,22 @@ pub struct Settings {
     pub names: Vec<String>,
     /// How clients ask.
     pub client: ClientKind,
+    /// What the clients `postgres` and `mariadb` send.
+    #[serde(skip_serializing_if = "Sql::is_default")]
+    pub sql: Sql,
     /// The port that clients ask.
     pub port: u16,
+    /// Facts by their names: each line of the log in which the regular expression matches is one, with its groups as
+    /// values. Invariants judge `elected` and `term`, whose value is a term, and `entry`, with an index and a content.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub facts: BTreeMap<String, String>,
+    /// Files whose lines belong to the log besides what is printed, by their absolute paths.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub logs: Vec<String>,
+    /// Questions to each server, by their names. What is new in an answer is a fact of that name, and no answer is the
+    /// fact `NAME_unanswered`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub status: BTreeMap<String, Status>,
     /// How many processors programs see: from 1 to 64. One thread runs at a time in any case, but runtimes start more
     /// threads with more processors.
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
@@ -90,7 +109,11 @@ impl Default for Settings {
             read_only: Vec::new(),
             names: Vec::new(),
             client: ClientKind::default(),
+            sql: Sql::default(),
             port: 0,
+            facts: BTreeMap::new(),
+            logs: Vec::new(),
+            status: BTreeMap::new(),
             processors: PROCESSORS,
             shortcuts: true,
             installed: None,
@@ -108,6 +131,9 @@ pub struct Injected {
     pub args: String,
     /// Environment variables.
     pub env: BTreeMap<String, String>,
+    /// How clients ask instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client: Option<ClientKind>,
 }
 
 /// The servers of a cluster, in order.
@@ -118,7 +144,9 @@ pub(crate) fn servers(layout: &ClusterLayout) -> Vec<NodeId> {
 /// Puts the facts about a node into a text.
 fn fill(text: &str, node: NodeId, layout: &ClusterLayout) -> String {
     let index = node.0 - layout.groups()[layout.group_of(node)].members.start;
-    text.replace("{index}", &index.to_string()).replace("{address}", &address_of(node, 0).ip().to_string())
+    text.replace("{index}", &index.to_string())
+        .replace("{address}", &address_of(node, 0).ip().to_string())
+        .replace("{address6}", &address6_of(node).to_string())
 }
 
 /// Puts the facts about a node and its cluster into a text.
@@ -145,30 +173,88 @@ fn expand(text: &str, node: NodeId, layout: &ClusterLayout) -> Result<String, St
 impl Settings {
     /// The settings while this bug is injected.
     pub(crate) fn with_bug(mut self, bug: Option<&str>) -> Self {
-        if let Some(Injected { args, env }) = bug.and_then(|bug| self.bugs.get(bug)).cloned() {
+        if let Some(Injected { args, env, client }) = bug.and_then(|bug| self.bugs.get(bug)).cloned() {
             self.command = format!("{} {args}", self.command);
             self.env.extend(env);
+            self.client = client.unwrap_or(self.client);
         }
         self
     }
 
+    /// The facts that it declares.
+    pub(crate) fn own_facts(&self) -> Vec<OwnFact> {
+        let declared =
+            self.facts.keys().chain(self.status.keys()).map(|name| OwnFact { name: name.clone(), is_expected: true });
+        let others = self.status.keys().map(|name| unanswered(name)).chain([RESTARTED.to_owned()]);
+        declared.chain(others.map(|name| OwnFact { name, is_expected: false })).collect()
+    }
+
+    /// How many values the facts of this name have.
+    pub(crate) fn values_of(&self, name: &str) -> usize {
+        let groups = |pattern: &String| Pattern::new(pattern).map_or(0, |pattern| pattern.groups());
+        let of_status = self.status.get(name).map(|status| status.pattern.as_ref().map_or(1, groups));
+        of_status.or_else(|| self.facts.get(name).map(groups)).unwrap_or(0)
+    }
+
+    fn check_names(&self) -> Result<(), ParamError> {
+        let all = self.own_facts();
+        if all.len() > MOST_FACTS {
+            return Err(ParamError::new("facts", format!("there may be at most {MOST_FACTS} kinds of facts")));
+        }
+        let names =
+            self.facts.keys().map(|name| ("facts", name)).chain(self.status.keys().map(|name| ("status", name)));
+        for (field, name) in names {
+            let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
+            let why = if !name.starts_with(|first: char| first.is_ascii_lowercase())
+                || !name.bytes().all(is_plain)
+                || name.len() > 40
+            {
+                "a name has up to 40 letters a to z, digits and underscores, and begins with a letter"
+            } else if all.iter().filter(|fact| fact.name == *name).count() > 1 {
+                "another fact has this name; choose a new one"
+            } else {
+                continue;
+            };
+            return Err(ParamError::new(&format!("{field}.{name}"), why));
+        }
+        Ok(())
+    }
+
     /// What a server runs.
     pub(crate) fn program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Program, ParamError> {
-        let expand = |field: &str, text: &str| expand(text, node, layout).map_err(|why| ParamError::new(field, why));
-        let words = shlex::split(&expand("command", &self.command)?);
-        let words = words.ok_or_else(|| ParamError::new("command", "a quotation mark has no partner"))?;
-        let Some((program, args)) = words.split_first() else {
-            let message = "name the program that each server runs, such as \"redis-server --port 6379\"";
-            return Err(ParamError::new("command", message));
-        };
-        let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));
-        let env = env.collect::<Result<_, ParamError>>()?;
         let is_plain = |path: &str| path.starts_with('/') && path != "/" && path.split('/').all(|part| part != "..");
-        if let Some(path) = self.read_only.iter().find(|path| !is_plain(path)) {
-            let message = format!("{path:?} must be an absolute path below the root, such as \"/home/me/app\"");
-            return Err(ParamError::new("read_only", message));
+        for (field, paths, example) in
+            [("read_only", &self.read_only, "/home/me/app"), ("logs", &self.logs, "/var/log/app.log")]
+        {
+            if let Some(path) = paths.iter().find(|path| !is_plain(path)) {
+                let message = format!("{path:?} must be an absolute path below the root, such as {example:?}");
+                return Err(ParamError::new(field, message));
+            }
         }
-        let command = Command { program: program.clone(), args: args.to_vec(), env, read_only: self.read_only.clone() };
+        let filled = |text: &str| expand(text, node, layout);
+        let expand = |field: &str, text: &str| filled(text).map_err(|why| ParamError::new(field, why));
+        let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));
+        let env: Vec<String> = env.collect::<Result<_, ParamError>>()?;
+        let command_of = |text: &str, missing: &str| {
+            let words = shlex::split(&filled(text)?).ok_or("a quotation mark has no partner")?;
+            let (program, args) = words.split_first().ok_or(missing)?;
+            Ok(Command {
+                program: program.clone(),
+                args: args.to_vec(),
+                env: env.clone(),
+                read_only: self.read_only.clone(),
+            })
+        };
+        let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
+        let command = command_of(&self.command, missing).map_err(|why: String| ParamError::new("command", why))?;
+        self.check_names()?;
+        let facts = self.facts.iter().map(|(name, text)| {
+            Ok((name.clone(), Pattern::new(text).map_err(|why| ParamError::new(&format!("facts.{name}"), why))?))
+        });
+        let facts = facts.collect::<Result<_, ParamError>>()?;
+        let asks = |text: &str| command_of(text, "name a program, such as \"redis-cli role\"");
+        let questions = self.status.iter().map(|(name, status)| Question::new((name, status), self.port, asks));
+        let questions = questions.collect::<Result<_, _>>()?;
         let files = self.files.iter().map(|(path, text)| {
             let field = format!("files.{path}");
             if !path.starts_with('/') || path.ends_with('/') {
@@ -184,6 +270,9 @@ impl Settings {
             processors: self.processors,
             port: is_asked.then_some(self.port),
             is_plain: !self.shortcuts,
+            logs: self.logs.clone(),
+            facts,
+            questions,
         })
     }
 }

@@ -52,6 +52,7 @@ fn remembered(program: &Program) -> Machine<Surroundings> {
 pub(crate) fn start(program: &Program, mut surroundings: Surroundings) -> Box<Machine<Surroundings>> {
     program.files.iter().for_each(|(path, text)| surroundings.provide(path, text));
     surroundings.processors = program.processors;
+    (surroundings.log.files, surroundings.log.patterns) = (program.logs.clone(), program.facts.clone());
     let mut machine = if program.is_plain { loaded(program) } else { remembered(program) };
     if program.is_plain {
         machine.stop_at_each_call();

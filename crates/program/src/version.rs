@@ -29,7 +29,7 @@ fn said_by(command: &Command) -> Option<String> {
     for _ in 0..TURNS {
         now = machine.turn(now, Clocks { wall: now, boot: now }).ok()?.unwrap_or(now);
         if let Some(how) = machine.ended() {
-            let line = machine.world.printed().lines().next().map(|line| line.trim().to_owned());
+            let line = machine.world.log.end().lines().next().map(|line| line.trim().to_owned());
             return line.filter(|line| !line.is_empty() && how.ends_with("code 0"));
         }
     }

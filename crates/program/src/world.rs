@@ -1,7 +1,7 @@
 //! What the programs of a node see of the simulated world, and what they do to it in a turn.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
@@ -11,8 +11,7 @@ use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_supervisor::World;
 
-/// Number of bytes of a node's output that are kept. It may print more.
-const KEPT: usize = 16 << 10;
+use crate::log::Log;
 
 /// With these bytes begins what a program prints for the simulation, in one system call.
 pub const REPORT_PREFIX: &[u8] = b"\0seedstorm ";
@@ -54,8 +53,7 @@ pub(crate) struct Surroundings {
     pub(crate) hosts: String,
     /// How many processors programs see.
     pub(crate) processors: u32,
-    /// The end of what was printed.
-    printed: VecDeque<u8>,
+    pub(crate) log: Log,
     /// What was printed for the simulation.
     pub(crate) reports: Vec<Vec<u8>>,
     /// The fault points of the run, while programs run.
@@ -78,7 +76,7 @@ impl Surroundings {
             name: String::new(),
             hosts: String::new(),
             processors: 1,
-            printed: VecDeque::new(),
+            log: Log::default(),
             reports: Vec::new(),
             points: FaultPoints::default(),
             has_reached_point: false,
@@ -103,12 +101,6 @@ impl Surroundings {
         self.sockets.receive(from, segment, || drawn);
     }
 
-    /// The end of what was printed, as text.
-    pub(crate) fn printed(&self) -> String {
-        let (first, second) = self.printed.as_slices();
-        String::from_utf8_lossy(&[first, second].concat()).into_owned()
-    }
-
     /// A sync has finished with this result.
     pub(crate) fn end_sync(&mut self, sync: u64, result: i32) {
         self.synced.insert(sync, result);
@@ -130,7 +122,7 @@ impl Surroundings {
         }
         let file = self.create(path, FileKind::File, 0o600);
         self.change(Change::Write { file, at: 0, data: text.as_bytes().into(), time: INSTALLED_AT });
-        self.sync(Some(file));
+        self.sync(Change::Sync { file: Some(file) });
     }
 
     fn create(&mut self, path: &str, kind: FileKind, mode: u32) -> FileId {
@@ -154,13 +146,18 @@ impl World for Surroundings {
     }
 
     fn change(&mut self, change: Change) {
+        if let Change::Write { file, data, .. } = &change
+            && let Some(index) = self.log.files.iter().position(|path| self.files.at(path) == Some(*file))
+        {
+            self.log.add(Some(index), data);
+        }
         self.files.apply(&change);
         self.changes.push((change, None));
     }
 
-    fn sync(&mut self, file: Option<FileId>) -> u64 {
+    fn sync(&mut self, sync: Change) -> u64 {
         self.syncs += 1;
-        self.changes.push((Change::Sync { file }, Some(self.syncs)));
+        self.changes.push((sync, Some(self.syncs)));
         self.syncs
     }
 
@@ -171,6 +168,10 @@ impl World for Surroundings {
     fn is_full(&mut self) -> bool {
         self.has_refused_write |= self.has_full_disk;
         self.has_full_disk
+    }
+
+    fn node(&self) -> NodeId {
+        self.sockets.me()
     }
 
     fn name(&self) -> &str {
@@ -205,7 +206,6 @@ impl World for Surroundings {
             self.reports.push(report.to_vec());
             return;
         }
-        self.printed.extend(bytes);
-        self.printed.drain(..self.printed.len().saturating_sub(KEPT));
+        self.log.add(None, bytes);
     }
 }

@@ -65,6 +65,7 @@ impl Resident for Installed {
         if self.0.take_restart() {
             *shown = Shown::new(io.config());
         }
+        self.0.take_facts().into_iter().for_each(|fact| io.fact(Fact::new(fact)));
         for report in self.0.take_reports() {
             match serde_json::from_slice(&report) {
                 Ok(Report::Fact(text)) => io.fact(Fact::new(Text(text))),

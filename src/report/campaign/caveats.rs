@@ -16,6 +16,19 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     add_missing_pairs(out, scenarios);
     for scenario in scenarios {
         let file = if scenarios.len() > 1 { format!("{}: ", scenario.file) } else { String::new() };
+        let unseen: Vec<&str> = scenario
+            .patterns
+            .iter()
+            .map(String::as_str)
+            .filter(|fact| !scenario.tally.facts.contains_key(*fact))
+            .collect();
+        if !unseen.is_empty() && scenario.tally.runs > 0 {
+            out.row_in(
+                TextStyle::Warning,
+                "note",
+                &format!("{file}patterns that never matched: {}", unseen.join(", ")),
+            );
+        }
         scenario.slowdowns.iter().for_each(|why| out.row_in(TextStyle::Aside, "note", &format!("{file}{why}")));
     }
     let blind_spots: BTreeSet<&String> = scenarios.iter().flat_map(|scenario| &scenario.blind_spot).collect();

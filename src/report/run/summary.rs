@@ -24,7 +24,7 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     out.line(TextStyle::Heading, "Results");
     ledger::add_faults(&mut out, outcome.ledger.used().filter(|line| line.planned > 0));
     ledger::add_points(&mut out, &outcome.points);
-    add_facts(&mut out, runner, outcome);
+    add_facts(&mut out, runner, scenario, outcome);
     add_clients(&mut out, outcome);
     add_messages(&mut out, &outcome.counters);
     add_other_messages(&mut out, &outcome.counters);
@@ -78,11 +78,13 @@ pub fn notes(outcome: &Outcome) -> Vec<String> {
     notes
 }
 
-fn add_facts(out: &mut TextReport, runner: &dyn Runner, outcome: &Outcome) {
+fn add_facts(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
     let seen: Vec<String> = outcome.facts.iter().map(|(name, n)| format!("{name} {}", count(*n))).collect();
     out.row("facts", &seen.join(", "));
     let missing = |name: &&str| !outcome.facts.iter().any(|(seen, n)| seen == name && *n > 0);
-    let missing: Vec<&str> = runner.sometimes().iter().copied().filter(missing).collect();
+    let own = runner.expected_facts(scenario);
+    let missing: Vec<&str> =
+        runner.sometimes().iter().copied().chain(own.iter().map(String::as_str)).filter(missing).collect();
     if !missing.is_empty() {
         out.row_in(TextStyle::Aside, "", &format!("not in this run: {}", missing.join(", ")));
     }

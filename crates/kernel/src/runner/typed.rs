@@ -1,5 +1,7 @@
 //! A scenario in the types of its protocol, and the simulation made of it.
 
+use std::collections::BTreeSet;
+
 use super::doubts::{self, Known};
 use super::{RunOptions, RunResult, Runner, SimOf, node_params, run_to_end};
 use crate::scenario::{Boot, Scenario, ScenarioError, split_workload};
@@ -11,7 +13,7 @@ use seedstorm_model::fault::draw::{self, Names, RuledOut};
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use seedstorm_model::process::{ClusterLayout, Damage, Durable, Process};
 use seedstorm_model::property::Properties;
-use seedstorm_model::protocol::{ConfigOf, HealedTiming, Protocol, ProtocolInfo, WorkloadParams};
+use seedstorm_model::protocol::{ConfigOf, HealedTiming, OwnFact, Protocol, ProtocolInfo, WorkloadParams};
 use seedstorm_model::workload::{ClientPolicy, Workload};
 
 /// A concrete scenario whose settings have the protocol's types, and are valid.
@@ -87,7 +89,9 @@ impl<P: Protocol> ProtocolSetup<P> {
     pub(super) fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
         scenario.check_faults(&self.layout, &self.policy, self.tolerated_losses(scenario))?;
         let ProtocolInfo { name, roles, facts, messages, .. } = self.info;
-        let names = Names { roles, facts, messages };
+        let own = self.own_facts();
+        let facts: Vec<&str> = facts.iter().copied().chain(own.iter().map(|fact| fact.name.as_str())).collect();
+        let names = Names { roles, facts: &facts, messages };
         names.check_faults(&scenario.faults).map_err(|error| ScenarioError::from(error).under("faults"))?;
         let kinds = scenario.network.extra_latency.keys();
         kinds
@@ -119,6 +123,11 @@ impl<P: Protocol> ProtocolSetup<P> {
             return Err(ScenarioError::new("faults.damage", message));
         }
         Ok(())
+    }
+
+    /// The facts that the settings of any node declare.
+    pub(super) fn own_facts(&self) -> Vec<OwnFact> {
+        self.configs.all().flat_map(P::own_facts).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// What is valid in a scenario, but cannot have been meant.

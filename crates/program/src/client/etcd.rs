@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use seedstorm_protocols::kv::{Answer, Op, Reply, Value};
+use seedstorm_protocols::kv::{Answer, Op, Value};
 use serde_json::{Value as Json, json};
 
-use super::Parsed;
-use super::http::{self, response};
+use super::line::Line;
+use super::{Failed, NO_SUCH_OPERATION, http};
 
-pub(super) fn request(op: &Op) -> Option<Vec<u8>> {
+fn request(op: &Op) -> Option<Vec<u8>> {
     let key = BASE64_STANDARD.encode(op.key().0.to_string());
     let (path, body) = match op {
         Op::Get(_) => ("range", json!({ "key": key })),
@@ -32,18 +32,15 @@ fn value_in(answer: &Json) -> Option<Value> {
     Some(String::from_utf8_lossy(&value).into_owned().into())
 }
 
-pub(super) fn parse(op: &Op, received: &[u8]) -> Parsed {
-    let (status, body) = match response(received, false) {
-        Ok(None) => return Parsed::Incomplete,
-        Err(()) => return Parsed::Unclear,
-        Ok(Some(response)) => response,
-    };
+pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+    line.send(&request(op).ok_or(NO_SUCH_OPERATION)?).await?;
+    let (status, body) = line.receive(http::response).await?;
     // Also a failure may have taken effect.
-    let (200, Ok(body)) = (status, serde_json::from_slice::<Json>(&body)) else { return Parsed::Unclear };
-    Parsed::Reply(Reply::Answer(match op {
+    let (200, Ok(body)) = (status, serde_json::from_slice::<Json>(&body)) else { return Err(Failed::Unclear) };
+    Ok(match op {
         Op::Get(_) => Answer::Value(value_in(&body)),
         Op::Put(..) | Op::Append(..) => Answer::Done,
         Op::Cas { .. } if body["succeeded"] == true => Answer::Swapped,
         Op::Cas { .. } => Answer::Differs(value_in(&body["responses"][0]["response_range"])),
-    }))
+    })
 }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_protocols::kv::{Answer, Op, Reply};
+use seedstorm_protocols::kv::{Answer, Op};
 use serde::{Deserialize, Serialize};
 
-use super::Parsed;
+use super::line::{Line, Parsed};
+use super::{Failed, NO_SUCH_OPERATION, request_for};
 
 /// Which request stands for which operation. `{key}`, `{value}`, `{old}` and `{new}` are filled in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -33,8 +34,17 @@ pub(super) fn request(method: &str, path: &str, headers: &BTreeMap<String, Strin
     text.into_bytes()
 }
 
-/// What was received: the status and the body, `None` if there must be more, or an error if it is no response.
-pub(super) fn response(received: &[u8], is_closed: bool) -> Result<Option<(u16, Vec<u8>)>, ()> {
+/// A request from its method, its path and perhaps its body, after which the connection is closed.
+pub(crate) fn single_request(text: &str, headers: &BTreeMap<String, String>) -> Option<Vec<u8>> {
+    let (method, rest) = text.split_once(' ')?;
+    let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
+    let closes = ("Connection".to_owned(), "close".to_owned());
+    // Values contain `#`, which ends a path.
+    Some(request(method, &path.replace('#', "%23"), &headers.clone().into_iter().chain([closes]).collect(), body))
+}
+
+/// The status and the body of a response, behind which nothing comes.
+pub(crate) fn response(received: &[u8], is_closed: bool) -> Parsed<(u16, Vec<u8>)> {
     let mut headers = [httparse::EMPTY_HEADER; 64];
     let mut response = httparse::Response::new(&mut headers);
     let head = match response.parse(received) {
@@ -55,7 +65,7 @@ pub(super) fn response(received: &[u8], is_closed: bool) -> Result<Option<(u16, 
     } else {
         (is_closed || status == 204).then(|| rest.to_vec())
     };
-    Ok(body.map(|body| (status, body)))
+    Ok(body.map(|body| ((status, body), received.len())))
 }
 
 /// The body that arrives in chunks, if all are there.
@@ -80,48 +90,21 @@ fn whole_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, ()> {
 }
 
 impl Requests {
-    pub(super) fn request(&self, op: &Op) -> Option<Vec<u8>> {
-        let (text, values) = match op {
-            Op::Get(_) => (&self.get, vec![]),
-            Op::Put(_, value) => (&self.put, vec![("{value}", value)]),
-            Op::Append(_, value) => (&self.append, vec![("{value}", value)]),
-            Op::Cas { old, new, .. } => (&self.cas, vec![("{old}", old), ("{new}", new)]),
-        };
-        let text = text.replace("{key}", &op.key().0.to_string());
-        let text = values.into_iter().fold(text, |text, (name, value)| text.replace(name, value.text()));
-        let (method, rest) = text.split_once(' ')?;
-        let (path, body) = rest.split_once(' ').unwrap_or((rest, ""));
-        let closes = ("Connection".to_owned(), "close".to_owned());
-        // Values contain `#`, which ends a path.
-        Some(request(
-            method,
-            &path.replace('#', "%23"),
-            &self.headers.clone().into_iter().chain([closes]).collect(),
-            body,
-        ))
-    }
-
-    pub(super) fn parse(&self, op: &Op, received: &[u8], is_closed: bool) -> Parsed {
-        let (status, body) = match response(received, is_closed) {
-            Ok(None) => return Parsed::Incomplete,
-            Err(()) => return Parsed::Unclear,
-            Ok(Some(response)) => response,
-        };
+    pub(super) async fn ask(&self, line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+        let text = request_for(op, [&self.get, &self.put, &self.append, &self.cas], str::to_owned)?;
+        line.send(&single_request(&text, &self.headers).ok_or(NO_SUCH_OPERATION)?).await?;
+        let (status, body) = line.receive(response).await?;
         let text = String::from_utf8_lossy(&body).trim_end_matches('\n').to_owned();
-        let answer = match (status, op) {
+        Ok(match (status, op) {
             (404, Op::Get(_)) => Answer::Value(None),
             (200..300, Op::Get(_)) => Answer::Value(Some(text.into())),
             (200..300, Op::Put(..)) => Answer::Done,
             (200..300, Op::Cas { .. }) => Answer::Swapped,
-            (200..300, Op::Append(..)) => match text.trim().parse() {
-                Ok(length) => Answer::Length(length),
-                Err(_) => return Parsed::Unclear,
-            },
-            (409 | 412, Op::Cas { .. }) => return Parsed::Reply(Reply::Refused("the key has another value")),
+            (200..300, Op::Append(..)) => Answer::Length(text.trim().parse().map_err(|_| Failed::Unclear)?),
+            (409 | 412, Op::Cas { .. }) => return Err(Failed::Refused("the key has another value")),
             // The request itself is refused, so it has no effect.
-            (400..500, _) => return Parsed::Reply(Reply::Refused("the server refuses it")),
-            _ => return Parsed::Unclear,
-        };
-        Parsed::Reply(Reply::Answer(answer))
+            (400..500, _) => return Err(Failed::Refused("the server refuses it")),
+            _ => return Err(Failed::Unclear),
+        })
     }
 }

@@ -1,46 +1,139 @@
-//! Redis' protocol.
+//! Redis' protocol, also through sentinels.
 
-use seedstorm_protocols::kv::{Answer, Op, Reply, Value};
+use seedstorm_protocols::kv::{Answer, Op};
 
-use super::Parsed;
+use super::Failed;
+use super::line::{Line, Parsed, split_line};
 
 /// Sets a key if it has this value. Otherwise returns the one that it has.
 const SWAP: &str = "local v = redis.call('GET', KEYS[1]) if v == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) return 1 end return v";
 
-pub(super) fn request(op: &Op) -> Option<Vec<u8>> {
-    let key = op.key().0.to_string();
-    let words: Vec<&str> = match op {
-        Op::Get(_) => vec!["GET", &key],
-        Op::Put(_, value) => vec!["SET", &key, value.text()],
-        Op::Append(_, value) => vec!["APPEND", &key, value.text()],
-        Op::Cas { old, new, .. } => vec!["EVAL", SWAP, "1", &key, old.text(), new.text()],
-    };
-    let mut command = format!("*{}\r\n", words.len());
-    words.iter().for_each(|word| command += &format!("${}\r\n{word}\r\n", word.len()));
-    Some(command.into_bytes())
+/// For how many milliseconds a primary waits for its replicas.
+const PATIENCE: u32 = 1000;
+/// How deep lists may be in lists.
+const DEPTH: u32 = 4;
+
+#[derive(Debug, PartialEq)]
+enum Said {
+    Status,
+    Error,
+    Number(i64),
+    Text(Option<String>),
+    List(Vec<Said>),
 }
 
-pub(super) fn parse(op: &Op, received: &[u8]) -> Parsed {
-    let Some(end) = received.windows(2).position(|end| end == b"\r\n") else { return Parsed::Incomplete };
-    let (head, rest) = (String::from_utf8_lossy(&received[..end]).into_owned(), &received[end + 2..]);
-    let Some((kind, head)) = head.split_at_checked(1) else { return Parsed::Unclear };
-    let number = head.parse::<i64>().ok();
-    let value: Option<Value> = match (kind, number) {
-        ("$", Some(length @ 0..)) => match rest.get(..length as usize) {
-            Some(text) if rest.len() >= length as usize + 2 => Some(String::from_utf8_lossy(text).into_owned().into()),
-            _ => return Parsed::Incomplete,
-        },
-        _ => None,
+fn parse(bytes: &[u8], depth: u32) -> Parsed<Said> {
+    let Some((head, rest)) = split_line(bytes) else { return Ok(None) };
+    let (kind, number) = head.split_at_checked(1).ok_or(())?;
+    let mut length = bytes.len() - rest.len();
+    let said = match (kind, number.parse::<i64>()) {
+        ("+", _) => Said::Status,
+        ("-", _) => Said::Error,
+        (":", Ok(number)) => Said::Number(number),
+        ("$" | "*", Ok(..0)) => Said::Text(None),
+        ("$", Ok(count)) => {
+            let Some(text) = rest.get(..count as usize + 2) else { return Ok(None) };
+            length += text.len();
+            Said::Text(Some(String::from_utf8_lossy(&text[..count as usize]).into_owned()))
+        }
+        ("*", Ok(count)) if depth < DEPTH => {
+            let mut list = Vec::new();
+            for _ in 0..count {
+                let Some((next, more)) = parse(&bytes[length..], depth + 1)? else { return Ok(None) };
+                list.push(next);
+                length += more;
+            }
+            Said::List(list)
+        }
+        _ => return Err(()),
     };
-    let answer = match (kind, op) {
-        ("$", Op::Get(_)) => Answer::Value(value),
-        ("$", Op::Cas { .. }) => Answer::Differs(value),
-        ("+", Op::Put(..)) => Answer::Done,
-        (":", Op::Append(..)) => Answer::Length(number.unwrap_or(0) as u64),
-        (":", Op::Cas { .. }) => Answer::Swapped,
+    Ok(Some((said, length)))
+}
+
+fn command(words: &[&str]) -> String {
+    let each = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len()));
+    format!("*{}\r\n{}", words.len(), each.collect::<String>())
+}
+
+fn command_for(op: &Op) -> String {
+    let key = op.key().0.to_string();
+    match op {
+        Op::Get(_) => command(&["GET", &key]),
+        Op::Put(_, value) => command(&["SET", &key, value.text()]),
+        Op::Append(_, value) => command(&["APPEND", &key, value.text()]),
+        Op::Cas { old, new, .. } => command(&["EVAL", SWAP, "1", &key, old.text(), new.text()]),
+    }
+}
+
+/// Sends commands at once. Returns the answer to each.
+async fn exchange(line: &mut Line, commands: &[String]) -> Result<Vec<Said>, Failed> {
+    line.send(commands.concat().as_bytes()).await?;
+    let mut answers = Vec::new();
+    for _ in commands {
+        answers.push(line.receive(|bytes, _| parse(bytes, 0)).await?);
+    }
+    Ok(answers)
+}
+
+fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
+    Ok(match (said, op) {
+        ([Said::Text(value), ..], Op::Get(_)) => Answer::Value(value.clone().map(Into::into)),
+        ([Said::Text(value), ..], Op::Cas { .. }) => Answer::Differs(value.clone().map(Into::into)),
+        ([Said::Status, ..], Op::Put(..)) => Answer::Done,
+        ([Said::Number(length), ..], Op::Append(..)) => Answer::Length(length.cast_unsigned()),
+        ([Said::Number(_), ..], Op::Cas { .. }) => Answer::Swapped,
         // An error says that nothing was done.
-        ("-", _) => return Parsed::Reply(Reply::Busy),
-        _ => return Parsed::Unclear,
+        ([Said::Error, ..], _) => return Err(Failed::Busy),
+        _ => return Err(Failed::Unclear),
+    })
+}
+
+pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+    answer(op, &exchange(line, &[command_for(op)]).await?)
+}
+
+/// A connection to the first primary that a sentinel watches.
+async fn find_primary(sentinel: &mut Line) -> Result<Line, Failed> {
+    let said = exchange(sentinel, &[command(&["SENTINEL", "MASTERS"])]).await.map_err(Failed::harmless)?;
+    let [Said::List(primaries)] = &said[..] else {
+        return Err(Failed::Setting("port", "no sentinel answers there; name its port, such as 26379".to_owned()));
     };
-    Parsed::Reply(Reply::Answer(answer))
+    let Some(Said::List(fields)) = primaries.first() else { return Err(Failed::Busy) };
+    let field = |wanted: &str| {
+        fields.chunks(2).find_map(|pair| match pair {
+            [Said::Text(Some(name)), Said::Text(value)] if name == wanted => value.as_deref(),
+            _ => None,
+        })
+    };
+    let address = field("ip").and_then(|ip| ip.parse().ok()).zip(field("port").and_then(|port| port.parse().ok()));
+    let why = || Failed::Setting("client", "a sentinel tells no IP address; turn off announce-hostnames".to_owned());
+    address.ok_or_else(why).and_then(|(address, port)| sentinel.open_other(address, port))
+}
+
+/// Each operation also counts up a key: so replicas have something to confirm, and refuse it themselves.
+pub(super) async fn ask_primary(sentinel: &mut Line, replicas: u32, op: &Op) -> Result<Answer, Failed> {
+    let mut line = find_primary(sentinel).await?;
+    let wait = command(&["WAIT", &replicas.to_string(), &PATIENCE.to_string()]);
+    let commands = [command(&["MULTI"]), command_for(op), command(&["INCR", "operations"]), command(&["EXEC"]), wait];
+    match &exchange(&mut line, &commands).await?[..] {
+        [.., Said::Error, _] => Err(Failed::Busy),
+        [.., Said::List(said), Said::Number(confirmed)] if *confirmed >= replicas.into() => {
+            answer(op, said).inspect(|_| line.keep())
+        }
+        _ => Err(Failed::Unclear),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_counts_once_it_is_whole() {
+        let bytes = b"*3\r\n$4\r\na\r\nb\r\n$-1\r\n:7\r\n";
+        (0..bytes.len()).for_each(|cut| assert_eq!(parse(&bytes[..cut], 0), Ok(None)));
+        let list = vec![Said::Text(Some("a\r\nb".to_owned())), Said::Text(None), Said::Number(7)];
+        assert_eq!(parse(bytes, 0), Ok(Some((Said::List(list), bytes.len()))));
+        assert_eq!(parse(&b"*1\r\n".repeat(100_000), 0), Err(()));
+    }
 }

@@ -198,6 +198,21 @@ fn a_seed_decides_the_random_device_of_cpp() {
     assert_ne!(first.printed, other.printed);
 }
 
+#[test]
+fn openssl_does_not_see_the_chance_of_the_processor() {
+    if process::Command::new("/usr/bin/openssl").arg("version").output().is_err() {
+        return println!("skipped: /usr/bin/openssl is not installed");
+    }
+    let draw = |env: &[&str]| {
+        let words = ["/usr/bin/openssl", "rand", "-engine", "rdrand", "-hex", "16"];
+        let own = Command { env: env.iter().map(|&it| it.to_owned()).collect(), ..command(&words) };
+        try_run(&own, 1).unwrap().printed
+    };
+    assert_eq!(draw(&[]), draw(&[]));
+    let shown = ["OPENSSL_ia32cap=~0:~0"];
+    assert!(!is_x86_feature_detected!("rdrand") || draw(&shown) != draw(&shown), "{}", draw(&shown));
+}
+
 /// No system call is inside the race.
 #[test]
 fn races_between_system_calls_show_under_some_seeds() {

@@ -1,0 +1,180 @@
+//! A connection of a client. What waits for it is polled after each event of its node.
+
+use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::task::Poll;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, Sockets, address_of};
+
+use super::Failed;
+
+/// How many bytes an answer may have.
+const LONGEST: usize = 1 << 20;
+
+/// A port of a node.
+type Port = (NodeId, u16);
+
+/// What the clients on a node share.
+pub(super) struct Network {
+    pub(super) sockets: RefCell<Sockets>,
+    random: RefCell<Stream>,
+    opened: Cell<i32>,
+    /// Connections that wait for another operation.
+    idle: RefCell<Vec<(Port, i32)>>,
+}
+
+impl Network {
+    pub(super) fn new(sockets: Sockets, seed: u64) -> Self {
+        let random = RngKey::new(Seed(seed)).stream().into();
+        Self { sockets: sockets.into(), random, opened: Cell::new(0), idle: RefCell::default() }
+    }
+
+    pub(super) fn draw(&self) -> u64 {
+        self.random.borrow_mut().next()
+    }
+
+    /// Closes the idle connections that their servers have closed, or on which they have sent something.
+    pub(super) fn close_disturbed(&self) {
+        let mut sockets = self.sockets.borrow_mut();
+        self.idle.borrow_mut().retain(|&(_, socket)| {
+            let is_quiet = sockets.ready(socket) & libc::EPOLLIN as u32 == 0;
+            if !is_quiet {
+                let _ = sockets.close(socket);
+            }
+            is_quiet
+        });
+    }
+}
+
+/// What has arrived, if that is whole: what it means, and its length. An error if it means nothing.
+pub(crate) type Parsed<T> = Result<Option<(T, usize)>, ()>;
+
+/// A connection. It is closed when it is dropped, unless it is kept.
+pub(super) struct Line {
+    network: Rc<Network>,
+    to: Port,
+    socket: i32,
+    received: Vec<u8>,
+    /// Whether no earlier operation has used it.
+    pub(super) is_new: bool,
+    is_kept: bool,
+}
+
+fn failed(error: i32) -> Failed {
+    if error == libc::ECONNREFUSED { Failed::Busy } else { Failed::Unclear }
+}
+
+impl Line {
+    /// An idle connection, or a new one.
+    pub(super) fn open(network: &Rc<Network>, to: Port) -> Result<Self, Failed> {
+        let place = network.idle.borrow().iter().rposition(|&(known, _)| known == to);
+        let idle = place.map(|place| network.idle.borrow_mut().remove(place).1);
+        let socket = idle.unwrap_or_else(|| FIRST_DESCRIPTOR + network.opened.replace(network.opened.get() + 1));
+        let line = Self {
+            network: Rc::clone(network),
+            to,
+            socket,
+            received: Vec::new(),
+            is_new: idle.is_none(),
+            is_kept: false,
+        };
+        if line.is_new {
+            network.sockets.borrow_mut().open(socket, Family::V4, true, false);
+            let result = network.sockets.borrow_mut().connect(socket, address_of(to.0, to.1), to.0, network.draw());
+            if matches!(result, Err(Failure::Error(error)) if error != libc::EINPROGRESS) {
+                return Err(Failed::Busy);
+            }
+        }
+        Ok(line)
+    }
+
+    /// A connection to an address that this one has told.
+    pub(super) fn open_other(&self, address: IpAddr, port: u16) -> Result<Self, Failed> {
+        let node = self.network.sockets.borrow().node_at(address).ok_or(Failed::Busy)?;
+        Self::open(&self.network, (if address.is_loopback() { self.to.0 } else { node }, port))
+    }
+
+    pub(super) fn draw(&self) -> u64 {
+        self.network.draw()
+    }
+
+    /// Leaves it to the next operation.
+    pub(super) fn keep(&mut self) {
+        self.is_kept = self.received.is_empty();
+    }
+
+    pub(super) async fn send(&mut self, mut bytes: &[u8]) -> Result<(), Failed> {
+        poll_fn(|_| {
+            let mut sockets = self.network.sockets.borrow_mut();
+            if sockets.ready(self.socket) & libc::EPOLLOUT as u32 != 0 {
+                match sockets.write(self.socket, bytes) {
+                    Ok(count) => bytes = &bytes[count..],
+                    Err(Failure::Wait) => {}
+                    Err(Failure::Error(error)) => return Poll::Ready(Err(failed(error))),
+                }
+            }
+            if bytes.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
+        })
+        .await
+    }
+
+    /// Waits for an answer. `parse` gets what has arrived, and whether the server has closed the connection.
+    pub(super) async fn receive<T>(&mut self, parse: impl Fn(&[u8], bool) -> Parsed<T>) -> Result<T, Failed> {
+        let mut is_closed = false;
+        loop {
+            match parse(&self.received, is_closed) {
+                Ok(Some((answer, length))) => {
+                    self.received.drain(..length);
+                    return Ok(answer);
+                }
+                Ok(None) if !is_closed && self.received.len() < LONGEST => is_closed = self.read().await? == 0,
+                _ => return Err(Failed::Unclear),
+            }
+        }
+    }
+
+    /// Waits for a message whose first bytes tell its whole length.
+    pub(super) async fn receive_sized<const N: usize>(
+        &mut self,
+        length: impl Fn([u8; N]) -> usize,
+    ) -> Result<Vec<u8>, Failed> {
+        let whole = |bytes: &[u8]| Some(bytes.get(..length(*bytes.first_chunk()?).max(N))?.to_vec());
+        self.receive(|bytes, _| Ok(whole(bytes).map(|message| (message.clone(), message.len())))).await
+    }
+
+    async fn read(&mut self) -> Result<usize, Failed> {
+        poll_fn(|_| {
+            let mut sockets = self.network.sockets.borrow_mut();
+            let mut bytes = vec![0; sockets.unread(self.socket).max(1)];
+            match sockets.read(self.socket, &mut bytes, false) {
+                Ok((count, _)) => {
+                    self.received.extend(&bytes[..count]);
+                    Poll::Ready(Ok(count))
+                }
+                Err(Failure::Wait) => Poll::Pending,
+                Err(Failure::Error(error)) => Poll::Ready(Err(failed(error))),
+            }
+        })
+        .await
+    }
+}
+
+impl Drop for Line {
+    fn drop(&mut self) {
+        if self.is_kept {
+            self.network.idle.borrow_mut().push((self.to, self.socket));
+        } else {
+            let _ = self.network.sockets.borrow_mut().close(self.socket);
+        }
+    }
+}
+
+/// The first line without its end, and what follows.
+pub(super) fn split_line(bytes: &[u8]) -> Option<(String, &[u8])> {
+    let end = bytes.windows(2).position(|end| end == b"\r\n")?;
+    Some((String::from_utf8_lossy(&bytes[..end]).into_owned(), &bytes[end + 2..]))
+}

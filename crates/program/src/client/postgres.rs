@@ -1,0 +1,100 @@
+//! PostgreSQL's protocol, in its simple form: a message with statements, and rows of text.
+
+use super::Failed;
+use super::line::Line;
+use super::sql::{Database, Dialect, locked_out, misspelt};
+
+/// Version 3.0.
+const VERSION: [u8; 4] = [0, 3, 0, 0];
+const TRUST: &str = "add \"host all all all trust\" to its pg_hba.conf, and name a user with a database of that name";
+
+/// Bytes behind their length, which counts itself.
+fn sized(bytes: &[u8]) -> Vec<u8> {
+    [&(bytes.len() as u32 + 4).to_be_bytes(), bytes].concat()
+}
+
+/// A field of an error: `C` is its code, `M` its message.
+fn field(error: &[u8], letter: u8) -> String {
+    let found = error.split(|&byte| byte == 0).find_map(|field| field.strip_prefix(&[letter]));
+    String::from_utf8_lossy(found.unwrap_or_default()).into_owned()
+}
+
+/// The first column of a row.
+fn first_column(row: &[u8]) -> Option<String> {
+    let (length, rest) = row.get(2..)?.split_first_chunk()?;
+    let text = rest.get(..usize::try_from(i32::from_be_bytes(*length)).ok()?)?;
+    Some(String::from_utf8_lossy(text).into_owned())
+}
+
+pub(super) struct Session<'a>(pub(super) &'a mut Line);
+
+impl Session<'_> {
+    /// The letter and the content of the next message.
+    async fn receive(&mut self) -> Result<(u8, Vec<u8>), Failed> {
+        let length = |[_, length @ ..]: [u8; 5]| 1 + u32::from_be_bytes(length) as usize;
+        let mut message = self.0.receive_sized(length).await?;
+        Ok((message[0], message.split_off(5)))
+    }
+}
+
+impl Database for Session<'_> {
+    const DIALECT: Dialect = Dialect {
+        user: "postgres",
+        setup: &["CREATE TABLE IF NOT EXISTS seedstorm (k bigint PRIMARY KEY, v text, was text)"],
+        statements: [
+            "SELECT v FROM seedstorm WHERE k = {key}",
+            "INSERT INTO seedstorm VALUES ({key}, {value}) ON CONFLICT (k) DO UPDATE SET v = {value}",
+            "INSERT INTO seedstorm AS t VALUES ({key}, {value}) ON CONFLICT (k) \
+             DO UPDATE SET v = concat(t.v, {value}) RETURNING octet_length(v)",
+            "INSERT INTO seedstorm AS t VALUES ({key}) ON CONFLICT (k) \
+             DO UPDATE SET was = t.v, v = CASE t.v WHEN {old} THEN {new} ELSE t.v END RETURNING was",
+        ],
+    };
+
+    fn quote(text: &str) -> String {
+        format!("'{}'", text.replace('\'', "''"))
+    }
+
+    async fn log_in(&mut self, user: &str) -> Result<bool, Failed> {
+        if !self.0.is_new {
+            return Ok(false);
+        }
+        self.0.send(&sized(&[&VERSION, format!("user\0{user}\0\0").as_bytes()].concat())).await?;
+        loop {
+            match self.receive().await? {
+                (b'R', method) if method != [0; 4] => return Err(locked_out("it asks for a password", TRUST)),
+                // There is no such user or database, or no line for it.
+                (b'E', error) if matches!(&*field(&error, b'C'), "28000" | "3D000") => {
+                    return Err(locked_out(&field(&error, b'M'), TRUST));
+                }
+                (b'E', _) => return Err(Failed::Busy),
+                (b'Z', _) => return Ok(true),
+                _ => {}
+            }
+        }
+    }
+
+    async fn query(&mut self, statement: &str) -> Result<Option<String>, Failed> {
+        self.0.send(&[b"Q", &sized(format!("{statement}\0").as_bytes())[..]].concat()).await?;
+        let (mut first, mut error) = (None, None);
+        loop {
+            match self.receive().await? {
+                (b'D', row) => _ = first.get_or_insert(row),
+                (b'E', fields) => error = Some(fields),
+                // Behind an error that is worse, the server closes the connection instead.
+                (b'Z', _) => break,
+                _ => {}
+            }
+        }
+        match error.map(|error| (field(&error, b'C'), field(&error, b'M'))) {
+            None => Ok(first.and_then(|row| first_column(&row))),
+            // Its syntax, a column, or a function.
+            Some((code, message)) if matches!(&*code, "42601" | "42703" | "42883") => {
+                Err(misspelt(statement, &message))
+            }
+            // The outcome of a transaction or a statement is not known.
+            Some((code, _)) if matches!(&*code, "08007" | "40003") => Err(Failed::Unclear),
+            Some(_) => Err(Failed::Busy),
+        }
+    }
+}

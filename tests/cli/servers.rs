@@ -1,0 +1,104 @@
+//! The included scenarios of servers from Debian: each holds, and breaks with its unsafe setting. They take long in a
+//! debug build, so `.ci/run` runs them in release. One whose program is not installed is skipped, and says so.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use crate::lab::{ProgramOutput, Sandbox};
+
+/// `None` if the scenario can't run here.
+fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
+    let scenario = format!("program/{name}");
+    let said = lab.run(&["gate", &scenario, "--no-reports"].into_iter().chain(args.split(' ')).collect::<Vec<_>>());
+    if said.code == 2 && ["is not installed", "\"read_only\" names"].iter().any(|why| said.err.contains(why)) {
+        println!("skipped: {}", said.err);
+        return None;
+    }
+    Some(said)
+}
+
+/// It holds, and its first run is the same without shortcuts and in another process.
+fn holds(name: &str, seeds: u32) {
+    let Some(said) = gate(&Sandbox::new(), name, &format!("--seeds {seeds} --no-shrink")) else { return };
+    assert_eq!(said.code, 0, "{}{}", said.out, said.err);
+    assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
+}
+
+fn breaks(name: &str, bug: &str, seeds: u32, property: &str) {
+    let args = format!("--bug {bug} --seeds {seeds} --no-shrink --recheck-every 0");
+    let Some(said) = gate(&Sandbox::new(), name, &args) else { return };
+    assert!(said.code == 1 && said.out.contains(&format!("VIOLATED: {property}")), "{}{}", said.out, said.err);
+}
+
+fn shrinks(name: &str, bug: &str, seeds: u32) {
+    let lab = Sandbox::new();
+    let Some(said) = gate(&lab, name, &format!("--bug {bug} --seeds {seeds} --recheck-every 0")) else { return };
+    let faults = lab.json(said.row("shrunk"))["faults"]["timeline"].as_array().unwrap().len();
+    assert!((1..=2).contains(&faults), "{faults} faults: {}", said.out);
+}
+
+/// The tests of a scenario with a bug.
+macro_rules! server {
+    ($(#[$reason:meta])? $module:ident: $name:literal, $bug:literal, $seeds:literal) => {
+        mod $module {
+            #[test]
+            $(#[$reason])?
+            fn holds_and_breaks() {
+                if cfg!(debug_assertions) {
+                    return println!("skipped: it runs in release");
+                }
+                super::holds($name, $seeds);
+                super::breaks($name, $bug, $seeds, "linearizable");
+            }
+
+            #[test]
+            #[ignore = "shrinking takes minutes"]
+            fn shrinks_to_two_faults() {
+                super::shrinks($name, $bug, $seeds);
+            }
+        }
+    };
+}
+
+server!(zookeeper: "zookeeper", "no-sync", 4);
+server!(sentinel: "sentinel", "no-wait", 6);
+server!(postgres: "postgres", "async-commit", 8);
+server!(postgres_standby: "postgres-standby", "async-standby", 6);
+server!(#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"] nats: "nats", "default-sync", 10);
+server!(mariadb: "mariadb", "lazy-flush", 6);
+server!(flask: "flask", "no-sync", 6);
+server!(express: "express", "no-sync", 8);
+server!(jetty: "jetty", "no-sync", 6);
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "it runs in release")]
+fn programs_with_tls_repeat() {
+    ["redis-tls", "etcd-tls", "zookeeper-tls"].into_iter().for_each(|name| holds(name, 2));
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "it runs in release")]
+fn each_invariant_of_raft_finds_a_bug_of_etcd() {
+    breaks("etcd", "new-cluster", 4, "election_safety");
+    breaks("etcd", "no-fsync", 6, "monotone_terms");
+    breaks("etcd-power", "no-fsync", 10, "log_matching");
+}
+
+#[test]
+#[cfg_attr(debug_assertions, ignore = "it runs in release")]
+fn a_database_that_refuses_clients_says_why() {
+    for (name, sql, hint) in [
+        ("postgres", r#"{ "user": "nobody" }"#, "params.sql.user: the database does not let clients in"),
+        ("mariadb", r#"{ "get": "SELEKT {key}" }"#, "params.sql: the database refuses \"SELEKT 0\""),
+    ] {
+        let lab = Sandbox::new();
+        let path = format!("{}/scenarios/program/{name}.json", env!("CARGO_MANIFEST_DIR"));
+        let text = std::fs::read_to_string(path).unwrap();
+        lab.write("scenario.json", &text.replace("\"port\":", &format!("\"sql\": {sql}, \"port\":")));
+        let said = lab.run(&["run", "scenario.json"]);
+        if said.err.contains("\"read_only\" names") {
+            println!("skipped: {}", said.err);
+            continue;
+        }
+        assert!(said.code == 2 && said.err.contains(hint), "{}{}", said.out, said.err);
+    }
+}
