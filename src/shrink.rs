@@ -156,7 +156,7 @@ pub fn shrink(
     search.until(100);
     let doomed_from = search.point_of_no_return();
     let mut scenario = search.best.scenario.clone();
-    let why = why(&minimality.needed, minimality.is_complete, doomed_from, &search.best.failure);
+    let why = why(&minimality, scenario.faults.timeline.len(), doomed_from, &search.best.failure);
     scenario.broke_in = search.share_of_failures();
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
     let after = Size::of(&scenario, runner.groups());
@@ -219,7 +219,8 @@ fn reduce_values(search: &mut Search<'_>, tries: u32) {
 }
 
 /// Explains why the run fails, in a sentence.
-fn why(needed: &[RequiredPart], is_complete: bool, point_of_no_return: Option<Time>, failure: &Failure) -> String {
+fn why(minimality: &Minimality, left: usize, point_of_no_return: Option<Time>, failure: &Failure) -> String {
+    let (needed, is_complete) = (&minimality.needed, minimality.is_complete);
     let of = |kind: &str| {
         needed.iter().filter(|part| part.what.kind() == kind).map(|part| part.what.to_string()).collect::<Vec<String>>()
     };
@@ -238,7 +239,8 @@ fn why(needed: &[RequiredPart], is_complete: bool, point_of_no_return: Option<Ti
     let count = faults.len() + points.len() + messages.len();
     let first = match parts.as_slice() {
         [] if is_complete => "no fault is needed".to_owned(),
-        [] => "the required parts are unknown".to_owned(),
+        [] if left == 1 => "1 fault is left; the required parts are unknown".to_owned(),
+        [] => format!("{left} faults are left; the required parts are unknown"),
         parts => {
             let least = if is_complete { "" } else { "at least " };
             format!("{least}{} {} needed", parts.join(" and "), if count == 1 { "is" } else { "are" })

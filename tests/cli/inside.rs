@@ -34,7 +34,7 @@ fn told_by(node: &str, scenario: &Value) -> Vec<String> {
 #[test]
 fn faults_wait_for_lines_of_a_log_and_aim_at_their_nodes() {
     let script = "[ {index} = 1 ] && sleep 1 && echo leads 7 >>/var/log/own && echo leads 8 >/var/log/other; sleep 99";
-    let mut scenario = scenario(script, &json!({ "facts": { "leads": "^leads (\\d+)" }, "logs": ["/var/log/own"] }));
+    let mut scenario = scenario(script, &json!({ "facts": { "leads": "^leads (\\d+)" }, "logs": ["/var/log//own"] }));
     let entry = json!({ "id": "hit", "after": { "fact": "leads" }, "who": { "fact": "leads" }, "lasts": "1s",
                         "kind": { "crash": {} } });
     scenario["faults"] = json!({ "timeline": [entry] });
@@ -95,22 +95,26 @@ fn a_pattern_that_never_matches_is_a_note() {
 
 #[test]
 fn the_invariants_of_raft_judge_facts() {
-    let facts = json!({ "elected": "leads (\\w+)", "term": "term (\\d+)", "entry": "entry (\\d+) (.*)" });
+    let facts = json!({ "elected": "leads (\\w+)", "term": "term (\\d+)", "entry": "entry (\\d+) (.*)",
+                        "restarted": "starts" });
     let crash = json!([{ "id": "crash", "at": "2s", "lasts": "1s", "who": 1, "kind": { "crash": {} } }]);
     for (lines, verdict) in [
         (
             "[ -e old ] || echo leads {index}; echo term 1; echo term 2; echo entry 1 a; echo entry 2{index} {index}",
             "HOLDS",
         ),
-        ("echo leads 1{index}; echo leads 0x10; echo leads 16", "VIOLATED: election_safety"),
+        ("[ {index} = 0 ] && echo leads 0x10 || echo leads 16", "VIOLATED: election_safety"),
         ("echo term 2; echo term 1", "VIOLATED: monotone_terms"),
         ("echo term 1; echo term 2; echo leads 2{index}", "VIOLATED: monotone_terms"),
         ("echo entry 1 {index}", "VIOLATED: log_matching"),
+        ("echo term 2; echo starts; echo term 1", "HOLDS"),
+        ("echo leads well", "\"well\" is none"),
+        ("yes term 1", "more than 10000 facts at once"),
     ] {
         let mut scenario = scenario(&format!("{lines}; touch old; sleep 99"), &json!({ "facts": facts }));
         scenario["faults"] = json!({ "timeline": crash });
         let said = run(&Sandbox::new(), &scenario, "run");
-        assert!(said.out.contains(verdict), "{lines}: {}{}", said.out, said.err);
+        assert!(said.out.contains(verdict) || said.err.contains(verdict), "{lines}: {}{}", said.out, said.err);
     }
 }
 

@@ -70,6 +70,12 @@ server!(express: "express", "no-sync", 8);
 server!(jetty: "jetty", "no-sync", 6);
 
 #[test]
+#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"]
+fn three_servers_of_nats_hold() {
+    holds("nats-cluster", 4);
+}
+
+#[test]
 #[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn programs_with_tls_repeat() {
     ["redis-tls", "etcd-tls", "zookeeper-tls"].into_iter().for_each(|name| holds(name, 2));
@@ -88,6 +94,7 @@ fn each_invariant_of_raft_finds_a_bug_of_etcd() {
 fn a_database_that_refuses_clients_says_why() {
     for (name, sql, hint) in [
         ("postgres", r#"{ "user": "nobody" }"#, "params.sql.user: the database does not let clients in"),
+        ("postgres", r#"{ "get": "BEGIN; SELECT 1" }"#, "leaves a transaction open"),
         ("mariadb", r#"{ "get": "SELEKT {key}" }"#, "params.sql: the database refuses \"SELEKT 0\""),
     ] {
         let lab = Sandbox::new();

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Property, Time, WorldEvent,
 };
@@ -19,9 +21,16 @@ fn number(text: &str) -> Option<u64> {
     text.strip_prefix("0x").map_or_else(|| text.parse(), |digits| u64::from_str_radix(digits, 16)).ok()
 }
 
-/// The number with which a fact of this name begins.
+/// The number with which a fact of this name begins. Any other value ends the run, which would check nothing.
 fn number_of(fact: &Fact, name: &str) -> Option<u64> {
-    fact.values.first().filter(|_| fact.name == name).and_then(|first| number(first))
+    let first = fact.values.first().filter(|_| fact.name == name)?;
+    Some(number(first).unwrap_or_else(|| {
+        let why = format!(
+            "an invariant reads the first value of the fact {name} as a number, and {first:?} is none; let the \
+             pattern match digits, or give the fact another name"
+        );
+        give_up(ScenarioError::new("params", why))
+    }))
 }
 
 /// `elected(term)`: a node has become leader.

@@ -5,7 +5,7 @@ use std::fmt;
 use regex_lite::{Captures, Regex};
 use seedstorm_base::rng::content_hash;
 
-/// The fact of a program that was started again on the same machine.
+/// The fact of a program that was started again on the same machine. If a script does that, a pattern can say so.
 pub(crate) const RESTARTED: &str = "restarted";
 
 /// How many characters of a value are kept.

@@ -9,6 +9,9 @@ const KEPT: usize = 16 << 10;
 /// Number of bytes at the start of a line in which patterns are looked for.
 const LINE: usize = 16 << 10;
 
+/// How many facts may be found in one turn.
+pub(crate) const MOST_FACTS: usize = 10_000;
+
 #[derive(Clone, Default)]
 pub(crate) struct Log {
     /// The paths of its files.
@@ -32,7 +35,7 @@ impl Log {
         let line = self.begun.entry(file).or_default();
         for part in bytes.split_inclusive(|&byte| byte == b'\n') {
             line.extend(&part[..part.len().min(LINE - line.len())]);
-            if part.ends_with(b"\n") {
+            if part.ends_with(b"\n") && self.facts.len() <= MOST_FACTS {
                 let text = String::from_utf8_lossy(line);
                 for (name, pattern) in &self.patterns {
                     let found = pattern.matches(text.trim_end_matches(['\r', '\n'])).next();

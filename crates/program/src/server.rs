@@ -13,6 +13,7 @@ use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_supervisor::{Clocks, Machine, Snapshot};
 
 use crate::fact::{Fact, RESTARTED};
+use crate::log::MOST_FACTS;
 use crate::program::Program;
 use crate::start::start;
 use crate::status::Inquiry;
@@ -178,6 +179,11 @@ impl Server {
             self.check_libraries();
         }
         self.check_port(now);
+        if let Some(Fact { name, .. }) = self.machine.world.log.facts.get(MOST_FACTS) {
+            end_run(format!(
+                "a server reports more than {MOST_FACTS} facts at once; let the pattern of {name} match less"
+            ));
+        }
         let was_refused = std::mem::take(&mut self.machine.world.has_refused_write);
         if was_refused {
             self.care.syncs.refuse(now);

@@ -185,7 +185,11 @@ impl Settings {
     pub(crate) fn own_facts(&self) -> Vec<OwnFact> {
         let declared =
             self.facts.keys().chain(self.status.keys()).map(|name| OwnFact { name: name.clone(), is_expected: true });
-        let others = self.status.keys().map(|name| unanswered(name)).chain([RESTARTED.to_owned()]);
+        let others = self
+            .status
+            .keys()
+            .map(|name| unanswered(name))
+            .chain((!self.facts.contains_key(RESTARTED)).then(|| RESTARTED.to_owned()));
         declared.chain(others.map(|name| OwnFact { name, is_expected: false })).collect()
     }
 

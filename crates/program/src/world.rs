@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_machine::alarm::outgoing;
-use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Tree};
+use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, Tree};
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_supervisor::World;
@@ -146,8 +146,9 @@ impl World for Surroundings {
     }
 
     fn change(&mut self, change: Change) {
+        let at = |path| self.files.resolve("", path, Last::Target, |_| true).ok()?.file;
         if let Change::Write { file, data, .. } = &change
-            && let Some(index) = self.log.files.iter().position(|path| self.files.at(path) == Some(*file))
+            && let Some(index) = self.log.files.iter().position(|path| at(path) == Some(*file))
         {
             self.log.add(Some(index), data);
         }

@@ -101,8 +101,8 @@ pub struct Machine<W: World> {
     /// The objects of `inotify`.
     pub(crate) watchers: Vec<usize>,
     next_memory: usize,
-    /// System V shared memory, by its number from 1.
-    pub(crate) shared: Vec<Shared>,
+    /// System V shared memory, by its numbers.
+    pub(crate) shared: BTreeMap<usize, Shared>,
     /// How many bytes its programs have printed.
     pub(crate) printed: u64,
     next_id: u32,
@@ -176,7 +176,7 @@ impl<W: World> Machine<W> {
             mapped: BTreeSet::new(),
             watchers: Vec::new(),
             next_memory: 0,
-            shared: Vec::new(),
+            shared: BTreeMap::new(),
             printed: 0,
             next_id: 100,
             ready: Vec::new(),

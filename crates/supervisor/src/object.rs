@@ -7,6 +7,8 @@ use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
 /// How many bytes a pipe holds.
 pub(crate) const PIPE: usize = 64 << 10;
+/// How many messages a Unix socket holds, however short they are.
+const PARCELS: usize = 512;
 /// Up to this number of bytes are written to a pipe whole or not at all.
 pub(crate) const WHOLE: usize = 4096;
 
@@ -96,6 +98,11 @@ impl Pipe {
     /// How many bytes there are to read.
     pub(crate) fn unread(&self) -> usize {
         self.parcels.front().filter(|_| self.channel.has_messages()).map_or(self.inbox.len(), |next| next.length)
+    }
+
+    /// How many more bytes may arrive.
+    pub(crate) fn room(&self) -> usize {
+        if self.parcels.len() < PARCELS { PIPE.saturating_sub(self.inbox.len()) } else { 0 }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

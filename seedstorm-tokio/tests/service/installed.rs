@@ -79,6 +79,16 @@ fn redis_loses_acknowledged_writes_unless_it_syncs_them() {
     check(|| redis("always")).seeds(10);
 }
 
+#[test]
+fn lines_that_a_program_prints_are_facts() {
+    fn prints() -> Service {
+        let program = |_| Program::new("sh", ["-c", "echo term 7; echo other; sleep 99"]).fact("term", r"term (\d+)");
+        Service::new("test", "prints a term").program(program)
+    }
+    let seen = facts(prints, r#""faults": {}"#, 0);
+    assert!(seen.len() == 2 && seen.iter().all(|fact| fact.ends_with(": term(7)")), "{seen:?}");
+}
+
 static BOOTS: AtomicUsize = AtomicUsize::new(0);
 
 /// A server with all that a single simulated thread can't have: it counts in a real file, on threads of its own.

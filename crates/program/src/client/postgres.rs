@@ -76,24 +76,28 @@ impl Database for Session<'_> {
 
     async fn query(&mut self, statement: &str) -> Result<Option<String>, Failed> {
         self.0.send(&[b"Q", &sized(format!("{statement}\0").as_bytes())[..]].concat()).await?;
-        let (mut first, mut error) = (None, None);
-        loop {
+        let (mut first, mut error, mut has_committed) = (None, None, false);
+        let is_idle = loop {
             match self.receive().await? {
                 (b'D', row) => _ = first.get_or_insert(row),
                 (b'E', fields) => error = Some(fields),
                 // Behind an error that is worse, the server closes the connection instead.
-                (b'Z', _) => break,
+                (b'Z', state) => break state == b"I",
+                (b'C', tag) => has_committed |= tag.starts_with(b"COMMIT"),
                 _ => {}
             }
-        }
+        };
         match error.map(|error| (field(&error, b'C'), field(&error, b'M'))) {
+            None if !is_idle => {
+                Err(Failed::Setting("sql", format!("{statement:?} leaves a transaction open; add COMMIT")))
+            }
             None => Ok(first.and_then(|row| first_column(&row))),
             // Its syntax, a column, or a function.
             Some((code, message)) if matches!(&*code, "42601" | "42703" | "42883") => {
                 Err(misspelt(statement, &message))
             }
             // The outcome of a transaction or a statement is not known.
-            Some((code, _)) if matches!(&*code, "08007" | "40003") => Err(Failed::Unclear),
+            Some((code, _)) if has_committed || matches!(&*code, "08007" | "40003") => Err(Failed::Unclear),
             Some(_) => Err(Failed::Busy),
         }
     }

@@ -89,6 +89,7 @@ impl<W: World> Machine<W> {
             }
             libc::SYS_fcntl => self.control(thread, call),
             libc::SYS_mmap => self.map(thread, call),
+            libc::SYS_mremap => self.map_again(thread, call),
             libc::SYS_sync | libc::SYS_syncfs => self.sync_all(thread),
             libc::SYS_memfd_create => self.make_nameless(thread, b),
             libc::SYS_msync => self.sync_mapped(thread, call),

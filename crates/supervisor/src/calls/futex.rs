@@ -19,8 +19,7 @@ impl<W: World> Machine<W> {
         if op & IS_PRIVATE != 0 {
             return (Memory::Own(process.memory), address);
         }
-        let view = process.views.iter().rfind(|view| view.addresses.contains(&address));
-        view.map_or((Memory::Inherited, address), |view| (view.memory, view.offset + address - view.addresses.start))
+        process.shared_at(address).unwrap_or((Memory::Inherited, address))
     }
 
     pub(super) fn futex(&mut self, thread: usize, call: Call) -> Answer {

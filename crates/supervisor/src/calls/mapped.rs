@@ -18,26 +18,41 @@ use crate::pages::PAGE;
 use crate::world::World;
 
 impl<W: World> Machine<W> {
-    /// `mmap`. Only shared memory in which the program may write comes here.
+    /// `mmap`. Only shared memory of files comes here.
     pub(super) fn map(&mut self, thread: usize, call: Call) -> Answer {
         let Some(Kind::File(open)) = self.object(thread, call.args[4]).map(|object| &self.objects[object].kind) else {
             return Answer::Real;
         };
-        if !(open.reads && open.writes) {
+        let (file, writes) = (open.file, call.args[2] as i32 & libc::PROT_WRITE != 0);
+        if !open.reads || writes && !open.writes {
             return failure(libc::EACCES);
         }
-        let file = open.file;
-        self.mapped.insert(file);
+        self.mapped.extend(writes.then_some(file));
         self.map_shared(thread, Memory::File(file), call.args)
     }
 
     /// Lets the real kernel map memory, and remembers where.
     pub(super) fn map_shared(&mut self, thread: usize, memory: Memory, args: [u64; 6]) -> Answer {
         let result = self.real_call(thread, libc::SYS_mmap, args);
+        self.add_view(thread, (result, args[1]), memory, args[5])
+    }
+
+    /// `mremap`.
+    pub(super) fn map_again(&mut self, thread: usize, call: Call) -> Answer {
+        let [old, _, length, ..] = call.args;
+        let Some((memory, offset)) = self.processes[self.threads[thread].process].shared_at(old) else {
+            return Answer::Real;
+        };
+        let result = self.real_call(thread, call.number, call.args);
+        self.add_view(thread, (result, length), memory, offset)
+    }
+
+    /// The answer to a call that has mapped this number of bytes at the address `result`, unless it has failed.
+    fn add_view(&mut self, thread: usize, (result, length): (i64, u64), memory: Memory, offset: u64) -> Answer {
         if let Ok(start) = u64::try_from(result) {
-            let (views, addresses) = (&mut self.processes[self.threads[thread].process].views, start..start + args[1]);
+            let (views, addresses) = (&mut self.processes[self.threads[thread].process].views, start..start + length);
             views.retain(|view| view.addresses.start < start || view.addresses.end > addresses.end);
-            views.push(View { addresses, memory, offset: args[5] });
+            views.push(View { addresses, memory, offset });
         }
         Answer::Return(result)
     }

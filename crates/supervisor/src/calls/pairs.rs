@@ -3,7 +3,7 @@
 use super::transfer::Moved;
 use super::{Call, DONE, failure};
 use crate::machine::{Answer, Machine};
-use crate::object::{Channel, Kind, PIPE, Parcel, Pipe, WHOLE};
+use crate::object::{Channel, Kind, Parcel, Pipe, WHOLE};
 use crate::world::World;
 
 /// The channel of Unix sockets with this type and these flags.
@@ -90,9 +90,9 @@ impl<W: World> Machine<W> {
             _ if channel == Channel::Sockets(libc::SOCK_DGRAM) => return Moved::Error(libc::ECONNREFUSED),
             _ => return Moved::Error(libc::EPIPE),
         };
-        let room = PIPE.saturating_sub(other.inbox.len());
+        let room = other.room();
         let count = if channel.has_messages() && room > 0 { bytes.len() } else { bytes.len().min(room) };
-        if count < bytes.len().min(WHOLE) {
+        if count < bytes.len().min(WHOLE) || channel.has_messages() && room == 0 {
             return Moved::Wait;
         }
         if count > 0 || channel.has_messages() {
@@ -104,7 +104,8 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn shut_down_pair(&mut self, object: usize, how: i32) -> Result<Answer, i32> {
-        let peer = self.end(object).and_then(|pipe| pipe.peer);
+        let peer =
+            self.end(object).and_then(|pipe| pipe.peer.filter(|_| pipe.channel != Channel::Sockets(libc::SOCK_DGRAM)));
         let ended = match how {
             libc::SHUT_RD => [Some(object), None],
             libc::SHUT_WR => [peer, None],

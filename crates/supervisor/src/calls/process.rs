@@ -34,8 +34,8 @@ impl<W: World> Machine<W> {
             libc::SYS_getpid => id(process),
             libc::SYS_gettid => Answer::Return(self.threads[thread].id.into()),
             libc::SYS_getppid => self.processes[process].parent.map_or(Answer::Return(1), id),
-            libc::SYS_getpgrp | libc::SYS_getpgid | libc::SYS_getsid | libc::SYS_setsid => id(process),
-            libc::SYS_setpgid => DONE,
+            libc::SYS_getsid => id(process),
+            libc::SYS_getpgrp | libc::SYS_getpgid | libc::SYS_setsid | libc::SYS_setpgid => self.group(process, call),
             libc::SYS_set_tid_address => {
                 self.threads[thread].clear_at_end = a;
                 Answer::Return(self.threads[thread].id.into())
@@ -61,6 +61,21 @@ impl<W: World> Machine<W> {
             libc::SYS_shmget | libc::SYS_shmat | libc::SYS_shmctl | libc::SYS_shmdt => self.share(thread, call),
             _ => return None,
         })
+    }
+
+    /// Tells or sets the group of a process.
+    fn group(&mut self, own: usize, call: Call) -> Answer {
+        let is_named = matches!(call.number, libc::SYS_getpgid | libc::SYS_setpgid) && call.args[0] as u32 != 0;
+        let id = if is_named { call.args[0] as u32 } else { self.processes[own].id };
+        let Some(it) = self.processes.iter_mut().rfind(|it| it.id == id && !it.is_reaped) else {
+            return failure(libc::ESRCH);
+        };
+        match (call.number, call.args[1] as u32) {
+            (libc::SYS_setsid, _) | (libc::SYS_setpgid, 0) => it.group = id,
+            (libc::SYS_setpgid, group) => it.group = group,
+            _ => {}
+        }
+        if call.number == libc::SYS_setpgid { DONE } else { Answer::Return(it.group.into()) }
     }
 
     /// Makes a thread or a process.
@@ -149,6 +164,7 @@ impl<W: World> Machine<W> {
             real: child,
             id,
             parent: Some(parent),
+            group: it.group,
             memory,
             files,
             threads: Vec::new(),

@@ -1,4 +1,4 @@
-//! System V shared memory. A piece stays for as long as the machine runs.
+//! System V shared memory.
 
 use std::rc::Rc;
 
@@ -7,16 +7,29 @@ use crate::guest;
 use crate::machine::{Answer, Machine, Memory, Shared, USER, View};
 use crate::world::World;
 
+/// How many pieces a machine may have. Each takes a descriptor of the supervisor.
+const MOST: usize = 256;
+
 impl<W: World> Machine<W> {
     pub(super) fn share(&mut self, thread: usize, call: Call) -> Answer {
         let [a, b, c, ..] = call.args;
+        let unused =
+            |(&index, piece): (&usize, &Shared)| (piece.is_removed && self.attached(index) == 0).then_some(index);
+        self.shared
+            .iter()
+            .filter_map(unused)
+            .collect::<Vec<_>>()
+            .into_iter()
+            .for_each(|index| _ = self.shared.remove(&index));
         match call.number {
             libc::SYS_shmget => return self.find_shared(a as u32 as u64, b, c as i32),
             libc::SYS_shmdt => return self.detach(thread, a),
             _ => {}
         }
-        let index = (a as u32 as usize).wrapping_sub(1);
-        let Some(Shared { key, size, content }) = self.shared.get(index).cloned() else { return failure(libc::EINVAL) };
+        let index = a as u32 as usize;
+        let Some(Shared { key, size, content, .. }) = self.shared.get(&index).cloned() else {
+            return failure(libc::EINVAL);
+        };
         match (call.number, b as i32) {
             (libc::SYS_shmat, _) => {
                 let writes = if c as i32 & libc::SHM_RDONLY == 0 { libc::PROT_WRITE } else { 0 };
@@ -28,21 +41,27 @@ impl<W: World> Machine<W> {
                 answer
             }
             (_, libc::IPC_STAT) => {
-                let views = self.processes.iter().filter(|it| it.ended.is_none()).flat_map(|it| &it.views);
                 // A `shmid_ds`: the key, the owner and the creator, the size, and how often it is attached.
                 let mut words = [0; 14];
                 (words[0], words[1], words[2], words[6]) =
                     (key | USER << 32, USER | USER << 32, USER | 0o600 << 32, size);
-                words[11] = views.filter(|view| view.memory == Memory::Shared(index)).count() as u64;
+                words[11] = self.attached(index) as u64;
                 self.store(thread, c, &words.map(u64::to_le_bytes).concat());
                 DONE
             }
             (_, libc::IPC_RMID) => {
-                self.shared[index].key = libc::IPC_PRIVATE as u64;
+                self.shared
+                    .entry(index)
+                    .and_modify(|piece| (piece.key, piece.is_removed) = (libc::IPC_PRIVATE as u64, true));
                 DONE
             }
             (_, command) => Answer::Unknown(format!("the command {command} of shmctl")),
         }
+    }
+
+    fn attached(&self, index: usize) -> usize {
+        let views = self.processes.iter().filter(|it| it.ended.is_none()).flat_map(|it| &it.views);
+        views.filter(|view| view.memory == Memory::Shared(index)).count()
     }
 
     fn detach(&mut self, thread: usize, start: u64) -> Answer {
@@ -56,15 +75,17 @@ impl<W: World> Machine<W> {
 
     fn find_shared(&mut self, key: u64, size: u64, flags: i32) -> Answer {
         let (is_private, creates) = (key == libc::IPC_PRIVATE as u64, flags & libc::IPC_CREAT != 0);
-        match self.shared.iter().position(|shared| !is_private && shared.key == key) {
+        match self.shared.iter().find(|(_, shared)| !is_private && shared.key == key) {
             Some(_) if creates && flags & libc::IPC_EXCL != 0 => failure(libc::EEXIST),
-            Some(index) if size > self.shared[index].size => failure(libc::EINVAL),
-            Some(index) => Answer::Return(index as i64 + 1),
+            Some((_, shared)) if size > shared.size => failure(libc::EINVAL),
+            Some((&index, _)) => Answer::Return(index as i64),
             None if !is_private && !creates => failure(libc::ENOENT),
             None if !(1..=super::info::MEMORY).contains(&size) => failure(libc::EINVAL),
+            None if self.shared.len() >= MOST => failure(libc::ENOSPC),
             None => {
-                self.shared.push(Shared { key, size, content: Rc::new(guest::in_memory(&[], size)) });
-                Answer::Return(self.shared.len() as i64)
+                let (index, content) = (self.new_memory(), Rc::new(guest::in_memory(&[], size)));
+                self.shared.insert(index, Shared { key, size, content, is_removed: false });
+                Answer::Return(index as i64)
             }
         }
     }

@@ -87,6 +87,8 @@ impl<W: World> Machine<W> {
             let mut info = self.load(thread, to, size_of::<SignalInfo>());
             self.name_sender(self.threads[thread].process, &mut info);
             self.store(thread, to, &info);
+        } else if result > 0 {
+            self.take_from_timer(self.threads[thread].process, result as i32);
         }
         Answer::Return(result)
     }
@@ -152,14 +154,15 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// Sends a signal to a group: a process with all that it has started, or everything if the group is 0 or -1.
+    /// Sends a signal to a group, whose id is negated. 0 stands for the own one, and -1 for all other processes.
     fn signal_group(&mut self, thread: usize, group: i32, signal: i32) -> Answer {
-        let leader = group.unsigned_abs();
-        let is_in = |process| group >= -1 || self.ancestors(process).any(|it| self.processes[it].id == leader);
         let own = self.threads[thread].process;
-        let is_meant = |&process: &usize| {
-            self.processes[process].ended.is_none() && is_in(process) && !(group == -1 && process == own)
+        let is_in = |process: usize| match group {
+            -1 => process != own,
+            0 => self.processes[process].group == self.processes[own].group,
+            _ => self.processes[process].group == group.unsigned_abs(),
         };
+        let is_meant = |&process: &usize| self.processes[process].ended.is_none() && is_in(process);
         let found: Vec<usize> = (0..self.processes.len()).filter(is_meant).collect();
         if found.is_empty() {
             return failure(libc::ESRCH);

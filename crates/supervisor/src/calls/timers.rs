@@ -16,7 +16,7 @@ impl<W: World> Machine<W> {
         }
         let (process, id) = (self.threads[thread].process, a as i32);
         let Some(&timer) = self.processes[process].timers.get(&id) else { return Some(failure(libc::EINVAL)) };
-        let left = [timer.alarm.every, timer.alarm.at.saturating_sub(self.now)];
+        let left = [timer.alarm.every, timer.alarm.left(self.now)];
         match call.number {
             libc::SYS_timer_settime => {
                 let spec = self.load(thread, c, 32);
@@ -65,7 +65,7 @@ impl<W: World> Machine<W> {
             return failure(libc::EINVAL);
         }
         let is_wall = clock as i32 == libc::CLOCK_REALTIME;
-        let timer = Timer { is_wall, signal, taker, value, alarm: Alarm::default(), expired: 0, overrun: 0 };
+        let timer = Timer { is_wall, signal, taker, value, alarm: Alarm::default(), has_expired: false, overrun: 0 };
         self.processes[process].timers.insert(id, timer);
         self.store(thread, to, &id.to_le_bytes());
         DONE
@@ -86,16 +86,12 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// A timer is due, unless it was set anew. While its signal waits, it only counts.
+    /// A timer is due, unless it was set anew. It is not again until its signal is taken.
     pub(crate) fn end_interval(&mut self, process: usize, id: i32, set: u64) {
-        let it = &mut self.processes[process];
-        let Some(&Timer { signal, alarm, .. }) = it.timers.get(&id).filter(|timer| timer.alarm.set == set) else {
-            return;
-        };
-        let is_sent = it.timers.values().any(|timer| timer.signal == signal && timer.expired > 0);
-        it.timers.entry(id).and_modify(|timer| timer.expired += 1);
-        let next = (alarm.at.saturating_add(alarm.every)).saturating_sub(self.now).max(1);
-        self.arm(process, id, if alarm.every > 0 { next } else { 0 }, alarm.every);
+        let timers = &mut self.processes[process].timers;
+        let Some(&Timer { signal, .. }) = timers.get(&id).filter(|timer| timer.alarm.set == set) else { return };
+        let is_sent = timers.values().any(|timer| timer.signal == signal && timer.has_expired);
+        timers.entry(id).and_modify(|timer| timer.has_expired = true);
         if let Some(signal) = signal.filter(|_| !is_sent) {
             self.send_for_timers(process, signal);
         }
@@ -103,7 +99,7 @@ impl<W: World> Machine<W> {
 
     /// The first timer that has expired since this signal was last taken.
     fn expired(&mut self, process: usize, signal: i32) -> Option<(&i32, &mut Timer)> {
-        self.processes[process].timers.iter_mut().find(|(_, timer)| timer.signal == Some(signal) && timer.expired > 0)
+        self.processes[process].timers.iter_mut().find(|(_, timer)| timer.signal == Some(signal) && timer.has_expired)
     }
 
     fn send_for_timers(&mut self, process: usize, signal: i32) {
@@ -114,9 +110,12 @@ impl<W: World> Machine<W> {
 
     /// A process takes a signal. If a timer has sent it: its id, how often it has expired besides, and its value.
     pub(super) fn take_from_timer(&mut self, process: usize, signal: i32) -> Option<(i32, u32, u64)> {
+        let now = self.now;
         let (&id, timer) = self.expired(process, signal)?;
-        timer.overrun = std::mem::take(&mut timer.expired) - 1;
-        let taken = (id, timer.overrun, timer.value);
+        let missed = now.saturating_sub(timer.alarm.at).checked_div(timer.alarm.every).unwrap_or(0);
+        (timer.has_expired, timer.overrun) = (false, missed.min(i32::MAX as u64) as u32);
+        let (taken, alarm) = ((id, timer.overrun, timer.value), timer.alarm);
+        self.arm(process, id, alarm.left(now), alarm.every);
         self.send_for_timers(process, signal);
         Some(taken)
     }

@@ -127,7 +127,9 @@ impl<W: World> Machine<W> {
         let here =
             Identity { process: self.processes[self.threads[thread].process].id, ..self.unix(object)?.own.clone() };
         if kind != libc::SOCK_DGRAM {
-            let (waiting, most) = self.unix(target)?.backlog.as_ref().ok_or(libc::ECONNREFUSED)?;
+            let Pipe { backlog: Some((waiting, most)), has_end: false, .. } = self.unix(target)? else {
+                return Err(libc::ECONNREFUSED);
+            };
             if waiting.len() > *most {
                 return self.await_unix(thread, object, libc::SO_SNDTIMEO);
             }
@@ -160,8 +162,10 @@ impl<W: World> Machine<W> {
     }
 
     fn accept_unix(&mut self, thread: usize, object: usize, to: [u64; 2], flags: i32) -> Result<Answer, i32> {
-        let (waiting, _) = self.unix(object)?.backlog.as_mut().ok_or(libc::EINVAL)?;
-        let Some(new) = waiting.pop_front() else { return self.await_unix(thread, object, libc::SO_RCVTIMEO) };
+        let Pipe { backlog: Some((waiting, _)), has_end, .. } = self.unix(object)? else { return Err(libc::EINVAL) };
+        let Some(new) = waiting.pop_front() else {
+            return if *has_end { Err(libc::EINVAL) } else { self.await_unix(thread, object, libc::SO_RCVTIMEO) };
+        };
         if to[0] != 0 {
             let address = address_of(&self.unix(new)?.other.name);
             self.store_name(thread, to, &address);

@@ -137,8 +137,11 @@ impl<W: World> Machine<W> {
             if is_asked {
                 watcher.add([watch as u32, event, cookie], name);
             }
-            if (event == IN_DELETE_SELF || is_asked && asked & libc::IN_ONESHOT != 0) && watcher.end(watch) || is_asked
-            {
+            let ends = event == IN_DELETE_SELF || is_asked && asked & libc::IN_ONESHOT != 0;
+            if ends {
+                watcher.end(watch);
+            }
+            if ends || is_asked {
                 self.changed(object);
             }
         }

@@ -13,7 +13,6 @@ use super::{Stop, go, kill, wait};
 const LEFT_ALONE: &[c_long] = &[
     libc::SYS_munmap,
     libc::SYS_mprotect,
-    libc::SYS_mremap,
     libc::SYS_madvise,
     libc::SYS_brk,
     libc::SYS_rt_sigprocmask,
@@ -52,14 +51,12 @@ fn filter() -> Vec<sock_filter> {
     for &number in LEFT_ALONE {
         program.extend([unless(libc::BPF_JEQ, number as u32, 1), answer(libc::SECCOMP_RET_ALLOW)]);
     }
-    // Memory that is shared with a file and can be written may change the file without a system call.
+    // Memory that is shared with a file may change it without a system call, or hold a futex of several processes.
     program.extend([
-        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 9),
+        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 7),
         load(argument(4)),
         unless(libc::BPF_JEQ, u32::MAX, 1),
         answer(libc::SECCOMP_RET_ALLOW),
-        load(argument(2)),
-        unless(libc::BPF_JSET, libc::PROT_WRITE as u32, 3),
         load(argument(3)),
         statement(libc::BPF_ALU | libc::BPF_AND, libc::MAP_TYPE as u32),
         unless(libc::BPF_JEQ, libc::MAP_PRIVATE as u32, 1),

@@ -3,7 +3,7 @@
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 
 use super::{Event, Machine};
-use crate::object::{Channel, Kind, Object, PIPE, WHOLE, socket_of};
+use crate::object::{Channel, Kind, Object, WHOLE, socket_of};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
@@ -20,14 +20,14 @@ impl<W: World> Machine<W> {
             Kind::Closed => 0,
             Kind::Pipe(pipe) => {
                 if let Some((waiting, _)) = &pipe.backlog {
-                    return when(!waiting.is_empty(), EPOLLIN) as u32;
+                    return when(!waiting.is_empty() || pipe.has_end, EPOLLIN) as u32;
                 }
                 let peer = match pipe.peer.map(|peer| &self.objects[peer].kind) {
                     Some(Kind::Pipe(peer)) => Some(peer),
                     None if pipe.channel != Channel::Sockets(libc::SOCK_DGRAM) => return (EPOLLOUT | EPOLLHUP) as u32,
                     _ => None,
                 };
-                let has_room = peer.is_none_or(|peer| peer.inbox.len() + WHOLE <= PIPE);
+                let has_room = peer.is_none_or(|peer| peer.room() >= WHOLE);
                 let ends = match pipe.channel {
                     Channel::Pipe => when(pipe.has_end, EPOLLHUP) | when(pipe.can_write && peer.is_none(), EPOLLERR),
                     Channel::Sockets(_) => {
@@ -93,6 +93,8 @@ impl<W: World> Machine<W> {
                     other.has_end |= pipe.can_write && pipe.channel != Channel::Sockets(libc::SOCK_DGRAM);
                     self.changed(peer);
                 }
+                // Others may wait for room in it.
+                self.wake_for_files();
                 // Nobody will get the descriptors and the connections that wait in it.
                 let passed = pipe.parcels.into_iter().flat_map(|parcel| parcel.objects);
                 let waiting = pipe.backlog.into_iter().flat_map(|(waiting, _)| waiting);

@@ -31,6 +31,7 @@ impl<W: World> Machine<W> {
             real,
             id,
             parent: None,
+            group: id,
             memory: 0,
             files: self.tables.len() - 1,
             threads: Vec::new(),
@@ -81,7 +82,7 @@ impl<W: World> Machine<W> {
     }
 
     /// A process, its parent, and so on.
-    pub(crate) fn ancestors(&self, process: usize) -> impl Iterator<Item = usize> {
+    fn ancestors(&self, process: usize) -> impl Iterator<Item = usize> {
         std::iter::successors(Some(process), |&process| self.processes[process].parent)
     }
 

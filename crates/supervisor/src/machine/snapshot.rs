@@ -54,7 +54,7 @@ impl<W: World + Clone> Machine<W> {
     pub fn snapshot(&mut self) -> Result<Snapshot<W>, String> {
         copy::prepare(&self.clock.pages);
         let (mut memories, mut processes) = (Memories::default(), Vec::new());
-        let shared = self.shared.iter().map(|piece| memories.keep_whole(&piece.content)).collect();
+        let shared = self.shared.values().map(|piece| memories.keep_whole(&piece.content)).collect();
         for index in (0..self.processes.len()).filter(|&index| self.processes[index].ended.is_none()) {
             let image = self.image(index, &mut memories);
             processes.push(image.map_err(|why| format!("{} {why}", self.processes[index].name()))?);
@@ -134,7 +134,7 @@ impl<W: World + Clone> Snapshot<W> {
     pub fn restore(&self) -> Result<Machine<W>, String> {
         let (mut machine, seat) = (self.machine.twin(), Seat::take());
         let memories = self.memories.copy();
-        for (piece, &inode) in machine.shared.iter_mut().zip(&self.shared) {
+        for (piece, &inode) in machine.shared.values_mut().zip(&self.shared) {
             piece.content = Rc::new(memories.content(inode)?);
         }
         let mut forks = Vec::new();

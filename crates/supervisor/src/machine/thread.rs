@@ -129,6 +129,8 @@ pub(crate) struct Process {
     pub(crate) real: pid_t,
     pub(crate) id: u32,
     pub(crate) parent: Option<usize>,
+    /// The id of its group.
+    pub(crate) group: u32,
     pub(crate) memory: usize,
     pub(crate) files: usize,
     pub(crate) threads: Vec<usize>,
@@ -157,6 +159,12 @@ pub(crate) struct Process {
 }
 
 impl Process {
+    /// The shared memory at an address, and the offset in it, if others may have that elsewhere.
+    pub(crate) fn shared_at(&self, address: u64) -> Option<(Memory, u64)> {
+        let view = self.views.iter().rfind(|view| view.addresses.contains(&address))?;
+        Some((view.memory, view.offset + address - view.addresses.start))
+    }
+
     /// The name of its program.
     pub(crate) fn name(&self) -> &str {
         self.program.rsplit('/').next().unwrap_or_default()
@@ -173,6 +181,16 @@ pub(crate) struct Alarm {
     pub(crate) every: u64,
 }
 
+impl Alarm {
+    /// How long it is until it is next due; 0 if it never is.
+    pub(crate) fn left(self, now: u64) -> u64 {
+        match now.checked_sub(self.at) {
+            None => self.at - now,
+            Some(late) => late.checked_rem(self.every).map_or(0, |passed| self.every - passed),
+        }
+    }
+}
+
 /// A timer of POSIX.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timer {
@@ -183,8 +201,8 @@ pub(crate) struct Timer {
     /// What the signal carries.
     pub(crate) value: u64,
     pub(crate) alarm: Alarm,
-    /// How often it has expired since its signal was last taken, and how often in vain before that.
-    pub(crate) expired: u32,
+    /// Whether its signal waits to be taken, and how often it had expired in vain when that was last done.
+    pub(crate) has_expired: bool,
     pub(crate) overrun: u32,
 }
 
@@ -194,6 +212,8 @@ pub(crate) struct Shared {
     pub(crate) key: u64,
     pub(crate) size: u64,
     pub(crate) content: Rc<File>,
+    /// Whether it goes once no process has it.
+    pub(crate) is_removed: bool,
 }
 
 /// Whose the word of a futex is.
@@ -204,7 +224,7 @@ pub(crate) enum Memory {
     /// Processes that share it have it from their parent, at the same address.
     Inherited,
     File(FileId),
-    /// System V memory with this index.
+    /// System V memory with this number.
     Shared(usize),
 }
 

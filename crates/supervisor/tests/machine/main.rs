@@ -64,6 +64,12 @@ fn a_signal_ends_a_program_with_all_its_threads() {
     }
 }
 
+/// `timeout` signals all of its group.
+#[test]
+fn a_signal_for_a_group_spares_other_processes() {
+    assert_eq!(run(&["sh", "-c", "timeout 1 sh -c 'sleep 5; echo late'; echo $?; sleep 9"], 1).printed, "124\n");
+}
+
 /// Compares what a program prints, a line for each call and its result.
 fn compare(name: &str) {
     let folder = tempfile::tempdir().unwrap();
@@ -203,14 +209,11 @@ fn openssl_does_not_see_the_chance_of_the_processor() {
     if process::Command::new("/usr/bin/openssl").arg("version").output().is_err() {
         return println!("skipped: /usr/bin/openssl is not installed");
     }
-    let draw = |env: &[&str]| {
-        let words = ["/usr/bin/openssl", "rand", "-engine", "rdrand", "-hex", "16"];
-        let own = Command { env: env.iter().map(|&it| it.to_owned()).collect(), ..command(&words) };
-        try_run(&own, 1).unwrap().printed
-    };
-    assert_eq!(draw(&[]), draw(&[]));
-    let shown = ["OPENSSL_ia32cap=~0:~0"];
-    assert!(!is_x86_feature_detected!("rdrand") || draw(&shown) != draw(&shown), "{}", draw(&shown));
+    // It prints `OPENSSL_ia32cap=0x…:0x…`, and then the variable.
+    let printed = run(&["/usr/bin/openssl", "info", "-cpusettings"], 1).printed;
+    let words = printed.split(['=', ':', ' ', '\n']).skip(1).take(2);
+    let seen: Vec<u64> = words.map(|word| u64::from_str_radix(&word[2..], 16).unwrap()).collect();
+    assert!(seen[0] != 0 && seen[0] >> 62 & 1 == 0 && seen[1] >> 18 & 1 == 0, "{printed}");
 }
 
 /// No system call is inside the race.

@@ -100,7 +100,9 @@ static void timers(void) {
     siginfo_t info;
     SHOW(sigwaitinfo(&both, &info));
     SHOW(info.si_overrun >= 3 && timer_getoverrun(timer) == info.si_overrun);
-    SHOW(timer_gettime(timer, &left) + left.it_interval.tv_nsec);
+    SHOW(sigwaitinfo(&both, NULL) + sigwaitinfo(&both, NULL));
+    SHOW(timer_gettime(timer, &left));
+    SHOW(left.it_interval.tv_nsec);
     SHOW(timer_delete(timer));
     SHOW(timer_gettime(timer, &left));
     sigdelset(&both, SIGUSR1);
@@ -154,6 +156,13 @@ static void memory(void) {
     SHOW(ftruncate(named, 4096) + ftruncate(nameless, 4096));
     SHOW(meet(map(named), map(shm_open(buffer, O_RDWR, 0))));
     SHOW(meet(map(nameless), map(nameless)));
+    char *moved = mmap(NULL, 4096, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    SHOW(meet(mremap(map(named), 4096, 4096, MREMAP_MAYMOVE | MREMAP_FIXED, moved), map(named)));
+    int made = 0;
+    while (made < 300 && shmctl(shmget(IPC_PRIVATE, 1, 0600), IPC_RMID, NULL) == 0) {
+        made++;
+    }
+    SHOW(made);
     struct stat in_memory, on_disk;
     SHOW(fstat(named, &in_memory) + stat("/", &on_disk));
     SHOW(in_memory.st_dev != on_disk.st_dev);

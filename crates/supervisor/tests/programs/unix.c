@@ -74,6 +74,19 @@ static void streams(void) {
     SHOW(connect(second, AT(name)));
     SHOW(close(listener) + (events(second) & POLLHUP));
     SHOW(connect(socket(AF_UNIX, SOCK_STREAM, 0), AT(name)));
+    // Another process ends the wait.
+    listener = socket(AF_UNIX, SOCK_STREAM, 0);
+    SHOW(unlink("moved"));
+    SHOW(bind(listener, AT(name)));
+    SHOW(listen(listener, 1));
+    fflush(stdout);
+    if (fork() == 0) {
+        usleep(20000);
+        _exit(shutdown(listener, SHUT_RDWR));
+    }
+    SHOW(accept(listener, NULL, NULL));
+    wait(NULL);
+    SHOW(connect(socket(AF_UNIX, SOCK_STREAM, 0), AT(name)));
     SHOW(unlink("moved"));
 }
 
@@ -92,7 +105,15 @@ static void datagrams(void) {
     SHOW(recvfrom(first, buffer, sizeof buffer, 0, INTO(seen)));
     SHOW(length);
     SHOW(sendto(first, "back", 4, 0, (struct sockaddr *)&seen, length) + read(second, buffer, sizeof buffer));
-    SHOW(close(first) + write(second, "a", 1));
+    int third = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0), sent = 0;
+    SHOW(shutdown(second, SHUT_WR));
+    while (sent < 5000 && sendto(third, "", 0, 0, AT(one)) == 0) {
+        sent++;
+    }
+    SHOW(sent > 5 && sent < 5000);
+    SHOW(connect(third, AT(one)));
+    SHOW(close(first));
+    SHOW(write(third, "a", 1));
     SHOW(unlink("one"));
 }
 
