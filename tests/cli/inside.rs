@@ -28,7 +28,8 @@ fn told_by(node: &str, scenario: &Value) -> Vec<String> {
     let trace = std::fs::read_to_string(lab.path("trace")).unwrap();
     let records = trace.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let told = records.filter(|record| record["on"] == node && (record["what"] == "fact" || record["what"] == "crash"));
-    told.map(|record| record["detail"].as_str().unwrap_or("crash").to_owned()).collect()
+    told.map(|record| record[if record["what"] == "fact" { "detail" } else { "what" }].as_str().unwrap().to_owned())
+        .collect()
 }
 
 #[test]
@@ -76,9 +77,9 @@ fn a_status_page_is_shown_as_state() {
     told.sort();
     assert_eq!(told, ["code(404)", r#"health("<well>")"#]);
     let lab = Sandbox::new();
-    run(&lab, &scenario, "run --report page.html");
-    let page = std::fs::read_to_string(lab.path("page.html")).unwrap();
-    assert!(page.contains("code: [code(404)]") && !page.contains("<well>"));
+    run(&lab, &scenario, "run --keep --out kept.json");
+    let state = lab.run(&["replay", "kept.json", "--until", "3s", "--node", "1"]).out;
+    assert!(state.contains("code: [code(404)]"), "{state}");
 }
 
 #[test]
@@ -151,11 +152,11 @@ fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
                   memory[0] = 1; memory.flush(); memory[4096] = 2; time.sleep(99)\"";
     let mut scenario = scenario(script, &json!({ "facts": { "has": "has (\\d) (\\d)" } }));
     let mut after = |kind: Value, seed: u32| {
-        scenario["faults"] = json!({ "seeds": { "node": seed, "plan": seed },
+        scenario["faults"] = json!({ "seeds": { "node": seed.to_string(), "plan": seed.to_string() },
                                      "timeline": [{ "id": "a", "at": "1s", "lasts": "1s", "who": 1, "kind": kind }] });
         told_by("n1", &scenario).pop().unwrap()
     };
-    assert_eq!(after(json!({ "crash": {} }), 0), "has(1, 2)");
+    assert_eq!(after(json!({ "kill": {} }), 0), "has(1, 2)");
     let left: std::collections::BTreeSet<String> = (0..6).map(|seed| after(json!({ "power": {} }), seed)).collect();
     assert!(left.contains("has(1, 0)") && left.iter().all(|left| left.starts_with("has(1, ")), "{left:?}");
 }

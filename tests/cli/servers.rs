@@ -82,6 +82,18 @@ fn programs_with_tls_repeat() {
 }
 
 #[test]
+#[ignore = "it takes half an hour on two cores"]
+fn thirty_seeds_of_each_scenario_hold_and_repeat() {
+    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/program")).unwrap() {
+        let name = file.unwrap().path().file_stem().unwrap().to_string_lossy().into_owned();
+        if let Some(said) = gate(&Sandbox::new(), &name, "--seeds 30 --recheck-every 1 --no-shrink") {
+            let is_same = said.out.contains("30 seeds re-run, and 30 in another process: identical");
+            assert!(said.code == 0 && is_same, "{}{}", said.out, said.err);
+        }
+    }
+}
+
+#[test]
 #[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn each_invariant_of_raft_finds_a_bug_of_etcd() {
     breaks("etcd", "new-cluster", 4, "election_safety");
