@@ -148,8 +148,8 @@ fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
     }
     let script = "exec /usr/bin/python3 -uc \"import mmap, os, time\n\
                   file = os.open('data', os.O_RDWR | os.O_CREAT); os.ftruncate(file, 8192); memory = mmap.mmap(file, 0)\n\
-                  print('has', memory[0], memory[4096])\n\
-                  memory[0] = 1; memory.flush(); memory[4096] = 2; time.sleep(99)\"";
+                  print('has', memory[0], memory[8191])\n\
+                  memory[0] = 1; memory.flush(); memory[8191] = 2; time.sleep(99)\"";
     let mut scenario = scenario(script, &json!({ "facts": { "has": "has (\\d) (\\d)" } }));
     let mut after = |kind: Value, seed: u32| {
         scenario["faults"] = json!({ "seeds": { "node": seed.to_string(), "plan": seed.to_string() },
@@ -157,6 +157,6 @@ fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
         told_by("n1", &scenario).pop().unwrap()
     };
     assert_eq!(after(json!({ "kill": {} }), 0), "has(1, 2)");
-    let left: std::collections::BTreeSet<String> = (0..6).map(|seed| after(json!({ "power": {} }), seed)).collect();
+    let left: std::collections::BTreeSet<String> = (0..12).map(|seed| after(json!({ "power": {} }), seed)).collect();
     assert!(left.contains("has(1, 0)") && left.iter().all(|left| left.starts_with("has(1, ")), "{left:?}");
 }
