@@ -9,7 +9,7 @@ use super::links::ABOUT_INTERFACES;
 use super::{Call, DONE, failure};
 use crate::bytes::{half, word};
 use crate::machine::{Answer, Descriptor, Machine, Wait};
-use crate::object::{Channel, Kind, socket_of};
+use crate::object::{Channel, Kind, PIPE, socket_of};
 use crate::world::World;
 
 /// Questions to a terminal, which there is none.
@@ -185,6 +185,14 @@ impl<W: World> Machine<W> {
                 DONE
             }
             SET_WRITE_HINT => DONE,
+            libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => match self.end(object).map(|pipe| pipe.channel) {
+                // All pipes have one size. A larger one takes a privilege here.
+                Some(Channel::Pipe) if command as i32 == libc::F_SETPIPE_SZ && value as u32 as usize > PIPE => {
+                    failure(libc::EPERM)
+                }
+                Some(Channel::Pipe) => Answer::Return(PIPE as i64),
+                _ => failure(libc::EBADF),
+            },
             libc::F_GETLK | libc::F_OFD_GETLK => self.tell_lock(thread, object, call),
             libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
                 let (at_once, waits) = match command as i32 {

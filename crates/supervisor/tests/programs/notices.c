@@ -83,6 +83,7 @@ static void timers(void) {
     struct itimerspec often = {{0, 20000000}, {0, 20000000}}, once = {{0, 0}, {0, 20000000}}, left;
     timer_t timer, other;
     SHOW(pipe((int *)ends));
+    SHOW(fcntl(ends[0], F_GETPIPE_SZ));
     SHOW(timer_create(CLOCK_MONOTONIC, &(struct sigevent){{42}, SIGUSR1, SIGEV_SIGNAL}, &timer));
     sigaction(SIGUSR1, &(struct sigaction){.sa_sigaction = on_timer, .sa_flags = SA_SIGINFO | SA_RESTART}, NULL);
     SHOW(timer_settime(timer, 0, &often, NULL));
