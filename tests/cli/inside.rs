@@ -160,3 +160,21 @@ fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
     let left: std::collections::BTreeSet<String> = (0..12).map(|seed| after(json!({ "power": {} }), seed)).collect();
     assert!(left.contains("has(1, 0)") && left.iter().all(|left| left.starts_with("has(1, ")), "{left:?}");
 }
+
+#[test]
+fn a_direct_write_lasts_once_any_file_is_synced() {
+    let left = |flag: &str| {
+        let script = format!(
+            "[ -e a ] && echo has $(stat -c %s a) && sleep 99; touch a b; sync; \
+                              dd if=/dev/zero of=a bs=4096 count=1 {flag}; sync b; sleep 99"
+        );
+        let mut scenario = scenario(&script, &json!({ "facts": { "has": "has (\\d+)" } }));
+        let power = json!([{ "id": "a", "at": "1s", "lasts": "1s", "who": 1, "kind": { "power": {} } }]);
+        (0..8).all(|seed| {
+            scenario["faults"] =
+                json!({ "seeds": { "node": seed.to_string(), "plan": seed.to_string() }, "timeline": power });
+            told_by("n1", &scenario) == ["crash", "has(4096)"]
+        })
+    };
+    assert!(left("oflag=direct") && !left(""));
+}

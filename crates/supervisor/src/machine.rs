@@ -98,6 +98,8 @@ pub struct Machine<W: World> {
     pub(crate) contents: BTreeMap<FileId, File>,
     /// Those of them that programs can change through memory.
     pub(crate) mapped: BTreeSet<FileId>,
+    /// The files that were written with `O_DIRECT` since the last sync.
+    pub(crate) direct: BTreeSet<FileId>,
     /// The objects of `inotify`.
     pub(crate) watchers: Vec<usize>,
     next_memory: usize,
@@ -174,6 +176,7 @@ impl<W: World> Machine<W> {
             objects: Vec::new(),
             contents: BTreeMap::new(),
             mapped: BTreeSet::new(),
+            direct: BTreeSet::new(),
             watchers: Vec::new(),
             next_memory: 0,
             shared: BTreeMap::new(),

@@ -163,6 +163,8 @@ pub(crate) struct OpenFile {
     pub(crate) appends: bool,
     /// Whether each write waits for the disk.
     pub(crate) syncs: bool,
+    /// Whether writes go past the memory of the system, into the cache of the disk.
+    pub(crate) is_direct: bool,
 }
 
 /// An open folder, with what is in it: names, and the type of each.

@@ -174,6 +174,7 @@ impl<W: World> Machine<W> {
                 self.objects[object].is_patient = value as i32 & libc::O_NONBLOCK == 0;
                 if let Kind::File(file) = &mut self.objects[object].kind {
                     file.appends = value as i32 & libc::O_APPEND != 0;
+                    file.is_direct = value as i32 & libc::O_DIRECT != 0;
                 }
                 DONE
             }
@@ -244,7 +245,9 @@ impl<W: World> Machine<W> {
                         (false, true) => libc::O_WRONLY,
                         _ => libc::O_RDONLY,
                     };
-                    access | if file.appends { libc::O_APPEND } else { 0 }
+                    access
+                        | if file.appends { libc::O_APPEND } else { 0 }
+                        | if file.is_direct { libc::O_DIRECT } else { 0 }
                 }
                 Kind::Pipe(pipe) if pipe.channel != Channel::Pipe => libc::O_RDWR,
                 Kind::Pipe(pipe) if pipe.can_write => libc::O_WRONLY,

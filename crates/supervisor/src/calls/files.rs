@@ -150,7 +150,13 @@ impl<W: World> Machine<W> {
 
     /// The same by its number, or for all names.
     pub(super) fn sync_file(&mut self, thread: usize, file: Option<FileId>) -> Answer {
-        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(Change::Sync { file }));
+        if self.threads[thread].sync.is_none() {
+            // The disk empties its whole cache, with what was written there directly. InnoDB relies on that.
+            for other in std::mem::take(&mut self.direct).into_iter().filter(|&other| Some(other) != file) {
+                self.world.sync(Change::Sync { file: Some(other) });
+            }
+            self.threads[thread].sync = Some(self.world.sync(Change::Sync { file }));
+        }
         self.await_sync(thread)
     }
 

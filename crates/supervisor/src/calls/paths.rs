@@ -246,6 +246,7 @@ impl<W: World> Machine<W> {
             appends: flags & libc::O_APPEND != 0,
             // `O_SYNC` contains it.
             syncs: flags & libc::O_DSYNC != 0,
+            is_direct: flags & libc::O_DIRECT != 0,
         };
         self.tell_watchers(file, libc::IN_OPEN);
         self.open_as(thread, Kind::File(open), &real, real_access | flags & libc::O_CLOEXEC)

@@ -402,6 +402,7 @@ impl<W: World> Machine<W> {
                 if at.is_none() {
                     open.position = from + bytes.len() as u64;
                 }
+                self.direct.extend(open.is_direct.then_some(open.file));
                 let (file, time) = (open.file, self.file_time());
                 if !bytes.is_empty() {
                     self.change_disk(Change::Write { file, at: from, data: bytes.into(), time });

@@ -113,6 +113,7 @@ impl<W: World + Clone> Machine<W> {
             // They are made again from the disk.
             contents: BTreeMap::new(),
             mapped: self.mapped.clone(),
+            direct: self.direct.clone(),
             watchers: self.watchers.clone(),
             shared: self.shared.clone(),
             ready: self.ready.clone(),
