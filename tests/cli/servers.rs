@@ -70,12 +70,6 @@ server!(express: "express", "no-sync", 8);
 server!(jetty: "jetty", "no-sync", 6);
 
 #[test]
-#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"]
-fn three_servers_of_nats_hold() {
-    holds("nats-cluster", 4);
-}
-
-#[test]
 #[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn programs_with_tls_repeat() {
     ["redis-tls", "etcd-tls", "zookeeper-tls"].into_iter().for_each(|name| holds(name, 2));
