@@ -17,6 +17,7 @@ fn main() {
         ("../../scenarios/program/etcd.json", 5),
         ("benches/etcd-busy.json", 3),
         ("benches/zookeeper.json", 3),
+        ("benches/zookeeper-clients.json", 3),
     ] {
         let name = file.trim_start_matches("../../");
         let document = Document::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).expect("a scenario");
