@@ -76,12 +76,13 @@ pub enum ClientKind {
     Http(HttpRequests),
 }
 
-/// How clients ask, and whom they can.
+/// How clients ask.
 pub(crate) struct Manner {
     pub(crate) kind: ClientKind,
     pub(crate) sql: Sql,
     pub(crate) port: u16,
-    pub(crate) servers: Vec<NodeId>,
+    /// How many servers there are.
+    pub(crate) servers: usize,
 }
 
 impl Manner {
@@ -92,7 +93,7 @@ impl Manner {
             ClientKind::Sentinel { replicas } => redis::ask_primary(&mut line, *replicas, op).await,
             ClientKind::Etcd => etcd::ask(&mut line, op).await,
             ClientKind::Zookeeper => zookeeper::ask(&mut line, op).await,
-            ClientKind::Nats => nats::ask(&mut line, self.servers.len().min(3), op).await,
+            ClientKind::Nats => nats::ask(&mut line, self.servers.min(3), op).await,
             ClientKind::Postgres => self.sql.ask(postgres::Session(&mut line), op).await,
             ClientKind::Mariadb => self.sql.ask(mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.

@@ -88,7 +88,7 @@ impl Process for Node {
         let (Config { settings, layout, hosts }, me) = (io.config(), io.me());
         let role = if layout.group_of(me) == 0 {
             let Settings { client, sql, port, .. } = settings.clone();
-            let manner = Rc::new(Manner { kind: client, sql, port, servers: servers(layout) });
+            let manner = Rc::new(Manner { kind: client, sql, port, servers: servers(layout).len() });
             Role::Clients(Clients::new(manner, Sockets::new(me, layout.len()), io.choose(u64::MAX)))
         } else {
             let program = settings.program(me, layout);

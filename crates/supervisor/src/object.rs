@@ -45,7 +45,7 @@ pub(crate) struct Parcel {
     pub(crate) sender: Vec<u8>,
 }
 
-/// Who a Unix socket is.
+/// The name and the process of a Unix socket.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Identity {
     /// A path, or a zero byte and any others; empty if it has none.

@@ -45,7 +45,7 @@ impl Session<'_> {
             let (head, body) = self.line.receive(parse).await?;
             match head.split(' ').next() {
                 Some("MSG") => return serde_json::from_slice(&body).map_err(|_| Failed::Unclear),
-                // Nobody listens to the subject.
+                // The subject has no subscriber.
                 Some("HMSG") if body.starts_with(b"NATS/1.0 503") => return Err(Failed::Busy),
                 Some("PING") => self.line.send(b"PONG\r\n").await?,
                 Some("INFO") => {}

@@ -21,7 +21,7 @@ pub(super) trait Versioned {
 pub(super) async fn ask(mut store: impl Versioned, op: &Op) -> Result<Answer, Failed> {
     for _ in 0..TRIES {
         let (version, data) = store.read(op.key()).await.map_err(Failed::harmless)?.unzip();
-        // Damaged data is a value that nobody has written.
+        // Damaged data becomes a value that no client has written.
         let parse = |data: Vec<u8>| {
             serde_json::from_slice(&data).unwrap_or_else(|_| Some(data.escape_ascii().to_string().into()))
         };

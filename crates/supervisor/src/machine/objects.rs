@@ -95,7 +95,7 @@ impl<W: World> Machine<W> {
                 }
                 // Others may wait for room in it.
                 self.wake_for_files();
-                // Nobody will get the descriptors and the connections that wait in it.
+                // The descriptors and the connections that wait in it are closed, too.
                 let passed = pipe.parcels.into_iter().flat_map(|parcel| parcel.objects);
                 let waiting = pipe.backlog.into_iter().flat_map(|(waiting, _)| waiting);
                 passed.chain(waiting).for_each(|object| self.release(object));

@@ -12,7 +12,7 @@ use crate::guest;
 use crate::object::{Channel, Kind};
 use crate::world::World;
 
-/// A program that runs beside the first one, and whose standard output goes to whoever has started it.
+/// A program that runs beside the first one. [`Machine::look_at`] returns its standard output.
 #[derive(Clone, Copy, Debug)]
 pub struct Errand {
     process: usize,
