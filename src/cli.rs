@@ -21,6 +21,7 @@ mod guide;
 mod history;
 mod interrupt;
 mod list;
+mod maelstrom;
 mod merge;
 mod new;
 mod progress;
@@ -74,6 +75,7 @@ enum Command {
     Digests(digests::Args),
     Shrink(shrink::Args),
     History(history::Args),
+    Maelstrom(Box<maelstrom::Args>),
     List(list::Args),
     New(new::Args),
     Guide(guide::Args),
@@ -171,7 +173,8 @@ fn report_usage_error(error: &clap::Error, words: &[OsString]) -> u8 {
 impl Command {
     fn console(&self) -> Console {
         match self {
-            Self::Run(args) => args.output.console(),
+            Self::Run(args) => args.options.output.console(),
+            Self::Maelstrom(args) => args.options.output.console(),
             Self::Replay(args) => args.output.console(),
             Self::Gate(args) => Console::new(args.outputs.json),
             Self::Sweep(args) => Console::new(args.json),
@@ -188,7 +191,8 @@ impl Command {
 
     fn bisects(&self) -> bool {
         match self {
-            Self::Run(args) => args.output.bisect,
+            Self::Run(args) => args.options.output.bisect,
+            Self::Maelstrom(args) => args.options.output.bisect,
             Self::Replay(args) => args.output.bisect,
             _ => false,
         }
@@ -205,6 +209,7 @@ impl Command {
             Self::Digests(args) => digests::execute(args, runners, console),
             Self::Shrink(args) => shrink::execute(args, runners, console),
             Self::History(args) => history::execute(args, console),
+            Self::Maelstrom(args) => maelstrom::execute(args, runners, console),
             Self::List(args) => list::execute(args, runners, console),
             Self::Schema(args) => schema::execute(args, runners, console),
             Self::New(args) => new::execute(args, runners, console),

@@ -35,6 +35,9 @@ pub use seedstorm_history as history;
 pub use seedstorm_kernel::{scenario, sim};
 #[doc(inline)]
 pub use seedstorm_model::{fault, process, property, workload};
+#[cfg(feature = "kv")]
+#[doc(inline)]
+pub use seedstorm_operations as operations;
 
 // The protocol of the tutorial must compile.
 #[cfg(doctest)]

@@ -12,7 +12,7 @@ fn main() -> ExitCode {
     #[cfg_attr(not(feature = "programs"), expect(unused_mut, reason = "nothing is added"))]
     let mut runners: Vec<&dyn Runner> = BUILT_IN.to_vec();
     #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
-    runners.push(seedstorm_program::RUNNER);
+    runners.extend([seedstorm_program::RUNNER, seedstorm_maelstrom::RUNNER]);
     seedstorm::cli::ship([texts("scenarios", &SCENARIOS), texts("guide", &GUIDE)].concat());
     seedstorm::cli::run_built_from(option_env!("SEEDSTORM_REVISION"), &runners)
 }

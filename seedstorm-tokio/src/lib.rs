@@ -32,6 +32,8 @@ pub use report::{RaftEvent, View, bug, fact, maybe, show};
 #[cfg(feature = "sim")]
 mod sim;
 #[cfg(feature = "sim")]
+pub use seedstorm::operations::{Call, Completion};
+#[cfg(feature = "sim")]
 pub use sim::fs;
 #[cfg(feature = "sim")]
 pub use sim::node::{Config, Fact, Node};

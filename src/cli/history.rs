@@ -19,9 +19,9 @@ use super::run_output::check_overwrite;
 use crate::report::files::is_same_file;
 use judge::Judge;
 use seedstorm_base::atomic_file::parent_directory;
-use seedstorm_base::suggest::unknown_name;
+
 use seedstorm_history as history;
-use seedstorm_history::checker::{Consistency, FailMeaning, HistoryModel, Level, ObjectModel, Table};
+use seedstorm_history::checker::{FailMeaning, HistoryModel, ObjectModel, Table};
 use seedstorm_history::recording::{Options, Order, Question};
 use seedstorm_history::{Format, Value};
 use seedstorm_kernel::scenario::unreadable_error;
@@ -69,7 +69,7 @@ pub(super) struct Args {
     /// What the history must be: for transactions read-committed, snapshot-isolation, serializable or
     /// strict-serializable; for registers causal, sequential or linearizable; or "strongest" for the strongest that
     /// holds
-    #[arg(long, value_name = "LEVEL", value_parser = parse_level)]
+    #[arg(long, value_name = "LEVEL")]
     level: Option<Question>,
     /// Meaning of a failed operation [default: "observed" for logs of early Jepsen, otherwise "not-happened"]
     #[arg(long, value_name = "MEANING")]
@@ -172,15 +172,6 @@ fn parse_initial(text: &str) -> Result<(Option<Value>, Value), String> {
     let with_key = |(at, _)| Some((history::value(&text[..at]).ok(), history::value(&text[at + 1..]).ok()?));
     let whole = || history::value(text).map(|value| (None, value)).map_err(|error| error.message);
     text.match_indices('=').filter_map(with_key).find(|(key, _)| key.is_some()).map_or_else(whole, Ok)
-}
-
-fn parse_level(text: &str) -> Result<Question, String> {
-    let levels = Level::ALL.into_iter().map(|(name, level)| (name, Question::Has(level)));
-    let promises = Consistency::ALL.into_iter().map(|(name, promise)| (name, Question::Keeps(promise)));
-    let others = [("linearizable", Question::Linearizable), ("strongest", Question::Strongest)];
-    let all: Vec<(&str, Question)> = levels.chain(promises).chain(others).collect();
-    let found = all.iter().find(|(name, _)| *name == text).map(|&(_, question)| question);
-    found.ok_or_else(|| unknown_name(&format!("there is no level {text:?}"), text, all.iter().map(|(name, _)| *name)))
 }
 
 fn read_table(path: &Path) -> Result<Table, CliError> {

@@ -26,7 +26,7 @@ pub(super) struct ReproducerArgs {
     ///
     /// Default: failures/PROTOCOL-PROPERTY-SEED.reproducer.json, with a number appended if that file exists.
     #[arg(long, value_name = "PATH")]
-    out: Option<PathBuf>,
+    pub(super) out: Option<PathBuf>,
     /// Write a reproducer even if the run passes
     #[arg(long)]
     keep: bool,

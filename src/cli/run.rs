@@ -1,6 +1,7 @@
 //! `run`: runs one seed of a scenario and reports the result.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use super::console::Console;
@@ -23,7 +24,7 @@ use crate::runner::{self, RunOptions, RunResult, Runner, runner_for};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError, own_bugs};
-use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::fault::FaultPlan;
 
 /// Run one seed of a scenario and report the result
@@ -34,16 +35,32 @@ pub(super) struct Args {
     /// Scenario file, a built-in scenario such as raft (see `list scenarios`), or "-" for standard input
     #[arg(value_name = "SCENARIO")]
     scenario: PathBuf,
-    /// Seed, which decides every random choice of the run
-    #[arg(long, value_name = "SEED", default_value = "0")]
-    seed: Seed,
     /// Inject this bug, like "bug" in the scenario (see `list bugs`)
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
+    pub(super) options: Options,
+}
+
+/// Which run of a scenario to make, and what to write.
+#[derive(Debug, clap::Args)]
+pub(super) struct Options {
+    /// Seed, which decides every random choice of the run
+    #[arg(long, value_name = "SEED", default_value = "0")]
+    pub(super) seed: Seed,
+    #[command(flatten)]
     reproducer_args: ReproducerArgs,
     #[command(flatten)]
     pub(super) output: RunOutput,
+}
+
+impl Options {
+    /// Those that `gate` has, too.
+    pub(super) fn for_gate(&self) -> Vec<OsString> {
+        let flags = [("--json", self.output.json), ("--open", self.output.open)];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.into());
+        flags.chain(self.reproducer_args.out.iter().flat_map(|out| ["--out".into(), out.into()])).collect()
+    }
 }
 
 /// A checked scenario, with everything that the seed drew for it.
@@ -54,33 +71,54 @@ struct Prepared<'e> {
     open: BTreeSet<String>,
     source: String,
     seed: Seed,
+    /// The command that makes this run, without its seed.
+    command: String,
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let prepared = prepare(args, runners)?;
+    let mut document = load_or_read(&args.scenario)?;
+    check_is_scenario(&document)?;
+    let runner = runner_for(runners, &document)?;
+    let source = quote(&args.scenario.display().to_string());
+    let mut words = format!("run {}", if source == "-" { "SCENARIO" } else { &source });
+    if let Some(bug) = &args.bug {
+        check_bug(bug, runner, &document)?;
+        document.inject_bug(bug);
+        words += &format!(" --bug {}", quote(bug));
+    }
+    run((runner, &document), words, &args.options, None, console)
+}
+
+/// Runs a scenario, which the command with these words does as well. `log` sees the trace.
+pub(super) fn run(
+    (runner, document): (&dyn Runner, &Document),
+    words: String,
+    args: &Options,
+    log: Option<Tracer>,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let prepared = prepare(runner, document, args.seed, words)?;
     args.reproducer_args.check(args.output.force)?;
     let traces = args.output.open(args.reproducer_args.file())?;
     console.print(&setup::heading(&prepared.run_setup(), console.format()));
-    let (tracer, history) = (traces.tracer(), args.output.wants_history());
+    let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
     let options = RunOptions { tracer, traffic: true, history, ..RunOptions::default() };
     let result = args.output.finish(traces, prepared.request().run_timed(options, console))?;
     report(args, &prepared, &result, console)
 }
 
-fn prepare<'e>(args: &Args, runners: &[&'e dyn Runner]) -> Result<Prepared<'e>, CliError> {
-    let mut document = load_or_read(&args.scenario)?;
-    check_is_scenario(&document)?;
-    let runner = runner_for(runners, &document)?;
-    if let Some(bug) = &args.bug {
-        check_bug(bug, runner, &document)?;
-        document.inject_bug(bug);
-    }
-    let (scenario, plan) = runner::prepare(runner, &document, args.seed)?;
+fn prepare<'e>(
+    runner: &'e dyn Runner,
+    document: &Document,
+    seed: Seed,
+    command: String,
+) -> Result<Prepared<'e>, CliError> {
+    let (scenario, plan) = runner::prepare(runner, document, seed)?;
     if let Some(why) = runner.missing(&scenario) {
         return Err(document.add_place(ScenarioError::new("params", why)).into());
     }
     let source = document.file().unwrap_or_default().to_owned();
-    Ok(Prepared { runner, scenario, plan, open: drawn_settings(document.value()), source, seed: args.seed })
+    Ok(Prepared { runner, scenario, plan, open: drawn_settings(document.value()), source, seed, command })
 }
 
 fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> Result<(), CliError> {
@@ -125,16 +163,12 @@ impl Prepared<'_> {
 
     fn page(
         &self,
-        args: &Args,
         outcome: &Outcome,
         verdict: &RunVerdict,
         saved: Option<&SavedReproducer>,
     ) -> Result<String, CliError> {
         let file = format!("{}-{}{REPRODUCER_SUFFIX}", self.scenario.protocol, self.seed);
-        let bug = args.bug.as_ref().map_or_else(String::new, |bug| format!(" --bug {}", quote(bug)));
-        let source = quote(&args.scenario.display().to_string());
-        let source = if source == "-" { "SCENARIO".to_owned() } else { source };
-        let before = command(&format!("run {source} --seed {}{bug} --keep --out {file}", self.seed));
+        let before = command(&format!("{} --seed {} --keep --out {file}", self.command, self.seed));
         let replay = saved.map_or_else(|| command(&format!("replay {file}")), |saved| saved.replay.clone());
         let commands = ReplayCommands { replay: &replay, before: saved.is_none().then_some(before.as_str()) };
         let rerun = |options: RunOptions<'_>| self.request().run(options);
@@ -142,7 +176,12 @@ impl Prepared<'_> {
     }
 }
 
-fn report(args: &Args, prepared: &Prepared<'_>, result: &RunResult, console: &mut Console) -> Result<Exit, CliError> {
+fn report(
+    args: &Options,
+    prepared: &Prepared<'_>,
+    result: &RunResult,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
     let Prepared { runner, scenario, .. } = prepared;
     let outcome = &result.outcome;
     let verdict = run_verdict(&scenario.expect, outcome);
@@ -167,7 +206,7 @@ fn report(args: &Args, prepared: &Prepared<'_>, result: &RunResult, console: &mu
     } else {
         (Excerpt::default(), None)
     };
-    let page = || prepared.page(args, outcome, &verdict, saved.as_ref());
+    let page = || prepared.page(outcome, &verdict, saved.as_ref());
     args.output.save_page(&prepared.run_setup(), page, console)?;
     if let Some(saved) = &saved {
         console.print(&saved.text(format));

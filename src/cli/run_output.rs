@@ -25,7 +25,7 @@ pub(super) struct RunOutput {
     report: Option<PathBuf>,
     /// Open that page in a browser; without --report, it is written to the directory "failures"
     #[arg(long)]
-    open: bool,
+    pub(super) open: bool,
     /// Show all settings and figures, also of a run in which everything holds
     #[arg(long, short)]
     verbose: bool,
@@ -47,7 +47,7 @@ pub(super) struct RunOutput {
     pub(super) force: bool,
     /// Print one JSON document instead of text
     #[arg(long)]
-    json: bool,
+    pub(super) json: bool,
     /// Exit with 1 if any property is violated and with 125 if the result is unknown, for `git bisect run`
     #[arg(long)]
     pub(super) bisect: bool,
@@ -60,7 +60,12 @@ pub(super) struct Traces(Vec<(PathBuf, TraceWriter)>);
 impl Traces {
     /// A tracer that writes to all of them, or `None` if there are none.
     pub(super) fn tracer(&self) -> Option<Tracer> {
-        let mut tracers: Vec<Tracer> = self.0.iter().map(|(_, trace)| trace.tracer()).collect();
+        self.tracer_beside(None)
+    }
+
+    /// The same, with one more.
+    pub(super) fn tracer_beside(&self, other: Option<Tracer>) -> Option<Tracer> {
+        let mut tracers: Vec<Tracer> = self.0.iter().map(|(_, trace)| trace.tracer()).chain(other).collect();
         (!tracers.is_empty())
             .then(|| -> Tracer { Box::new(move |record| tracers.iter_mut().for_each(|tracer| tracer(record))) })
     }

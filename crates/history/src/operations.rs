@@ -1,9 +1,16 @@
 //! The client operations of a simulated run, with their invocations and returns.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
 use seedstorm_base::ids::OpId;
 use seedstorm_base::time::Time;
+
+use crate::{Event, HistoryOp, Kind, Value};
+
+/// No client has such a number.
+const FIRST_EXTRA_PROCESS: u64 = 1 << 48;
 
 /// The outcome of an operation, as its client knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
@@ -31,7 +38,7 @@ pub struct Operation<O, R> {
     pub invoked: Time,
     /// When it ended and how; `None` while it is open.
     pub returned: Option<(Time, Answer)>,
-    /// The reply, if it ended with [`Answer::Ok`].
+    /// The reply, if it ended with [`Answer::Ok`], or with an error that the workload keeps.
     pub reply: Option<R>,
 }
 
@@ -76,10 +83,57 @@ impl<O, R> History<O, R> {
         operation.reply = reply;
     }
 
+    /// The operation that the event in this line of [`events`](Self::events) belongs to.
+    #[must_use]
+    pub fn in_line(&self, line: u64) -> Option<&Operation<O, R>> {
+        let (Moment::Invoked(place) | Moment::Returned(place)) = *self.moments.get(line.checked_sub(1)? as usize)?;
+        self.operations.get(place)
+    }
+
+    /// An event for each moment. `export` translates an operation, with its reply once it has ended.
+    pub fn events(&self, export: &dyn Fn(&O, Option<&R>) -> HistoryOp) -> Vec<Event> {
+        // A node can be a client with several operations at once. A process of a history has only one.
+        let (mut open, mut apart) = (BTreeSet::new(), BTreeSet::new());
+        let event = |(line, moment): (u64, &Moment)| {
+            let (Moment::Invoked(place) | Moment::Returned(place)) = *moment;
+            let operation = &self.operations[place];
+            let (at, kind, exported) = match (moment, operation.returned) {
+                (Moment::Returned(_), Some((at, answer))) => {
+                    let exported = export(&operation.op, operation.reply.as_ref());
+                    (at, kind(answer, &exported), exported)
+                }
+                _ => (operation.invoked, Kind::Invoke, export(&operation.op, None)),
+            };
+            if kind == Kind::Invoke && !open.insert(operation.process) {
+                apart.insert(place);
+            } else if kind != Kind::Invoke && !apart.contains(&place) {
+                open.remove(&operation.process);
+            }
+            let process = if apart.contains(&place) { FIRST_EXTRA_PROCESS + place as u64 } else { operation.process };
+            let process = i64::try_from(process).unwrap_or(i64::MAX);
+            let is_operator = exported.is_operator;
+            let process = if is_operator { Value::Keyword("nemesis".into()) } else { Value::Int(process) };
+            let kind = if is_operator { Kind::Info } else { kind };
+            let HistoryOp { f, key, value, refused, .. } = exported;
+            let time = i64::try_from(at.since(Time::ZERO).0).ok();
+            Event { line, process, kind, f: f.into(), key, value, error: refused, time }
+        };
+        (1..).zip(&self.moments).map(event).collect()
+    }
+
     /// Number of operations with this outcome; open ones count as [`Answer::Info`].
     #[must_use]
     pub fn count(&self, answer: Answer) -> usize {
         let of = |operation: &Operation<O, R>| operation.returned.map_or(Answer::Info, |(_, answer)| answer);
         self.operations.iter().filter(|operation| of(operation) == answer).count()
+    }
+}
+
+/// An operation that was answered with a refusal counts as failed.
+fn kind(answer: Answer, exported: &HistoryOp) -> Kind {
+    match answer {
+        Answer::Ok if exported.refused.is_none() => Kind::Ok,
+        Answer::Ok | Answer::Fail => Kind::Fail,
+        Answer::Info => Kind::Info,
     }
 }

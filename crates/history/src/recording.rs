@@ -8,13 +8,15 @@ mod subject;
 mod types;
 
 use std::io::BufRead;
+use std::str::FromStr;
 use std::sync::atomic::AtomicBool;
 
+use seedstorm_base::suggest::unknown_name;
 use serde::Serialize;
 
 use super::checker::{
-    self, Consistency, FailMeaning, HistoryModel, Initial, Level, ObjectModel, Operation, Shape, Table, Transactions,
-    Workload,
+    self, Anomaly, Consistency, FailMeaning, HistoryModel, Initial, Level, ObjectModel, Operation, Shape, Table,
+    Transactions, Workload,
 };
 use super::linearizability::{Limits, Verdict};
 use super::read::{Entry, too_much};
@@ -35,6 +37,21 @@ pub enum Question {
     Linearizable,
     /// The strongest of these that holds.
     Strongest,
+}
+
+impl FromStr for Question {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let levels = Level::ALL.into_iter().map(|(name, level)| (name, Self::Has(level)));
+        let promises = Consistency::ALL.into_iter().map(|(name, promise)| (name, Self::Keeps(promise)));
+        let others = [("linearizable", Self::Linearizable), ("strongest", Self::Strongest)];
+        let all: Vec<(&str, Self)> = levels.chain(promises).chain(others).collect();
+        let found = all.iter().find(|(name, _)| *name == text).map(|&(_, question)| question);
+        found.ok_or_else(|| {
+            unknown_name(&format!("there is no level {text:?}"), text, all.iter().map(|(name, _)| *name))
+        })
+    }
 }
 
 /// What the user says about a file. The default says nothing.
@@ -104,6 +121,12 @@ impl Transcript {
             transcript.continued = events.continued();
         }
         Ok(transcript)
+    }
+
+    /// Events that were in no file, in their order, each with whether it belongs to a final read.
+    pub fn of(events: impl IntoIterator<Item = (Event, bool)>) -> Self {
+        let entry = |(place, (event, is_final))| Entry { place, is_final, ..Entry::new(event) };
+        Self { entries: (0..).zip(events).map(entry).collect(), format: Format::Jsonl, bytes: 0, continued: None }
     }
 
     /// The format of the file.
@@ -261,24 +284,40 @@ impl Recording {
     /// # Errors
     /// If the model does not have one of the operations.
     pub fn holds(&self, limits: Limits<'_>) -> Result<Option<bool>, ReadError> {
+        Ok(self.anomalies(limits)?.map(|anomalies| anomalies.is_empty()))
+    }
+
+    /// As [`holds`](Self::holds), with what is wrong.
+    ///
+    /// # Errors
+    /// If the model does not have one of the operations.
+    pub fn anomalies(&self, limits: Limits<'_>) -> Result<Option<Vec<Anomaly>>, ReadError> {
         let Self { operations, initial, .. } = self;
         Ok(match (self.model, self.question) {
             (None, _) | (_, Some(Question::Strongest)) => None,
-            (Some(HistoryModel::Workload(workload)), _) => Some(workload.check_from(initial, operations)?.is_empty()),
+            (Some(HistoryModel::Workload(workload)), _) => Some(workload.check_from(initial, operations)?),
             (Some(HistoryModel::Objects(ObjectModel::Register)), Some(Question::Keeps(promise))) => {
-                checker::check_consistency_from(initial, promise, operations)?.map(|anomalies| anomalies.is_empty())
+                checker::check_consistency_from(initial, promise, operations)?
             }
             (Some(HistoryModel::Objects(kind)), _) => {
-                match checker::check_objects(initial, kind, operations, limits)?.verdict {
+                let result = checker::check_objects(initial, kind, operations, limits)?;
+                match result.verdict {
                     Verdict::Unknown => None,
-                    verdict => Some(verdict == Verdict::Linearizable),
+                    Verdict::Linearizable => Some(Vec::new()),
+                    Verdict::Illegal(found) => Some(vec![Anomaly {
+                        name: "not-linearizable",
+                        about: "an answer is impossible if operations take effect one at a time",
+                        sentences: Vec::new(),
+                        edges: Vec::new(),
+                        who: vec![result.calls[found.call]],
+                    }]),
                 }
             }
             (Some(model), question) => {
                 let level = if let Some(Question::Has(level)) = question { level } else { Level::default() };
                 let result =
                     Transactions { model, initial, operations, limits, wants_order: false }.check(level)?.result;
-                Some(result.anomalies.is_empty()).filter(|&holds| !holds || result.is_whole)
+                Some(result.anomalies).filter(|anomalies| !anomalies.is_empty() || result.is_whole)
             }
         })
     }

@@ -30,6 +30,25 @@ impl From<&str> for Value {
     }
 }
 
+impl From<&serde_json::Value> for Value {
+    fn from(json: &serde_json::Value) -> Self {
+        use serde_json::Value as Json;
+        match json {
+            Json::Null => Self::Nil,
+            Json::Bool(value) => Self::Bool(*value),
+            Json::Number(number) => number.as_i64().map_or_else(|| number.to_string().as_str().into(), Self::Int),
+            Json::String(text) => text.as_str().into(),
+            Json::Array(items) => Self::List(items.iter().map(Self::from).collect()),
+            Json::Object(fields) => {
+                let mut entries: Vec<(Self, Self)> =
+                    fields.iter().map(|(name, value)| (name.as_str().into(), value.into())).collect();
+                entries.sort_by(|(one, _), (other, _)| one.cmp(other));
+                Self::Map(entries)
+            }
+        }
+    }
+}
+
 impl Value {
     /// Makes a map from its entries. They are sorted, so that maps with the same entries are equal.
     ///

@@ -254,7 +254,7 @@ impl Scenario {
         leader: Option<&'a str>,
     ) -> PlanContext<'a> {
         PlanContext {
-            layout,
+            layout: layout.exposed(),
             zones: &self.network.zones,
             horizon: self.run_for,
             clients: policy.clients,

@@ -32,7 +32,7 @@ mod disk;
 mod draws;
 mod effects;
 mod event;
-mod export;
+
 mod faults;
 mod inspect;
 mod machine;

@@ -8,6 +8,7 @@
 mod info;
 pub mod measure;
 pub mod projected;
+mod report;
 pub mod series;
 mod tuple;
 
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::fault::FaultKind;
 pub use crate::process::{ClusterLayout, NodeId, Process};
 use measure::Measure;
+pub use report::Report;
 pub use seedstorm_base::ids::{NodeSet, OpId};
 pub use seedstorm_base::time::Time;
 use seedstorm_history::operations::{Answer, History};
@@ -92,6 +94,9 @@ pub trait Property<P: Process>: Sized {
     fn series(&self, _until: Time) -> Vec<Series> {
         Vec::new()
     }
+
+    /// Adds what it has to tell the reader of this run.
+    fn report(&self, _report: &mut Report) {}
 }
 
 /// When and where something happened.

@@ -125,6 +125,8 @@ pub trait Protocol: 'static {
     /// Whether clients run on the nodes of the first group, each on its own as far as there are enough. A request then
     /// reaches that node at once and exactly once, as does the reply: the network is between this node and the others.
     const CLIENTS_ARE_NODES: bool = false;
+    /// Whether faults spare the nodes of the last group, and their links.
+    const SPARES_LAST_GROUP: bool = false;
 
     /// The constants above. Override it only if they are not known before the program runs.
     #[must_use]
@@ -168,6 +170,14 @@ pub trait Protocol: 'static {
     /// # Errors
     /// Returns the invalid setting and the reason.
     fn config(setup: &Setup<'_, Self::Params>) -> Result<ConfigOf<Self>, ParamError>;
+
+    /// Tells a configuration the settings under `workload`, for nodes and properties that depend on them.
+    ///
+    /// # Errors
+    /// Returns the invalid setting, as a path under `workload`, and the reason.
+    fn adopt_workload(_config: &mut ConfigOf<Self>, _workload: &WorkloadParams<Self>) -> Result<(), ParamError> {
+        Ok(())
+    }
 
     /// Checks the settings against the network, in which almost no message arrives sooner than after `hop`.
     ///

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::draw::Placement;
 use crate::process::Process;
-use seedstorm_base::ids::{ClientId, NodeId};
+use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
 use seedstorm_history::{HistoryOp, Value};
@@ -46,6 +46,44 @@ pub trait Workload<P: Process>: Sized {
 
     /// Whether a client may retry the operation although an earlier attempt may have taken effect.
     fn idempotent(op: &P::Op) -> bool;
+
+    /// Whether the history also has the replies that refuse an operation.
+    const KEEPS_REFUSALS: bool = false;
+
+    /// As [`op`](Workload::op), for operations that change in the course of a run. On average, `rank` operations of all
+    /// clients are due before this one, whatever is removed or answered.
+    fn op_at(&self, id: OpId, _rank: u64, rng: &mut dyn RandomSource) -> Option<P::Op> {
+        self.op(id.client, id.n, rng)
+    }
+
+    /// A reply has reached a client that waits for one. This is for clients that remember what they are told, and for
+    /// operations with several requests.
+    fn on_reply(&mut self, _id: OpId, _op: &P::Op, reply: P::Reply) -> Step<P::Op, P::Reply> {
+        Step::Judge(reply)
+    }
+
+    /// Whether clients end as in Jepsen: the heal does not interrupt their operations, and [final
+    /// ones](Workload::final_op) follow. None of these has to be answered.
+    fn has_finale(&self) -> bool {
+        false
+    }
+
+    /// The `n`-th final operation of a client, and how long it waits before that; `None` if there are no more. The heal
+    /// is `since_heal` ago.
+    fn final_op(&mut self, _client: ClientId, _n: u64, _since_heal: Span) -> Option<(Span, P::Op)> {
+        None
+    }
+}
+
+/// What a client does with a reply.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Step<O, R> {
+    /// It goes by the [outcome](Workload::outcome) of this reply.
+    Judge(R),
+    /// It sends this request, as a part of the same operation.
+    Ask(O),
+    /// It waits for another reply.
+    Ignore,
 }
 
 /// What a reply means to the client.
@@ -59,6 +97,8 @@ pub enum Outcome {
     Redirect(NodeId),
     /// This attempt did not take effect and never will. A later attempt may succeed.
     Busy,
+    /// It may have taken effect or not, and the client gives up.
+    Unknown,
 }
 
 /// The behaviour of clients: the settings under `workload` that all protocols share.

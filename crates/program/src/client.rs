@@ -74,6 +74,8 @@ pub enum ClientKind {
     Mariadb,
     /// HTTP, with a request for each operation.
     Http(HttpRequests),
+    /// A program with this command, for each client: it reads operations as lines of JSON, and answers each.
+    Program(String),
 }
 
 /// How clients ask.
@@ -87,6 +89,9 @@ pub(crate) struct Manner {
 
 impl Manner {
     async fn ask(&self, network: &Rc<Network>, server: NodeId, op: &Op) -> Result<Answer, Failed> {
+        if op.carried().is_some() {
+            return Err(NO_SUCH_OPERATION);
+        }
         let mut line = Line::open(network, (server, self.port))?;
         let answer = match &self.kind {
             ClientKind::Redis => redis::ask(&mut line, op).await,
@@ -98,6 +103,7 @@ impl Manner {
             ClientKind::Mariadb => self.sql.ask(mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
             ClientKind::Http(requests) => return requests.ask(&mut line, op).await,
+            ClientKind::Program(_) => unreachable!("such clients run on a machine"),
         };
         answer.inspect(|_| line.keep())
     }

@@ -8,6 +8,9 @@ use seedstorm_base::rng::content_hash;
 /// The fact of a program that was started again on the same machine. If a script does that, a pattern can say so.
 pub(crate) const RESTARTED: &str = "restarted";
 
+/// The fact of a client's program that has ended.
+pub(crate) const CLIENT_ENDED: &str = "client_ended";
+
 /// How many characters of a value are kept.
 const LONGEST: usize = 200;
 

@@ -8,33 +8,42 @@
 //! | turns that an earlier run has had, and snapshots | `remembered` |
 //! | a node: a server, or clients | `node` |
 //! | how clients ask | `client` |
+//! | programs that answer lines, and clients that are such programs | `talker`, `client_programs` |
+//! | the files of a program that is not installed | `local` |
 //! | facts, from a log and from answers to questions | `fact`, `log`, `status` |
 //! | invariants on them | `check` |
-//! | the engine as a protocol of seedstorm | `protocol` |
+//! | the engine as a protocol of seedstorm | `protocol`, `runner` |
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod check;
 mod client;
+mod client_programs;
 mod fact;
+mod local;
 mod log;
 mod node;
 mod program;
 mod protocol;
 mod remembered;
+mod runner;
 mod server;
 mod settings;
 mod start;
 mod status;
+mod talker;
 mod version;
 mod world;
 
 pub use client::{ClientKind, HttpRequests, Sql};
+pub use client_programs::ClientPrograms;
 pub use fact::Fact;
 pub use node::Node;
 pub use program::Program;
 pub use protocol::RUNNER;
+pub use runner::{ProgramRunner, all_settings};
 pub use server::Server;
-pub use settings::{Injected, Settings};
+pub use settings::{Injected, Parts, Settings, joined, texts};
 pub use status::Status;
+pub use talker::Talker;
 pub use world::{POINT_PREFIX, REPORT_PREFIX};

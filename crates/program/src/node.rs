@@ -12,13 +12,17 @@ use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
+use seedstorm_model::protocol::ParamError;
+use seedstorm_operations::{Judged, Judgement};
 use seedstorm_protocols::kv::{Op, Reply};
 
 use crate::client::{Clients, Manner};
+use crate::client_programs::ClientPrograms;
 use crate::fact::Fact;
 use crate::remembered::{Cause, Host, Remembered, Shortcuts};
-use crate::server::Outset;
+use crate::server::{Outset, Server};
 use crate::settings::{Settings, servers};
+use crate::talker::Talker;
 
 /// What all nodes of a run share.
 #[derive(Debug)]
@@ -26,6 +30,13 @@ pub struct Config {
     pub(crate) settings: Settings,
     pub(crate) layout: ClusterLayout,
     pub(crate) hosts: Hosts,
+    pub(crate) judgement: Judgement,
+}
+
+impl Judged for Config {
+    fn judgement(&self) -> &Judgement {
+        &self.judgement
+    }
 }
 
 /// What a node waits for besides messages.
@@ -37,6 +48,7 @@ pub enum Timer {
 
 enum Role {
     Clients(Clients),
+    ClientPrograms(Box<Server>, ClientPrograms),
     Server(Box<Remembered>),
 }
 
@@ -60,7 +72,27 @@ impl Node {
                 }
                 self.serve_clients(io);
             }
+            Role::ClientPrograms(machine, _) => {
+                machine.sockets().now = io.now().0;
+                match cause {
+                    Cause::Boot => {}
+                    Cause::Message(from, segment) => machine.receive(from, segment, io),
+                    Cause::Timer => machine.sockets().resend(),
+                    Cause::Synced(upto) => machine.synced(upto),
+                    Cause::SyncFailed(write, error) => machine.sync_failed(write, error, io.now().0),
+                }
+                self.serve_client_programs(io);
+            }
         }
+    }
+
+    fn serve_client_programs(&mut self, io: &mut Io<'_, Self>) {
+        let Role::ClientPrograms(machine, clients) = &mut self.role else { return };
+        let wakes_at = machine.turn(io);
+        let replies = clients.replies(machine);
+        machine.take_facts().into_iter().for_each(|fact| io.fact(fact));
+        self.alarm.end_turn(machine.sockets(), wakes_at, Timer::Next, io);
+        replies.into_iter().for_each(|(id, reply)| io.reply(id, reply));
     }
 
     fn serve_clients(&mut self, io: &mut Io<'_, Self>) {
@@ -85,14 +117,17 @@ impl Process for Node {
     type Fact = Fact;
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
-        let (Config { settings, layout, hosts }, me) = (io.config(), io.me());
-        let role = if layout.group_of(me) == 0 {
+        let (Config { settings, layout, hosts, .. }, me) = (io.config(), io.me());
+        let invalid = |why: ParamError| -> ! { give_up(ScenarioError::new("params", why.message)) };
+        let of_clients = (layout.group_of(me) == 0).then(|| settings.client_program(me, layout));
+        let role = if let Some(program) = of_clients.and_then(|program| program.unwrap_or_else(|why| invalid(why))) {
+            Role::ClientPrograms(Box::new(Talker::machine(program, hosts, disk, io)), ClientPrograms::default())
+        } else if layout.group_of(me) == 0 {
             let Settings { client, sql, port, .. } = settings.clone();
             let manner = Rc::new(Manner { kind: client, sql, port, servers: servers(layout).len() });
             Role::Clients(Clients::new(manner, Sockets::new(me, layout.len()), io.choose(u64::MAX)))
         } else {
-            let program = settings.program(me, layout);
-            let mut program = program.unwrap_or_else(|why| give_up(ScenarioError::new("params", why.message)));
+            let mut program = settings.program(me, layout).unwrap_or_else(|why| invalid(why));
             let Shortcuts { is_plain, mut forks } = Shortcuts::current();
             program.is_plain |= is_plain;
             // What a disk has after a crash is rarely the same in two runs.
@@ -114,10 +149,20 @@ impl Process for Node {
     }
 
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
-        let Role::Clients(clients) = &mut self.role else { return };
         let servers = servers(&io.config().layout);
-        clients.begin(id, op, servers[io.choose(servers.len() as u64) as usize]);
-        self.serve_clients(io);
+        let server = servers[io.choose(servers.len() as u64) as usize];
+        match &mut self.role {
+            Role::Clients(clients) => {
+                clients.begin(id, op, server);
+                self.serve_clients(io);
+            }
+            Role::ClientPrograms(machine, clients) => {
+                machine.sockets().now = io.now().0;
+                clients.begin(machine, (id, op), server);
+                self.serve_client_programs(io);
+            }
+            Role::Server(_) => {}
+        }
     }
 
     fn on_synced(&mut self, upto: WriteId, io: &mut Io<'_, Self>) {
@@ -135,6 +180,7 @@ impl Process for Node {
     fn fingerprint(&self) -> Option<u64> {
         match &self.role {
             Role::Clients(..) => None,
+            Role::ClientPrograms(machine, _) => Some(machine.fingerprint()),
             Role::Server(server) => Some(server.fingerprint()),
         }
     }
@@ -150,6 +196,10 @@ impl Process for Node {
             Role::Clients(clients) => {
                 clients.sockets().close_all();
                 clients.sockets().take_sent()
+            }
+            Role::ClientPrograms(machine, _) => {
+                machine.kill();
+                machine.sockets().take_sent()
             }
             Role::Server(server) => {
                 server.running().kill();
@@ -168,6 +218,7 @@ impl Debug for Node {
         let mut fields = f.debug_struct("Node");
         match &self.role {
             Role::Clients(clients) => _ = fields.field("sockets", &*clients.sockets()),
+            Role::ClientPrograms(machine, _) => machine.describe(&mut fields),
             Role::Server(server) => server.server().into_iter().for_each(|server| server.describe(&mut fields)),
         }
         fields.finish()

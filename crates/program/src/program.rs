@@ -5,6 +5,7 @@ use std::fmt;
 use seedstorm_supervisor::Command;
 
 use crate::fact::Pattern;
+use crate::local;
 use crate::status::{Question, Way};
 
 /// How many processors programs see, unless told otherwise. With one, many runtimes would start one thread only.
@@ -22,6 +23,8 @@ pub struct Program {
     pub(crate) port: Option<u16>,
     /// Whether it is stopped at each system call.
     pub(crate) is_plain: bool,
+    /// Whether it is started only for a [`Talker`](crate::Talker), and not with its machine.
+    pub(crate) is_idle: bool,
     /// The paths of files that belong to its log, and the patterns of facts in that.
     pub(crate) logs: Vec<String>,
     pub(crate) facts: Vec<(String, Pattern)>,
@@ -39,6 +42,7 @@ impl Program {
             processors: PROCESSORS,
             port: None,
             is_plain: false,
+            is_idle: false,
             logs: Vec::new(),
             facts: Vec::new(),
             questions: Vec::new(),
@@ -72,6 +76,13 @@ impl Program {
     #[must_use]
     pub fn read_only(mut self, path: impl Into<String>) -> Self {
         self.command.read_only.push(path.into());
+        self
+    }
+
+    /// Lets it find the files of the user's that its command names, also by relative paths, and the code beside them.
+    #[must_use]
+    pub fn with_own_files(mut self) -> Self {
+        local::bring(&mut self.command);
         self
     }
 

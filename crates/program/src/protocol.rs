@@ -1,48 +1,37 @@
 //! Clusters of programs as a protocol of seedstorm.
 
-use std::collections::BTreeSet;
-use std::path::Path;
-
-use seedstorm_base::ids::NodeSet;
-use seedstorm_base::rng::{Digest, RandomSource, Seeds};
-use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::runner::{FirstDifference, ProtocolRunner, RunOptions, RunResult, Runner};
-use seedstorm_kernel::scenario::{ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::RandomSource;
+use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::{ProtocolRunner, Runner};
+use seedstorm_kernel::scenario::Scenario;
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Segment;
-use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::{Group, Voters};
-use seedstorm_model::property::{ClusterView, PropertyInfo};
-use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, ProtocolInfo, Setup};
-use seedstorm_protocols::kv;
-use seedstorm_protocols::kv::check::Linearizable;
-use seedstorm_supervisor::Command;
-use serde_json::Value;
+use seedstorm_model::property::ClusterView;
+use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
+use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHistory};
 
 use crate::check::{ElectionSafety, LogMatching, MonotoneTerms};
+use crate::client::ClientKind;
 use crate::node::{Config, Node};
 use crate::program::Program;
-use crate::remembered::{Shortcuts, take_slowdowns};
+use crate::runner::{ProgramRunner, all_settings};
 use crate::settings::{Settings, servers};
-
-use crate::version::version_of;
-use crate::world::recorded;
-
-type Params = serde_json::Map<String, Value>;
 
 /// What a healed cluster may take besides the time that segments wait until they are sent again.
 const RECOVERY: Span = Span::secs(30);
 
 /// Programs as they are installed, for seedstorm's commands.
-pub const RUNNER: &dyn Runner = &Programs;
+pub const RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs);
 
 /// Clusters of any program.
 struct AnyProgram;
 
 impl Protocol for AnyProgram {
     type Node = Node;
-    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable);
-    type Workload = kv::Requests;
+    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory);
+    type Workload = Requests;
     type Params = Settings;
 
     const NAME: &'static str = "program";
@@ -55,7 +44,7 @@ impl Protocol for AnyProgram {
 
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
-        seedstorm_model::protocol::Schemas::of::<Settings, kv::KvParams>()
+        seedstorm_model::protocol::Schemas::of::<Settings, Params>()
     }
 
     fn own_facts(config: &Config) -> Vec<OwnFact> {
@@ -81,7 +70,7 @@ impl Protocol for AnyProgram {
                 format!("the group {:?} gives names to hosts, so it must have letters a to z only", group.name);
             return Err(ParamError::new("", message));
         }
-        if settings.port == 0 {
+        if settings.client_program(NodeId(0), &layout)?.is_none() && settings.port == 0 {
             return Err(ParamError::new("port", "name the port that clients ask, such as 6379"));
         }
         if !(1..=64).contains(&settings.processors) {
@@ -90,7 +79,16 @@ impl Protocol for AnyProgram {
         for server in servers(&layout) {
             settings.program(server, &layout)?;
         }
-        Ok(Config { hosts: Hosts::new(&layout, &settings.names)?, settings, layout })
+        Ok(Config { hosts: Hosts::new(&layout, &settings.names)?, settings, layout, judgement: Judgement::default() })
+    }
+
+    fn adopt_workload(config: &mut Config, workload: &Params) -> Result<(), ParamError> {
+        config.judgement = Judgement::new(workload)?;
+        if config.judgement.has_own_operations() && !matches!(config.settings.client, ClientKind::Program(_)) {
+            let message = r#"only a client of your own knows them: write "client": { "program": "…" } under params"#;
+            return Err(ParamError::new("operations", message));
+        }
+        Ok(())
     }
 
     /// The clients, and a majority of each other group.
@@ -115,117 +113,12 @@ impl Protocol for AnyProgram {
     }
 }
 
-/// The protocol, which also knows what is installed.
-struct Programs;
-
-impl Programs {
-    fn typed() -> &'static dyn Runner {
-        ProtocolRunner::<AnyProgram>::NEW
-    }
-}
-
-/// The program of the servers, and those of single nodes and of upgrades.
+/// The programs of the first server and of the clients, also under the settings of single nodes and of upgrades.
 fn programs(scenario: &Scenario) -> Vec<Program> {
-    let program = |changed: &Params| {
-        let layout = scenario.nodes.layout(AnyProgram::GROUPS).ok()?;
-        let mut params = scenario.params.clone();
-        params.extend(changed.clone());
-        let settings: Settings = parse_settings(&Value::Object(params), "params").ok()?;
-        settings.program(*servers(&layout).first()?, &layout).ok()
+    let Ok(layout) = scenario.nodes.layout(AnyProgram::GROUPS) else { return Vec::new() };
+    let programs = |settings: Settings| {
+        let of_server = servers(&layout).first().and_then(|&server| settings.program(server, &layout).ok());
+        of_server.into_iter().chain(settings.client_program(NodeId(0), &layout).ok().flatten())
     };
-    let upgrades = scenario.faults.upgrade.iter().map(|upgrade| &upgrade.params);
-    [&Params::new()].into_iter().chain(scenario.params_of.values()).chain(upgrades).filter_map(program).collect()
-}
-
-/// Runs a plan twice more, the second time without answers inside programs, and finds the first system call that
-/// differs.
-fn first_call(scenario: &Scenario, plan: &FaultPlan) -> Option<FirstDifference> {
-    let run = || _ = Programs::typed().run(scenario, plan.clone(), RunOptions::default());
-    let [first, second] =
-        [false, true].map(|is_plain| Shortcuts { is_plain, forks: Vec::new() }.during(|| recorded(run)));
-    let differs = |n: &usize| first.get(*n) != second.get(*n);
-    let event = (0..first.len().max(second.len())).find(differs)?;
-    let both = [&first, &second].map(|calls| calls.get(event));
-    let at = both.iter().flatten().map(|(at, _)| *at).min()?;
-    let happened = both.map(|call| call.map_or("nothing".to_owned(), |(_, call)| call.clone()));
-    Some(FirstDifference { event: event as u64 + 1, at: Time(at), happened })
-}
-
-impl Runner for Programs {
-    fn info(&self) -> ProtocolInfo {
-        Self::typed().info()
-    }
-
-    fn properties(&self) -> Vec<PropertyInfo> {
-        Self::typed().properties()
-    }
-
-    fn schema(&self) -> ProtocolSchema<'static> {
-        Self::typed().schema()
-    }
-
-    fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
-        Self::typed().check(scenario)
-    }
-
-    fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
-        Self::typed().own_facts(scenario)
-    }
-
-    fn doubts(&self, scenario: &Scenario) -> Vec<String> {
-        Self::typed().doubts(scenario)
-    }
-
-    /// Within an event, programs make many system calls.
-    fn event_cost(&self) -> u64 {
-        50
-    }
-
-    fn missing(&self, scenario: &Scenario) -> Option<String> {
-        programs(scenario).iter().flat_map(Program::commands).find_map(|command| {
-            let absent = command.read_only.iter().find(|path| !Path::new(path).exists());
-            let absent = absent.map(|path| format!("there is no {path}, which \"read_only\" names"));
-            command.find().err().map(|why| why.to_string()).or(absent)
-        })
-    }
-
-    fn installed(&self, scenario: &Scenario) -> Option<String> {
-        let mut commands: Vec<Command> = programs(scenario).into_iter().map(|program| program.command).collect();
-        let mut known = BTreeSet::new();
-        commands.retain(|command| known.insert(command.program.clone()));
-        let versions: Vec<String> = commands.iter().filter_map(version_of).collect();
-        (!versions.is_empty()).then(|| versions.join("; "))
-    }
-
-    fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {
-        Self::typed().params(scenario)
-    }
-
-    fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        Self::typed().plan(scenario, seeds)
-    }
-
-    fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-        // A server that is played back has no state to show.
-        let shows_nodes = options.observer.is_some() || !options.nodes.is_empty();
-        let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
-        let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
-        let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
-        shortcuts.during(|| Self::typed().run(scenario, plan, options))
-    }
-
-    fn take_slowdowns(&self) -> Vec<String> {
-        take_slowdowns()
-    }
-
-    fn run_lockstep(
-        &self,
-        scenario: &Scenario,
-        plan: &FaultPlan,
-    ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
-        match first_call(scenario, plan) {
-            Some(difference) => Ok(Err(Box::new(difference))),
-            None => Self::typed().run_lockstep(scenario, plan),
-        }
-    }
+    all_settings(scenario).flat_map(programs).collect()
 }

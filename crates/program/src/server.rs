@@ -10,7 +10,7 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
-use seedstorm_supervisor::{Clocks, Machine, Snapshot};
+use seedstorm_supervisor::{Clocks, Machine, Snapshot, Talk};
 
 use crate::fact::{Fact, RESTARTED};
 use crate::log::MOST_FACTS;
@@ -146,6 +146,21 @@ impl Server {
         &mut self.machine.world
     }
 
+    pub(crate) fn machine(&mut self) -> &mut Machine<Surroundings> {
+        &mut self.machine
+    }
+
+    /// Starts its program once more, to talk to it.
+    pub(crate) fn begin_talk(&mut self) -> Talk {
+        self.machine.begin_talk(&self.care.program.command).unwrap_or_else(|why| end_run(why.to_string()))
+    }
+
+    /// Whether a program may end now because of what the disk has told it.
+    #[must_use]
+    pub fn excuses_end(&self, now: u64) -> bool {
+        self.care.syncs.excuses(now)
+    }
+
     /// Its sockets.
     pub fn sockets(&mut self) -> &mut Sockets {
         &mut self.machine.world.sockets
@@ -175,7 +190,7 @@ impl Server {
             std::mem::swap(points, &mut self.machine.world.points);
             wakes_at = self.run(now, Clocks { wall, boot: UPTIME + now });
             std::mem::swap(points, &mut self.machine.world.points);
-            self.care.ended = self.machine.ended();
+            self.care.ended = self.machine.ended().filter(|_| !self.care.program.is_idle);
             self.check_libraries();
         }
         self.check_port(now);
@@ -316,7 +331,7 @@ impl Server {
     }
 
     /// The last lines that a program has printed. Many tell the reason first, and then that they end.
-    fn last_words(&self) -> String {
+    pub(crate) fn last_words(&self) -> String {
         const LINES: usize = 4;
         const LENGTH: usize = 400;
         let text = self.printed();

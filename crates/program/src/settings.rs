@@ -10,7 +10,7 @@ use seedstorm_supervisor::Command;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::client::{ClientKind, Sql};
-use crate::fact::{Pattern, RESTARTED, unanswered};
+use crate::fact::{CLIENT_ENDED, Pattern, RESTARTED, unanswered};
 use crate::program::{PROCESSORS, Program};
 use crate::status::{Question, Status};
 
@@ -21,19 +21,29 @@ const MOST_FACTS: usize = 100;
 #[derive(Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(untagged)]
-enum Parts {
+pub enum Parts {
+    /// The text.
     Whole(String),
+    /// Its parts.
     Parts(Vec<String>),
 }
 
-fn joined<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+/// Reads a command, which is a text or a list of its parts.
+///
+/// # Errors
+/// It is neither.
+pub fn joined<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     Ok(match Parts::deserialize(deserializer)? {
         Parts::Whole(text) => text,
         Parts::Parts(parts) => parts.join(" "),
     })
 }
 
-fn texts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
+/// Reads files by their paths, each of which is a text or a list of lines.
+///
+/// # Errors
+/// One is neither.
+pub fn texts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
     let files = BTreeMap::<String, Parts>::deserialize(deserializer)?;
     let text = |parts: Parts| match parts {
         Parts::Whole(text) => text,
@@ -73,7 +83,7 @@ pub struct Settings {
     /// What the clients `postgres` and `mariadb` send.
     #[serde(skip_serializing_if = "Sql::is_default")]
     pub sql: Sql,
-    /// The port that clients ask.
+    /// The port that clients ask. Clients that are programs need none.
     pub port: u16,
     /// Facts by their names: each line of the log in which the regular expression matches is one, with its groups as
     /// values. Invariants judge `elected` and `term`, whose value is a term, and `entry`, with an index and a content.
@@ -189,7 +199,8 @@ impl Settings {
             .status
             .keys()
             .map(|name| unanswered(name))
-            .chain((!self.facts.contains_key(RESTARTED)).then(|| RESTARTED.to_owned()));
+            .chain((!self.facts.contains_key(RESTARTED)).then(|| RESTARTED.to_owned()))
+            .chain(matches!(self.client, ClientKind::Program(_)).then(|| CLIENT_ENDED.to_owned()));
         declared.chain(others.map(|name| OwnFact { name, is_expected: false })).collect()
     }
 
@@ -222,6 +233,20 @@ impl Settings {
             return Err(ParamError::new(&format!("{field}.{name}"), why));
         }
         Ok(())
+    }
+
+    /// What the clients on a node run, if they are programs. They have the environment and the files of servers.
+    pub(crate) fn client_program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Option<Program>, ParamError> {
+        let ClientKind::Program(command) = self.client.clone() else { return Ok(None) };
+        let (facts, logs, status) = Default::default();
+        if command.trim().is_empty() {
+            return Err(ParamError::new("client.program", "name a program, such as \"python3 client.py\""));
+        }
+        match (Self { command, facts, logs, status, ..self.clone() }).program(node, layout) {
+            Ok(program) => Ok(Some(program.with_own_files())),
+            Err(error) if error.field == "command" => Err(ParamError::new("client.program", error.message)),
+            Err(error) => Err(error),
+        }
     }
 
     /// What a server runs.
@@ -267,13 +292,14 @@ impl Settings {
             Ok((path.clone(), expand(&field, text)?))
         });
         let files = files.collect::<Result<_, _>>()?;
-        let is_asked = layout.group_of(node) == 1;
+        let is_asked = layout.group_of(node) == 1 && self.port != 0;
         Ok(Program {
             command,
             files,
             processors: self.processors,
             port: is_asked.then_some(self.port),
             is_plain: !self.shortcuts,
+            is_idle: false,
             logs: self.logs.clone(),
             facts,
             questions,

@@ -53,6 +53,14 @@ pub(crate) fn start(program: &Program, mut surroundings: Surroundings) -> Box<Ma
     program.files.iter().for_each(|(path, text)| surroundings.provide(path, text));
     surroundings.processors = program.processors;
     (surroundings.log.files, surroundings.log.patterns) = (program.logs.clone(), program.facts.clone());
+    if program.is_idle {
+        let idle = Machine::idle(surroundings, &program.command);
+        let mut machine = idle.unwrap_or_else(|why| give_up(ScenarioError::new("", why.to_string())));
+        if program.is_plain {
+            machine.stop_at_each_call();
+        }
+        return Box::new(machine);
+    }
     let mut machine = if program.is_plain { loaded(program) } else { remembered(program) };
     if program.is_plain {
         machine.stop_at_each_call();

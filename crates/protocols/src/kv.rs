@@ -20,6 +20,8 @@ use serde::{Deserialize, Serialize};
 use crate::replicated;
 
 pub use machine::Store;
+#[doc(hidden)]
+pub use workload::value_bytes;
 pub use workload::{Kind, Kv, KvParams, Requests};
 
 /// A key.
@@ -98,7 +100,7 @@ impl fmt::Display for Value {
 }
 
 /// An operation on the store.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Reads a key.
     Get(Key),
@@ -117,7 +119,25 @@ pub enum Op {
     },
 }
 
+/// No workload of the store draws this key.
+const CARRIER: Key = Key(u32::MAX);
+
 impl Op {
+    /// Carries an operation that the store does not have, as text. It is no variant, since clients match on all of
+    /// them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn carrying(text: String) -> Self {
+        Self::Put(CARRIER, text.into())
+    }
+
+    /// The operation that it carries.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn carried(&self) -> Option<&str> {
+        if let Self::Put(CARRIER, text) = self { Some(text.text()) } else { None }
+    }
+
     /// The key that it concerns.
     #[must_use]
     pub const fn key(&self) -> Key {
@@ -150,6 +170,20 @@ impl Op {
             Self::Cas { new, .. } => {
                 *held = Some(new.clone());
                 Answer::Swapped
+            }
+        }
+    }
+}
+
+impl fmt::Debug for Op {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Put(CARRIER, text) => f.write_str(text.text()),
+            Self::Get(key) => f.debug_tuple("Get").field(key).finish(),
+            Self::Put(key, value) => f.debug_tuple("Put").field(key).field(value).finish(),
+            Self::Append(key, value) => f.debug_tuple("Append").field(key).field(value).finish(),
+            Self::Cas { key, old, new } => {
+                f.debug_struct("Cas").field("key", key).field("old", old).field("new", new).finish()
             }
         }
     }

@@ -35,5 +35,5 @@ mod sites;
 mod world;
 
 pub use command::{Command, StartError};
-pub use machine::{Clocks, Errand, Machine, Snapshot};
+pub use machine::{Clocks, Errand, Machine, Snapshot, Talk};
 pub use world::World;

@@ -17,7 +17,7 @@ mod thread;
 
 pub(crate) use exec::USER;
 
-pub use programs::Errand;
+pub use programs::{Errand, Talk};
 pub use snapshot::Snapshot;
 pub(crate) use thread::{Alarm, Answer, Descriptor, Memory, Next, Process, Shared, State, Thread, Timer, View, Wait};
 
@@ -149,11 +149,22 @@ impl<W: World> Machine<W> {
     /// # Errors
     /// The program can't run here.
     pub fn start(world: W, command: &Command) -> Result<Self, StartError> {
-        guest::prepare();
-        let seat = Seat::take();
+        let mut machine = Self::idle(world, command)?;
         let (real, program) = command.start()?;
+        let [input, output] = [Kind::Nothing, Kind::Output].map(|kind| machine.add_object(kind));
+        machine.add_program((real, &program), [input, output, output]);
+        Ok(machine)
+    }
+
+    /// A machine on which this program is installed. It runs only in [talks](Self::begin_talk).
+    ///
+    /// # Errors
+    /// There is no such program.
+    pub fn idle(world: W, command: &Command) -> Result<Self, StartError> {
+        guest::prepare();
+        let (seat, program) = (Seat::take(), command.find()?);
         let pages = Rc::new(Pages::new());
-        let mut machine = Self {
+        Ok(Self {
             world,
             now: 0,
             turn_ends: 0,
@@ -198,10 +209,7 @@ impl<W: World> Machine<W> {
             has_woken: false,
             unknown: None,
             seat: Some(seat),
-        };
-        let output = machine.add_object(Kind::Output);
-        machine.add_program((real, &program), [output; 2]);
-        Ok(machine)
+        })
     }
 
     /// A number that stands for all that its programs have done: each system call, its time and its data.
@@ -225,12 +233,7 @@ impl<W: World> Machine<W> {
     /// How the first program has ended, if it has.
     #[must_use]
     pub fn ended(&self) -> Option<String> {
-        let status = self.processes[0].ended?;
-        Some(if libc::WIFSIGNALED(status) {
-            format!("was ended by signal {}", libc::WTERMSIG(status))
-        } else {
-            format!("has ended with code {}", libc::WEXITSTATUS(status))
-        })
+        self.processes.first()?.how_ended()
     }
 
     /// Lets all threads run until they wait. Returns when the machine has to run again, unless something reaches it

@@ -181,6 +181,8 @@ pub(crate) enum Kind {
     Nothing,
     /// What the program prints.
     Output,
+    /// What a program says in a [`Talk`](crate::Talk), and was not heard yet.
+    Said(Vec<u8>),
     File(OpenFile),
     Folder(OpenFolder),
     /// A file that is installed. The real kernel reads it.

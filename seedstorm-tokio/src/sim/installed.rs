@@ -1,18 +1,24 @@
-//! Servers that are installed programs, and not a part of this one.
+//! Servers and clients that are installed programs, and not a part of this one.
 
 use std::fmt;
 
-use seedstorm::process::{DiskError, Io, NodeId, WriteId};
+use seedstorm::process::{DiskError, Io, NodeId, OpId, WriteId};
+use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm_machine::files::Files;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
-use seedstorm_program::Server;
+use seedstorm_program::{ClientPrograms, Server, Talker};
 
 use crate::sim::node::{Fact, Node, Resident, Shown};
 use crate::sim::own::{self, Report};
 use crate::sim::protocol;
 use crate::sim::service::Cluster;
 
-pub(crate) struct Installed(Server);
+pub(crate) struct Installed {
+    server: Server,
+    clients: ClientPrograms,
+    /// Those of this turn.
+    replies: Vec<(OpId, Reply)>,
+}
 
 /// What a server has said, whose type this process does not know.
 struct Text(String);
@@ -24,32 +30,42 @@ impl fmt::Debug for Text {
 }
 
 impl Installed {
-    /// Starts the program of a server. Returns `None` if the service has none, or this node runs clients.
+    /// Starts the machine of a node. Returns `None` if the service has no program for it.
     pub(crate) fn boot(cluster: &Cluster, disk: &Files, io: &mut Io<'_, Node>) -> Option<Self> {
         let config = io.config();
+        let with = |server| Self { server, clients: ClientPrograms::default(), replies: Vec::new() };
         let program = match &config.service.program {
-            _ if io.layout().group_of(io.me()) == 0 => return None,
+            _ if io.layout().group_of(io.me()) == 0 => {
+                let program = config.service.client_program.as_ref()?(cluster.clone()).with_own_files();
+                return Some(with(Talker::machine(program, &config.hosts, disk, io)));
+            }
             Some(program) => program(cluster.clone()),
             None if config.service.has_processes => {
                 own::program(protocol::current_address(), io.layout(), io.me(), config.bug)
             }
             None => return None,
         };
-        Some(Self(Server::boot(program, &config.hosts, disk, io)))
+        Some(with(Server::boot(program, &config.hosts, disk, io)))
     }
 }
 
 impl Resident for Installed {
     fn with_sockets(&mut self, act: &mut dyn FnMut(&mut Sockets)) {
-        act(self.0.sockets());
+        act(self.server.sockets());
     }
 
     fn receive(&mut self, from: NodeId, segment: Segment, io: &Io<'_, Node>) {
-        self.0.receive(from, segment, io);
+        self.server.receive(from, segment, io);
+    }
+
+    fn request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Node>) {
+        let servers = io.layout().groups()[1].members.clone();
+        let server = NodeId(servers.start + io.choose(servers.len() as u64) as u32);
+        self.clients.begin(&mut self.server, (id, op), server);
     }
 
     fn synced(&mut self, upto: WriteId) {
-        self.0.synced(upto);
+        self.server.synced(upto);
     }
 
     fn handles_disk_errors(&self) -> bool {
@@ -57,16 +73,17 @@ impl Resident for Installed {
     }
 
     fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
-        self.0.sync_failed(failed, error, now);
+        self.server.sync_failed(failed, error, now);
     }
 
     fn turn(&mut self, shown: &mut Shown, io: &mut Io<'_, Node>) -> Option<u64> {
-        let wakes_at = self.0.turn(io);
-        if self.0.take_restart() {
+        let wakes_at = self.server.turn(io);
+        self.replies = self.clients.replies(&mut self.server);
+        if self.server.take_restart() {
             *shown = Shown::new(io.config());
         }
-        self.0.take_facts().into_iter().for_each(|fact| io.fact(Fact::new(fact)));
-        for report in self.0.take_reports() {
+        self.server.take_facts().into_iter().for_each(|fact| io.fact(Fact::new(fact)));
+        for report in self.server.take_reports() {
             match serde_json::from_slice(&report) {
                 Ok(Report::Fact(text)) => io.fact(Fact::new(Text(text))),
                 Ok(Report::Raft(event)) => shown.report(&event, io),
@@ -77,19 +94,20 @@ impl Resident for Installed {
     }
 
     fn finish(&mut self, io: &mut Io<'_, Node>) {
-        self.0.finish(io);
+        self.replies.drain(..).for_each(|(id, reply)| io.reply(id, reply));
+        self.server.finish(io);
     }
 
     fn kill(&mut self) -> Sent {
-        self.0.kill();
-        self.0.sockets().take_sent()
+        self.server.kill();
+        self.server.sockets().take_sent()
     }
 
     fn fingerprint(&self) -> Option<u64> {
-        Some(self.0.fingerprint())
+        Some(self.server.fingerprint())
     }
 
     fn describe(&self, fields: &mut fmt::DebugStruct<'_, '_>) {
-        self.0.describe(fields);
+        self.server.describe(fields);
     }
 }

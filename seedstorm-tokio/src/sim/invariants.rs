@@ -3,14 +3,14 @@
 use std::cell::Cell;
 
 use seedstorm::history::operations::History;
+use seedstorm::operations::{Linearizable, ValidHistory};
 use seedstorm::process::{ClusterLayout, NodeId, NodeSet, Process};
 use seedstorm::property::measure::Measure;
 use seedstorm::property::series::Series;
 use seedstorm::property::{
     ClusterView, Convergence, Evaluation, EventContext, NodeSource, NodeView, Properties, Property, PropertyInfo,
-    PropertyResults, Time, WorldEvent,
+    PropertyResults, Report, Time, WorldEvent,
 };
-use seedstorm::protocol::kv::check::Linearizable;
 use seedstorm::protocol::kv::{Op, Reply};
 
 use crate::sim::node::{Config, Fact, Node};
@@ -51,6 +51,7 @@ trait DynProperty {
     fn converged(&self, core: &NodeSet, nodes: ClusterView<'_, Node>) -> Convergence;
     fn measurements(&self, now: Time) -> Vec<Measure>;
     fn series(&self, until: Time) -> Vec<Series>;
+    fn report(&self, report: &mut Report);
 }
 
 impl<P: Property<Node>> DynProperty for P {
@@ -85,6 +86,10 @@ impl<P: Property<Node>> DynProperty for P {
     fn series(&self, until: Time) -> Vec<Series> {
         Property::series(self, until)
     }
+
+    fn report(&self, report: &mut Report) {
+        Property::report(self, report);
+    }
 }
 
 /// An invariant before a run.
@@ -109,7 +114,7 @@ impl Invariant {
 
     /// All invariants of a service.
     fn all(service: &Service) -> impl Iterator<Item = Self> {
-        std::iter::once(Self::of::<Linearizable>()).chain(service.invariants.iter().copied())
+        [Self::of::<Linearizable>(), Self::of::<ValidHistory>()].into_iter().chain(service.invariants.iter().copied())
     }
 
     pub(crate) fn infos(service: &Service) -> Vec<PropertyInfo> {
@@ -203,5 +208,9 @@ impl Properties<Node> for Invariants {
 
     fn series(&self, until: Time) -> Vec<Series> {
         self.0.iter().flat_map(|it| it.property.series(until)).collect()
+    }
+
+    fn report(&self, report: &mut Report) {
+        self.0.iter().for_each(|it| it.property.report(report));
     }
 }

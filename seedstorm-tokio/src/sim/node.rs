@@ -6,6 +6,7 @@ use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use seedstorm::operations::{Judged, Judgement};
 use seedstorm::process::{ClusterLayout, DiskError, Io, NodeId, NodeStatus, OpId, Process, Voters, WriteId};
 use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm::protocol::raft::RaftConfig;
@@ -76,6 +77,13 @@ pub struct Config {
     pub(crate) bug: Option<&'static str>,
     pub(crate) layout: ClusterLayout,
     pub(crate) hosts: Arc<Hosts>,
+    pub(crate) judgement: Judgement,
+}
+
+impl Judged for Config {
+    fn judgement(&self) -> &Judgement {
+        &self.judgement
+    }
 }
 
 /// What a node waits for besides messages.
@@ -92,7 +100,7 @@ pub(crate) trait Resident {
     /// A message has arrived.
     fn receive(&mut self, from: NodeId, segment: Segment, io: &Io<'_, Node>);
     /// A client on this node asks for an operation.
-    fn request(&mut self, _id: OpId, _op: Op, _io: &Io<'_, Node>) {}
+    fn request(&mut self, _id: OpId, _op: Op, _io: &mut Io<'_, Node>) {}
     /// The disk has finished all writes up to this one.
     fn synced(&mut self, upto: WriteId);
     /// Whether it is told of errors of the disk. Otherwise they crash the machine.

@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::sync::atomic::AtomicBool;
 
 use seedstorm::fault::FaultPlan;
+use seedstorm::operations::{self, Judgement, Requests};
 use seedstorm::process::{NodeId, NodeSet, RandomSource, Span, Voters};
 use seedstorm::property::{ClusterView, PropertyInfo};
-use seedstorm::protocol::kv::Requests;
 use seedstorm::protocol::raft::{Membership, RaftConfig, RaftParams};
 use seedstorm::protocol::{HealedTiming, ParamError, Protocol, ProtocolInfo, Setup};
 use seedstorm::rng::{Digest, Seeds};
@@ -85,7 +85,22 @@ impl Protocol for AnyService {
         let mut raft = RaftConfig::new(&Setup { params: &params, bug: None, layout: setup.layout })?;
         raft.initial = Membership::of(setup.layout.groups()[1].members.clone().map(NodeId).collect());
         let hosts = Hosts::new(setup.layout, &setup.params.names)?.into();
-        Ok(Config { raft, hosts, service: current(), bug: setup.bug, layout: setup.layout.clone() })
+        Ok(Config {
+            raft,
+            hosts,
+            service: current(),
+            bug: setup.bug,
+            layout: setup.layout.clone(),
+            judgement: Judgement::default(),
+        })
+    }
+
+    fn adopt_workload(config: &mut Config, workload: &operations::Params) -> Result<(), ParamError> {
+        config.judgement = Judgement::new(workload)?;
+        if config.judgement.has_own_operations() && !config.service.takes_calls {
+            return Err(ParamError::new("operations", "the service's client does not know them; use `Service::calls`"));
+        }
+        Ok(())
     }
 
     /// A majority of the servers, and the clients.

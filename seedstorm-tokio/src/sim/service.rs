@@ -8,6 +8,7 @@ use std::pin::Pin;
 use std::process::ExitCode;
 
 use seedstorm::campaign::Check;
+use seedstorm::operations::{Call, Completion};
 use seedstorm::process::{ClusterLayout, NodeId, Voters};
 use seedstorm::property::Property;
 use seedstorm::protocol::BugInfo;
@@ -31,6 +32,8 @@ pub struct Service {
     pub(crate) about: &'static str,
     pub(crate) server: Box<dyn Fn(Cluster) -> Task<String> + Send + Sync>,
     pub(crate) client: Box<dyn Fn(Cluster, Op) -> Task<Option<Reply>> + Send + Sync>,
+    /// Whether its clients know the operations that scenarios define.
+    pub(crate) takes_calls: bool,
     pub(crate) facts: Vec<&'static str>,
     pub(crate) roles: Vec<&'static str>,
     pub(crate) leader: Option<[&'static str; 2]>,
@@ -41,6 +44,8 @@ pub struct Service {
     pub(crate) program: Option<Box<dyn Fn(Cluster) -> Program + Send + Sync>>,
     #[cfg(feature = "programs")]
     pub(crate) has_processes: bool,
+    #[cfg(feature = "programs")]
+    pub(crate) client_program: Option<Box<dyn Fn(Cluster) -> Program + Send + Sync>>,
 }
 
 impl Debug for Service {
@@ -79,6 +84,7 @@ impl Service {
             about,
             server: Box::new(|_| Box::pin(std::future::pending())),
             client: Box::new(|_, _| Box::pin(async { None })),
+            takes_calls: false,
             facts: Vec::new(),
             roles: Vec::new(),
             leader: None,
@@ -89,6 +95,8 @@ impl Service {
             program: None,
             #[cfg(feature = "programs")]
             has_processes: false,
+            #[cfg(feature = "programs")]
+            client_program: None,
         }
     }
 
@@ -143,6 +151,28 @@ impl Service {
     ) -> Self {
         self.client = Box::new(move |cluster, op| Box::pin(ask(cluster, op)));
         self
+    }
+
+    /// As [`client`](Self::client), for the operations that a scenario defines under `workload.operations`. Without such
+    /// a table, the calls are `get`, `put`, `append` and `cas`.
+    #[must_use]
+    pub fn calls<F: Future<Output = Completion> + 'static>(
+        self,
+        ask: impl Fn(Cluster, Call) -> F + Send + Sync + 'static,
+    ) -> Self {
+        let service = self.client(move |cluster, op| {
+            let completion = ask(cluster, Call::of(&op));
+            async move { completion.await.reply_to(&op).unwrap_or_else(|why| panic!("{why}")) }
+        });
+        Self { takes_calls: true, ..service }
+    }
+
+    /// Sets the program that each client runs, in any language. It reads a [`Call`] as a line of JSON, and answers with
+    /// one such as `{"type": "done", "value": 7}`. This needs 64-bit x86 Linux.
+    #[cfg(feature = "programs")]
+    #[must_use]
+    pub fn client_program(self, program: impl Fn(Cluster) -> Program + Send + Sync + 'static) -> Self {
+        Self { takes_calls: true, client_program: Some(Box::new(program)), ..self }
     }
 
     /// Names the kinds of [fact](crate::fact) that it reports, in snake case, so that scenarios can refer to them.

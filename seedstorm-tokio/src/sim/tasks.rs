@@ -161,7 +161,7 @@ impl Resident for Tasks {
         self.host.sockets.borrow_mut().receive(from, segment, || self.host.random());
     }
 
-    fn request(&mut self, id: OpId, op: Op, _: &Io<'_, Node>) {
+    fn request(&mut self, id: OpId, op: Op, _: &mut Io<'_, Node>) {
         let (service, cluster, replies) = (self.service, self.cluster.clone(), Rc::clone(&self.replies));
         self.input = Some(Box::new(move || {
             spawn_local(async move {

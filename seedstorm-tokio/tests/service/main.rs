@@ -13,6 +13,7 @@ mod installed;
 mod lab;
 mod messages;
 mod names;
+mod operations;
 mod order;
 mod points;
 mod refusals;

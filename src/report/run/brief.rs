@@ -21,6 +21,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     run.add_single_members(&mut out);
     summary::add_operations(&mut out, &outcome.clients);
     summary::add_messages(&mut out, &outcome.counters);
+    summary::add_figures(&mut out, outcome);
     add_invariants(&mut out, outcome);
     summary::add_ending(&mut out, runner, scenario, outcome);
     out.row_in(TextStyle::Aside, "more", "--verbose shows all settings and figures, --open a diagram");

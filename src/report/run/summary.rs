@@ -31,6 +31,7 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     add_traffic(&mut out, outcome.traffic.as_ref());
     add_nodes(&mut out, &outcome.counters, outcome.traffic.as_ref());
     add_measures(&mut out, &outcome.measures);
+    add_figures(&mut out, outcome);
     add_invariants(&mut out, scenario, outcome);
     add_ending(&mut out, runner, scenario, outcome);
     out.into_text()
@@ -55,7 +56,7 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
 /// Returns warnings about a run, such as reasons why a pass is weak evidence.
 #[must_use]
 pub fn notes(outcome: &Outcome) -> Vec<String> {
-    let mut notes = Vec::new();
+    let mut notes = outcome.report.notes.clone();
     if let Some(why) = &outcome.empty {
         notes.push(format!("the run was empty: {why}"));
     }
@@ -255,6 +256,14 @@ fn add_measures(out: &mut TextReport, measures: &[Measure]) {
         if !table.is_empty() {
             out.table(label, table);
         }
+    }
+}
+
+/// Adds the figures that the properties report.
+pub(super) fn add_figures(out: &mut TextReport, outcome: &Outcome) {
+    for (n, (group, numbers)) in outcome.report.figures.iter().enumerate() {
+        let numbers: Vec<String> = numbers.iter().map(|(name, number)| format!("{name} {number}")).collect();
+        out.row(if n == 0 { "figures" } else { "" }, &format!("{group}: {}", numbers.join(", ")));
     }
 }
 

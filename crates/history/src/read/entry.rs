@@ -25,7 +25,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    pub(super) const fn new(event: Event) -> Self {
+    pub(crate) const fn new(event: Event) -> Self {
         let (has_fraction, is_final, is_anonymous, shares_line) = (false, false, false, false);
         Self {
             event,

@@ -51,18 +51,19 @@ pub(super) fn with_known<T>(runners: &[&dyn Runner], check: impl FnOnce(&[Protoc
 pub fn runner_named<'e>(runners: &[&'e dyn Runner], name: &str) -> Result<&'e dyn Runner, ScenarioError> {
     let found = runners.iter().find(|runner| runner.name() == name);
     found.copied().ok_or_else(|| {
-        let why = if name == PROGRAM { format!(": {NEEDS}") } else { String::new() };
+        let why = if OF_PROGRAMS.contains(&name) { format!(": {NEEDS}") } else { String::new() };
         ScenarioError::new("protocol", format!("there is no protocol {name:?}{why}"))
     })
 }
 
-/// The protocol of installed programs, and what it needs.
-const PROGRAM: &str = "program";
+/// The protocols of installed programs, and what they need.
+const OF_PROGRAMS: [&str; 2] = ["program", "maelstrom"];
 const NEEDS: &str = "installed programs need 64-bit x86 Linux, and seedstorm with its feature `programs`";
 
 /// Why none of these protocols can run a valid scenario, if its engine is not there.
 #[must_use]
 pub fn absent_engine(runners: &[&dyn Runner], document: &Document) -> Option<&'static str> {
-    let is_absent = document.protocol() == Some(PROGRAM) && runners.iter().all(|runner| runner.name() != PROGRAM);
+    let name = document.protocol()?;
+    let is_absent = OF_PROGRAMS.contains(&name) && runners.iter().all(|runner| runner.name() != name);
     is_absent.then_some(NEEDS)
 }

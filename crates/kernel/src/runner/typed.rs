@@ -77,9 +77,14 @@ impl<P: Protocol> ProtocolSetup<P> {
         timeline: (&str, &[FaultEntry]),
     ) -> Result<Self, ScenarioError> {
         let layout = scenario.nodes.layout(info.groups)?;
-        let configs =
+        let layout = if P::SPARES_LAST_GROUP { layout.sparing_last_group() } else { layout };
+        let mut configs =
             node_params::configs::<P>(info.bugs, scenario, &layout, &node_params::upgrades(scenario, timeline))?;
         let (policy, load_params): (ClientPolicy, WorkloadParams<P>) = split_workload(&scenario.workload)?;
+        for config in configs.all_mut() {
+            P::adopt_workload(config, &load_params)
+                .map_err(|error| ScenarioError::new(format!("workload.{}", error.field), error.message))?;
+        }
         let timing = healed_timing(scenario, &policy);
         let stability_window = configs.all().map(P::stability_window).max().unwrap_or_default();
         let bound = configs.all().map(|config| P::bound(config, &timing)).max().unwrap_or_default() + stability_window;

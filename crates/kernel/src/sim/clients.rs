@@ -1,5 +1,8 @@
 //! Clients: they send requests from outside the cluster, time out, follow redirects, retry, and record the results.
 
+mod answers;
+mod finale;
+mod of_nodes;
 mod placement;
 mod schedule;
 mod standing;
@@ -14,13 +17,13 @@ use super::measures::messages::IdleTraffic;
 use super::network::{ClientMessage, Envelope, Fate};
 use super::trace::RecordKind;
 use seedstorm_base::ids::{ClientId, Endpoint, NodeId, OpId};
-use seedstorm_base::rng::{RngKey, Seed, content_hash, scale};
+use seedstorm_base::rng::{RngKey, Seed, content_hash};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::{Answer, History, Operation};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{Properties, WorldEvent};
-use seedstorm_model::workload::{ClientPolicy, Load, Outcome, Scripted, Workload};
+use seedstorm_model::workload::{ClientPolicy, Load, Scripted, Workload};
 pub(super) use stats::ClientStats;
 
 /// All clients.
@@ -62,6 +65,9 @@ struct Client<P: Process> {
     likely_leader: Option<NodeId>,
     /// Number of operations that the healed core must still answer.
     required_answers: u32,
+    /// How many final operations it has drawn, and the one that it is about to invoke.
+    finals: u64,
+    next_final: Option<P::Op>,
 }
 
 enum Stage<P: Process> {
@@ -121,6 +127,8 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
                 stage: Stage::Idle,
                 likely_leader: None,
                 required_answers: 0,
+                finals: 0,
+                next_final: None,
             })
             .collect();
         for (scripted, op) in script {
@@ -193,31 +201,14 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
     }
 }
 
-/// Operations that nodes request themselves.
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
-    #[inline(never)]
-    pub(super) fn invoke_for_node(&mut self, node: NodeId, id: OpId, op: P::Op) {
-        self.log.record_event(self.now, RecordKind::Invoke, node.0.into(), node.0.into(), content_hash(&(id, &op)));
-        self.trace(RecordKind::Invoke, Endpoint::Node(node), None, || format!("{id} {op:?}"));
-        let operation =
-            Operation { id, process: id.client.0.into(), op, invoked: self.now, returned: None, reply: None };
-        let place = self.clients.history.invoke(operation);
-        self.clients.of_nodes.insert(id, place);
-        self.world_event(&WorldEvent::Invoke { id });
+    /// Returns the events of all clients so far. Operations of an operator appear as nemesis events, as in Jepsen,
+    /// because they do not come from a client.
+    #[must_use]
+    pub fn history_events(&self) -> Vec<seedstorm_history::Event> {
+        self.clients.history.events(&W::to_history_op)
     }
 
-    #[inline(never)]
-    pub(super) fn return_to_node(&mut self, node: NodeId, id: OpId, reply: P::Reply) {
-        let Some(place) = self.clients.of_nodes.remove(&id) else { return };
-        let answer = Answer::Ok;
-        self.log.record(self.now, RecordKind::Return, node.0.into(), id.n, answer as u64);
-        self.trace(RecordKind::Return, Endpoint::Node(node), None, || format!("{id} {answer:?}"));
-        self.clients.history.close(place, self.now, answer, Some(reply));
-        self.world_event(&WorldEvent::Return { id, answer });
-    }
-}
-
-impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn wake_clients(&mut self) {
         for client in 0..self.clients.list.len() {
             self.schedule_next(ClientId(u32::try_from(client).unwrap_or(u32::MAX)));
@@ -333,8 +324,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     fn retry(&mut self, mut attempt: Attempt<P>) {
         let again = W::idempotent(&attempt.op) || attempt.unsettled == 0;
         let is_last = attempt.tries >= self.clients.policy.attempts && !attempt.redirected;
-        if !again || (is_last && !self.clients.healed) {
-            return self.give_up(attempt);
+        if !again || (is_last && (!self.clients.healed || self.clients.workload.has_finale())) {
+            return self.give_up(attempt, None);
         }
         let leader = self.clients.list[attempt.id.client.index()].likely_leader.filter(|_| !attempt.is_leader_silent);
         let own = self.clients.own_node(attempt.id.client);
@@ -344,110 +335,20 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 attempt.to = to;
                 self.send_attempt(attempt);
             }
-            None => self.give_up(attempt),
+            None => self.give_up(attempt, None),
         }
     }
 
-    fn give_up(&mut self, attempt: Attempt<P>) {
+    fn give_up(&mut self, attempt: Attempt<P>, reply: Option<P::Reply>) {
         if !self.clients.healed {
             self.clients.stats.unanswered(self.now, attempt.due);
         }
-        self.end_unsuccessfully(attempt);
+        self.end_unsuccessfully(attempt, reply);
     }
 
-    fn end_unsuccessfully(&mut self, attempt: Attempt<P>) {
+    fn end_unsuccessfully(&mut self, attempt: Attempt<P>, reply: Option<P::Reply>) {
         let answer = if attempt.unsettled == 0 { Answer::Fail } else { Answer::Info };
-        self.end_operation(attempt, answer, None);
-    }
-
-    /// An answer reaches a client. `echo` marks the second copy of a duplicated answer.
-    pub(super) fn answer(&mut self, from: NodeId, id: OpId, reply: P::Reply, echo: bool, order: u64) {
-        let client = Self::client_endpoint(id);
-        let client_node = self.clients.colocated_node(id.client);
-        if self.network.is_cut(Some(from), client_node) {
-            return self.drop_message(RecordKind::Cut, [Endpoint::Node(from), client], id.n, Some(order));
-        }
-        if let Some(entry) = self.network.clogged_by(Some(from), client_node) {
-            return self.hold_message(
-                (entry, order),
-                Endpoint::Node(from),
-                client,
-                Event::Reply { from, id, reply, echo },
-            );
-        }
-        self.log.record_event(self.now, RecordKind::Reply, client.word(), from.0.into(), content_hash(&(id, &reply)));
-        self.counters.delivered += 1;
-        let ends = [client, Endpoint::Node(from)];
-        self.trace_message(RecordKind::Reply, ends, |_| Some(order), || format!("{id} {reply:?}"));
-        let it = &mut self.clients.list[id.client.index()];
-        match std::mem::replace(&mut it.stage, Stage::Idle) {
-            Stage::Waiting(attempt) if attempt.id == id => self.handle_answer(attempt, from, reply, echo, false),
-            Stage::BackingOff(attempt) if attempt.id == id => self.handle_answer(attempt, from, reply, echo, true),
-            other => it.stage = other,
-        }
-    }
-
-    fn handle_answer(&mut self, mut attempt: Attempt<P>, from: NodeId, reply: P::Reply, echo: bool, backing_off: bool) {
-        let client = attempt.id.client;
-        let outcome = W::outcome(&attempt.op, &reply);
-        if outcome == Outcome::Ok {
-            self.clients.list[client.index()].likely_leader = Some(from);
-            self.clients.record_answer(&attempt, self.now);
-            return self.end_operation(attempt, Answer::Ok, Some(reply));
-        }
-        if backing_off || from != attempt.to {
-            // A late answer to an earlier attempt does not affect the current one. It does not settle the earlier
-            // attempt either: the node may have answered twice, and an operation may only be reported as failed if that
-            // is certain.
-            let stage = if backing_off { Stage::BackingOff(attempt) } else { Stage::Waiting(attempt) };
-            self.clients.list[client.index()].stage = stage;
-            return;
-        }
-        if !echo {
-            attempt.unsettled = attempt.unsettled.saturating_sub(1);
-        }
-        attempt.is_leader_silent = false;
-        let exists = |to: NodeId| to.0 < self.layout.len();
-        let it = &mut self.clients.list[client.index()];
-        match outcome {
-            Outcome::Redirect(to) if !exists(to) => {
-                it.likely_leader = None;
-                self.back_off(attempt);
-            }
-            Outcome::Refused => {
-                self.clients.record_answer(&attempt, self.now);
-                self.end_unsuccessfully(attempt);
-            }
-            Outcome::Redirect(to) if !attempt.redirected => {
-                it.likely_leader = Some(to);
-                attempt.redirected = true;
-                self.retry(attempt);
-            }
-            Outcome::Redirect(to) => {
-                // Two redirects in a row: the nodes do not agree on a leader yet.
-                it.likely_leader = Some(to);
-                self.back_off(attempt);
-            }
-            Outcome::Busy | Outcome::Ok => {
-                it.likely_leader = None;
-                self.back_off(attempt);
-            }
-        }
-    }
-
-    fn back_off(&mut self, mut attempt: Attempt<P>) {
-        self.clients.record_request(&attempt, None);
-        attempt.redirected = false;
-        let client = attempt.id.client;
-        let key = self.clients.op_key(client, attempt.id.n).fold_in(4).fold_in(attempt.requests.into());
-        let ClientPolicy { backoff, backoff_max, .. } = self.clients.policy;
-        // A healed core must answer within a bound, which does not allow for growing waits.
-        let doublings = if self.clients.healed { 0 } else { attempt.backoffs.min(32) };
-        let base = backoff.times(1 << doublings).min(backoff_max.max(backoff));
-        let wait = base + Span(scale(key.bits(), base.0 + 1));
-        attempt.backoffs += 1;
-        self.clients.list[client.index()].stage = Stage::BackingOff(attempt);
-        self.set_timer(client, self.now + wait);
+        self.end_operation(attempt, answer, reply);
     }
 
     /// Ends an operation.
@@ -479,6 +380,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 self.clients.list[client.index()].due = self.now;
             }
             return self.schedule_next(client);
+        }
+        if self.clients.workload.has_finale() {
+            return self.schedule_final(client);
         }
         if answer == Answer::Ok {
             it.required_answers = it.required_answers.saturating_sub(1);

@@ -50,6 +50,11 @@ impl<C> Configs<C> {
         std::iter::once(&self.shared).chain(&self.others)
     }
 
+    /// As [`all`](Self::all), to change them.
+    pub(crate) fn all_mut(&mut self) -> impl Iterator<Item = &mut C> {
+        std::iter::once(&mut self.shared).chain(&mut self.others)
+    }
+
     /// The configuration with this number. The shared one has number 0, so that most runs need no look into the list.
     #[inline(always)]
     pub(super) fn numbered(&self, number: u16) -> &C {

@@ -105,7 +105,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Target::Fact(fact) => Some(self.facts.last(fact)),
             _ => None,
         };
-        bind(self.entry(entry).clone(), late, &self.plan, &self.layout, &self.world.network.zones)
+        bind(self.entry(entry).clone(), late, &self.plan, self.layout.exposed(), &self.world.network.zones)
     }
 
     fn within_budgets(&self, nodes: &NodeSet, fault: &Fault) -> Result<(), &'static str> {
@@ -122,7 +122,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return Ok(());
         }
         let has_started = |node: &NodeId| self.nodes.0[node.index()].status != Status::NotStarted;
-        let members: NodeSet = self.layout.nodes().filter(has_started).collect();
+        let members: NodeSet = self.layout.exposed().nodes().filter(has_started).collect();
         let is_idle = |node: &NodeId| {
             let slot = &self.nodes.0[node.index()];
             let will_stop = slot.cold.as_ref().is_some_and(|cold| cold.has_pending_strike());

@@ -15,7 +15,7 @@ use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
-use seedstorm_model::property::{Evidence, Phase, Properties, PropertyInfo, Violation};
+use seedstorm_model::property::{Evidence, Phase, Properties, PropertyInfo, Report, Violation};
 use seedstorm_model::workload::Workload;
 
 /// The result of a run.
@@ -47,6 +47,9 @@ pub struct Outcome {
     /// Measurements of the properties, and of leadership.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
+    /// What the properties tell the reader.
+    #[serde(default, skip_serializing_if = "Report::is_empty")]
+    pub report: Report,
     /// Number of answered client operations; without clients, the highest progress of a node that is up at the end.
     pub operations: u64,
     /// Messages between nodes, by kind, if they were counted.
@@ -143,6 +146,7 @@ impl Outcome {
             points: BTreeMap::new(),
             counters: Counters::default(),
             measures: Vec::new(),
+            report: Report::default(),
             operations: 0,
             traffic: None,
             facts: Vec::new(),
@@ -267,6 +271,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let lines = enabled.map(|(n, info)| PropertyCounts { info, evaluated: evaluated[n], unknown: unknown[n] });
         let mut facts: Vec<(String, u64)> = self.facts.all().map(|(name, count)| (name.to_owned(), count)).collect();
         facts.sort();
+        let mut report = Report::default();
+        self.properties.report(&mut report);
         Outcome {
             ending: self.ending(),
             violation: self.property_results.violation.clone(),
@@ -280,6 +286,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             points: self.outbox.points.counts(),
             counters: Counters { under_way: self.under_way(), ..self.counters },
             measures: self.measures(),
+            report,
             operations: self.answered_operations(),
             traffic: self.message_stats(),
             facts,

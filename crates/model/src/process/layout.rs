@@ -22,6 +22,8 @@ pub struct Group {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ClusterLayout {
     groups: Vec<Group>,
+    /// The same nodes without those that faults spare, if there are any.
+    exposed: Option<Box<Self>>,
 }
 
 impl ClusterLayout {
@@ -35,7 +37,7 @@ impl ClusterLayout {
             let is_named = next > first;
             Group { name: name.to_owned(), members: first..first + members, spares: first + members..next, is_named }
         });
-        Self { groups: groups.collect() }
+        Self { groups: groups.collect(), exposed: None }
     }
 
     /// Marks the groups that `is_named` selects as named by the scenario.
@@ -43,6 +45,19 @@ impl ClusterLayout {
     pub fn with_names(mut self, is_named: impl Fn(&str) -> bool) -> Self {
         self.groups.iter_mut().for_each(|group| group.is_named = is_named(&group.name));
         self
+    }
+
+    /// Lets faults spare the last group.
+    #[must_use]
+    pub fn sparing_last_group(self) -> Self {
+        let groups = self.groups[..self.groups.len().saturating_sub(1)].to_vec();
+        Self { exposed: Some(Box::new(Self { groups, exposed: None })), ..self }
+    }
+
+    /// The groups that faults may strike.
+    #[must_use]
+    pub fn exposed(&self) -> &Self {
+        self.exposed.as_deref().unwrap_or(self)
     }
 
     /// Creates one group of `members` nodes.

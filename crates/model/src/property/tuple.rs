@@ -4,7 +4,7 @@ use super::measure::Measure;
 use super::series::Series;
 use super::{
     ClusterLayout, ClusterView, Convergence, EventContext, NodeSet, NodeView, Process, Property, PropertyInfo,
-    PropertyResults, Time, WorldEvent,
+    PropertyResults, Report, Time, WorldEvent,
 };
 use seedstorm_history::operations::History;
 
@@ -41,6 +41,8 @@ pub trait Properties<P: Process>: Sized {
     fn measurements(&self, now: Time) -> Vec<Measure>;
     /// What they measured over time.
     fn series(&self, until: Time) -> Vec<Series>;
+    /// Adds what they have to tell the reader of this run.
+    fn report(&self, _report: &mut Report) {}
 }
 
 macro_rules! impl_properties {
@@ -108,6 +110,9 @@ macro_rules! impl_properties {
             fn series(&self, _until: Time) -> Vec<Series> {
                 let series: [Vec<Series>; _] = [$(self.$n.series(_until)),*];
                 series.into_iter().flatten().collect()
+            }
+            fn report(&self, _report: &mut Report) {
+                $(self.$n.report(_report);)*
             }
         }
     };

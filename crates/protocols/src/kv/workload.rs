@@ -40,7 +40,11 @@ pub struct KvParams<O = NoParams> {
 /// Largest size of a value in bytes. Limited because a run keeps all values that were ever written.
 const VALUE_BYTES_MAX: u32 = 1 << 20;
 
-fn value_bytes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u32>, D::Error> {
+/// Reads the setting [`KvParams::value_bytes`].
+///
+/// # Errors
+/// It is too large.
+pub fn value_bytes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u32>, D::Error> {
     let bytes = Option::<u32>::deserialize(deserializer)?;
     match bytes.filter(|&bytes| bytes > VALUE_BYTES_MAX) {
         Some(bytes) => {

@@ -252,7 +252,7 @@ impl<W: World> Machine<W> {
                 Kind::Pipe(pipe) if pipe.channel != Channel::Pipe => libc::O_RDWR,
                 Kind::Pipe(pipe) if pipe.can_write => libc::O_WRONLY,
                 Kind::Folder(_) | Kind::Installed(_) | Kind::Text { .. } | Kind::Pipe(_) => libc::O_RDONLY,
-                Kind::Output => libc::O_WRONLY,
+                Kind::Output | Kind::Said(_) => libc::O_WRONLY,
                 _ => libc::O_RDWR,
             }
     }

@@ -129,7 +129,7 @@ impl<W: World> Machine<W> {
                 Kind::Installed(path) => path.clone(),
                 Kind::Nothing => "/dev/null".to_owned(),
                 Kind::Socket => format!("socket:[{object}]"),
-                Kind::Pipe(_) | Kind::Output => format!("pipe:[{object}]"),
+                Kind::Pipe(_) | Kind::Output | Kind::Said(_) => format!("pipe:[{object}]"),
                 _ => "anon_inode:[other]".to_owned(),
             },
             // Not a link to it, because programs look for their parts beside it.

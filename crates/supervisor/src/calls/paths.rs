@@ -273,7 +273,7 @@ impl<W: World> Machine<W> {
         match self.objects[object].kind {
             _ if flags & libc::O_NOFOLLOW != 0 => Err(libc::ELOOP),
             Kind::Pipe(ref pipe) if pipe.channel != Channel::Pipe => Err(libc::ENXIO),
-            Kind::Output | Kind::Nothing | Kind::Pipe(_) => {
+            Kind::Output | Kind::Said(_) | Kind::Nothing | Kind::Pipe(_) => {
                 let patience = if self.objects[object].is_patient { 0 } else { libc::O_NONBLOCK };
                 Ok(Answer::Return(self.open_object(thread, object, patience | flags & libc::O_CLOEXEC)))
             }

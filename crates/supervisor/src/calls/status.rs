@@ -158,7 +158,7 @@ impl<W: World> Machine<W> {
             Kind::Text { .. } => of_system("text", libc::S_IFREG | 0o444, 0),
             Kind::Nothing | Kind::Random | Kind::Zeros => of_system("device", libc::S_IFCHR | 0o666, 0),
             Kind::Pipe(ref pipe) if pipe.channel != Channel::Pipe => socket(),
-            Kind::Pipe(_) | Kind::Output => of_system("pipe", libc::S_IFIFO | 0o600, 0),
+            Kind::Pipe(_) | Kind::Output | Kind::Said(_) => of_system("pipe", libc::S_IFIFO | 0o600, 0),
             Kind::Socket | Kind::Links(_) => socket(),
             _ => of_system("other", 0o600, 0),
         }

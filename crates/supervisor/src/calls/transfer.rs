@@ -374,6 +374,10 @@ impl<W: World> Machine<W> {
     fn put(&mut self, object: usize, bytes: &[u8], at: Option<u64>) -> Moved {
         match &mut self.objects[object].kind {
             Kind::Nothing | Kind::Random | Kind::Zeros => Moved::Count(bytes.len()),
+            Kind::Said(said) => {
+                said.extend(bytes);
+                Moved::Count(bytes.len())
+            }
             Kind::Output if self.printed > PRINTED => {
                 Moved::TooMuch(format!("has printed more than {} MiB; let it log less", PRINTED >> 20))
             }

@@ -47,7 +47,7 @@ impl<W: World> Machine<W> {
             Kind::Signals { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
             Kind::Links(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),
             Kind::Watcher(watcher) => when(!watcher.events.is_empty(), EPOLLIN),
-            Kind::Output => EPOLLOUT,
+            Kind::Output | Kind::Said(_) => EPOLLOUT,
             Kind::Nothing
             | Kind::File(_)
             | Kind::Folder(_)

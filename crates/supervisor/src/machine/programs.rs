@@ -1,4 +1,4 @@
-//! The programs that a machine is told to run: its first one, and errands beside it.
+//! The programs that a machine is told to run: its first one, errands beside it, and those that are talked to.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,7 +9,7 @@ use seedstorm_machine::files::UMASK;
 use super::{Alarm, Descriptor, Machine, Process};
 use crate::command::{Command, StartError};
 use crate::guest;
-use crate::object::{Channel, Kind};
+use crate::object::{Channel, Kind, Parcel};
 use crate::world::World;
 
 /// A program that runs beside the first one. [`Machine::look_at`] returns its standard output.
@@ -20,10 +20,29 @@ pub struct Errand {
     output: usize,
 }
 
+/// A program whose standard input and output are those of the caller. Its standard error is printed.
+#[derive(Clone, Copy, Debug)]
+pub struct Talk {
+    process: usize,
+    /// Both ends of the pipe that it reads.
+    input: [usize; 2],
+    output: usize,
+}
+
+impl Process {
+    pub(super) fn how_ended(&self) -> Option<String> {
+        let status = self.ended?;
+        Some(if libc::WIFSIGNALED(status) {
+            format!("was ended by signal {}", libc::WTERMSIG(status))
+        } else {
+            format!("has ended with code {}", libc::WEXITSTATUS(status))
+        })
+    }
+}
+
 impl<W: World> Machine<W> {
-    /// Adds a process that has no parent, with its standard output and error. Returns its index.
-    pub(super) fn add_program(&mut self, (real, program): (pid_t, &Path), [output, errors]: [usize; 2]) -> usize {
-        let standard = [self.add_object(Kind::Nothing), output, errors];
+    /// Adds a process that has no parent, with its standard input, output and error. Returns its index.
+    pub(super) fn add_program(&mut self, (real, program): (pid_t, &Path), standard: [usize; 3]) -> usize {
         standard.iter().for_each(|&object| self.objects[object].users += 1);
         self.tables.push((0..).zip(standard.map(|object| Descriptor { object, closes_on_exec: false })).collect());
         let (id, index) = (self.new_id(), self.processes.len());
@@ -60,9 +79,10 @@ impl<W: World> Machine<W> {
     /// It can't run here.
     pub fn begin_errand(&mut self, command: &Command) -> Result<Errand, StartError> {
         let (real, program) = command.start()?;
-        let ([output, written], errors) = (self.add_pair(Channel::Pipe, 0), self.add_object(Kind::Nothing));
+        let [output, written] = self.add_pair(Channel::Pipe, 0);
+        let [errors, input] = [(); 2].map(|()| self.add_object(Kind::Nothing));
         self.objects[output].users = 1;
-        Ok(Errand { process: self.add_program((real, &program), [written, errors]), output })
+        Ok(Errand { process: self.add_program((real, &program), [input, written, errors]), output })
     }
 
     /// What an errand has printed since the last call, and whether it has succeeded, once it has ended. If it has
@@ -79,6 +99,43 @@ impl<W: World> Machine<W> {
     pub fn end_errand(&mut self, errand: Errand) {
         self.kill_those(|machine, process| machine.ancestors(process).any(|it| it == errand.process));
         self.release(errand.output);
+    }
+
+    /// Starts a program to talk to, which runs from the next turn on.
+    ///
+    /// # Errors
+    /// It can't run here.
+    pub fn begin_talk(&mut self, command: &Command) -> Result<Talk, StartError> {
+        let (real, program) = command.start()?;
+        let input = self.add_pair(Channel::Pipe, 0);
+        let [output, errors] = [Kind::Said(Vec::new()), Kind::Output].map(|kind| self.add_object(kind));
+        [input[1], output].into_iter().for_each(|own| self.objects[own].users = 1);
+        Ok(Talk { process: self.add_program((real, &program), [input[0], output, errors]), input, output })
+    }
+
+    /// Adds to what the program can read, however much is there already.
+    pub fn tell(&mut self, talk: Talk, bytes: &[u8]) {
+        if let Some(pipe) = self.end(talk.input[0]) {
+            pipe.push(bytes, Parcel::default());
+            self.changed(talk.input[0]);
+        }
+    }
+
+    /// What the program has said since the last call.
+    pub fn hear(&mut self, talk: Talk) -> Vec<u8> {
+        if let Kind::Said(said) = &mut self.objects[talk.output].kind { std::mem::take(said) } else { Vec::new() }
+    }
+
+    /// How the program has ended, if it has.
+    #[must_use]
+    pub fn end_of(&self, talk: Talk) -> Option<String> {
+        self.processes[talk.process].how_ended()
+    }
+
+    /// Ends the program, with all that it has started.
+    pub fn end_talk(&mut self, talk: Talk) {
+        self.end_errand(Errand { process: talk.process, output: talk.output });
+        self.release(talk.input[1]);
     }
 
     /// A process, its parent, and so on.

@@ -38,13 +38,16 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// operations that the core must answer. If the protocol has no leader, there are none in a quarter of the runs,
     /// and the core must finish by itself what was begun. (A new leader may need a request to learn what is committed.)
     pub(in crate::sim) fn move_clients(&mut self, core: &NodeSet) {
+        if self.clients.workload.has_finale() {
+            return self.begin_finale();
+        }
         let stats = self.clients.stats_until(self.now);
         for place in 0..self.clients.list.len() {
             let it = &mut self.clients.list[place];
             it.timer_id += 1;
             if let Stage::Waiting(attempt) | Stage::BackingOff(attempt) = std::mem::replace(&mut it.stage, Stage::Idle)
             {
-                self.give_up(attempt);
+                self.give_up(attempt, None);
             }
         }
         self.clients.stats = stats;

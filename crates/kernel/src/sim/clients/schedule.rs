@@ -61,11 +61,15 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
         }
         let n = it.n;
         it.n += 1;
+        if let Some(op) = it.next_final.take() {
+            return Some((n, op, None));
+        }
+        let rank = it.due.0.saturating_mul(self.policy.clients.into()) / self.every.0.max(1);
         let mut rng = self.op_key(client, n).fold_in(2).stream();
         let op = if self.healed {
             self.workload.liveness_op(client, n, &mut rng)
         } else {
-            self.workload.op(client, n, &mut rng)
+            self.workload.op_at(OpId { client, n }, rank, &mut rng)
         };
         op.map(|op| (n, op, None))
     }

@@ -1,0 +1,94 @@
+//! Judges the history of a run with the models of recorded histories.
+
+use seedstorm_base::time::Time;
+use seedstorm_history::checker::{Anomaly, Operation};
+use seedstorm_history::linearizability::Limits;
+use seedstorm_history::operations::History;
+use seedstorm_history::recording::{Options, Order, Recording, Transcript};
+use seedstorm_history::{Event, ReadError};
+use seedstorm_model::property::{Evaluation, Evidence};
+
+/// The steps of a search, plus a number for each operation.
+const STEPS: [u64; 2] = [2_000_000, 500];
+
+/// How many operations and sentences an evidence shows.
+const SHOWN: usize = 6;
+
+/// The start of a text of any length, for a message.
+#[must_use]
+pub fn excerpt(text: &str) -> String {
+    const LENGTH: usize = 400;
+    text.char_indices().nth(LENGTH).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// A model, and what is asked of it.
+#[derive(Clone, Debug)]
+pub struct Judge {
+    options: Options,
+    /// The names of anomalies that do not count.
+    allowed: &'static [&'static str],
+}
+
+impl Judge {
+    /// Judges as `history` does with these options, but guesses nothing about order, keys and first values.
+    #[must_use]
+    pub fn new(mut options: Options, allowed: &'static [&'static str]) -> Self {
+        (options.order, options.has_plain_values) = (Some(Order::Lines), true);
+        options.initial.insert(0, (None, seedstorm_history::Value::Nil));
+        Self { options, allowed }
+    }
+
+    /// The verdict on the [events](History::events) of a history, and the instant that it refers to.
+    ///
+    /// # Errors
+    /// The model does not have one of the operations.
+    pub fn judge<O, R>(
+        &self,
+        now: Time,
+        (history, events): (&History<O, R>, Vec<Event>),
+        is_final: impl Fn(&O) -> bool,
+    ) -> Result<(Time, Evaluation), ReadError> {
+        let marked = |event: Event| {
+            let is_final = history.in_line(event.line).is_some_and(|operation| is_final(&operation.op));
+            (event, is_final)
+        };
+        let recording = Recording::new(Transcript::of(events.into_iter().map(marked)), &self.options)?;
+        let operations = &recording.operations;
+        if operations.iter().all(|operation| operation.returned.is_none()) {
+            return Ok((now, Evaluation::Skip));
+        }
+        let limits = Limits { steps: STEPS[0] + STEPS[1] * operations.len() as u64, ..Limits::default() };
+        let Some(anomalies) = recording.anomalies(limits)? else { return Ok((now, Evaluation::Unknown)) };
+        let Some(anomaly) = anomalies.iter().find(|anomaly| !self.allowed.contains(&anomaly.name)) else {
+            return Ok((now, Evaluation::Held));
+        };
+        let ends = anomaly.who.iter().filter_map(|&place| history.in_line(operations[place].line)?.returned);
+        let at = ends.map(|(at, _)| at).max().unwrap_or(now);
+        let name = |operation: &Operation| history.in_line(operation.line).map(|known| known.id.to_string());
+        Ok((at, evidence(anomaly, operations, &name).into()))
+    }
+}
+
+/// Sentences call the operations `T1`, `T2` and so on.
+fn evidence(anomaly: &Anomaly, operations: &[Operation], name: &dyn Fn(&Operation) -> Option<String>) -> Evidence {
+    let describe = |&place: &usize| {
+        let operation @ Operation { f, key, input, output, .. } = &operations[place];
+        let number =
+            Some(format!("T{}", place + 1)).filter(|it| anomaly.sentences.iter().any(|text| text.contains(it)));
+        let number = number.map_or_else(String::new, |number| format!("{number} is "));
+        let key = key.as_ref().map_or_else(String::new, |key| format!(" of key {key}"));
+        let result = match operation.returned {
+            Some(_) if output == input => "done".to_owned(),
+            Some(_) => format!("returned {output}"),
+            None if operation.has_failed => "failed".to_owned(),
+            None => "outcome unknown".to_owned(),
+        };
+        excerpt(&format!("{number}{}, {f} {input}{key}: {result}", name(operation).unwrap_or_default()))
+    };
+    let mut evidence = Evidence::new(anomaly.about).text("anomaly", anomaly.name.to_owned());
+    if !anomaly.sentences.is_empty() {
+        let sentences: Vec<String> = anomaly.sentences.iter().take(SHOWN).map(|text| excerpt(text)).collect();
+        evidence = evidence.text("because", sentences.join("; "));
+    }
+    evidence.text("operations", anomaly.who.iter().take(SHOWN).map(describe).collect::<Vec<_>>().join("; "))
+}

@@ -1,0 +1,18 @@
+//! Operations of clients as JSON: those of the key-value store, or those that a scenario defines in a table. A model or
+//! a program of the user's judges their history. Installed programs and services on tokio have such clients.
+
+mod call;
+mod checker;
+mod judge;
+mod params;
+mod property;
+mod template;
+mod workload;
+
+pub use call::{Call, Completion};
+pub use judge::{Judge, excerpt};
+pub use params::{Definition, Params};
+pub use property::{Judged, Judgement, Linearizable, ValidHistory};
+pub use serde_json::{Value, json};
+pub use template::Template;
+pub use workload::Requests;

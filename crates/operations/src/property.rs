@@ -1,0 +1,186 @@
+//! The properties that judge what clients saw.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::json;
+use seedstorm_base::time::Time;
+use seedstorm_history::checker::{HistoryModel, ObjectModel, Table, Workload};
+use seedstorm_history::operations::{Answer, History};
+use seedstorm_history::recording::{Options, Question};
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_model::process::{ClusterLayout, Process};
+use seedstorm_model::property::{Evaluation, Property};
+use seedstorm_model::protocol::ParamError;
+use seedstorm_protocols::kv::{Op, Reply, check};
+
+use crate::call::{Call, history_op};
+use crate::checker::Checker;
+use crate::judge::{Judge, excerpt};
+use crate::params::Params;
+
+/// How the history of a scenario is judged.
+#[derive(Clone, Debug, Default)]
+pub struct Judgement {
+    has_own_operations: bool,
+    model: Option<Judge>,
+    checker: Option<Checker>,
+}
+
+/// The configuration of a protocol whose clients have [`Requests`](crate::Requests).
+pub trait Judged {
+    /// How its history is judged.
+    fn judgement(&self) -> &Judgement;
+}
+
+impl Judgement {
+    /// Checks the settings under `workload`.
+    ///
+    /// # Errors
+    /// One of them is invalid.
+    pub fn new(params: &Params) -> Result<Self, ParamError> {
+        let has_own_operations = !params.operations.is_empty();
+        if has_own_operations && params.operations.values().all(|definition| definition.weight == 0) {
+            return Err(ParamError::new("operations", "all have the weight 0, so clients would ask for nothing"));
+        }
+        let checker = params.checker.as_deref().map(Checker::new).transpose();
+        let checker = checker.map_err(|why| ParamError::new("checker", why))?;
+        let model = model_of(params)?;
+        if has_own_operations && model.is_none() && checker.is_none() {
+            let message = "nothing would judge them: name a \"model\" or a \"checker\", or say what each \"does\"";
+            return Err(ParamError::new("operations", message));
+        }
+        Ok(Self { has_own_operations, model, checker })
+    }
+
+    /// Whether the scenario has a table of operations.
+    #[must_use]
+    pub const fn has_own_operations(&self) -> bool {
+        self.has_own_operations
+    }
+}
+
+fn table_of(params: &Params) -> Result<Option<Table>, ParamError> {
+    let does = params.operations.iter().filter_map(|(name, definition)| Some((name, definition.does.as_ref()?)));
+    let does: BTreeMap<&String, &String> = does.collect();
+    match params.operations.keys().find(|name| !does.contains_key(name)) {
+        _ if does.is_empty() => Ok(None),
+        _ if params.model.is_some() => {
+            Err(ParamError::new("model", "what the operations do is their model; remove it"))
+        }
+        Some(name) => Err(ParamError::new(&format!("operations.{name}"), "say what it \"does\", as for the others")),
+        None => Table::parse(&json::to_string(&does))
+            .map(Some)
+            .map_err(|error| ParamError::new(&format!("operations.{}.does", error.path), error.message)),
+    }
+}
+
+fn model_of(params: &Params) -> Result<Option<Judge>, ParamError> {
+    let mut options = Options::default();
+    options.table = table_of(params)?;
+    options.model = params.model.as_deref().map(str::parse).transpose().map_err(|why| ParamError::new("model", why))?;
+    options.question =
+        params.level.as_deref().map(str::parse).transpose().map_err(|why| ParamError::new("level", why))?;
+    let Some(model) = options.model.or(options.table.as_ref().map(|_| HistoryModel::Objects(ObjectModel::Registers)))
+    else {
+        let stray = [("level", options.question.is_some()), ("initial", !params.initial.is_null())];
+        let stray = stray.into_iter().find(|(_, is_set)| *is_set);
+        return stray.map_or(Ok(None), |(field, _)| Err(ParamError::new(field, "this needs a \"model\"")));
+    };
+    let fits = match options.question {
+        None => true,
+        Some(Question::Linearizable) => {
+            matches!(model, HistoryModel::Objects(_) | HistoryModel::Workload(Workload::Eventual))
+        }
+        Some(Question::Keeps(_)) => model == HistoryModel::Objects(ObjectModel::Register),
+        Some(Question::Has(_)) => matches!(model, HistoryModel::Lists | HistoryModel::Registers),
+        Some(Question::Strongest) => false,
+    };
+    if !fits {
+        let levels =
+            "objects can be linearizable, registers also causal or sequential, and transactions have the others";
+        return Err(ParamError::new("level", format!("the model {model} can't show this: {levels}")));
+    }
+    let known = HistoryModel::all().find(|(name, _)| Some(*name) == params.model.as_deref());
+    if let Some((name, functions)) = known.filter(|(_, functions)| functions != &["txn"])
+        && let Some(other) = params.operations.keys().find(|f| !functions.contains(&f.as_str()))
+    {
+        let message = format!("the model {name} has no such operation; it has {}", functions.join(", "));
+        return Err(ParamError::new(&format!("operations.{other}"), message));
+    }
+    options.initial.push((None, (&params.initial).into()));
+    Ok(Some(Judge::new(options, &[])))
+}
+
+/// The model or the checker of a scenario accepts the history of its clients.
+#[derive(Debug)]
+pub struct ValidHistory(Judgement);
+
+impl ValidHistory {
+    fn judge(&self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+        let Judgement { model, checker, .. } = &self.0;
+        let mut verdict = (now, Evaluation::Skip);
+        if history.count(Answer::Ok) == 0 {
+            return verdict;
+        }
+        if let Some(model) = model {
+            let judged = model.judge(now, (history, history.events(&history_op)), |op| Call::of(op).is_final);
+            verdict = judged.unwrap_or_else(|error| {
+                let id = history.in_line(error.line).map(|operation| operation.id.to_string()).unwrap_or_default();
+                give_up(ScenarioError::new(
+                    "workload",
+                    format!("the model can't judge {id}: {}", excerpt(&error.message)),
+                ))
+            });
+        }
+        match checker.as_ref().filter(|_| !matches!(verdict.1, Evaluation::Broken(_))) {
+            None => verdict,
+            Some(checker) => match checker.judge(&history.events(&history_op)) {
+                Ok(Evaluation::Held) if matches!(verdict.1, Evaluation::Unknown) => verdict,
+                Ok(evaluation) => (now, evaluation),
+                Err(why) => give_up(ScenarioError::new("workload.checker", why)),
+            },
+        }
+    }
+}
+
+impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHistory {
+    const NAME: &'static str = "valid_history";
+    const ABOUT: &'static str = "the model or the checker that the scenario names accepts what clients saw";
+
+    fn applies(config: &P::Config) -> bool {
+        config.judgement().model.is_some() || config.judgement().checker.is_some()
+    }
+
+    fn new(config: &P::Config, _: &ClusterLayout) -> Self {
+        Self(config.judgement().clone())
+    }
+
+    fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+        self.judge(now, history)
+    }
+}
+
+/// [`check::Linearizable`], as long as clients have the operations of the store.
+#[derive(Debug)]
+pub struct Linearizable;
+
+impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Linearizable {
+    const NAME: &'static str = <check::Linearizable as Property<P>>::NAME;
+    const ABOUT: &'static str = <check::Linearizable as Property<P>>::ABOUT;
+
+    fn applies(config: &P::Config) -> bool {
+        !config.judgement().has_own_operations
+    }
+
+    fn new(_: &P::Config, _: &ClusterLayout) -> Self {
+        Self
+    }
+
+    fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+        if history.operations.iter().any(|operation| operation.op.carried().is_some()) {
+            return (now, Evaluation::Skip);
+        }
+        Property::<P>::on_history(&mut check::Linearizable::default(), now, history)
+    }
+}

@@ -1,0 +1,95 @@
+//! Draws the operations of clients.
+
+use seedstorm_base::ids::ClientId;
+use seedstorm_base::json;
+use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+use seedstorm_base::time::Span;
+use seedstorm_history::HistoryOp;
+use seedstorm_model::process::Process;
+use seedstorm_model::workload::{Outcome, Workload};
+use seedstorm_protocols::kv::{Kv, Op, Reply};
+
+use crate::call::{Call, history_op};
+use crate::params::{Definition, Params};
+use crate::template::Draw;
+
+/// How long after the heal the final operations come.
+const RECOVERY: Span = Span::secs(10);
+
+/// No other operation of a client has such a number.
+const FINAL_NUMBERS: u64 = 1_000_000_000;
+
+/// The operations of a scenario's table, or else those of a store that does not notice when a request is repeated.
+#[derive(Debug)]
+pub struct Requests {
+    store: Kv,
+    table: Vec<(String, Definition)>,
+    clients: u64,
+    /// How many unique numbers an operation needs at most.
+    uniques: u64,
+}
+
+impl Requests {
+    fn draw(
+        &self,
+        (f, definition): &(String, Definition),
+        client: ClientId,
+        n: u64,
+        rng: &mut dyn RandomSource,
+    ) -> Call {
+        let unique = (n * self.clients + u64::from(client.0)) * self.uniques;
+        let with = &mut Draw { client: client.0, unique, rng };
+        Call { f: f.clone(), key: definition.key.draw(with), value: definition.value.draw(with), is_final: false }
+    }
+}
+
+impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
+    type Params = Params;
+
+    fn new(params: &Params) -> Self {
+        let uniques = params.operations.values().map(|it| it.key.uniques() + it.value.uniques()).max().unwrap_or(0);
+        let table = params.operations.clone().into_iter().collect();
+        Self { store: Kv::new(&params.of_store()), table, clients: params.clients.into(), uniques }
+    }
+
+    fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
+        if self.table.is_empty() {
+            return Some(self.store.draw(client, n, rng));
+        }
+        let weight = |(_, definition): &(String, Definition)| u64::from(definition.weight);
+        let mut left = rng.below(self.table.iter().map(weight).sum());
+        let chosen = self.table.iter().find(|it| left.checked_sub(weight(it)).map(|rest| left = rest).is_none())?;
+        Some(self.draw(chosen, client, n, rng).to_op())
+    }
+
+    fn parse(text: &str) -> Result<Op, String> {
+        if !text.starts_with('{') {
+            return Kv::parse_op(text);
+        }
+        let expected = r#"expected such as {"f": "add", "value": 1}"#;
+        json::from_str::<Call>(text).map(|call| call.to_op()).map_err(|error| format!("{error}; {expected}"))
+    }
+
+    fn outcome(_: &Op, reply: &Reply) -> Outcome {
+        reply.outcome()
+    }
+
+    fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
+        history_op(op, reply)
+    }
+
+    fn idempotent(op: &Op) -> bool {
+        op.is_read()
+    }
+
+    fn has_finale(&self) -> bool {
+        self.table.iter().any(|(_, definition)| definition.is_final)
+    }
+
+    fn final_op(&mut self, client: ClientId, n: u64, since_heal: Span) -> Option<(Span, Op)> {
+        let chosen = self.table.iter().filter(|(_, definition)| definition.is_final).nth(n as usize)?;
+        let rng = &mut RngKey::new(Seed(n)).fold_in(client.0.into()).stream();
+        let call = Call { is_final: true, ..self.draw(chosen, client, FINAL_NUMBERS + n, rng) };
+        Some((Span(RECOVERY.0.saturating_sub(since_heal.0)), call.to_op()))
+    }
+}

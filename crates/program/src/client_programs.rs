@@ -1,0 +1,98 @@
+//! Clients that are programs: each gets an operation as a line of JSON, and answers with what came of it.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::{ClientId, NodeId, OpId};
+use seedstorm_base::json;
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_machine::net::address_of;
+use seedstorm_operations::{Call, Completion, excerpt};
+use seedstorm_protocols::kv::{Op, Reply};
+use serde_json::Value;
+
+use crate::fact::{CLIENT_ENDED, Fact, shortened};
+use crate::server::Server;
+use crate::talker::Talker;
+
+const PROTOCOL: &str = r#"a client answers each line with one such as {"type": "done", "value": 7}, {"type": "failed"} or {"type": "unknown"}, and logs to standard error"#;
+
+#[derive(Debug)]
+struct Client {
+    talker: Talker,
+    /// The operation that it has not answered.
+    open: Option<(OpId, Op)>,
+}
+
+/// The clients on a [machine](Talker::machine), each with a process of its own.
+#[derive(Debug, Default)]
+pub struct ClientPrograms(BTreeMap<ClientId, Client>);
+
+impl ClientPrograms {
+    /// Asks a client for an operation, and suggests a server. One that is still busy with an operation that has timed
+    /// out is replaced.
+    pub fn begin(&mut self, machine: &mut Server, (id, op): (OpId, Op), server: NodeId) {
+        let mut line = json::to_value(&Call::of(&op));
+        line["client"] = id.client.0.into();
+        line["server"] = address_of(server, 0).ip().to_string().into();
+        let talker = match self.0.remove(&id.client) {
+            Some(Client { talker, open: None }) => talker,
+            busy => {
+                busy.into_iter().for_each(|client| client.talker.stop(machine));
+                Talker::start(machine)
+            }
+        };
+        talker.tell(machine, &line.to_string());
+        self.0.insert(id.client, Client { talker, open: Some((id, op)) });
+    }
+
+    /// The replies of the machine's last turn. A client that has ended is a fact, and has no reply.
+    pub fn replies(&mut self, machine: &mut Server) -> Vec<(OpId, Reply)> {
+        let mut replies = Vec::new();
+        for (name, mut client) in std::mem::take(&mut self.0) {
+            let node = machine.sockets().me();
+            let refuse = |line: &str, why: &str| -> ! {
+                give_up(ScenarioError::new(
+                    "",
+                    format!("the client {name} on {node} has printed {:?}: {why}", excerpt(line)),
+                ))
+            };
+            for line in client.talker.lines(machine) {
+                let Some((id, op)) = client.open.take() else {
+                    refuse(&line, &format!("it was not asked; {PROTOCOL}"))
+                };
+                let completion = completion(&line, &op).unwrap_or_else(|| refuse(&line, PROTOCOL));
+                replies.extend(
+                    completion.reply_to(&op).unwrap_or_else(|why| refuse(&line, &why)).map(|reply| (id, reply)),
+                );
+            }
+            if client.talker.begun().len() > Talker::LONGEST {
+                refuse(&String::from_utf8_lossy(client.talker.begun()), &format!("this line never ends; {PROTOCOL}"));
+            }
+            if let Some(how) = client.talker.end(machine) {
+                machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), ending(&how)]));
+                client.talker.stop(machine);
+            } else {
+                self.0.insert(name, client);
+            }
+        }
+        replies
+    }
+}
+
+/// How a client has ended, and the last thing that it printed.
+fn ending(how: &str) -> String {
+    let ends = how.split_once(": ").zip(how.rsplit_once("; "));
+    shortened(&ends.map_or_else(|| how.to_owned(), |((first, _), (_, last))| format!("{first}: {last}")))
+}
+
+fn completion(line: &str, op: &Op) -> Option<Completion> {
+    let Value::Object(mut answer) = serde_json::from_str(line).ok()? else { return None };
+    let value = answer.remove("value");
+    match answer.get("type")?.as_str()? {
+        "done" | "ok" => Some(Completion::Done(value.unwrap_or_else(|| Call::of(op).value))),
+        "failed" | "fail" => Some(Completion::Failed),
+        "unknown" | "info" => Some(Completion::Unknown),
+        _ => None,
+    }
+}

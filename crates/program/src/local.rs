@@ -1,0 +1,120 @@
+//! Programs of the user's own, which are not installed: what their machines must see of the real one.
+//!
+//! Of a user's folder, a machine sees only what looks like code. Programs list folders, so the results and reports that
+//! come to lie there would change a run.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{BufRead, BufReader, Read};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use seedstorm_supervisor::Command;
+
+/// Where a machine looks for programs.
+const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+
+const ENDINGS: [&str; 16] =
+    ["py", "rb", "js", "mjs", "cjs", "ts", "jar", "class", "java", "clj", "sh", "pl", "lua", "exs", "dll", "so"];
+
+/// How deep, and at how many entries, code is looked for in a folder.
+const DEPTH: u32 = 5;
+const ENTRIES: usize = 2_000;
+
+/// The code in folders, as this process has found it first.
+static FOUND: Mutex<BTreeMap<PathBuf, Vec<String>>> = Mutex::new(BTreeMap::new());
+
+fn has_ending(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ENDINGS.iter().any(|known| ending == *known))
+}
+
+fn entries(folder: &Path) -> Vec<PathBuf> {
+    let all = fs::read_dir(folder).into_iter().flatten().flatten();
+    let mut all: Vec<PathBuf> =
+        all.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.')).map(|entry| entry.path()).collect();
+    all.sort();
+    all
+}
+
+/// Whether this is code, or a folder that has some within `left` entries.
+fn is_code(path: &Path, depth: u32, left: &mut usize) -> bool {
+    *left = left.saturating_sub(1);
+    match fs::metadata(path) {
+        Ok(it) if it.is_dir() => depth > 0 && entries(path).iter().any(|it| *left > 0 && is_code(it, depth - 1, left)),
+        Ok(it) => {
+            it.is_file() && (has_ending(path) || path.ends_with("package.json") || it.permissions().mode() & 0o100 != 0)
+        }
+        Err(_) => false,
+    }
+}
+
+fn code_in(folder: &Path) -> Vec<String> {
+    // Folders in these belong to the system, or to other programs.
+    let is_shared = ["/", "/tmp", "/var", "/var/tmp", "/home"].iter().any(|shared| folder == Path::new(shared));
+    let find = || {
+        let code =
+            entries(folder).into_iter().filter(|it| is_code(it, if is_shared { 0 } else { DEPTH }, &mut { ENTRIES }));
+        code.map(|path| path.to_string_lossy().into_owned()).collect()
+    };
+    FOUND.lock().unwrap_or_else(PoisonError::into_inner).entry(folder.to_owned()).or_insert_with(find).clone()
+}
+
+/// The first line of a script, without `#!`.
+fn interpreter(path: &Path) -> Option<String> {
+    let mut line = Vec::new();
+    BufReader::new(fs::File::open(path).ok()?.take(256)).read_until(b'\n', &mut line).ok()?;
+    Some(String::from_utf8_lossy(line.strip_prefix(b"#!")?).into_owned())
+}
+
+/// The file of a program with this name or path. The system's own comes first: a version manager has only a script
+/// in the user's `PATH`.
+fn installed(name: &str) -> Option<PathBuf> {
+    let find = |program: String| Command { program, ..Command::default() }.find().ok();
+    let of_system = PATH.split(':').filter(|_| !name.contains('/')).find_map(|folder| find(format!("{folder}/{name}")));
+    of_system.or_else(|| find(name.to_owned()))
+}
+
+/// Lets a command find an interpreter that is installed outside of the system, with all that belongs to it.
+fn bring_interpreter(command: &mut Command, program: &Path) {
+    let folder = program
+        .parent()
+        .filter(|folder| folder.ends_with("bin") && !PATH.split(':').any(|it| Path::new(it) == *folder));
+    let Some(folder) = folder else { return };
+    command.read_only.extend(folder.parent().into_iter().flat_map(code_in));
+    if !command.env.iter().any(|variable| variable.starts_with("PATH=")) {
+        command.env.push(format!("PATH={}:{PATH}", folder.display()));
+    }
+}
+
+/// Makes the paths in a command absolute, and lets it read these files and the code around them.
+pub(crate) fn bring(command: &mut Command) {
+    let Some(program) = installed(&command.program) else { return };
+    let mut scripts = Vec::new();
+    match interpreter(&program) {
+        Some(line) => {
+            let name = line.split_whitespace().find(|word| !word.ends_with("/env") && !word.starts_with('-'));
+            name.and_then(installed).into_iter().for_each(|it| bring_interpreter(command, &it));
+            scripts.push(program.clone());
+        }
+        None if !command.program.contains('/') => bring_interpreter(command, &program),
+        None => {}
+    }
+    command.program = program.to_string_lossy().into_owned();
+    for arg in &mut command.args {
+        let is_meant = arg == "." || arg.starts_with("./") || arg.starts_with("../") || has_ending(Path::new(arg));
+        if let Some(path) = is_meant.then(|| fs::canonicalize(&*arg).ok()).flatten() {
+            *arg = path.to_string_lossy().into_owned();
+            scripts.push(path);
+        }
+    }
+    let here = std::env::current_dir().ok();
+    for script in scripts.iter().filter(|script| !script.starts_with("/usr") && !script.starts_with("/bin")) {
+        let folder = if script.is_dir() { Some(script.as_path()) } else { script.parent() };
+        let project = here.as_deref().filter(|here| script.starts_with(here) && here.parent().is_some());
+        command.read_only.extend(script.is_file().then(|| script.to_string_lossy().into_owned()));
+        command.read_only.extend(folder.into_iter().chain(project).flat_map(code_in));
+    }
+    command.read_only.sort();
+    command.read_only.dedup();
+}

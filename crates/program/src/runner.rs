@@ -1,0 +1,137 @@
+//! Runs a protocol whose nodes are programs.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use seedstorm_base::rng::{Digest, Seeds};
+use seedstorm_base::time::Time;
+use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
+use seedstorm_kernel::scenario::{ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::property::PropertyInfo;
+use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
+use seedstorm_supervisor::Command;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::program::Program;
+use crate::remembered::{Shortcuts, take_slowdowns};
+use crate::version::version_of;
+use crate::world::recorded;
+
+/// A protocol, which also knows what is installed.
+pub struct ProgramRunner {
+    typed: &'static dyn Runner,
+    programs: fn(&Scenario) -> Vec<Program>,
+}
+
+impl ProgramRunner {
+    /// `programs` returns all that a scenario runs.
+    #[must_use]
+    pub const fn new(typed: &'static dyn Runner, programs: fn(&Scenario) -> Vec<Program>) -> Self {
+        Self { typed, programs }
+    }
+}
+
+/// The settings that all nodes share, and those of single nodes and of upgrades, as far as they are valid.
+pub fn all_settings<T: DeserializeOwned>(scenario: &Scenario) -> impl Iterator<Item = T> {
+    let upgrades = scenario.faults.upgrade.iter().map(|upgrade| &upgrade.params);
+    [&scenario.params].into_iter().chain(scenario.params_of.values()).chain(upgrades).filter_map(|changed| {
+        let mut params = scenario.params.clone();
+        params.extend(changed.clone());
+        parse_settings(&Value::Object(params), "params").ok()
+    })
+}
+
+/// Runs a plan twice more, the second time without answers inside programs, and finds the first system call that
+/// differs.
+fn first_call(typed: &dyn Runner, scenario: &Scenario, plan: &FaultPlan) -> Option<FirstDifference> {
+    let run = || _ = typed.run(scenario, plan.clone(), RunOptions::default());
+    let [first, second] =
+        [false, true].map(|is_plain| Shortcuts { is_plain, forks: Vec::new() }.during(|| recorded(run)));
+    let differs = |n: &usize| first.get(*n) != second.get(*n);
+    let event = (0..first.len().max(second.len())).find(differs)?;
+    let both = [&first, &second].map(|calls| calls.get(event));
+    let at = both.iter().flatten().map(|(at, _)| *at).min()?;
+    let happened = both.map(|call| call.map_or("nothing".to_owned(), |(_, call)| call.clone()));
+    Some(FirstDifference { event: event as u64 + 1, at: Time(at), happened })
+}
+
+impl Runner for ProgramRunner {
+    fn info(&self) -> ProtocolInfo {
+        self.typed.info()
+    }
+
+    fn properties(&self) -> Vec<PropertyInfo> {
+        self.typed.properties()
+    }
+
+    fn schema(&self) -> ProtocolSchema<'static> {
+        self.typed.schema()
+    }
+
+    fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
+        self.typed.check(scenario)
+    }
+
+    fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
+        self.typed.own_facts(scenario)
+    }
+
+    fn doubts(&self, scenario: &Scenario) -> Vec<String> {
+        self.typed.doubts(scenario)
+    }
+
+    /// Within an event, programs make many system calls.
+    fn event_cost(&self) -> u64 {
+        50
+    }
+
+    fn missing(&self, scenario: &Scenario) -> Option<String> {
+        (self.programs)(scenario).iter().flat_map(Program::commands).find_map(|command| {
+            let absent = command.read_only.iter().find(|path| !Path::new(path).exists());
+            let absent = absent.map(|path| format!("there is no {path}, which \"read_only\" names"));
+            command.find().err().map(|why| why.to_string()).or(absent)
+        })
+    }
+
+    fn installed(&self, scenario: &Scenario) -> Option<String> {
+        let mut commands: Vec<Command> = (self.programs)(scenario).into_iter().map(|program| program.command).collect();
+        let mut known = BTreeSet::new();
+        commands.retain(|command| known.insert(command.program.clone()));
+        let versions: Vec<String> = commands.iter().filter_map(version_of).collect();
+        (!versions.is_empty()).then(|| versions.join("; "))
+    }
+
+    fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {
+        self.typed.params(scenario)
+    }
+
+    fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
+        self.typed.plan(scenario, seeds)
+    }
+
+    fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
+        // A server that is played back has no state to show.
+        let shows_nodes = options.observer.is_some() || !options.nodes.is_empty();
+        let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
+        let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
+        let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
+        shortcuts.during(|| self.typed.run(scenario, plan, options))
+    }
+
+    fn take_slowdowns(&self) -> Vec<String> {
+        take_slowdowns()
+    }
+
+    fn run_lockstep(
+        &self,
+        scenario: &Scenario,
+        plan: &FaultPlan,
+    ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
+        match first_call(self.typed, scenario, plan) {
+            Some(difference) => Ok(Err(Box::new(difference))),
+            None => self.typed.run_lockstep(scenario, plan),
+        }
+    }
+}

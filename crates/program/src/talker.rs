@@ -1,0 +1,69 @@
+//! A program that reads lines from its standard input, and answers on its standard output.
+
+use seedstorm_machine::files::Files;
+use seedstorm_machine::hosts::Hosts;
+use seedstorm_model::process::{Io, Process};
+use seedstorm_supervisor::Talk;
+
+use crate::program::Program;
+use crate::remembered::Shortcuts;
+use crate::server::Server;
+
+/// A process of a [server's](Self::machine) program.
+#[derive(Debug)]
+pub struct Talker {
+    talk: Talk,
+    /// The line that has no end yet.
+    begun: Vec<u8>,
+}
+
+impl Talker {
+    /// How many bytes a line may have.
+    pub const LONGEST: usize = 16 << 20;
+
+    /// Switches a machine on, on which the program does not run yet.
+    pub fn machine<P: Process>(mut program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Server {
+        program.is_idle = true;
+        program.is_plain |= Shortcuts::current().is_plain;
+        Server::boot(program, hosts, disk, io)
+    }
+
+    /// Starts the program. It runs from the server's next turn on.
+    pub fn start(server: &mut Server) -> Self {
+        Self { talk: server.begin_talk(), begun: Vec::new() }
+    }
+
+    /// Gives it a line to read.
+    pub fn tell(&self, server: &mut Server, line: &str) {
+        server.machine().tell(self.talk, &[line.as_bytes(), b"\n"].concat());
+    }
+
+    /// The lines that it has finished since the last call.
+    pub fn lines(&mut self, server: &mut Server) -> Vec<String> {
+        let mut lines = Vec::new();
+        for part in server.machine().hear(self.talk).split_inclusive(|&byte| byte == b'\n') {
+            self.begun.extend(part);
+            if let Some(line) = self.begun.strip_suffix(b"\n") {
+                lines.push(String::from_utf8_lossy(line).into_owned());
+                self.begun.clear();
+            }
+        }
+        lines
+    }
+
+    /// The line that it has not finished.
+    #[must_use]
+    pub fn begun(&self) -> &[u8] {
+        &self.begun
+    }
+
+    /// How it has ended, if it has, with the last lines that the machine's programs have printed.
+    pub fn end(&self, server: &mut Server) -> Option<String> {
+        Some(server.machine().end_of(self.talk)? + &server.last_words())
+    }
+
+    /// Ends it, with all that it has started.
+    pub fn stop(self, server: &mut Server) {
+        server.machine().end_talk(self.talk);
+    }
+}
