@@ -50,7 +50,7 @@ impl Protocol for Maelstrom {
 
     fn config(setup: &Setup<'_, Settings>) -> Result<Config, ParamError> {
         let groups = setup.layout.groups();
-        let [nodes, services] = [0, 1].map(|group| groups[group].members.len() as u32);
+        let [nodes, services] = [0, 1].map(|group| groups.get(group).map_or(0, |group| group.members.len() as u32));
         if !(1..=MOST_NODES).contains(&nodes) {
             return Err(ParamError::new("", format!("there may be from 1 to {MOST_NODES} nodes")));
         }

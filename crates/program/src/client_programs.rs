@@ -11,7 +11,7 @@ use seedstorm_operations::{Call, Completion, excerpt};
 use seedstorm_protocols::kv::{Op, Reply};
 use serde_json::Value;
 
-use crate::fact::{CLIENT_ENDED, Fact, shortened};
+use crate::fact::{CLIENT_ENDED, Fact};
 use crate::server::Server;
 use crate::talker::Talker;
 
@@ -70,7 +70,7 @@ impl ClientPrograms {
                 refuse(&String::from_utf8_lossy(client.talker.begun()), &format!("this line never ends; {PROTOCOL}"));
             }
             if let Some(how) = client.talker.end(machine) {
-                machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), ending(&how)]));
+                machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), how]));
                 client.talker.stop(machine);
             } else {
                 self.0.insert(name, client);
@@ -78,12 +78,6 @@ impl ClientPrograms {
         }
         replies
     }
-}
-
-/// How a client has ended, and the last thing that it printed.
-fn ending(how: &str) -> String {
-    let ends = how.split_once(": ").zip(how.rsplit_once("; "));
-    shortened(&ends.map_or_else(|| how.to_owned(), |((first, _), (_, last))| format!("{first}: {last}")))
 }
 
 fn completion(line: &str, op: &Op) -> Option<Completion> {

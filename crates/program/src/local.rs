@@ -82,8 +82,12 @@ fn bring_interpreter(command: &mut Command, program: &Path) {
         .filter(|folder| folder.ends_with("bin") && !PATH.split(':').any(|it| Path::new(it) == *folder));
     let Some(folder) = folder else { return };
     command.read_only.extend(folder.parent().into_iter().flat_map(code_in));
-    if !command.env.iter().any(|variable| variable.starts_with("PATH=")) {
-        command.env.push(format!("PATH={}:{PATH}", folder.display()));
+    set_default(command, "PATH=", &format!("{}:{PATH}", folder.display()));
+}
+
+fn set_default(command: &mut Command, name: &str, value: &str) {
+    if !command.env.iter().any(|variable| variable.starts_with(name)) {
+        command.env.push(format!("{name}{value}"));
     }
 }
 
@@ -115,6 +119,8 @@ pub(crate) fn bring(command: &mut Command) {
         command.read_only.extend(script.is_file().then(|| script.to_string_lossy().into_owned()));
         command.read_only.extend(folder.into_iter().chain(project).flat_map(code_in));
     }
+    // A power failure would tear the compiled modules, and Python would not start again.
+    set_default(command, "PYTHONDONTWRITEBYTECODE=", "1");
     command.read_only.sort();
     command.read_only.dedup();
 }

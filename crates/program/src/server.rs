@@ -331,7 +331,7 @@ impl Server {
     }
 
     /// The last lines that a program has printed. Many tell the reason first, and then that they end.
-    pub(crate) fn last_words(&self) -> String {
+    fn last_words(&self) -> String {
         const LINES: usize = 4;
         const LENGTH: usize = 400;
         let text = self.printed();

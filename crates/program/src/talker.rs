@@ -3,6 +3,7 @@
 use seedstorm_machine::files::Files;
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_model::process::{Io, Process};
+use seedstorm_operations::excerpt;
 use seedstorm_supervisor::Talk;
 
 use crate::program::Program;
@@ -57,13 +58,22 @@ impl Talker {
         &self.begun
     }
 
-    /// How it has ended, if it has, with the last lines that the machine's programs have printed.
+    /// How it has ended, if it has, with the line of the machine's log that most likely says why.
     pub fn end(&self, server: &mut Server) -> Option<String> {
-        Some(server.machine().end_of(self.talk)? + &server.last_words())
+        let how = server.machine().end_of(self.talk)?;
+        Some(reason(&server.printed()).map_or_else(|| how.clone(), |line| format!("{how}: {}", excerpt(line))))
     }
 
     /// Ends it, with all that it has started.
     pub fn stop(self, server: &mut Server) {
         server.machine().end_talk(self.talk);
     }
+}
+
+/// Some languages tell the reason before a stack, and some after it.
+fn reason(log: &str) -> Option<&str> {
+    let mut lines = log.lines().rev().filter(|line| !line.trim().is_empty()).take(100);
+    let last = lines.clone().next();
+    let tells = |line: &&str| ["error", "Error", "Exception", "panic"].iter().any(|word| line.contains(word));
+    lines.find(|line| !line.starts_with([' ', '\t']) && tells(line)).or(last)
 }

@@ -7,6 +7,8 @@ use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
 /// How many bytes a pipe holds.
 pub(crate) const PIPE: usize = 64 << 10;
+/// How many bytes the programs of a machine may print.
+pub(crate) const PRINTED: u64 = 64 << 20;
 /// How many messages a Unix socket holds, however short they are.
 const PARCELS: usize = 512;
 /// Up to this number of bytes are written to a pipe whole or not at all.

@@ -28,6 +28,7 @@ var (
 	out         = json.NewEncoder(os.Stdout)
 	name        string
 	known       = set{}
+	inOrder     []int
 	unconfirmed = map[string]set{}
 )
 
@@ -46,12 +47,16 @@ func send(dest string, content body) {
 
 func learn(sender string, values ...int) {
 	for _, value := range values {
+		if known[value] {
+			continue
+		}
 		for neighbour, waiting := range unconfirmed {
-			if !known[value] && neighbour != sender {
+			if neighbour != sender {
 				waiting[value] = true
 			}
 		}
 		known[value] = true
+		inOrder = append(inOrder, value)
 	}
 }
 
@@ -69,7 +74,7 @@ func handle(m message) {
 	case "broadcast":
 		learn(m.Src, m.Body.Message)
 	case "read":
-		reply["messages"] = known.list()
+		reply["messages"] = inOrder
 	case "gossip":
 		learn(m.Src, m.Body.Messages...)
 		reply["messages"] = m.Body.Messages
@@ -101,6 +106,6 @@ func main() {
 		if err := in.Decode(&m); err != nil {
 			panic(err)
 		}
-		go handle(m)
+		handle(m)
 	}
 }

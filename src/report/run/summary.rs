@@ -263,7 +263,17 @@ fn add_measures(out: &mut TextReport, measures: &[Measure]) {
 pub(super) fn add_figures(out: &mut TextReport, outcome: &Outcome) {
     for (n, (group, numbers)) in outcome.report.figures.iter().enumerate() {
         let numbers: Vec<String> = numbers.iter().map(|(name, number)| format!("{name} {number}")).collect();
-        out.row(if n == 0 { "figures" } else { "" }, &format!("{group}: {}", numbers.join(", ")));
+        let mut lines = vec![format!("{group}:")];
+        for (place, number) in numbers.iter().enumerate() {
+            if lines.last().is_some_and(|line| line.len() + number.len() + 2 > out.room()) {
+                lines.push(" ".to_owned());
+            }
+            let comma = if place + 1 < numbers.len() { "," } else { "" };
+            lines.last_mut().into_iter().for_each(|line| *line += &format!(" {number}{comma}"));
+        }
+        for (place, line) in lines.iter().enumerate() {
+            out.row_to_copy(if n + place == 0 { "figures" } else { "" }, line);
+        }
     }
 }
 

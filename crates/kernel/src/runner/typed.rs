@@ -77,7 +77,8 @@ impl<P: Protocol> ProtocolSetup<P> {
         timeline: (&str, &[FaultEntry]),
     ) -> Result<Self, ScenarioError> {
         let layout = scenario.nodes.layout(info.groups)?;
-        let layout = if P::SPARES_LAST_GROUP { layout.sparing_last_group() } else { layout };
+        let has_spared = P::SPARES_LAST_GROUP && layout.groups().len() == info.groups.len();
+        let layout = if has_spared { layout.sparing_last_group() } else { layout };
         let mut configs =
             node_params::configs::<P>(info.bugs, scenario, &layout, &node_params::upgrades(scenario, timeline))?;
         let (policy, load_params): (ClientPolicy, WorkloadParams<P>) = split_workload(&scenario.workload)?;

@@ -145,11 +145,24 @@ impl<W: World> Machine<W> {
             Place::Unknown => return Ok(None),
             Place::Free | Place::Absent => return Err(libc::ENOENT),
             Place::Folder => (libc::S_IFDIR | FOLDER_MODE, BLOCK),
-            Place::Installed => fs::metadata(&found.path).map_or((0, 0), |status| (status.mode(), status.size())),
+            Place::Installed => return Ok(Some(self.installed_status(&found.path))),
             Place::Text(_) => (libc::S_IFREG | 0o444, 0),
             Place::Nothing | Place::Random | Place::Zeros => (libc::S_IFCHR | 0o666, 0),
         };
         Ok(Some(of_system(&found.path, mode, length)))
+    }
+
+    /// Python uses the compiled form of a module only if its source has the time of its package.
+    fn installed_status(&self, path: &str) -> Status {
+        let Ok(real) = fs::metadata(path) else { return of_system(path, 0, 0) };
+        let mut status = of_system(path, real.mode(), real.size());
+        if let Some((folder, _)) = path.strip_suffix(".py").and_then(|path| path.rsplit_once('/'))
+            && self.installed.has(folder)
+            && fs::exists(format!("{folder}/__pycache__")).unwrap_or(false)
+        {
+            status.times.modified = real.mtime().saturating_mul(SECOND.cast_signed());
+        }
+        status
     }
 
     fn object_status(&self, object: usize) -> Status {

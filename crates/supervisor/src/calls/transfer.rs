@@ -8,14 +8,12 @@ use super::unix::address_of;
 use super::{Call, failure};
 use crate::bytes::word;
 use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Channel, Kind, Parcel, socket_of};
+use crate::object::{Channel, Kind, PRINTED, Parcel, socket_of};
 use crate::world::World;
 
 /// At most as much is read or written at once.
 const MOST: usize = 1 << 24;
-/// How many bytes the programs of a machine may print.
-const PRINTED: u64 = 64 << 20;
-/// How many bytes its files may hold. The simulation keeps three copies of them in memory.
+/// How many bytes the files of a machine may hold. The simulation keeps three copies of them in memory.
 const HELD: u64 = 512 << 20;
 
 /// The flags of messages that are answered. The last three change nothing here.

@@ -9,7 +9,7 @@ use libc::pid_t;
 use super::{Answer, Machine};
 use crate::board::{self, Note, Prepared, READ, SLOTS, WRITTEN};
 use crate::guest;
-use crate::object::{Kind, socket_of};
+use crate::object::{Kind, PRINTED, socket_of};
 use crate::world::World;
 
 /// How often the board is prepared for a thread that makes no call which it knows.
@@ -23,8 +23,12 @@ impl<W: World> Machine<W> {
     pub(super) fn learn(&mut self, index: usize, behind: u64) {
         let thread = &self.threads[index];
         let (number, fd) = (thread.registers.orig_rax as i64, thread.registers.rdi);
-        let is_known = board::WITH_DESCRIPTOR.contains(&number)
-            && self.object(index, fd).is_some_and(|it| matches!(self.objects[it].kind, Kind::Socket | Kind::Epoll(_)));
+        let can_be_prepared = |object: usize| match self.objects[object].kind {
+            Kind::Socket | Kind::Epoll(_) | Kind::Said(_) => true,
+            Kind::Output => self.is_talking(index),
+            _ => false,
+        };
+        let is_known = board::WITH_DESCRIPTOR.contains(&number) && self.object(index, fd).is_some_and(can_be_prepared);
         if is_known {
             self.used[fd as usize % SLOTS] = Some((self.processes[thread.process].files, fd as i32));
         }
@@ -57,7 +61,7 @@ impl<W: World> Machine<W> {
             match self.object(index, fd as u64) {
                 Some(object) if !prepared.contains(&object) => {
                     prepared[slot] = object;
-                    self.prepare_answers(fd, object);
+                    self.prepare_answers(index, fd, object);
                 }
                 Some(_) => {}
                 None => self.used[slot] = None,
@@ -65,7 +69,12 @@ impl<W: World> Machine<W> {
         }
     }
 
-    fn prepare_answers(&mut self, fd: i32, object: usize) {
+    /// Whether the standard output of a thread is that of a [`Talk`](crate::Talk).
+    fn is_talking(&self, index: usize) -> bool {
+        self.object(index, 1).is_some_and(|it| matches!(self.objects[it].kind, Kind::Said(_)))
+    }
+
+    fn prepare_answers(&mut self, index: usize, fd: i32, object: usize) {
         match self.objects[object].kind {
             Kind::Epoll(_) => {
                 let is_quiet = !self.has_events(object);
@@ -77,6 +86,10 @@ impl<W: World> Machine<W> {
                 self.world.sockets().peek(socket_of(object), &mut bytes);
                 let then_refuses = unread <= READ && !self.objects[object].is_patient;
                 self.board.prepare(fd, &Prepared::Stream { unread: &bytes, then_refuses, room });
+            }
+            // What other programs print may be a question, which has its own answer.
+            Kind::Said(_) | Kind::Output if self.is_talking(index) && self.printed < PRINTED / 2 => {
+                self.board.prepare(fd, &Prepared::Stream { unread: &[], then_refuses: false, room: WRITTEN });
             }
             _ => {}
         }
