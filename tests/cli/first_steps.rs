@@ -62,7 +62,9 @@ fn every_scenario_of_the_repository_is_listed() {
     let listed = lab.run(&["list", "scenarios"]).out;
     for folder in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")).unwrap() {
         let folder = folder.unwrap();
-        if folder.file_name() == "program" && cfg!(not(all(target_os = "linux", target_arch = "x86_64"))) {
+        if ["program", "maelstrom"].iter().any(|name| folder.file_name() == *name)
+            && cfg!(not(all(target_os = "linux", target_arch = "x86_64")))
+        {
             continue;
         }
         for file in fs::read_dir(folder.path()).unwrap() {

@@ -2,6 +2,7 @@
 
 mod browser;
 mod bugs;
+mod clients;
 mod exported;
 mod figures;
 mod first_steps;
@@ -12,6 +13,7 @@ mod input;
 mod inside;
 mod lab;
 mod list;
+mod maelstrom;
 mod panic;
 mod programs;
 mod recorded;

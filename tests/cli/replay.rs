@@ -42,7 +42,7 @@ fn a_run_of_every_scenario_can_be_saved_and_replayed() {
         let lab = Sandbox::new();
         let scenario = file.display().to_string();
         let ran = lab.run(&["run", &scenario, "--seed", "3", "--keep", "--out", "kept.json"]);
-        if ["is not installed", "installed programs need", "\"read_only\" names"]
+        if ["is not installed", "there is no program", "installed programs need", "\"read_only\" names"]
             .iter()
             .any(|why| ran.err.contains(why))
         {

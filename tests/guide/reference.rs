@@ -265,7 +265,8 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 10] = ["run", "replay", "gate", "sweep", "merge", "bugs", "shrink", "history", "list", "schema"];
+const COMMANDS: [&str; 11] =
+    ["run", "replay", "gate", "sweep", "merge", "bugs", "shrink", "history", "maelstrom", "list", "schema"];
 
 fn commands(folder: &Path) -> String {
     let help = output(folder, "--help");

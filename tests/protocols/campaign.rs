@@ -14,7 +14,7 @@ fn scenarios() -> Vec<PathBuf> {
     for folder in std::fs::read_dir(root).unwrap() {
         let folder = folder.unwrap().path();
         // `tests/cli/programs.rs` runs those of installed programs.
-        if folder.ends_with("sweeps") || folder.ends_with("program") {
+        if ["sweeps", "program", "maelstrom"].iter().any(|name| folder.ends_with(name)) {
             continue;
         }
         files.extend(std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path()));

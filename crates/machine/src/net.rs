@@ -222,6 +222,12 @@ impl Sockets {
         self.connections.values().filter_map(|it| it.resend_at()).min()
     }
 
+    /// Whether the turn has something to send, or has used a connection.
+    #[must_use]
+    pub fn has_sent(&self) -> bool {
+        !self.sent.is_empty() || !self.touched.is_empty()
+    }
+
     /// Ends a turn: returns what was sent in it.
     pub fn take_sent(&mut self) -> Sent {
         for key in std::mem::take(&mut self.touched) {

@@ -17,6 +17,9 @@ use crate::talker::Talker;
 
 const PROTOCOL: &str = r#"a client answers each line with one such as {"type": "done", "value": 7}, {"type": "failed"} or {"type": "unknown"}, and logs to standard error"#;
 
+/// After how many ends of a program that has done nothing it is taken as broken.
+const TRIES: u32 = 3;
+
 #[derive(Debug)]
 struct Client {
     talker: Talker,
@@ -26,7 +29,13 @@ struct Client {
 
 /// The clients on a [machine](Talker::machine), each with a process of its own.
 #[derive(Debug, Default)]
-pub struct ClientPrograms(BTreeMap<ClientId, Client>);
+pub struct ClientPrograms {
+    clients: BTreeMap<ClientId, Client>,
+    /// Whether any has answered, or has sent anything to another node.
+    has_worked: bool,
+    /// How many have ended before that.
+    failed_starts: u32,
+}
 
 impl ClientPrograms {
     /// Asks a client for an operation, and suggests a server. One that is still busy with an operation that has timed
@@ -35,7 +44,7 @@ impl ClientPrograms {
         let mut line = json::to_value(&Call::of(&op));
         line["client"] = id.client.0.into();
         line["server"] = address_of(server, 0).ip().to_string().into();
-        let talker = match self.0.remove(&id.client) {
+        let talker = match self.clients.remove(&id.client) {
             Some(Client { talker, open: None }) => talker,
             busy => {
                 busy.into_iter().for_each(|client| client.talker.stop(machine));
@@ -43,13 +52,14 @@ impl ClientPrograms {
             }
         };
         talker.tell(machine, &line.to_string());
-        self.0.insert(id.client, Client { talker, open: Some((id, op)) });
+        self.clients.insert(id.client, Client { talker, open: Some((id, op)) });
     }
 
     /// The replies of the machine's last turn. A client that has ended is a fact, and has no reply.
     pub fn replies(&mut self, machine: &mut Server) -> Vec<(OpId, Reply)> {
         let mut replies = Vec::new();
-        for (name, mut client) in std::mem::take(&mut self.0) {
+        self.has_worked |= machine.sockets().has_sent();
+        for (name, mut client) in std::mem::take(&mut self.clients) {
             let node = machine.sockets().me();
             let refuse = |line: &str, why: &str| -> ! {
                 give_up(ScenarioError::new(
@@ -61,6 +71,7 @@ impl ClientPrograms {
                 let Some((id, op)) = client.open.take() else {
                     refuse(&line, &format!("it was not asked; {PROTOCOL}"))
                 };
+                self.has_worked = true;
                 let completion = completion(&line, &op).unwrap_or_else(|| refuse(&line, PROTOCOL));
                 replies.extend(
                     completion.reply_to(&op).unwrap_or_else(|why| refuse(&line, &why)).map(|reply| (id, reply)),
@@ -70,10 +81,17 @@ impl ClientPrograms {
                 refuse(&String::from_utf8_lossy(client.talker.begun()), &format!("this line never ends; {PROTOCOL}"));
             }
             if let Some(how) = client.talker.end(machine) {
+                self.failed_starts += u32::from(!self.has_worked);
+                if self.failed_starts >= TRIES {
+                    let why = format!(
+                        "the client {name} on {node} has not answered or asked anything in {TRIES} tries; it {how}"
+                    );
+                    give_up(ScenarioError::new("", why));
+                }
                 machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), how]));
                 client.talker.stop(machine);
             } else {
-                self.0.insert(name, client);
+                self.clients.insert(name, client);
             }
         }
         replies

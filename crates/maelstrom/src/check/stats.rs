@@ -11,7 +11,7 @@ use seedstorm_model::property::{Evaluation, EventContext, Evidence, NodeView, Pr
 use serde_json::Number;
 
 use super::add_quantiles;
-use crate::message::{Fact, Traffic};
+use crate::message::{Complaint, Fact, Traffic};
 use crate::node::Node;
 use crate::rpc::{Ending, Op, Purpose, Reply, history_op};
 use crate::settings::Config;
@@ -38,7 +38,7 @@ pub(crate) struct Stats {
     /// How many operations were ok, failed, and have an unknown outcome; and how long the first took.
     counts: [u64; 3],
     latencies: Vec<Span>,
-    stray: Option<(NodeId, String)>,
+    stray: Option<(NodeId, Complaint)>,
 }
 
 impl Stats {
@@ -51,7 +51,9 @@ impl Stats {
             .text("kind", format!("{f}, asked {} times", all.len()));
         match (all.iter().find_map(|operation| operation.reply.as_ref()), &self.stray) {
             (Some(reply), _) => evidence.node(reply.from).value("first reply", reply),
-            (None, Some((node, line))) => evidence.node(*node).text("ignored", line.clone()),
+            (None, Some((node, Complaint { line, says, .. }))) => {
+                evidence.node(*node).text("ignored", line.clone()).text("protocol says", says.clone())
+            }
             (None, None) => evidence.value("never answered", &all[0].op),
         }
     }
@@ -67,7 +69,7 @@ impl Property<Node> for Stats {
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
         if let (Fact::Stray(complaint), None) = (fact, &self.stray) {
-            self.stray = Some((at.node, complaint.line.clone()));
+            self.stray = Some((at.node, complaint.clone()));
         }
         Evaluation::Skip
     }
