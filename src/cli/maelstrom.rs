@@ -19,8 +19,8 @@ use seedstorm_kernel::sim::{Record, RecordKind, Tracer};
 
 /// Run nodes that speak Maelstrom's protocol, in any language
 ///
-/// Takes the options of `maelstrom test`, and prints its figures. The same seed gives the same run, in virtual time. Exits
-/// as `run` does, or as `gate` with --seeds.
+/// Takes the options of `maelstrom test`, and prints its figures. The same seed gives the same run, in virtual time.
+/// Exits as `run` does, or as `gate` with --seeds.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     #[command(flatten)]

@@ -24,7 +24,8 @@ fn with_node(handle: &str) -> Option<Sandbox> {
     let (lab, handle) = (Sandbox::new(), handle.replace('\n', "\n    "));
     let script = format!(
         r#"#!{PYTHON} -S
-import json, sys
+import json, sys, time
+started = time.time_ns() // 1000000
 def send(dest, src=None, **body):
     print(json.dumps({{"src": src or me, "dest": dest, "body": body}}), flush=True)
 def reply(**more):
@@ -187,4 +188,22 @@ fn logs_and_a_script_show_single_messages() {
     lab.write("script.json", &scenario.to_string());
     assert_eq!(lab.run(&["run", "script.json", "--history", "history.edn"]).code, 0);
     assert!(lab.read("history.edn").contains(r#":type :ok, :f :echo, :value ["ä"]"#));
+}
+
+#[test]
+fn nodes_differ_in_their_start_and_their_process() {
+    let handle = "import os; reply(id=[started if sys.argv[1] == 'time' else os.getpid(), b['msg_id']])";
+    let Some(lab) = with_node(handle) else { return };
+    for source in ["time", "process"] {
+        outcome(&lab, &format!("-w unique-ids --node-count 3 {source}"));
+    }
+}
+
+#[test]
+fn a_store_that_keeps_nothing_fails_and_a_slow_start_does_not() {
+    let Some(lab) = with_node("reply() if kind == 'write' else reply(type='error', code=20)") else { return };
+    assert_violates(&maelstrom(&lab, "-w lin-kv --rate 30"), "stats", &[]);
+    let Some(lab) = with_node("reply(id=m['id'])") else { return };
+    write_script(&lab, "slow", "#!/bin/sh\nsleep 7\nexec \"${0%/*}/node.py\"\n");
+    outcome(&lab, "--bin ./slow -w unique-ids --time-limit 10 --availability total");
 }

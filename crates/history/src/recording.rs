@@ -307,7 +307,7 @@ impl Recording {
                     Verdict::Illegal(found) => Some(vec![Anomaly {
                         name: "not-linearizable",
                         about: "an answer is impossible if operations take effect one at a time",
-                        sentences: Vec::new(),
+                        sentences: vec!["no order of all operations has a place for this one; `history` shows which others rule it out".to_owned()],
                         edges: Vec::new(),
                         who: vec![result.calls[found.call]],
                     }]),

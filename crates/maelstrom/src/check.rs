@@ -4,15 +4,17 @@ mod sets;
 mod stats;
 mod workload;
 
-use seedstorm_base::ids::NodeId;
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::History;
 use seedstorm_model::process::ClusterLayout;
-use seedstorm_model::property::{Evaluation, EventContext, Evidence, Property, Report};
+use seedstorm_model::property::{ClusterView, Convergence, Evaluation, EventContext, Evidence, Property, Report};
 
 use crate::message::{Complaint, Fact};
 use crate::node::Node;
-use crate::rpc::{Ending, Op, Reply};
+use crate::rpc::{Ending, Op, Reply, UNKNOWN_TYPE};
 use crate::settings::Config;
 pub(crate) use stats::{Availability, Stats};
 pub(crate) use workload::Workload;
@@ -35,8 +37,14 @@ fn add_quantiles(report: &mut Report, group: &str, times: &[Span]) {
 /// Nodes keep to the protocol.
 #[derive(Default)]
 pub(crate) struct WellFormed {
-    /// The first message that was ignored, and how many were.
-    strays: Option<(NodeId, Complaint, u64)>,
+    /// Of each kind of message that was ignored: the first, and how many there were.
+    ignored: BTreeMap<&'static str, (NodeId, Complaint, u64)>,
+}
+
+impl WellFormed {
+    fn ignore(&mut self, node: NodeId, complaint: &Complaint) {
+        self.ignored.entry(complaint.kind).or_insert_with(|| (node, complaint.clone(), 0)).2 += 1;
+    }
 }
 
 impl Property<Node> for WellFormed {
@@ -51,24 +59,34 @@ impl Property<Node> for WellFormed {
         match fact {
             Fact::Ready => return Evaluation::Held,
             Fact::Breach(complaint) => return evidence(at.node, complaint).into(),
-            Fact::Stray(complaint) => self.strays.get_or_insert_with(|| (at.node, complaint.clone(), 0)).2 += 1,
+            Fact::Stray(complaint) => self.ignore(at.node, complaint),
             Fact::Log(_) => {}
         }
         Evaluation::Skip
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        let malformed = history.operations.iter().find_map(|operation| match (&operation.reply, operation.returned) {
-            (Some(Reply { from, ending: Ending::Malformed(complaint), .. }), Some((at, _))) => {
-                Some((at, evidence(*from, complaint).into()))
+        for operation in &history.operations {
+            match (&operation.reply, operation.returned) {
+                (Some(Reply { from, ending: Ending::Malformed(complaint), .. }), Some((at, _)))
+                    if complaint.kind == UNKNOWN_TYPE =>
+                {
+                    return (at, evidence(*from, complaint).into());
+                }
+                (Some(Reply { from, ending: Ending::Malformed(complaint), .. }), _) => self.ignore(*from, complaint),
+                _ => {}
             }
-            _ => None,
-        });
-        malformed.unwrap_or((now, Evaluation::Skip))
+        }
+        (now, Evaluation::Skip)
+    }
+
+    fn converged(&self, _: &NodeSet, nodes: ClusterView<'_, Node>) -> Convergence {
+        let starting = nodes.up_nodes().find(|view| matches!(view.state, Node::Host(host) if !host.is_ready));
+        starting.map_or(Convergence::Done, |view| Convergence::Waiting(format!("{} is being set up", view.node)))
     }
 
     fn report(&self, report: &mut Report) {
-        if let Some((node, Complaint { kind, line, says }, count)) = &self.strays {
+        for (node, Complaint { kind, line, says }, count) in self.ignored.values() {
             let more = if *count > 1 { format!(", like {} more", count - 1) } else { String::new() };
             report.notes.push(format!("{kind}, which was ignored{more}: {node} printed {line}; {says}"));
         }

@@ -42,9 +42,10 @@ struct Setup {
 
 pub(crate) struct Host {
     pub(crate) server: Server,
-    /// `None` while it waits to be started again.
+    /// `None` while it waits to be started.
     talker: Option<Talker>,
-    restarts_at: Option<u64>,
+    pub(crate) is_ready: bool,
+    starts_at: Option<u64>,
     armed: Option<u64>,
     /// The request that it has to answer before it gets any others.
     setup: Option<Setup>,
@@ -65,16 +66,29 @@ impl Host {
     pub(crate) fn boot<P: Hosting>(disk: &Files, io: &mut Io<'_, P>) -> Self {
         let Config { program, hosts, .. } = io.config();
         let server = Talker::machine(program.clone(), hosts, disk, io);
-        let (talker, restarts_at, armed, setup, held, has_asked_peer) = Default::default();
+        // Programs make identifiers and seeds of the time, so no two start in the same millisecond.
+        let starts_at = Some(io.now().0 + u64::from(io.me().0) * Span::ms(1).0 + io.choose(Span::us(500).0));
+        let (talker, is_ready, armed, setup, held, has_asked_peer) = Default::default();
         let (own, asked, told, flow, traffic) = Default::default();
-        let mut host =
-            Self { server, talker, restarts_at, armed, setup, held, has_asked_peer, own, asked, told, flow, traffic };
-        host.start(io);
-        host
+        Self {
+            server,
+            talker,
+            is_ready,
+            starts_at,
+            armed,
+            setup,
+            held,
+            has_asked_peer,
+            own,
+            asked,
+            told,
+            flow,
+            traffic,
+        }
     }
 
     fn start<P: Hosting>(&mut self, io: &Io<'_, P>) {
-        (self.talker, self.restarts_at, self.has_asked_peer) = (Some(Talker::start(&mut self.server)), None, false);
+        (self.talker, self.starts_at) = (Some(Talker::start(&mut self.server)), None);
         let names: Vec<String> = (0..io.config().nodes).map(|node| NodeId(node).to_string()).collect();
         self.set_up(json!({ "type": "init", "msg_id": 1, "node_id": io.me().to_string(), "node_ids": names }), io);
     }
@@ -99,7 +113,7 @@ impl Host {
             let topology: BTreeMap<String, Vec<String>> = (0..nodes).map(|node| (name(node), near(node))).collect();
             return self.set_up(json!({ "type": "topology", "msg_id": 2, "topology": topology }), io);
         }
-        self.setup = None;
+        (self.setup, self.is_ready) = (None, true);
         io.fact(Fact::Ready);
         std::mem::take(&mut self.held).iter().rev().flatten().for_each(|message| self.tell(message, io));
     }
@@ -112,7 +126,7 @@ impl Host {
 
     pub(crate) fn receive<P: Hosting>(&mut self, from: NodeId, message: Message, io: &mut Io<'_, P>) {
         self.traffic.received += 1;
-        if self.setup.is_some() && !self.has_asked_peer && from.0 < io.config().nodes {
+        if !self.is_ready && !self.has_asked_peer && from.0 < io.config().nodes {
             return self.held[1].push(message);
         }
         self.tell(&message, io);
@@ -128,7 +142,7 @@ impl Host {
         self.asked.insert(id.client, msg_id);
         self.traffic.of_clients += 1;
         let message = Message::of(&id.client.to_string(), &io.me().to_string(), &body);
-        if self.setup.is_some() {
+        if !self.is_ready {
             return self.held[0].push(message);
         }
         self.tell(&message, io);
@@ -137,10 +151,12 @@ impl Host {
 
     pub(crate) fn ring<P: Hosting>(&mut self, io: &mut Io<'_, P>) {
         let now = io.now().0;
-        self.armed = None;
+        // The time of a pause does not count.
+        let late = self.armed.take().map_or(0, |at| now.saturating_sub(at));
+        self.setup.iter_mut().filter(|_| late > Span::ms(1).0).for_each(|setup| setup.due = now + PATIENCE.0);
         self.server.sockets().now = now;
         self.server.sockets().resend();
-        if self.restarts_at.is_some_and(|at| at <= now) {
+        if self.starts_at.is_some_and(|at| at <= now) {
             self.start(io);
         }
         while let Some((_, message)) = self.own.front().filter(|(at, _)| *at <= now).cloned() {
@@ -160,7 +176,7 @@ impl Host {
         // Its sockets reach only its own machine.
         let now = io.now().0;
         let (_, wakes_at) = outgoing(self.server.sockets(), (now, wakes_at), || io.choose(u64::MAX));
-        let waits = [wakes_at, self.restarts_at, self.setup.as_ref().map(|it| it.due), self.own.front().map(|it| it.0)];
+        let waits = [wakes_at, self.starts_at, self.setup.as_ref().map(|it| it.due), self.own.front().map(|it| it.0)];
         let next = waits.into_iter().flatten().min();
         if std::mem::replace(&mut self.armed, next) != next {
             match next {
@@ -196,7 +212,8 @@ impl Host {
         match (talker.end(&mut self.server), &self.setup) {
             (Some(_), _) if self.server.excuses_end(now) => {
                 self.talker.take().into_iter().for_each(|talker| talker.stop(&mut self.server));
-                (self.restarts_at, self.setup, self.held) = (Some(now + RESTARTS_AFTER), None, Default::default());
+                (self.starts_at, self.setup, self.held) = (Some(now + RESTARTS_AFTER), None, Default::default());
+                (self.is_ready, self.has_asked_peer) = (false, false);
                 Ok(())
             }
             (Some(how), _) => {
@@ -217,7 +234,7 @@ impl Host {
     }
 
     pub(crate) fn describe(&self, fields: &mut fmt::DebugStruct<'_, '_>) {
-        fields.field("is_ready", &self.setup.is_none());
+        fields.field("is_ready", &self.is_ready);
         self.server.describe(fields);
     }
 }

@@ -15,6 +15,8 @@ use crate::settings::Name;
 /// The codes of errors after which an operation has certainly had no effect.
 const DEFINITE: [i64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
+pub(crate) const UNKNOWN_TYPE: &str = "a node replied with an unknown type";
+
 /// A request of a client.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Op {
@@ -163,7 +165,7 @@ pub(crate) fn check(name: Name, request: &Value, (reply, line): (&Body, &str)) -
         field => result.is_some_and(|(known, ..)| known == field),
     };
     let what = if reply.get("type").is_none_or(|it| *it != kind) {
-        "a node replied with an unknown type"
+        UNKNOWN_TYPE
     } else if result.is_some_and(|(.., is_right)| !is_right) {
         "a node replied without the result that was asked for"
     } else if !reply.iter().all(is_known) {

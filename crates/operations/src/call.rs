@@ -81,6 +81,7 @@ impl Completion {
         let held = value.as_str().map(Into::into);
         let wrong = |expected: &str| Err(format!("{op} returns {expected}, not {}", excerpt(&value.to_string())));
         Ok(Some(Reply::Answer(match (op, &value) {
+            (_, Value::Bool(false)) if Call::of(op).f == "cas" => return Ok(Some(Reply::Refused(FAILED))),
             _ if is_own => Answer::Value(Some(value.to_string().into())),
             (Op::Get(_), Value::String(_) | Value::Null) => Answer::Value(held),
             (Op::Get(_), _) => return wrong("a string, or null if the key has no value"),
@@ -89,7 +90,7 @@ impl Completion {
                 Some(length) => Answer::Length(length),
                 None => return wrong("the new length of the value in bytes (\"appends\": 0 asks for none)"),
             },
-            (Op::Cas { .. }, Value::Bool(false)) => return Ok(Some(Reply::Refused(FAILED))),
+
             (Op::Cas { old, .. }, Value::String(_) | Value::Null) if held.as_ref() != Some(old) => {
                 Answer::Differs(held)
             }

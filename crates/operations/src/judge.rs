@@ -3,7 +3,7 @@
 use seedstorm_base::time::Time;
 use seedstorm_history::checker::{Anomaly, Operation};
 use seedstorm_history::linearizability::Limits;
-use seedstorm_history::operations::History;
+use seedstorm_history::operations::{Answer, History};
 use seedstorm_history::recording::{Options, Order, Recording, Transcript};
 use seedstorm_history::{Event, ReadError};
 use seedstorm_model::property::{Evaluation, Evidence};
@@ -19,6 +19,15 @@ const SHOWN: usize = 6;
 pub fn excerpt(text: &str) -> String {
     const LENGTH: usize = 400;
     text.char_indices().nth(LENGTH).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// A warning if final operations have not succeeded, since the verdict rests on them.
+pub fn unanswered_finals<O, R>(history: &History<O, R>, is_final: impl Fn(&O) -> bool) -> Option<String> {
+    let ends = history.operations.iter().filter(|it| is_final(&it.op)).filter_map(|it| it.returned);
+    let answers: Vec<Answer> = ends.map(|(_, answer)| answer).collect();
+    let (all, others) = (answers.len(), answers.iter().filter(|&&answer| answer != Answer::Ok).count());
+    (others > 0)
+        .then(|| format!("{others} of {all} final operations have not succeeded, so a loss may have gone unseen"))
 }
 
 /// A model, and what is asked of it.

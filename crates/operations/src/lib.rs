@@ -10,7 +10,7 @@ mod template;
 mod workload;
 
 pub use call::{Call, Completion};
-pub use judge::{Judge, excerpt};
+pub use judge::{Judge, excerpt, unanswered_finals};
 pub use params::{Definition, Params};
 pub use property::{Judged, Judgement, Linearizable, ValidHistory};
 pub use serde_json::{Value, json};

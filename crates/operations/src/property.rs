@@ -10,13 +10,13 @@ use seedstorm_history::recording::{Options, Question};
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::process::{ClusterLayout, Process};
-use seedstorm_model::property::{Evaluation, Property};
+use seedstorm_model::property::{Evaluation, Property, Report};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_protocols::kv::{Op, Reply, check};
 
 use crate::call::{Call, history_op};
 use crate::checker::Checker;
-use crate::judge::{Judge, excerpt};
+use crate::judge::{Judge, excerpt, unanswered_finals};
 use crate::params::Params;
 
 /// How the history of a scenario is judged.
@@ -114,11 +114,14 @@ fn model_of(params: &Params) -> Result<Option<Judge>, ParamError> {
 
 /// The model or the checker of a scenario accepts the history of its clients.
 #[derive(Debug)]
-pub struct ValidHistory(Judgement);
+pub struct ValidHistory {
+    judgement: Judgement,
+    note: Option<String>,
+}
 
 impl ValidHistory {
     fn judge(&self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        let Judgement { model, checker, .. } = &self.0;
+        let Judgement { model, checker, .. } = &self.judgement;
         let mut verdict = (now, Evaluation::Skip);
         if history.count(Answer::Ok) == 0 {
             return verdict;
@@ -153,11 +156,16 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
     }
 
     fn new(config: &P::Config, _: &ClusterLayout) -> Self {
-        Self(config.judgement().clone())
+        Self { judgement: config.judgement().clone(), note: None }
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+        self.note = unanswered_finals(history, |op| Call::own(op).is_some_and(|call| call.is_final));
         self.judge(now, history)
+    }
+
+    fn report(&self, report: &mut Report) {
+        report.notes.extend(self.note.clone());
     }
 }
 

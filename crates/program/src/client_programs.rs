@@ -31,9 +31,10 @@ struct Client {
 #[derive(Debug, Default)]
 pub struct ClientPrograms {
     clients: BTreeMap<ClientId, Client>,
-    /// Whether any has answered, or has sent anything to another node.
-    has_worked: bool,
-    /// How many have ended before that.
+    /// Whether any has answered, and whether any has used the network.
+    has_answered: bool,
+    has_sent: bool,
+    /// How many have ended before either.
     failed_starts: u32,
 }
 
@@ -47,6 +48,15 @@ impl ClientPrograms {
         let talker = match self.clients.remove(&id.client) {
             Some(Client { talker, open: None }) => talker,
             busy => {
+                if busy.is_some() && !self.has_answered {
+                    let why =
+                        "was stopped without any answer so far; a client ends each with a newline, and flushes it";
+                    machine
+                        .world()
+                        .log
+                        .facts
+                        .push(Fact::new(CLIENT_ENDED, vec![id.client.to_string(), why.to_owned()]));
+                }
                 busy.into_iter().for_each(|client| client.talker.stop(machine));
                 Talker::start(machine)
             }
@@ -58,7 +68,7 @@ impl ClientPrograms {
     /// The replies of the machine's last turn. A client that has ended is a fact, and has no reply.
     pub fn replies(&mut self, machine: &mut Server) -> Vec<(OpId, Reply)> {
         let mut replies = Vec::new();
-        self.has_worked |= machine.sockets().has_sent();
+        self.has_sent |= machine.sockets().has_sent();
         for (name, mut client) in std::mem::take(&mut self.clients) {
             let node = machine.sockets().me();
             let refuse = |line: &str, why: &str| -> ! {
@@ -71,7 +81,7 @@ impl ClientPrograms {
                 let Some((id, op)) = client.open.take() else {
                     refuse(&line, &format!("it was not asked; {PROTOCOL}"))
                 };
-                self.has_worked = true;
+                self.has_answered = true;
                 let completion = completion(&line, &op).unwrap_or_else(|| refuse(&line, PROTOCOL));
                 replies.extend(
                     completion.reply_to(&op).unwrap_or_else(|why| refuse(&line, &why)).map(|reply| (id, reply)),
@@ -81,7 +91,7 @@ impl ClientPrograms {
                 refuse(&String::from_utf8_lossy(client.talker.begun()), &format!("this line never ends; {PROTOCOL}"));
             }
             if let Some(how) = client.talker.end(machine) {
-                self.failed_starts += u32::from(!self.has_worked);
+                self.failed_starts += u32::from(!self.has_answered && !self.has_sent);
                 if self.failed_starts >= TRIES {
                     let why = format!(
                         "the client {name} on {node} has not answered or asked anything in {TRIES} tries; it {how}"

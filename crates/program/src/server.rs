@@ -215,9 +215,20 @@ impl Server {
         for inquiry in &mut self.care.inquiries {
             inquiry.before(&mut self.machine, now).unwrap_or_else(|why| end_run(why.to_string()));
         }
-        let wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| end_run(unknown));
+        let wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| self.end_for(&unknown));
         let next = |inquiry: &mut Inquiry| if inquiry.after(&mut self.machine, now) { now + 1 } else { inquiry.due };
         self.care.inquiries.iter_mut().map(next).chain(wakes_at).min()
+    }
+
+    /// Ends the run, since the machine can't go on.
+    fn end_for(&self, why: &str) -> ! {
+        let last = self.last_words();
+        let last = if last.is_empty() { last } else { format!("; its last lines{last}") };
+        end_run(if self.care.program.is_idle {
+            format!("on {}, {why}{last}", self.machine.world.sockets.me())
+        } else {
+            why.to_owned()
+        })
     }
 
     /// The disk has these syncs to do.

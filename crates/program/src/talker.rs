@@ -26,7 +26,10 @@ impl Talker {
     pub fn machine<P: Process>(mut program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Server {
         program.is_idle = true;
         program.is_plain |= Shortcuts::current().is_plain;
-        Server::boot(program, hosts, disk, io)
+        let mut server = Server::boot(program, hosts, disk, io);
+        // Programs make identifiers and seeds of their process ids.
+        server.machine().number_from(1_000 + io.me().0 % 400 * 10_000 + io.choose(5_000) as u32);
+        server
     }
 
     /// Starts the program. It runs from the server's next turn on.

@@ -41,7 +41,10 @@ pub enum StartError {
 impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Missing(name) if name.contains('/') => write!(f, "there is no program {name}"),
+            Self::Missing(name) if name.starts_with('/') => write!(f, "there is no program {name}"),
+            Self::Missing(name) if name.contains('/') => {
+                write!(f, "there is no program {name}, seen from the working directory")
+            }
             Self::Missing(name) => write!(f, "{name} is not installed; install it, or name its path"),
             Self::Foreign(path) => {
                 write!(f, "{} is no program for 64-bit x86 Linux; install a build for that", path.display())

@@ -26,7 +26,7 @@ pub(super) struct Test {
     #[arg(long, short, value_name = "NAME", default_value = "lin-kv")]
     workload: String,
     /// Number of nodes
-    #[arg(long, visible_alias = "nodes", value_name = "N", default_value_t = 5)]
+    #[arg(long, visible_alias = "nodes", value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
     node_count: u32,
     /// For how long clients ask and faults strike
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = positive)]
@@ -123,6 +123,12 @@ pub(super) fn blame_option(error: ScenarioError) -> CliError {
         "workload.ops" => "rate",
         "run_for" => "time-limit",
         "params.command" => "bin",
+        "workload.consistency_models" => {
+            let models = "read-uncommitted, read-committed, snapshot-isolation, repeatable-read, serializable";
+            return CliError::input(format!(
+                "--consistency-models: seedstorm checks only {models} and strict-serializable"
+            ));
+        }
         _ if field.starts_with("nodes") => "node-count",
         _ if field.starts_with("network") => "latency",
         _ if field.starts_with("faults") => "nemesis-interval",
@@ -196,7 +202,7 @@ impl Test {
     fn load(&self) -> Result<Value, CliError> {
         let (count, each) =
             self.concurrency.strip_suffix('n').map_or((&*self.concurrency, 1), |it| (it, self.node_count));
-        let clients = count.parse().ok().and_then(|count: u32| count.checked_mul(each));
+        let clients = count.parse().ok().and_then(|count: u32| count.checked_mul(each)).filter(|&clients| clients > 0);
         let clients = clients.ok_or_else(|| CliError::input("--concurrency: expected a number such as 10, or 2n"))?;
         let is_register = self.workload == "lin-kv";
         // There, each key has two clients for each node.
@@ -205,6 +211,8 @@ impl Test {
         Ok(json!({
             "name": self.workload,
             "clients": clients,
+            "stands": "beside",
+            "attempts": 1,
             "ops": (self.rate * self.time_limit).ceil() as u64,
             "timeout": if is_register { seconds(self.latency / 100.0).max(Span::secs(1)) } else { Span::secs(5) },
             "topology": self.topology,

@@ -12,7 +12,6 @@ fn a_wrong_line_is_told_with_its_node_and_the_rule() {
         ("send('nobody', type='echo_ok')", [r#""dest": "nobody""#, "dest is a node from n0 to n0"]),
         ("send(m['src'], src='me', type='echo_ok')", [r#""src": "me""#, "src is the node_id of init"]),
         ("reply(type='echo_done')", ["echo_done", r#"has the type "echo_ok", "echo""#]),
-        ("reply(echo=b['echo'], more=1)", [r#""more": 1"#, "and nothing else"]),
         ("send('seq-kv', type='get', msg_id=1)", [r#""type": "get""#, "read, write, cas"]),
         ("while True: sys.stdout.write('x' * 99999)", ["line xxx", "ends with a newline"]),
         ("while True: send('c1', type='hello')", ["hello", "never ends"]),
@@ -39,6 +38,30 @@ fn a_reply_to_no_request_is_ignored_and_named() {
 }
 
 #[test]
+fn a_reply_of_the_wrong_form_has_an_unknown_outcome_and_is_named() {
+    let handle = "reply(echo=b['echo'], more=1) if b['msg_id'] <= int(sys.argv[1]) else reply(echo=b['echo'])";
+    let Some(lab) = with_node(handle) else { return };
+    let words = [r#""more": 1"#, "and nothing else"];
+    assert_violates(&maelstrom(&lab, "-w echo 999"), "stats", &words);
+    let said = maelstrom(&lab, "-w echo 1");
+    assert!(said.code == 0 && said.unwrapped().contains("info-count 2"), "{}", said.out);
+    assert!(words.iter().all(|word| said.unwrapped().contains(word)), "{}", said.out);
+}
+
+#[test]
+fn only_a_log_that_never_ends_is_too_long() {
+    let Some(lab) = with_node("sys.stderr.write('x' * (4 << 20)); reply(echo=b['echo'])") else { return };
+    assert_eq!(maelstrom(&lab, "-w echo --node-count 1").code, 0);
+    let Some(lab) = with_node("while True: print('again' * 999, file=sys.stderr)") else { return };
+    let said = maelstrom(&lab, "-w echo --node-count 1");
+    assert!(
+        said.code == 2 && ["on n0, ", "let it log less", "again"].iter().all(|it| said.err.contains(it)),
+        "{}",
+        said.err
+    );
+}
+
+#[test]
 fn a_node_that_does_not_answer_init_is_told_why() {
     let Some(lab) = with_node("pass") else { return };
     for (script, line) in [("cat >/dev/null", "line nothing"), ("printf '{}'; cat >/dev/null", "without a newline: {}")]
@@ -58,7 +81,7 @@ fn a_wrong_option_is_refused_at_once() {
         ("--bin plain.py", "chmod +x"),
         ("--bin bare.py", "a script begins with"),
         ("-w broadcat", "--workload: "),
-        ("--node-count 0", "--node-count: "),
+        ("--node-count 0", "--node-count"),
         ("--node-count 201", "--node-count: there may be from 1 to 200 nodes"),
         ("--concurrency many", "--concurrency: "),
         ("--concurrency 0", "--concurrency: "),

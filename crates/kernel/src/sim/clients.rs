@@ -70,6 +70,25 @@ struct Client<P: Process> {
     next_final: Option<P::Op>,
 }
 
+impl<P: Process> Client<P> {
+    fn new(number: u32, quota: u64, plan: &FaultPlan) -> Self {
+        Self {
+            colocated_node: plan.clients.get(number as usize).copied().flatten(),
+            process: number.into(),
+            n: 0,
+            quota,
+            due: plan.start(),
+            script: VecDeque::new(),
+            timer_id: 0,
+            stage: Stage::Idle,
+            likely_leader: None,
+            required_answers: 0,
+            finals: 0,
+            next_final: None,
+        }
+    }
+}
+
 enum Stage<P: Process> {
     Idle,
     Waiting(Attempt<P>),
@@ -115,22 +134,8 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
             let n = u64::from(policy.clients.max(1));
             policy.ops / n + u64::from(u64::from(client) < policy.ops % n)
         };
-        let mut list: Vec<Client<P>> = (0..policy.clients)
-            .map(|client| Client {
-                colocated_node: plan.clients.get(client as usize).copied().flatten(),
-                process: client.into(),
-                n: 0,
-                quota: share(client),
-                due: plan.start(),
-                script: VecDeque::new(),
-                timer_id: 0,
-                stage: Stage::Idle,
-                likely_leader: None,
-                required_answers: 0,
-                finals: 0,
-                next_final: None,
-            })
-            .collect();
+        let mut list: Vec<Client<P>> =
+            (0..policy.clients).map(|client| Client::new(client, share(client), plan)).collect();
         for (scripted, op) in script {
             if let Some(client) = list.get_mut(scripted.client.index()) {
                 client.quota = 0;

@@ -1,6 +1,6 @@
 //! How many operations have succeeded, how long they took, and how many messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -16,13 +16,51 @@ use crate::node::Node;
 use crate::rpc::{Ending, Op, Purpose, Reply, history_op};
 use crate::settings::Config;
 
-/// With fewer operations of a kind, it may be chance that none has succeeded.
-const ENOUGH: usize = 5;
+/// With fewer operations of a kind, it may be chance that none has succeeded: in general, and of those that compare.
+const ENOUGH: [usize; 2] = [5, 60];
 
-/// The operations that have reached their end, with their outcome.
-fn ended(history: &History<Op, Reply>) -> impl Iterator<Item = (&Operation<Op, Reply>, Time, Answer)> {
-    let asked = history.operations.iter().filter(|operation| operation.op.purpose != Purpose::Local);
+/// When the nodes had been set up. Maelstrom asks only from then on.
+#[derive(Default)]
+struct Start {
+    ready: BTreeSet<NodeId>,
+    at: Time,
+}
+
+impl Start {
+    fn note(&mut self, at: EventContext, fact: &Fact) {
+        if *fact == Fact::Ready && self.ready.insert(at.node) {
+            self.at = at.now;
+        }
+    }
+}
+
+/// The operations that have reached their end, with their outcome, except for timeouts that the start has caused.
+fn ended(history: &History<Op, Reply>, start: Time) -> impl Iterator<Item = (&Operation<Op, Reply>, Time, Answer)> {
+    let asked = history
+        .operations
+        .iter()
+        .filter(move |it| it.op.purpose != Purpose::Local && (it.invoked >= start || it.reply.is_some()));
     asked.filter_map(|operation| operation.returned.map(|(at, answer)| (operation, at, answer)))
+}
+
+/// Whether it is more than chance that none of these has succeeded. `written` has the first confirmed write of each key.
+fn never_succeeds(all: &[&Operation<Op, Reply>], written: &BTreeMap<String, Time>) -> bool {
+    let mut counts = [0; 2];
+    for Operation { op, invoked, reply, .. } in all {
+        let key = op.body().get("key").filter(|_| op.body()["type"] != "send").map(ToString::to_string);
+        match (reply.as_ref().map(|reply| &reply.ending), key) {
+            (Some(Ending::Ok), _) => return false,
+            (Some(Ending::Error(Some(20))), Some(key)) if written.get(&key).is_none_or(|at| at >= invoked) => {}
+            (Some(Ending::Error(Some(22))), Some(_)) => counts[1] += 1,
+            _ => counts[0] += 1,
+        }
+    }
+    counts[0] >= ENOUGH[0] || counts[1] >= ENOUGH[1]
+}
+
+fn with_complaint(evidence: Evidence, node: NodeId, complaint: &Complaint) -> Evidence {
+    let Complaint { kind, line, says } = complaint.clone();
+    evidence.node(node).text("because", kind.to_owned()).text("line", line).text("protocol says", says)
 }
 
 /// A quotient with up to six decimals, rounded down.
@@ -39,6 +77,7 @@ pub(crate) struct Stats {
     counts: [u64; 3],
     latencies: Vec<Span>,
     stray: Option<(NodeId, Complaint)>,
+    start: Start,
 }
 
 impl Stats {
@@ -50,10 +89,11 @@ impl Stats {
         let evidence = Evidence::new("no operation of one kind has succeeded")
             .text("kind", format!("{f}, asked {} times", all.len()));
         match (all.iter().find_map(|operation| operation.reply.as_ref()), &self.stray) {
-            (Some(reply), _) => evidence.node(reply.from).value("first reply", reply),
-            (None, Some((node, Complaint { line, says, .. }))) => {
-                evidence.node(*node).text("ignored", line.clone()).text("protocol says", says.clone())
+            (Some(Reply { from, ending: Ending::Malformed(complaint), .. }), _) => {
+                with_complaint(evidence, *from, complaint)
             }
+            (Some(reply), _) => evidence.node(reply.from).value("first reply", reply),
+            (None, Some((node, complaint))) => with_complaint(evidence, *node, complaint),
             (None, None) => evidence.value("never answered", &all[0].op),
         }
     }
@@ -68,6 +108,7 @@ impl Property<Node> for Stats {
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+        self.start.note(at, fact);
         if let (Fact::Stray(complaint), None) = (fact, &self.stray) {
             self.stray = Some((at.node, complaint.clone()));
         }
@@ -81,24 +122,21 @@ impl Property<Node> for Stats {
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
         let mut kinds: BTreeMap<&str, Vec<&Operation<Op, Reply>>> = BTreeMap::new();
-        for (operation, at, answer) in ended(history) {
+        let mut written = BTreeMap::new();
+        for (operation, at, answer) in ended(history, self.start.at) {
             let f = history_op(&operation.op, None).f;
             kinds.entry(f).or_default().push(operation);
+            if f == "write" && answer == Answer::Ok {
+                written.entry(operation.op.body()["key"].to_string()).or_insert(at);
+            }
             // A read has no effect in any case.
             self.counts[if answer == Answer::Info && f == "read" { Answer::Fail } else { answer } as usize] += 1;
             self.latencies.extend((answer == Answer::Ok).then(|| at.since(operation.invoked)));
         }
-        // These errors are the right answers to a `read` or a `cas`, as chance has it.
-        let succeeds =
-            |f: &str, operation: &Operation<Op, Reply>| match operation.reply.as_ref().map(|reply| &reply.ending) {
-                Some(Ending::Error(Some(20 | 22))) => {
-                    operation.op.body().get("key").is_some() && ["read", "cas"].contains(&f)
-                }
-                ending => ending == Some(&Ending::Ok),
-            };
-        let has_none = self.latencies.is_empty() && kinds.values().flatten().all(|operation| operation.reply.is_none());
-        let failing =
-            kinds.iter().find(|(f, all)| (all.len() >= ENOUGH || has_none) && !all.iter().any(|it| succeeds(f, it)));
+        let is_error =
+            |operation: &&Operation<Op, Reply>| matches!(operation.reply, Some(Reply { ending: Ending::Error(_), .. }));
+        let has_no_answer = self.latencies.is_empty() && !kinds.values().flatten().any(is_error);
+        let failing = kinds.iter().find(|(_, all)| has_no_answer || never_succeeds(all, &written));
         match failing {
             Some((f, all)) => (now, self.unanswered(f, all).into()),
             None if kinds.is_empty() => (now, Evaluation::Skip),
@@ -131,7 +169,10 @@ impl Property<Node> for Stats {
 }
 
 /// Enough operations succeed.
-pub(crate) struct Availability(f64);
+pub(crate) struct Availability {
+    least: f64,
+    start: Start,
+}
 
 impl Property<Node> for Availability {
     const NAME: &'static str = "availability";
@@ -142,17 +183,23 @@ impl Property<Node> for Availability {
     }
 
     fn new(config: &Config, _: &ClusterLayout) -> Self {
-        Self(config.load.availability.unwrap_or(0.0))
+        Self { least: config.load.availability.unwrap_or(0.0), start: Start::default() }
+    }
+
+    fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+        self.start.note(at, fact);
+        Evaluation::Skip
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        let (count, ok) = (ended(history).count(), ended(history).filter(|(.., answer)| *answer == Answer::Ok).count());
-        match ended(history).find(|(.., answer)| *answer != Answer::Ok) {
+        let ended = || ended(history, self.start.at);
+        let (count, ok) = (ended().count(), ended().filter(|(.., answer)| *answer == Answer::Ok).count());
+        match ended().find(|(.., answer)| *answer != Answer::Ok) {
             _ if count == 0 => (now, Evaluation::Skip),
-            Some((first, ..)) if (ok as f64 / count as f64) < self.0 => {
+            Some((first, ..)) if (ok as f64 / count as f64) < self.least => {
                 let reply = first.reply.as_ref().map_or("no reply".to_owned(), |reply| format!("{reply:?}"));
                 let evidence = Evidence::new("too few operations have succeeded")
-                    .text("ok", format!("{ok} of {count}, against a share of {}", self.0))
+                    .text("ok", format!("{ok} of {count}, against a share of {}", self.least))
                     .text("first other", format!("{} {:?}: {reply}", first.id, first.op));
                 (now, evidence.into())
             }

@@ -7,7 +7,7 @@ use seedstorm_history::recording::{Options, Question};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Evaluation, Evidence, Property, Report};
-use seedstorm_operations::{Judge, excerpt};
+use seedstorm_operations::{Judge, excerpt, unanswered_finals};
 
 use super::sets::Sets;
 use crate::node::Node;
@@ -18,6 +18,7 @@ use crate::settings::{Config, Consistency, Load, Name};
 pub(crate) struct Workload {
     load: Load,
     sets: Option<Sets>,
+    note: Option<String>,
 }
 
 /// The answered operations, each with its reply.
@@ -66,11 +67,12 @@ impl Property<Node> for Workload {
     const ABOUT: &'static str = "what clients saw is what their workload promises";
 
     fn new(config: &Config, _: &ClusterLayout) -> Self {
-        Self { load: config.load.clone(), sets: None }
+        Self { load: config.load.clone(), sets: None, note: None }
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
         let is_final = |op: &Op| op.purpose == Purpose::Final;
+        self.note = unanswered_finals(history, is_final);
         let model = match self.load.name {
             Name::Echo => return echoes(now, history),
             Name::Broadcast | Name::GSet => return self.sets.insert(Sets::of(history)).verdict(now, history),
@@ -98,5 +100,6 @@ impl Property<Node> for Workload {
 
     fn report(&self, report: &mut Report) {
         self.sets.iter().for_each(|sets| sets.report(report));
+        report.notes.extend(self.note.clone());
     }
 }

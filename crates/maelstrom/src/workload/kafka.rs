@@ -71,7 +71,7 @@ impl Consumers {
                 let before = self.next.remove(&client).unwrap_or_default();
                 let start = |key: &str| before.get(key).copied().or_else(|| body.get("offsets")?[key].as_i64());
                 let keys = request["keys"].as_array().into_iter().flatten().filter_map(Value::as_str);
-                self.next.insert(client, keys.map(|key| (key.to_owned(), start(key).unwrap_or(0))).collect());
+                self.next.insert(client, keys.map(|key| (key.to_owned(), start(key).unwrap_or(0).max(0))).collect());
             }
             _ => {}
         }

@@ -113,8 +113,14 @@ impl<W: World> Machine<W> {
         Ok(Talk { process: self.add_program((real, &program), [input[0], output, errors]), input, output })
     }
 
-    /// Adds to what the program can read, however much is there already.
+    /// Lets the ids of further processes and threads follow this one.
+    pub fn number_from(&mut self, id: u32) {
+        self.next_id = id;
+    }
+
+    /// Adds to what the program can read, however much is there already. The limit of what is printed counts anew.
     pub fn tell(&mut self, talk: Talk, bytes: &[u8]) {
+        self.printed = 0;
         if let Some(pipe) = self.end(talk.input[0]) {
             pipe.push(bytes, Parcel::default());
             self.changed(talk.input[0]);
