@@ -12,6 +12,10 @@ const SLACK: u64 = 50_000;
 const NAP: u64 = 100_000;
 /// Each further nap of such a thread takes longer by the first, up to the second: as on a machine that has other work.
 const OVERSLEPT: [u64; 2] = [50_000, 2_000_000];
+/// The same in a program that is talked to. While Go waits for its input, its monitor naps for 10 ms after each line.
+const OVERSLEPT_IN_TALK: [u64; 2] = [500_000, 10_000_000];
+/// The shortest nap of that monitor. Threads that look for work take shorter ones.
+const MONITOR: u64 = 20_000;
 
 impl<W: World> Machine<W> {
     /// What the wall clock shows.
@@ -40,9 +44,10 @@ impl<W: World> Machine<W> {
     }
 
     fn sleep(&mut self, thread: usize, time: u64) -> Answer {
+        let [more, most] = if time >= MONITOR && self.is_talking(thread) { OVERSLEPT_IN_TALK } else { OVERSLEPT };
         let (it, mut overslept) = (&mut self.threads[thread], 0);
         if (1..=NAP).contains(&time) && it.deadline.is_none() {
-            overslept = (it.naps * OVERSLEPT[0]).min(OVERSLEPT[1]);
+            overslept = (it.naps * more).min(most);
             it.naps += 1;
         }
         if self.has_expired(thread, Some(time + overslept)) { DONE } else { Answer::Block(Wait::Time) }

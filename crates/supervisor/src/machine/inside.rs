@@ -70,7 +70,7 @@ impl<W: World> Machine<W> {
     }
 
     /// Whether the standard output of a thread is that of a [`Talk`](crate::Talk).
-    fn is_talking(&self, index: usize) -> bool {
+    pub(crate) fn is_talking(&self, index: usize) -> bool {
         self.object(index, 1).is_some_and(|it| matches!(self.objects[it].kind, Kind::Said(_)))
     }
 
