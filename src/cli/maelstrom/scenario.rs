@@ -14,6 +14,11 @@ use seedstorm_kernel::scenario::{FORMAT, ScenarioError};
 /// What it takes to pass a message from one process to another, at least and at most.
 const OVERHEAD: [Span; 2] = [Span::us(50), Span::us(250)];
 
+/// The history has all requests, in memory.
+const MOST_REQUESTS: f64 = 1e6;
+/// Nodes with timers work for as long as a run lasts.
+const MOST_SECONDS: f64 = 86_400.0;
+
 #[derive(Debug, clap::Args)]
 pub(super) struct Test {
     /// The program of a node: a binary, or a script that begins with #!
@@ -103,7 +108,10 @@ fn number(text: &str) -> Result<f64, &'static str> {
 }
 
 fn positive(text: &str) -> Result<f64, &'static str> {
-    number(text).ok().filter(|number| *number >= 0.001).ok_or("expected a number of seconds, at least 0.001")
+    number(text)
+        .ok()
+        .filter(|number| (0.001..=MOST_SECONDS).contains(number))
+        .ok_or("expected seconds, from 0.001 to a day")
 }
 
 fn share(text: &str) -> Result<f64, &'static str> {
@@ -204,6 +212,11 @@ impl Test {
             self.concurrency.strip_suffix('n').map_or((&*self.concurrency, 1), |it| (it, self.node_count));
         let clients = count.parse().ok().and_then(|count: u32| count.checked_mul(each)).filter(|&clients| clients > 0);
         let clients = clients.ok_or_else(|| CliError::input("--concurrency: expected a number such as 10, or 2n"))?;
+        if self.rate * self.time_limit > MOST_REQUESTS {
+            return Err(CliError::input(format!(
+                "--rate: a run may have {MOST_REQUESTS} requests; lower it, or --time-limit"
+            )));
+        }
         let is_register = self.workload == "lin-kv";
         // There, each key has two clients for each node.
         let groups =

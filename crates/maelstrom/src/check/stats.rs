@@ -43,7 +43,7 @@ fn ended(history: &History<Op, Reply>, start: Time) -> impl Iterator<Item = (&Op
     asked.filter_map(|operation| operation.returned.map(|(at, answer)| (operation, at, answer)))
 }
 
-/// Whether it is more than chance that none of these has succeeded. `written` has the first confirmed write of each key.
+/// Whether it is more than chance that none of these has succeeded. `written` has each key's first confirmed write.
 fn never_succeeds(all: &[&Operation<Op, Reply>], written: &BTreeMap<String, Time>) -> bool {
     let mut counts = [0; 2];
     for Operation { op, invoked, reply, .. } in all {
