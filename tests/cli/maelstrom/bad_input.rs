@@ -9,7 +9,7 @@ fn a_wrong_line_is_told_with_its_node_and_the_rule() {
         ("print('{\"src\": 1', flush=True)", [r#"line {"src": 1"#, "a line that is no JSON"]),
         ("print(json.dumps(b), flush=True)", ["Please echo", "without src, dest or body"]),
         ("print(flush=True)", ["line (empty)", "for messages only"]),
-        ("send('nobody', type='echo_ok')", [r#""dest": "nobody""#, "dest is a node from n0 to n0"]),
+        ("send('unknown', type='echo_ok')", [r#""dest": "unknown""#, "dest is a node from n0 to n0"]),
         ("send(m['src'], src='me', type='echo_ok')", [r#""src": "me""#, "src is the node_id of init"]),
         ("reply(type='echo_done')", ["echo_done", r#"has the type "echo_ok", "echo""#]),
         ("send('seq-kv', type='get', msg_id=1)", [r#""type": "get""#, "read, write, cas"]),
