@@ -14,6 +14,7 @@ mod corpus;
 mod digests;
 mod error;
 mod exit;
+mod explore;
 mod failure_files;
 mod first_steps;
 mod gate;
@@ -69,6 +70,7 @@ enum Command {
     Run(run::Args),
     Replay(replay::Args),
     Gate(gate::Args),
+    Explore(explore::Args),
     Sweep(sweep::Args),
     Merge(merge::Args),
     Bugs(bugs::Args),
@@ -177,6 +179,7 @@ impl Command {
             Self::Maelstrom(args) => args.options.output.console(),
             Self::Replay(args) => args.output.console(),
             Self::Gate(args) => Console::new(args.outputs.json),
+            Self::Explore(args) => Console::new(args.json),
             Self::Sweep(args) => Console::new(args.json),
             Self::Merge(args) => Console::new(args.outputs.json),
             Self::Bugs(args) => Console::new(args.json),
@@ -203,6 +206,7 @@ impl Command {
             Self::Run(args) => run::execute(args, runners, console),
             Self::Replay(args) => replay::execute(args, runners, console),
             Self::Gate(args) => gate::execute(args, runners, console),
+            Self::Explore(args) => explore::execute(args, runners, console),
             Self::Sweep(args) => sweep::execute(args, runners, console),
             Self::Merge(args) => merge::execute(args, runners, console),
             Self::Bugs(args) => bugs::execute(args, runners, console),

@@ -30,6 +30,8 @@ pub use campaign::check;
 #[doc(inline)]
 pub use seedstorm_base::{distribution, ids, json, rng, time};
 #[doc(inline)]
+pub use seedstorm_explore as explore;
+#[doc(inline)]
 pub use seedstorm_history as history;
 #[doc(inline)]
 pub use seedstorm_kernel::{scenario, sim};

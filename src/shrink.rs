@@ -187,6 +187,7 @@ fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.drop_points(tries.min(6));
     search.drop_faults(tries);
     search.until(56);
+    search.drop_waits();
     search.simplify_environment(tries);
     search.drop_operations(tries.div_ceil(2));
     search.drop_nodes(tries);

@@ -1,4 +1,5 @@
 //! Runs one scenario under many seeds in a test: `seedstorm::check::<MyProtocol>("scenarios/x.json").seeds(200)`.
+//! For a small model, `.all()` takes the place of `.seeds(200)`.
 
 use std::num::NonZeroUsize;
 use std::path::Path;

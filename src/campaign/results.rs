@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::corpus::CorpusCase;
 use super::coverage::{Coverage, CoverageGap, TooFewRuns};
 use super::determinism::DeterminismCheck;
+use super::explored::Explored;
 use super::finding::Finding;
 use super::frequencies::Frequencies;
 use super::pairs::MissingPair;
@@ -87,6 +88,9 @@ pub struct ScenarioResults {
     /// The facts that it declares by patterns. One that no run has reported is noted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub patterns: Vec<String>,
+    /// For a small model, which runs no seeds: what exploring it has shown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explored: Option<Explored>,
 }
 
 impl ScenarioResults {
@@ -97,7 +101,8 @@ impl ScenarioResults {
         let differed = (!self.recheck.differed.is_empty()).then_some(CampaignVerdict::Differed);
         let vacuous = (!self.missing.is_empty()).then_some(CampaignVerdict::Vacuous);
         let findings = self.tally.findings.iter().map(of_finding);
-        findings.chain(differed).chain(vacuous).min().unwrap_or(CampaignVerdict::Holds)
+        let explored = self.explored.as_ref().map(Explored::verdict);
+        findings.chain(differed).chain(vacuous).chain(explored).min().unwrap_or(CampaignVerdict::Holds)
     }
 
     /// Fills [`missing`](Self::missing) and [`too_few`](Self::too_few), given what is usual for the scenario.
@@ -249,6 +254,9 @@ impl Results {
                 self.scenarios.push(scenario);
                 continue;
             };
+            if known.explored.is_some() {
+                return Err(format!("the model {} was already merged", scenario.file));
+            }
             let overlap = |a: &[u64; 2], b: &[u64; 2]| a[0] < b[1] && b[0] < a[1];
             if let Some(twice) =
                 scenario.seeds.iter().find(|seeds| known.seeds.iter().any(|other| overlap(seeds, other)))

@@ -10,10 +10,11 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+
 use std::{env, io, thread};
 
 use super::error::CliError;
+use super::explore::ModelRun;
 use super::failure_files::FailureArgs;
 use super::gate::RECHECK_EVERY;
 use super::progress::Progress;
@@ -21,8 +22,9 @@ use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores};
 use super::shell::quote;
 use super::{interrupt, run_command};
 use crate::campaign::{
-    CampaignOptions, CampaignVerdict, Check, DeterminismCheck, Job, RecheckSample, ScenarioResults, Tally,
+    CampaignOptions, CampaignVerdict, Check, DeterminismCheck, Explored, Job, RecheckSample, ScenarioResults, Tally,
 };
+use crate::explore;
 use crate::report::TextFormat;
 use crate::report::campaign::text::{scenario_details, scenario_summary};
 use crate::report::terminal::visible;
@@ -55,11 +57,33 @@ impl Check {
     /// If `gate` would fail. The message is its report, with a command that replays the failure.
     #[track_caller]
     pub fn seeds(&self, count: u64) -> Tally {
+        let seeds = self.first()..self.first().saturating_add(count);
+        self.expect_to_pass(|failures| Ok(run(self.job(), seeds, failures))).tally
+    }
+
+    /// Explores all runs of a small model as `explore` does, and expects that every property holds in all of its states.
+    /// If the scenario expects a violation, some run must show it. Files are saved as by [`seeds`](Self::seeds).
+    ///
+    /// # Panics
+    /// If a property is violated, if a limit is reached before all states are seen, or if too little happens. The message
+    /// is the report, with the steps to the violation.
+    #[track_caller]
+    pub fn all(&self) -> Explored {
+        let explore = |failures: &FailureArgs| {
+            let model = ModelRun { options: explore::Options::default(), bug: None, failures };
+            model.run(self.job(), &Progress::in_lines(), &|note| println!("note: {}", visible(note)))
+        };
+        self.expect_to_pass(explore).explored.expect("a model is explored")
+    }
+
+    #[track_caller]
+    fn expect_to_pass(&self, run: impl FnOnce(&FailureArgs) -> Result<Ended, CliError>) -> ScenarioResults {
         IS_TEST.store(true, Ordering::Relaxed);
         if let Ok(command) = env::var(VARIABLE) {
             run_instead(&command, self.job());
         }
-        let results = match run(self.job(), self.first()..self.first().saturating_add(count), self.shrink_time()) {
+        let failures = FailureArgs::all_in(folder(), self.shrink_time());
+        let results = match failures.check().and_then(|()| run(&failures)).and_then(results_of) {
             Ok(results) => results,
             Err(error) => panic!("{}", error.message),
         };
@@ -69,14 +93,12 @@ impl Check {
             panic!("the check of {} fails:\n{report}", results.file);
         }
         println!("{report}");
-        results.tally
+        results
     }
 }
 
 /// Runs these seeds as `gate` does by default.
-fn run(job: &Job<'_>, seeds: Range<u64>, shrink: Duration) -> Result<ScenarioResults, CliError> {
-    let failures = FailureArgs::all_in(folder(), shrink);
-    failures.check()?;
+fn run(job: &Job<'_>, seeds: Range<u64>, failures: &FailureArgs) -> Ended {
     let seeds = seeds.start..seeds.end.min(seeds.start.saturating_add(job.max_seeds().unwrap_or(u64::MAX)));
     let campaign = ScenarioCampaign {
         options: CampaignOptions {
@@ -91,9 +113,12 @@ fn run(job: &Job<'_>, seeds: Range<u64>, shrink: Duration) -> Result<ScenarioRes
         bug: None,
         is_shard: false,
         saves_frequencies: false,
-        failures: &failures,
+        failures,
     };
-    let Ended { results, errors, interrupted } = campaign.run(job, &Progress::in_lines(), print_findings);
+    campaign.run(job, &Progress::in_lines(), print_findings)
+}
+
+fn results_of(Ended { results, errors, interrupted }: Ended) -> Result<ScenarioResults, CliError> {
     if interrupted {
         return Err(CliError::input(format!("{} was interrupted", results.file)));
     }

@@ -47,6 +47,10 @@ impl FailureArgs {
         Self { out: folder, no_shrink: shrink.is_zero(), no_reports: false, shrink_time: Some(shrink) }
     }
 
+    pub(super) fn shrink_time(&self) -> Option<Duration> {
+        self.shrink_time
+    }
+
     pub(super) fn folder(&self) -> &Path {
         &self.out
     }
@@ -100,7 +104,7 @@ impl FailureArgs {
         Ok((!result.interrupted).then(|| (reproducer(), result.outcome.clone())))
     }
 
-    fn save_finding(
+    pub(super) fn save_finding(
         &self,
         job: &Job<'_>,
         stem: &str,
@@ -128,7 +132,7 @@ impl FailureArgs {
 }
 
 /// The name of the scenario's file without its extension. Scenarios in different directories may share it.
-fn scenario_name(file: &str) -> String {
+pub(super) fn scenario_name(file: &str) -> String {
     let stem = Path::new(file).file_stem().map(|stem| stem.to_string_lossy().into_owned());
     stem.unwrap_or_else(|| "scenario".to_owned())
 }

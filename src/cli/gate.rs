@@ -13,6 +13,7 @@ use super::console::Console;
 use super::corpus;
 use super::error::CliError;
 use super::exit::Exit;
+use super::explore::ModelRun;
 use super::failure_files::FailureArgs;
 use super::interrupt;
 use super::progress::Progress;
@@ -22,7 +23,8 @@ use super::shard;
 use crate::campaign::{
     CampaignOptions, CampaignVerdict, Frequencies, Job, RecheckSample, Results, ScenarioResults, Shard, UnusableFile,
 };
-use crate::report::campaign::text;
+use crate::explore;
+use crate::report::campaign::{explored, text};
 use crate::report::terminal::{count, plural};
 use crate::runner::Runner;
 use crate::shipped;
@@ -37,7 +39,8 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 ///
 /// Fails if a property is violated, if a run panics, or if two runs of one seed differ. Also fails if a pass is
 /// vacuous: a configured fault never took effect, a property was never evaluated, or a required event never happened.
-/// The result does not depend on the number of cores.
+/// The result does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its runs are
+/// explored, by the first shard.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Scenario files, directories that contain them, or built-in scenarios such as raft (see `list scenarios`)
@@ -229,6 +232,9 @@ impl Args {
 
     /// The seeds of this scenario that this shard runs.
     fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        if job.is_model() {
+            return 0..0;
+        }
         let all = self.all_seeds_of(job);
         self.shard.map_or(all.clone(), |shard| shard.part_of(all))
     }
@@ -279,6 +285,12 @@ impl Args {
                 document.inject_bug(bug);
             }
             let job = Job::new(runners, document)?;
+            if job.is_model() {
+                job.model()?;
+                if self.shard.is_some_and(|shard| shard.number > 1) {
+                    return skipped("the first shard explores it");
+                }
+            }
             match job.missing() {
                 None => Ok(Loaded::Job(Box::new(job))),
                 Some(why) if is_named => Err(job.document.add_place(ScenarioError::new("params", why))),
@@ -315,7 +327,7 @@ impl Campaign<'_> {
             if self.interrupted {
                 break;
             }
-            let results = self.run_scenario(job, jobs.len() - n, &progress);
+            let Some(results) = self.run_scenario(job, jobs.len() - n, &progress, console) else { continue };
             let seeds = self.args.seeds_of(job);
             progress.with_bar_hidden(|| {
                 self.print_progress(&results, &seeds, jobs.len() == 1, console);
@@ -326,17 +338,25 @@ impl Campaign<'_> {
         progress.finish();
     }
 
-    fn run_scenario(&mut self, job: &Job<'_>, left: usize, progress: &Progress) -> ScenarioResults {
+    fn run_scenario(
+        &mut self,
+        job: &Job<'_>,
+        left: usize,
+        progress: &Progress,
+        console: &Console,
+    ) -> Option<ScenarioResults> {
         let args = self.args;
         // The remaining scenarios share the remaining time equally.
-        let time = args.time.map(|time| time.saturating_sub(self.started.elapsed()));
+        let time =
+            args.time.map(|time| time.saturating_sub(self.started.elapsed()) / u32::try_from(left).unwrap_or(u32::MAX));
+        let jobs = args.jobs.unwrap_or_else(all_cores);
         let campaign = ScenarioCampaign {
             options: CampaignOptions {
                 seeds: args.seeds_of(job),
-                jobs: args.jobs.unwrap_or_else(all_cores),
+                jobs,
                 fail_fast: args.fail_fast,
                 max_failures: args.max_failures,
-                deadline: time.map(|time| Instant::now() + time / u32::try_from(left).unwrap_or(u32::MAX)),
+                deadline: time.map(|time| Instant::now() + time),
                 sample: RecheckSample { one_in: args.recheck_every, first: args.from },
             },
             asked: args.requested_seeds(job),
@@ -345,16 +365,28 @@ impl Campaign<'_> {
             saves_frequencies: args.save_frequencies,
             failures: &args.failure_args,
         };
-        let Ended { results, errors, interrupted } = campaign.run(job, progress, |_| ());
+        let ended = if job.is_model() {
+            let options = explore::Options { jobs, time, ..explore::Options::default() };
+            let note = |note: &str| {
+                progress.with_bar_hidden(|| console.print_note(&format!("{}: {note}", scenario_path(job))));
+            };
+            ModelRun { options, bug: campaign.bug, failures: campaign.failures }.run(job, progress, &note)
+        } else {
+            Ok(campaign.run(job, progress, |_| ()))
+        };
         // Its results are kept, and the other scenarios still run.
         let unusable = |CliError { message: error, .. }| UnusableFile { file: scenario_path(job), error };
+        let Ended { results, errors, interrupted } = ended.map_err(|error| self.unusable.push(unusable(error))).ok()?;
         self.unusable.extend(errors.into_iter().map(unusable));
         self.interrupted |= interrupted;
-        results
+        Some(results)
     }
 
     /// Says what became of the frequencies that are usual for a scenario.
     fn print_baseline(&self, job: &Job<'_>, results: &ScenarioResults, console: &Console) {
+        if results.explored.is_some() {
+            return;
+        }
         if self.args.save_frequencies {
             let recorded = if results.verdict() == CampaignVerdict::Holds { "recorded" } else { "not recorded" };
             console.print_note(&format!("{}: its frequencies were {recorded}", results.file));
@@ -370,6 +402,8 @@ impl Campaign<'_> {
             console.print(&text::scenario_details(results, console.format()));
         } else if results.verdict() != CampaignVerdict::Holds {
             console.print(&text::scenario_summary(results, console.format()));
+        } else if let Some(model) = &results.explored {
+            console.print_note(&format!("{}: {}", results.file, explored::verdict(results, model)));
         } else {
             let runs = plural(results.tally.runs, "seed");
             console.print_note(&format!("{}: {runs}, {} failed", results.file, count(results.tally.failures())));

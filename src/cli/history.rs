@@ -180,7 +180,7 @@ fn read_table(path: &Path) -> Result<Table, CliError> {
 }
 
 /// A number of bytes with its unit.
-fn parse_size(text: &str) -> Result<usize, String> {
+pub(super) fn parse_size(text: &str) -> Result<usize, String> {
     let unit = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(unit);
     let bytes = match unit {

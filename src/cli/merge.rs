@@ -54,7 +54,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         }
     }
     let mut results = all.ok_or_else(|| CliError::input("there is nothing to merge"))?;
-    for scenario in &mut results.scenarios {
+    for scenario in results.scenarios.iter_mut().filter(|scenario| scenario.explored.is_none()) {
         // The name comes from a file, and may be that of a device without an end.
         if Path::new(&scenario.file).metadata().is_ok_and(|about| !about.is_file()) {
             return Err(CliError::input(format!("{}: this is not a regular file", scenario.file)));

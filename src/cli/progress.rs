@@ -24,6 +24,13 @@ pub(super) struct Progress {
 const BAR_TEMPLATE: &str = "{bar:30} {human_pos} of {human_len} runs, {rate}, {eta} left{msg}";
 const SPINNER_TEMPLATE: &str = "{spinner} {human_pos} runs, {rate}, {elapsed}{msg}";
 
+fn style(template: &str) -> ProgressStyle {
+    let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
+    style.with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
+        let _ = write!(out, "{:.0}/s", state.per_sec());
+    })
+}
+
 impl Progress {
     /// Creates a bar over this number of runs, or a spinner if the number is unknown.
     pub(super) fn over(runs: Option<u64>) -> Self {
@@ -32,11 +39,7 @@ impl Progress {
             Some(runs) => ProgressBar::new(runs),
             None => ProgressBar::new_spinner(),
         };
-        let style = ProgressStyle::with_template(if runs.is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE });
-        let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
-        bar.set_style(style.with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
-            let _ = write!(out, "{:.0}/s", state.per_sec());
-        }));
+        bar.set_style(style(if runs.is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE }));
         bar.enable_steady_tick(Duration::from_millis(100));
         Self { bar, failed: AtomicU64::new(0), last_line: None }
     }
@@ -49,6 +52,18 @@ impl Progress {
     /// Counts runs that are no longer needed as done.
     pub(super) fn skip(&self, runs: u64) {
         self.bar.inc(runs);
+    }
+
+    /// Whether there is a terminal that shows it.
+    pub(super) fn is_visible(&self) -> bool {
+        !self.bar.is_hidden()
+    }
+
+    /// Shows a text in place of the runs, or with `None` the runs again.
+    pub(super) fn show_text(&self, text: Option<String>) {
+        let of_runs = if self.bar.length().is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE };
+        self.bar.set_style(style(if text.is_some() { "{spinner} {wide_msg}" } else { of_runs }));
+        self.bar.set_message(text.unwrap_or_default());
     }
 
     /// Hides the bar while `print` runs.

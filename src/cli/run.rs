@@ -121,7 +121,7 @@ fn prepare<'e>(
     Ok(Prepared { runner, scenario, plan, open: drawn_settings(document.value()), source, seed, command })
 }
 
-fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> Result<(), CliError> {
+pub(super) fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> Result<(), CliError> {
     let params = document.value().get("params").and_then(serde_json::Value::as_object);
     let known = runner.bugs().iter().map(|bug| bug.name).chain(params.into_iter().flat_map(own_bugs));
     let known: Vec<&str> = known.collect();

@@ -66,6 +66,7 @@ impl ScenarioCampaign<'_> {
             blind_spot: job.runner.blind_spot().map(str::to_owned),
             slowdowns: job.runner.take_slowdowns(),
             patterns: job.patterns(),
+            explored: None,
         };
         // What is missing in one shard may be present in another.
         if !self.is_shard && !interrupted {

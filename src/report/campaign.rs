@@ -1,6 +1,7 @@
 //! Reports of campaigns: findings and coverage for a terminal, GitHub and JUnit; the kill matrix; shrunk scenarios.
 
 mod caveats;
+pub mod explored;
 pub mod github;
 #[cfg(feature = "junit")]
 pub mod junit;

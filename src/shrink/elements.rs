@@ -152,6 +152,7 @@ pub(super) fn keep_clients(scenario: &mut Scenario, count: u32) {
     scenario.faults.omit.retain(|op| op.client.0 < count);
     let is_there = |end: LinkEnd| !matches!(end, LinkEnd::Client { client } if client.0 >= count);
     scenario.faults.messages.retain(|fixed| is_there(fixed.from) && is_there(fixed.to));
+    scenario.faults.waits.retain(|fixed| is_there(fixed.who));
     if !policy.script.is_empty() {
         let script: Vec<_> = policy.script.into_iter().filter(|scripted| scripted.client.0 < count).collect();
         set_workload(scenario, "script", script);
@@ -184,6 +185,7 @@ fn without_client(scenario: &mut Scenario, gone: ClientId) {
         LinkEnd::Node(_) => true,
     };
     scenario.faults.messages.retain_mut(|fixed| end(&mut fixed.from) && end(&mut fixed.to));
+    scenario.faults.waits.retain_mut(|fixed| end(&mut fixed.who));
     set_workload(scenario, "clients", policy.clients);
     if !policy.script.is_empty() {
         set_workload(scenario, "script", &policy.script);
@@ -225,6 +227,10 @@ fn without_node(scenario: &Scenario, gone: NodeId, groups: &[&str]) -> Option<Sc
     faults.messages.retain_mut(|fixed| {
         let ends = end(fixed.from).zip(end(fixed.to));
         ends.map(|ends| (fixed.from, fixed.to) = ends).is_some()
+    });
+    faults.waits.retain_mut(|fixed| {
+        fixed.then_asks = fixed.then_asks.filter(|&to| to != gone).map(moved);
+        end(fixed.who).map(|who| fixed.who = who).is_some()
     });
     faults.draws.retain(|fixed| fixed.node != gone);
     faults.draws.iter_mut().for_each(|fixed| fixed.node = moved(fixed.node));

@@ -85,6 +85,16 @@ impl Search<'_> {
         self.cut_tail();
     }
 
+    /// Lets timers and syncs take their usual time again, as far as possible.
+    pub(super) fn drop_waits(&mut self) {
+        let mut waits = self.best.scenario.faults.waits.clone();
+        self.reduce(&mut waits, |search, rest| {
+            let mut candidate = search.best.scenario.clone();
+            candidate.faults.waits = rest.to_vec();
+            search.attempt(&candidate, 1).is_reproduced()
+        });
+    }
+
     /// Switches fault points off, one by one.
     pub(super) fn drop_points(&mut self, tries: u32) {
         for point in self.best.points.clone() {

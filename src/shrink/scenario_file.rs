@@ -22,6 +22,7 @@ pub(super) fn with_explicit_plan(reproducer: &Reproducer) -> Scenario {
         timeline: plan.timeline.clone(),
         messages: plan.messages.clone(),
         draws: plan.draws.clone(),
+        waits: plan.waits.clone(),
         omit: plan.omit.clone(),
         points: plan.points.clone(),
         noise: plan.noise,

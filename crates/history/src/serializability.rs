@@ -62,7 +62,7 @@ pub struct Transaction<K, V> {
 }
 
 /// The version order of an object.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct VersionOrder<V> {
     /// Versions in their order; those of one transaction are in the order in which it wrote them. Versions of aborted
     /// transactions are ignored.

@@ -10,6 +10,8 @@ mod lockstep;
 mod node_params;
 mod observe;
 pub mod remote;
+#[doc(hidden)]
+pub mod stepwise;
 mod typed;
 
 use std::marker::PhantomData;
@@ -194,6 +196,16 @@ pub trait Runner: Sync {
     /// `installed` of the protocol.
     fn installed(&self, _scenario: &Scenario) -> Option<String> {
         None
+    }
+
+    /// The code of the protocol under a concrete scenario, for exploring all of its runs.
+    ///
+    /// # Errors
+    /// The protocol cannot be explored, or a setting is invalid.
+    #[doc(hidden)]
+    fn stepwise(&self, _scenario: &Scenario) -> Result<Box<dyn stepwise::Stepwise>, ScenarioError> {
+        let message = format!("{} cannot be explored: the states of its nodes cannot be copied", self.name());
+        Err(ScenarioError::new("protocol", message))
     }
 
     /// All settings of the protocol under a scenario, including those that have their default.
@@ -387,6 +399,26 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
 
     fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
         ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.own_facts()).unwrap_or_default()
+    }
+
+    fn stepwise(&self, scenario: &Scenario) -> Result<Box<dyn stepwise::Stepwise>, ScenarioError> {
+        // The rest is compiled only for protocols that need it.
+        if const { P::EXPLORABLE.0.is_some() }
+            && let Some(copier) = P::EXPLORABLE.0
+        {
+            return Ok(Box::new(stepwise::Typed::new(
+                ProtocolSetup::<P>::of(self.info(), scenario)?,
+                copier,
+                scenario,
+            )?));
+        }
+        let message = format!(
+            "{} cannot be explored; for that, its node and its properties derive `Clone` and `Hash`, and its \
+             `Protocol` has \
+             `const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::YES;`",
+            self.name()
+        );
+        Err(ScenarioError::new("protocol", message))
     }
 
     fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {

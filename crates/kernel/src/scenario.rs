@@ -8,6 +8,7 @@ mod boot;
 mod document;
 mod error;
 mod explain;
+mod explore;
 mod nodes;
 mod open_settings;
 mod pairwise;
@@ -28,6 +29,7 @@ use serde_json::{Map, Value};
 pub use boot::Boot;
 pub use document::{Document, ProtocolCheck, unreadable_error};
 pub use error::ScenarioError;
+pub use explore::{Explore, TimerBudget, Timing};
 pub use nodes::{GroupSize, Nodes};
 pub use open_settings::open_settings;
 pub use reproducer::{LoadedReproducer, Reproducer};
@@ -140,6 +142,9 @@ pub struct Scenario {
     /// and neither writes, reports a fact or makes progress. Default: 1,000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_repeats: Option<u64>,
+    /// Makes the scenario a small model, of which `explore` and `gate` go through all runs: what may happen in one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explore: Option<Explore>,
 }
 
 fn usual_length() -> Span {

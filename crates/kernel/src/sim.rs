@@ -48,6 +48,7 @@ mod timers;
 mod trace;
 mod transit;
 mod turns;
+mod waits;
 
 use std::collections::BTreeSet;
 use std::hint::black_box;
@@ -81,8 +82,10 @@ use seedstorm_model::process::{ClusterLayout, FaultPoints, Outbox, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, PropertyResults, Violation, WorldEvent};
 use seedstorm_model::workload::{ClientPolicy, Workload};
 pub use standstill::DIAGNOSIS;
+pub(crate) use trace::message_kind;
 use trace::{EventLog, Kinds};
 pub use trace::{Record, RecordKind, Tracer, Verbatim, kind_of};
+use waits::Waits;
 
 /// Everything that a run is created from, except its types.
 #[derive(Debug)]
@@ -137,6 +140,7 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     outbox: Outbox<P>,
     ordinals: Ordinals,
     instant_draws: InstantDraws,
+    waits: Waits,
     exchange: Exchange,
     max_repeats: u64,
     log: EventLog,
@@ -209,6 +213,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             outbox: Outbox::default(),
             ordinals: Ordinals::default(),
             instant_draws: InstantDraws::default(),
+            waits: Waits::new(&plan.waits),
             exchange: Exchange::default(),
             max_repeats: repetition::MAX_REPEATS,
             log: EventLog::default(),

@@ -21,7 +21,7 @@ use serde_json::{Map, Value};
 use crate::process::Damage;
 pub use kind::FaultKind;
 use links::Links;
-pub use overrides::{DrawOverride, DrawValue, FixedFate, LinkEnd, MessageOverride};
+pub use overrides::{DrawOverride, DrawValue, FixedFate, LinkEnd, MessageOverride, Wait, WaitOverride};
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::rng::{Ratio, RngKey, Seed, Seeds};
@@ -53,6 +53,9 @@ pub struct FaultPlan {
     /// Random draws of nodes whose result is fixed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub draws: Vec<DrawOverride>,
+    /// Timers and syncs whose duration is fixed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<WaitOverride>,
     /// Operations of clients that are left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omit: Vec<OpId>,
@@ -104,6 +107,7 @@ impl FaultPlan {
             timeline: Vec::new(),
             messages: Vec::new(),
             draws: Vec::new(),
+            waits: Vec::new(),
             omit: Vec::new(),
             points: BTreeMap::new(),
             reseed: None,
@@ -417,6 +421,8 @@ pub enum Unsynced {
     All,
     /// A random prefix of each file, drawn independently.
     Independent,
+    /// The first so many.
+    First(u32),
 }
 
 /// Whether a crash or a pause happens between a node's turns or inside one.

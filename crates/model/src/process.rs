@@ -30,7 +30,7 @@ pub use seedstorm_base::rng::{RandomSource, Ratio};
 pub use seedstorm_base::time::{MonotonicTime, Span, Time, WallTime};
 pub use seedstorm_derive::Names;
 pub use shared::Shared;
-pub use turn_rng::TurnRng;
+pub use turn_rng::{ChosenDraws, Draw, TurnRng};
 
 /// The content of a message, timer, disk record or fact. `Hash` must be derived and never written by hand: if it
 /// leaves a field out, two different runs can look the same.

@@ -5,6 +5,7 @@
 //! turn, events such as crashes and partitions, the states of all nodes at a few checkpoints, and at the end the
 //! history of the clients.
 
+mod fork;
 mod info;
 pub mod measure;
 pub mod projected;
@@ -18,13 +19,14 @@ use serde::{Deserialize, Serialize};
 
 pub use crate::fault::FaultKind;
 pub use crate::process::{ClusterLayout, NodeId, Process};
+pub use fork::Fork;
 use measure::Measure;
 pub use report::Report;
 pub use seedstorm_base::ids::{NodeSet, OpId};
 pub use seedstorm_base::time::Time;
 use seedstorm_history::operations::{Answer, History};
 use series::Series;
-pub use tuple::Properties;
+pub use tuple::{Forkable, Properties};
 
 /// An invariant: one struct, one file, one name. By default, all its methods but [`new`](Property::new) do nothing.
 pub trait Property<P: Process>: Sized {
@@ -193,7 +195,7 @@ impl<'a, P: Process> ClusterView<'a, P> {
 }
 
 /// Something that happened to nodes, links or clients.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum WorldEvent {
     /// A node crashed. It lost its memory, and perhaps unsynced writes.
     Crash {

@@ -17,6 +17,11 @@ use seedstorm_base::time::Span;
 pub use seedstorm_derive::Bugs;
 
 pub mod convergence_bound;
+mod explorable;
+
+#[doc(hidden)]
+pub use explorable::Copier;
+pub use explorable::Explorable;
 
 /// The configuration that all nodes of a protocol share.
 pub type ConfigOf<P> = <<P as Protocol>::Node as Process>::Config;
@@ -127,6 +132,9 @@ pub trait Protocol: 'static {
     const CLIENTS_ARE_NODES: bool = false;
     /// Whether faults spare the nodes of the last group, and their links.
     const SPARES_LAST_GROUP: bool = false;
+    /// Whether all runs of a small model can be explored. If the node and the properties derive `Clone` and `Hash`,
+    /// set it to [`Explorable::YES`].
+    const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::NO;
 
     /// The constants above. Override it only if they are not known before the program runs.
     #[must_use]

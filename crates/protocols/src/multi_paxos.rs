@@ -58,7 +58,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::majority_core;
-use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup};
 use std::collections::VecDeque;
 
 mod acceptor;
@@ -234,6 +234,7 @@ impl<M: StateMachine> Replica for MultiPaxos<M> {
 
 impl Service<MultiPaxos> for Store {
     const NAME: &'static str = "multi_paxos";
+    const EXPLORABLE: Explorable<MultiPaxos, Self::Checks> = Explorable::YES;
     const ABOUT: &'static str = "a replicated log under a distinguished proposer (Lamport, 2001; van Renesse, 2015)";
     const BUGS: &'static [BugInfo] = BUGS;
     type Checks = check::All;
@@ -254,6 +255,7 @@ impl<M: Service<Self>> Protocol for MultiPaxos<M> {
     const NAME: &'static str = M::NAME;
     const ABOUT: &'static str = M::ABOUT;
     const BUGS: &'static [BugInfo] = M::BUGS;
+    const EXPLORABLE: Explorable<Self, M::Checks> = M::EXPLORABLE;
     const ROLES: &'static [&'static str] = Role::<M::Op>::NAMES;
     const FACTS: &'static [&'static str] = Fact::<M::Op>::NAMES;
     const MESSAGES: &'static [&'static str] = Message::<M::Op>::NAMES;

@@ -46,7 +46,7 @@ use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::{
     CERTAIN, REQUIRED_OPS, attempts_needed, majority_core, on_slowest_clock, parts_per_million,
 };
-use seedstorm_model::protocol::{BugInfo, Bugs, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
 pub use workload::{Ask, PaxosWorkload};
 
 /// A value to be decided: the id of the operation that proposed it.
@@ -434,6 +434,7 @@ impl Protocol for Paxos {
     type Params = PaxosParams;
 
     const NAME: &'static str = "paxos";
+    const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::YES;
     const ABOUT: &'static str = "one decision among proposers, acceptors and learners (Lamport, 2001)";
     const BUGS: &'static [BugInfo] = Bug::BUGS;
     const ROLES: &'static [&'static str] = &["acceptor", "proposer", "decided"];

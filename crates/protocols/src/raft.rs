@@ -64,7 +64,7 @@ use seedstorm_base::ids::{NodeSet, OpId, Voters};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, Shared, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup};
 
 mod adapter;
 pub(crate) mod bound;
@@ -242,6 +242,7 @@ impl<M: StateMachine> Raft<M> {
 
 impl Service<Raft> for Store {
     const NAME: &'static str = "raft";
+    const EXPLORABLE: Explorable<Raft, Self::Checks> = Explorable::YES;
     const ABOUT: &'static str = "a replicated log under one elected leader (Ongaro and Ousterhout, 2014)";
     const BUGS: &'static [BugInfo] = BUGS;
     type Checks = check::All;
@@ -262,6 +263,7 @@ impl<M: Service<Self>> Protocol for Raft<M> {
     const NAME: &'static str = M::NAME;
     const ABOUT: &'static str = M::ABOUT;
     const BUGS: &'static [BugInfo] = M::BUGS;
+    const EXPLORABLE: Explorable<Self, M::Checks> = M::EXPLORABLE;
     const ROLES: &'static [&'static str] = Role::<M>::NAMES;
     const FACTS: &'static [&'static str] = Fact::NAMES;
     /// Without the last one, [`Message::WithLease`]: it has the name of the message in it.

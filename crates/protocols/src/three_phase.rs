@@ -66,7 +66,7 @@ use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource, Voters};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
 use termination::Termination;
 
 /// A coordinator or a participant, depending on the node's group.
@@ -171,6 +171,7 @@ impl Protocol for ThreePhase {
     type Params = CommitParams;
 
     const NAME: &'static str = "three_phase";
+    const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::YES;
     const ABOUT: &'static str =
         "three-phase commit with a termination protocol (Skeen, 1981; Bernstein et al., 1987), for bank transfers";
     const GROUPS: &'static [&'static str] = &["coordinator", "participant"];

@@ -57,7 +57,7 @@ use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
 
 /// Settings, under `params` in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -180,6 +180,7 @@ impl Protocol for TwoPhase {
     type Params = TwoPhaseParams;
 
     const NAME: &'static str = "two_phase";
+    const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::YES;
     const ABOUT: &'static str =
         "two-phase commit with presumed abort (Bernstein et al., 1987; Mohan et al., 1986), for bank transfers";
     const GROUPS: &'static [&'static str] = &["coordinator", "participant"];

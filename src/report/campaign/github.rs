@@ -1,6 +1,6 @@
 //! The report of a campaign for GitHub Actions: annotations of the scenario files, and a step summary.
 
-use super::text::confidence_text;
+use super::text::{how_often, proven};
 use crate::campaign::CorpusCase;
 use crate::campaign::Finding;
 use crate::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -27,12 +27,22 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
             let replay =
                 artifacts.map_or_else(String::new, |artifacts| format!("\nreplay it: {}{page}", artifacts.replay));
             let first = &finding.first;
+            let seed =
+                scenario.explored.as_ref().map_or_else(|| format!("; first seed {}", first.seed), |_| String::new());
             let text = format!(
-                "{} in {} of {} seeds; first seed {}: {}{replay}",
-                finding.shape.kind, finding.count, scenario.tally.runs, first.seed, first.evidence
+                "{} in {}{seed}: {}{replay}",
+                finding.shape.kind,
+                how_often(finding.count, scenario),
+                first.evidence
             );
             command("error", &scenario.file, &finding_title(finding), &text)
         }));
+        if scenario.explored.is_some()
+            && scenario.tally.findings.is_empty()
+            && scenario.verdict() != CampaignVerdict::Holds
+        {
+            gaps.push(command("error", &scenario.file, "not proven", &proven(scenario)));
+        }
         lines.extend(scenario.recheck.differed.iter().take(1).map(|difference| {
             command(
                 "error",
@@ -90,7 +100,10 @@ pub fn summary(results: &Results) -> String {
         text += &format!(
             "| {} | {} | {} | {verdict}{caveat} |\n",
             escape_cell(&scenario_name(scenario)),
-            scenario.tally.runs,
+            scenario
+                .explored
+                .as_ref()
+                .map_or(scenario.tally.runs.to_string(), |model| format!("{} states", model.states)),
             scenario.tally.failures()
         );
     }
@@ -112,11 +125,7 @@ pub fn summary(results: &Results) -> String {
 
 /// The section about a scenario that does not hold.
 fn problems(scenario: &ScenarioResults) -> String {
-    let mut text = format!(
-        "\n### {}\n\n{}\n",
-        escape_cell(&scenario_name(scenario)),
-        confidence_text(scenario.tally.failures(), scenario.tally.runs)
-    );
+    let mut text = format!("\n### {}\n\n{}\n", escape_cell(&scenario_name(scenario)), proven(scenario));
     for finding in &scenario.tally.findings {
         text += &format!(
             "\n- **{}**: {}, first seed {}\n",

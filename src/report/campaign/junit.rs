@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-use super::text::confidence_text;
+use super::text::{how_often, proven};
 use crate::campaign::Finding;
+use crate::campaign::{CampaignVerdict, Results, ScenarioResults};
 use crate::campaign::{CorpusCase, CorpusStatus};
-use crate::campaign::{Results, ScenarioResults};
 use seedstorm_kernel::sim::{ENDLESS, FailureKind, PANIC};
 
 /// Returns the report of a campaign as XML.
@@ -64,7 +64,7 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     });
     suite.add_property(("protocol", scenario.protocol.as_str()));
     suite.add_property(("seeds", scenario.tally.runs.to_string().as_str()));
-    suite.add_property(("says", confidence_text(scenario.tally.failures(), scenario.tally.runs).as_str()));
+    suite.add_property(("says", proven(scenario).as_str()));
     let mut cases: Vec<TestCase> =
         scenario.tally.evaluated.iter().map(|(name, &n)| property_case(scenario, name, n)).collect();
     let mut names = BTreeSet::from([PANIC, ENDLESS]);
@@ -111,17 +111,22 @@ fn property_status(scenario: &ScenarioResults, name: &str) -> Option<TestCaseSta
     };
     let text: Vec<String> = all.iter().map(|finding| finding_text(scenario, finding)).collect();
     let seeds: u64 = all.iter().map(|finding| finding.count).sum();
-    let message = format!("{} ({seeds} of {} seeds)", first.shape.kind, scenario.tally.runs);
+    let message = format!("{} ({})", first.shape.kind, how_often(seeds, scenario));
     Some(failure_status(kind, fault, &message, &text.join("\n\n")))
 }
 
 fn finding_text(scenario: &ScenarioResults, finding: &Finding) -> String {
     let first = &finding.first;
-    let mut lines = vec![
-        format!("{} in {} of {} seeds", finding.shape.kind, finding.count, scenario.tally.runs),
-        format!("first: seed {}, at {}: {}", first.seed, first.at, first.evidence),
-        format!("shortest: seed {}, {} events", finding.cheapest.seed, finding.cheapest.events),
-    ];
+    let mut lines = vec![format!("{} in {}", finding.shape.kind, how_often(finding.count, scenario))];
+    match &scenario.explored {
+        Some(model) => {
+            lines.extend(model.story.iter().map(|step| step.what.clone()).chain([first.evidence.to_string()]));
+        }
+        None => lines.extend([
+            format!("first: seed {}, at {}: {}", first.seed, first.at, first.evidence),
+            format!("shortest: seed {}, {} events", finding.cheapest.seed, finding.cheapest.events),
+        ]),
+    }
     if let Some(artifacts) = &finding.kept {
         lines.push(format!("replay it: {}", artifacts.replay));
         lines.extend(artifacts.report.iter().map(|page| format!("report: {page}")));
@@ -146,7 +151,11 @@ fn determinism_status(scenario: &ScenarioResults) -> TestCaseStatus {
 }
 
 fn coverage_status(scenario: &ScenarioResults) -> TestCaseStatus {
-    let lines: Vec<String> = scenario.missing.iter().map(ToString::to_string).collect();
+    if scenario.explored.is_some() && scenario.verdict() == CampaignVerdict::Endless {
+        return failure_status(NonSuccessKind::Error, "unknown", &proven(scenario), "");
+    }
+    let of_model = scenario.explored.iter().flat_map(|model| model.vacuous.iter().cloned());
+    let lines: Vec<String> = scenario.missing.iter().map(ToString::to_string).chain(of_model).collect();
     match lines.first() {
         None => TestCaseStatus::success(),
         Some(first) => failure_status(NonSuccessKind::Failure, "vacuous", first, &lines.join("\n")),

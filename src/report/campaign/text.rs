@@ -2,7 +2,7 @@
 
 use std::slice::from_ref;
 
-use super::caveats;
+use super::{caveats, explored};
 use crate::campaign::stats::interval;
 use crate::campaign::{Artifacts, Finding};
 use crate::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -14,6 +14,9 @@ use seedstorm_kernel::sim::FailureKind;
 /// Formats the results of one scenario in full: faults, checks, determinism, coverage gaps and findings.
 #[must_use]
 pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> String {
+    if let Some(model) = &scenario.explored {
+        return explored::details(scenario, model, format);
+    }
     let mut out = TextReport::new(format);
     out.heading(&scenario_title(scenario));
     add_runs(&mut out, scenario);
@@ -34,6 +37,9 @@ pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> Strin
 /// Formats only the problems of a scenario: nondeterminism, coverage gaps and findings.
 #[must_use]
 pub fn scenario_summary(scenario: &ScenarioResults, format: TextFormat) -> String {
+    if let Some(model) = &scenario.explored {
+        return explored::details(scenario, model, format);
+    }
     let mut out = TextReport::new(format);
     out.heading(&scenario_title(scenario));
     for difference in &scenario.recheck.differed {
@@ -61,13 +67,13 @@ pub fn campaign_table(results: &Results, format: TextFormat) -> String {
             } else {
                 word
             };
-            let cells = [
-                scenario_name(scenario)[folder.len()..].to_owned(),
-                count(tally.runs),
-                count(tally.failures()),
-                count(tally.empty),
-                per_cent(high),
-            ];
+            let name = scenario_name(scenario)[folder.len()..].to_owned();
+            let cells = match &scenario.explored {
+                Some(model) => {
+                    [name, plural(model.states, "state"), count(tally.failures()), String::new(), String::new()]
+                }
+                None => [name, count(tally.runs), count(tally.failures()), count(tally.empty), per_cent(high)],
+            };
             table.row(style, cells.into_iter().chain([word.to_owned()]).collect());
         }
         out.table("", &table);
@@ -132,7 +138,7 @@ fn status_text(kind: FailureKind) -> &'static str {
     }
 }
 
-fn scenario_title(scenario: &ScenarioResults) -> String {
+pub(super) fn scenario_title(scenario: &ScenarioResults) -> String {
     let bug = scenario.bug.as_ref().map_or_else(String::new, |bug| format!(", with injected bug {bug}"));
     format!("{} ({}{bug})", scenario.file, scenario.protocol)
 }
@@ -245,7 +251,7 @@ fn add_finding(out: &mut TextReport, finding: &Finding, runs: u64) {
     }
 }
 
-fn add_artifacts(out: &mut TextReport, artifacts: &Artifacts) {
+pub(super) fn add_artifacts(out: &mut TextReport, artifacts: &Artifacts) {
     out.row_to_copy("reproducer", &artifacts.reproducer);
     out.row_to_copy("replay it:", &artifacts.replay);
     if let Some(report) = &artifacts.report {
@@ -292,6 +298,22 @@ fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
         _ => format!("{word}: {}", confidence_text(tally.failures(), tally.runs)),
     };
     caveats::with_undecided((style, line), from_ref(scenario))
+}
+
+/// What the results of a scenario prove, in one sentence.
+pub(super) fn proven(scenario: &ScenarioResults) -> String {
+    match &scenario.explored {
+        Some(model) => explored::verdict(scenario, model),
+        None => confidence_text(scenario.tally.failures(), scenario.tally.runs),
+    }
+}
+
+/// In how many runs something was found, such as "3 of 100 seeds".
+pub(super) fn how_often(found: u64, scenario: &ScenarioResults) -> String {
+    match &scenario.explored {
+        Some(model) => format!("a run of {}", plural(model.story.len() as u64, "step")),
+        None => format!("{found} of {} seeds", scenario.tally.runs),
+    }
 }
 
 /// States the confidence interval of the failure rate in one sentence.
@@ -341,6 +363,8 @@ fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     let failing = results.corpus.iter().filter(|case| case.is_bad()).count() as u64;
     let mut parts =
         vec![plural(results.scenarios.len() as u64, "scenario"), plural(sum(|scenario| scenario.tally.runs), "run")];
+    let states = sum(|scenario| scenario.explored.as_ref().map_or(0, |model| model.states));
+    parts.extend((states > 0).then(|| plural(states, "state")));
     if failures > 0 {
         parts.push(plural(failures, "failure"));
         parts.push(plural(sum(|scenario| scenario.tally.findings.len() as u64), "finding"));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use super::explanation;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural};
+use crate::report::terminal::{self, TextFormat, TextReport, TextStyle, count, plural};
 use seedstorm_base::time::Span;
 use seedstorm_history as history;
 use seedstorm_history::checker::{CheckResult, FailMeaning, ObjectModel, Operation, Shape};
@@ -359,7 +359,7 @@ pub fn text(report: &HistoryReport<'_>, format: TextFormat) -> String {
     let cost = report.check_result.cost;
     let [steps, configurations] =
         [(cost.steps, "step"), (cost.configurations, "configuration")].map(|(n, s)| plural(n, s));
-    out.row("search", &format!("{steps}, {configurations}, {}", format_bytes(cost.bytes)));
+    out.row("search", &format!("{steps}, {configurations}, {}", terminal::bytes(cost.bytes as u64)));
     out.into_text()
 }
 
@@ -387,13 +387,4 @@ pub(crate) fn unknown(why: UnknownReason, history: &str, format: TextFormat) -> 
     out.line(TextStyle::Warning, &format!("unknown: {}", why.text()));
     out.row("history", history);
     out.into_text()
-}
-
-/// Formats an amount of memory in a fitting unit.
-fn format_bytes(bytes: usize) -> String {
-    match bytes {
-        0..1_048_576 => format!("{} KiB", bytes.div_ceil(1 << 10)),
-        1_048_576..1_073_741_824 => format!("{} MiB", bytes.div_ceil(1 << 20)),
-        _ => format!("{:.1} GiB", bytes as f64 / f64::from(1 << 30)),
-    }
 }

@@ -254,6 +254,7 @@ impl RunSetup<'_> {
         let fixed = [
             (self.plan.messages.len(), "message fate", "message fates"),
             (self.plan.draws.len(), "random draw", "random draws"),
+            (self.plan.waits.len(), "wait", "waits"),
             (self.plan.omit.len(), "operation omitted", "operations omitted"),
         ];
         let words = fixed

@@ -57,8 +57,8 @@ impl<R: Runner + ?Sized> TypedScenario for Retyped<'_, R> {
 /// A scenario with its sections converted to the types of its protocol.
 pub(super) struct ProtocolSetup<P: Protocol> {
     info: ProtocolInfo,
-    layout: ClusterLayout,
-    configs: Configs<ConfigOf<P>>,
+    pub(super) layout: ClusterLayout,
+    pub(super) configs: Configs<ConfigOf<P>>,
     policy: ClientPolicy,
     load: P::Workload,
     bound: Span,
@@ -167,7 +167,7 @@ impl<P: Protocol> ProtocolSetup<P> {
         }
     }
 
-    fn script(&self) -> Result<Script<P>, ScenarioError> {
+    pub(super) fn script(&self) -> Result<Script<P>, ScenarioError> {
         let parse = |(n, scripted): (usize, &seedstorm_model::workload::Scripted)| {
             let op = P::Workload::parse(&scripted.op);
             let op = op.map_err(|why| ScenarioError::new(format!("workload.script[{n}].op"), why))?;

@@ -20,7 +20,7 @@ use seedstorm_base::ids::{ClientId, Endpoint, NodeId, OpId};
 use seedstorm_base::rng::{RngKey, Seed, content_hash};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::{Answer, History, Operation};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultPlan, Wait};
 use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{Properties, WorldEvent};
 use seedstorm_model::workload::{ClientPolicy, Load, Scripted, Workload};
@@ -63,6 +63,8 @@ struct Client<P: Process> {
     stage: Stage<P>,
     /// The likely leader: the node that answered last, or that a redirect named.
     likely_leader: Option<NodeId>,
+    /// The node that the plan makes it ask when its present wait is over.
+    then_asks: Option<NodeId>,
     /// Number of operations that the healed core must still answer.
     required_answers: u32,
     /// How many final operations it has drawn, and the one that it is about to invoke.
@@ -82,6 +84,7 @@ impl<P: Process> Client<P> {
             timer_id: 0,
             stage: Stage::Idle,
             likely_leader: None,
+            then_asks: None,
             required_answers: 0,
             finals: 0,
             next_final: None,
@@ -316,7 +319,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         self.put_in_transit(&envelope, fate, attempt.op.clone(), |op, _| Event::Request { to, id, op });
         self.clients.list[id.client.index()].stage = Stage::Waiting(attempt);
-        self.set_timer(id.client, self.now + self.clients.policy.timeout);
+        self.wait(id.client, self.clients.policy.timeout);
+    }
+
+    /// Lets a client wait before its next attempt: for this long, unless the plan fixes the time.
+    fn wait(&mut self, client: ClientId, usual: Span) {
+        let fixed = self.waits.begin(Endpoint::Client(client), 1, Wait::Timer);
+        self.clients.list[client.index()].then_asks = fixed.and_then(|fixed| fixed.then_asks);
+        self.set_timer(client, self.now + fixed.map_or(usual, |fixed| fixed.lasts));
     }
 
     fn handle_timeout(&mut self, mut attempt: Attempt<P>) {
@@ -334,7 +344,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         let leader = self.clients.list[attempt.id.client.index()].likely_leader.filter(|_| !attempt.is_leader_silent);
         let own = self.clients.own_node(attempt.id.client);
-        let node = own.or(leader).or_else(|| self.clients.random_node(attempt.id, attempt.requests, Some(attempt.to)));
+        let fixed = self.clients.list[attempt.id.client.index()].then_asks.filter(|_| !attempt.redirected);
+        let node = own
+            .or(fixed)
+            .or(leader)
+            .or_else(|| self.clients.random_node(attempt.id, attempt.requests, Some(attempt.to)));
         match node {
             Some(to) => {
                 attempt.to = to;

@@ -57,12 +57,12 @@ impl<C> Configs<C> {
 
     /// The configuration with this number. The shared one has number 0, so that most runs need no look into the list.
     #[inline(always)]
-    pub(super) fn numbered(&self, number: u16) -> &C {
+    pub(crate) fn numbered(&self, number: u16) -> &C {
         if number == 0 { &self.shared } else { &self.others[usize::from(number) - 1] }
     }
 
     /// The nodes that do not start with the shared configuration, with the number of theirs.
-    pub(super) fn own(&self) -> impl Iterator<Item = (&NodeSet, u16)> {
+    pub(crate) fn own(&self) -> impl Iterator<Item = (&NodeSet, u16)> {
         self.own.iter().zip(1..)
     }
 

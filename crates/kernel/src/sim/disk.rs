@@ -119,7 +119,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let place = cold.unsynced.len() as u64;
         let key =
             self.service_rng_key.fold_in(2).fold_in4([node.0.into(), life.into(), now.0, place]).fold_in(last_write);
-        let latency = self.world.disk.sync.sample(key.bits());
+        let fixed = self.waits.begin(Endpoint::Node(node), life, fault::Wait::Sync);
+        let latency = fixed.map_or_else(|| self.world.disk.sync.sample(key.bits()), |fixed| fixed.lasts);
         cold.synced_by = cold.synced_by.max(now + latency);
         cold.unsynced.push_back(Unsynced { write, kind });
         let epoch = cold.disk_epoch;
@@ -220,7 +221,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             let mut rng = key.fold_in_str("cache").stream();
             slot.disk.lose_cache(unsynced == fault::Unsynced::Independent, &mut |changes| match unsynced {
                 fault::Unsynced::None => 0,
-                fault::Unsynced::All => changes,
+                fault::Unsynced::All | fault::Unsynced::First(_) => changes,
                 fault::Unsynced::Prefix | fault::Unsynced::Independent => rng.below(changes + 1),
             });
         }
@@ -328,6 +329,7 @@ fn draw_surviving_writes(files: &[u8], keep: fault::Unsynced, key: RngKey) -> Ve
     match keep {
         fault::Unsynced::None => vec![false; files.len()],
         fault::Unsynced::All => vec![true; files.len()],
+        fault::Unsynced::First(kept) => (0..total).map(|place| place < kept.into()).collect(),
         fault::Unsynced::Prefix => {
             let kept = scale(key.bits(), total + 1);
             (0..total).map(|place| place < kept).collect()

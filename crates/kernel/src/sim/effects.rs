@@ -8,6 +8,7 @@ use super::turns::Flow;
 use seedstorm_base::ids::{Endpoint, NodeId};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::Wait;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Effect, Process};
 use seedstorm_model::property::{EventContext, Evidence, Properties, WorldEvent};
@@ -57,6 +58,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn arm(&mut self, node: NodeId, timer: P::Timer, after: Span) {
         let slot = &mut self.nodes.0[node.index()];
+        let fixed = self.waits.begin(Endpoint::Node(node), slot.life, Wait::Timer);
+        let after = fixed.map_or(after, |fixed| fixed.lasts);
         let deadline = slot.local(self.now) + after;
         // On a slow clock, what it shows now began in the past.
         let at = slot.instant(deadline).max(self.now);

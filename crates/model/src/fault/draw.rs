@@ -79,6 +79,7 @@ pub fn draw_after(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, conte
     plan.noise = faults.noise;
     plan.messages.clone_from(&faults.messages);
     plan.draws.clone_from(&faults.draws);
+    plan.waits.clone_from(&faults.waits);
     plan.omit.clone_from(&faults.omit);
     plan.points.clone_from(&faults.points);
     let seed = plan.seeds.plan;

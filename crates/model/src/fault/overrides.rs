@@ -1,4 +1,4 @@
-//! Single values that a plan can fix: the fate of a message, and a random draw of a node.
+//! Single values that a plan can fix: the fate of a message, a random draw of a node, and the length of a wait.
 
 use serde::{Deserialize, Serialize};
 
@@ -108,4 +108,40 @@ impl DrawValue {
             Self::Duration(span) => span.0,
         }
     }
+}
+
+/// A timer or a sync whose duration is fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct WaitOverride {
+    /// The node or the client that waits.
+    pub who: LinkEnd,
+    /// The boot number of a node, counted from 1.
+    #[serde(default = "first_life")]
+    pub life: u32,
+    /// What it waits for.
+    pub what: Wait,
+    /// Which of these since that boot, counted from 0.
+    pub nth: u64,
+    /// How long it lasts.
+    pub lasts: Span,
+    /// For a client: the node that it asks afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub then_asks: Option<NodeId>,
+}
+
+const fn first_life() -> u32 {
+    1
+}
+
+/// What is waited for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Wait {
+    /// A timer that a node starts or restarts. For a client: the timeout of a request, or its wait after "busy".
+    Timer,
+    /// The sync of a record.
+    Sync,
 }

@@ -102,6 +102,9 @@ pub struct Faults {
     /// Random draws of nodes whose result is fixed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub draws: Vec<DrawOverride>,
+    /// Timers and syncs whose duration is fixed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<super::WaitOverride>,
     /// Operations of clients that are left out.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub omit: Vec<OpId>,

@@ -285,6 +285,9 @@ impl<'a, P: Process> Io<'a, P> {
     #[must_use]
     #[track_caller]
     pub fn maybe(&mut self, name: &str, odds: &str) -> bool {
+        if let Some(chosen) = &mut self.outbox.rng.chosen {
+            chosen.points.push(name.to_owned());
+        }
         self.outbox.points.reach(self.me, name, FaultPoints::odds(name, odds))
     }
 
@@ -296,11 +299,11 @@ impl<'a, P: Process> Io<'a, P> {
     /// Returns a uniform random number below `n`; 0 if `n` is 0.
     #[inline(always)]
     pub fn choose(&mut self, n: u64) -> u64 {
-        self.outbox.rng.draw(0, n.saturating_sub(1))
+        self.outbox.rng.draw(0, n.saturating_sub(1), false)
     }
 
     /// Returns a random duration from `low` to `high`, both included.
     pub fn jitter(&mut self, low: Span, high: Span) -> Span {
-        Span(self.outbox.rng.draw(low.0, high.0))
+        Span(self.outbox.rng.draw(low.0, high.0, true))
     }
 }

@@ -18,6 +18,40 @@ pub struct TurnRng {
     pub since_boot: u64,
     /// Results that the plan fixes for this boot number: (number of the draw, result).
     pub fixed: Vec<(u64, u64)>,
+    /// Takes the place of chance while all runs are explored.
+    pub chosen: Option<Box<ChosenDraws>>,
+}
+
+/// Draws whose results the caller chooses, and what the node has asked for.
+#[derive(Clone, Debug, Default)]
+pub struct ChosenDraws {
+    /// The result of each draw, as its distance from the lowest one. Further draws have their lowest result.
+    pub offsets: Vec<u64>,
+    /// The draws so far.
+    pub made: Vec<Draw>,
+    /// The fault points that were reached. None is hit.
+    pub points: Vec<String>,
+}
+
+/// A draw that a node has made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Draw {
+    /// The result.
+    pub value: u64,
+    /// How far the highest result is from the lowest.
+    pub range: u64,
+    /// Whether it is a duration.
+    pub is_duration: bool,
+}
+
+impl ChosenDraws {
+    #[cold]
+    fn draw(&mut self, low: u64, high: u64, is_duration: bool) -> u64 {
+        let range = high.saturating_sub(low);
+        let value = low + self.offsets.get(self.made.len()).map_or(0, |&offset| offset.min(range));
+        self.made.push(Draw { value, range, is_duration });
+        value
+    }
 }
 
 impl Default for TurnRng {
@@ -29,6 +63,7 @@ impl Default for TurnRng {
             in_turn: 0,
             since_boot: 0,
             fixed: Vec::new(),
+            chosen: None,
         }
     }
 }
@@ -36,7 +71,10 @@ impl Default for TurnRng {
 impl TurnRng {
     /// Returns a number from `low` to `high`, both included: the result that the plan fixes, otherwise a uniform draw.
     #[inline(always)]
-    pub(super) fn draw(&mut self, low: u64, high: u64) -> u64 {
+    pub(super) fn draw(&mut self, low: u64, high: u64, is_duration: bool) -> u64 {
+        if let Some(chosen) = &mut self.chosen {
+            return chosen.draw(low, high, is_duration);
+        }
         let number = self.since_boot;
         self.since_boot += 1;
         self.in_turn += 1;

@@ -2,6 +2,7 @@
 //! [`Io::run_inner`](crate::process::Io::run_inner)). The invariants see the inner part of every node.
 
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 
 use super::measure::Measure;
@@ -36,6 +37,18 @@ pub trait Projection: 'static {
 pub struct Projected<V, C> {
     property: C,
     projection: PhantomData<fn() -> V>,
+}
+
+impl<V, C: Clone> Clone for Projected<V, C> {
+    fn clone(&self) -> Self {
+        Self { property: self.property.clone(), projection: PhantomData }
+    }
+}
+
+impl<V, C: Hash> Hash for Projected<V, C> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.property.hash(state);
+    }
 }
 
 impl<V, C: fmt::Debug> fmt::Debug for Projected<V, C> {

@@ -1,5 +1,8 @@
 //! Runs a tuple of properties as one, without dynamic dispatch.
 
+use std::hash::Hash;
+
+use super::fork::{Fork, Forked};
 use super::measure::Measure;
 use super::series::Series;
 use super::{
@@ -45,8 +48,21 @@ pub trait Properties<P: Process>: Sized {
     fn report(&self, _report: &mut Report) {}
 }
 
+/// A tuple of properties each of which is `Clone + Hash`.
+#[diagnostic::on_unimplemented(message = "to be explored, each property needs `#[derive(Clone, Hash)]`")]
+pub trait Forkable<P: Process> {
+    /// The properties one by one, in order.
+    fn into_forks(self) -> Vec<Box<dyn Fork<P>>>;
+}
+
 macro_rules! impl_properties {
     ($(#[$lint:meta])? $($property:ident $n:tt),*) => {
+        impl<P: Process, $($property: Property<P> + Clone + Hash + 'static),*> Forkable<P> for ($($property,)*) {
+            fn into_forks(self) -> Vec<Box<dyn Fork<P>>> {
+                vec![$(Box::new(Forked(self.$n))),*]
+            }
+        }
+
         impl<P: Process, $($property: Property<P>),*> Properties<P> for ($($property,)*) {
             fn infos() -> Vec<PropertyInfo> {
                 vec![$(PropertyInfo {

@@ -14,7 +14,7 @@ pub type All = (BallotsMonotone, P2c, NoFalseLearning, Nontriviality, Agreement)
 
 /// **Ballots are monotone**: the promises of an acceptor only increase, even across restarts, and so do the ballots of
 /// a proposer. No ballot is used twice.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct BallotsMonotone {
     promised: Vec<Ballot>,
     begun: Vec<Ballot>,
@@ -59,7 +59,7 @@ impl Property<Paxos> for BallotsMonotone {
 }
 
 /// Everything that acceptors have ever accepted.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Acceptances {
     acceptors: Voters,
     of: Vec<BTreeMap<Ballot, Value>>,
@@ -101,7 +101,7 @@ impl Acceptances {
 /// **P2c**: for each proposal there is a majority of acceptors that either accepted nothing in a lower ballot, or whose
 /// highest accepted proposal in a lower ballot has the same value. This is checked again at every acceptance, for all
 /// higher proposals. In addition, a ballot has only one value.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct P2c {
     accepted: Acceptances,
     proposed: BTreeMap<Ballot, Value>,
@@ -155,7 +155,7 @@ impl Property<Paxos> for P2c {
 }
 
 /// **No false learning**: a node learns a value only if a majority has accepted it in one ballot.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct NoFalseLearning(Acceptances);
 
 impl Property<Paxos> for NoFalseLearning {
@@ -182,7 +182,7 @@ impl Property<Paxos> for NoFalseLearning {
 }
 
 /// **Nontriviality**: only values from clients are proposed or learned.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Nontriviality(BTreeSet<Value>);
 
 impl Property<Paxos> for Nontriviality {
@@ -211,7 +211,7 @@ impl Property<Paxos> for Nontriviality {
 
 /// **Agreement**: no two nodes ever learn different values, nor does one node before and after a restart. Eventually
 /// the whole healed core knows the value, if one of its nodes has accepted any.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Agreement(Option<(NodeId, Value)>);
 
 impl Property<Paxos> for Agreement {

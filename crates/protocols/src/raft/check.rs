@@ -88,7 +88,7 @@ pub type AllOfAdapter = all!(ConsistentView, StoreModel, SessionOrder);
 /// entries are appended or truncated. If it still has its former last entry, with the same index and term, it is known
 /// up to that entry. (This misses an entry that was replaced in the middle; the whole log is checked when the phase
 /// changes.)
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct Reader {
     seen: Position,
     /// The last committed entry at that time. A truncation should not reach it, so the log need not be read again from

@@ -92,7 +92,7 @@ impl<O> CommandKind<'_, O> {
 }
 
 /// The part of a replica that must be equal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Extent {
     /// The applied commands.
     Applied,

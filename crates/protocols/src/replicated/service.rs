@@ -9,7 +9,7 @@ use seedstorm_base::json;
 use seedstorm_base::rng::RandomSource;
 use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
-use seedstorm_model::protocol::BugInfo;
+use seedstorm_model::protocol::{BugInfo, Explorable};
 use seedstorm_model::workload::{NoParams, Outcome, Workload};
 
 /// Makes a protocol of a machine and the nodes `P` that replicate it, such as `Raft<Self>`.
@@ -20,6 +20,8 @@ pub trait Service<P: Process>: StateMachine {
     const ABOUT: &'static str;
     /// [`Protocol::BUGS`](seedstorm_model::protocol::Protocol::BUGS): those of the nodes, of the machine, or of both.
     const BUGS: &'static [BugInfo] = &[];
+    /// [`Protocol::EXPLORABLE`](seedstorm_model::protocol::Protocol::EXPLORABLE).
+    const EXPLORABLE: Explorable<P, Self::Checks> = Explorable::NO;
     /// The invariants.
     type Checks: Properties<P>;
     /// What clients request; [`Clients`] if the machine draws its operations itself.

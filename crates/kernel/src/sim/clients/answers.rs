@@ -112,6 +112,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let wait = base + Span(scale(key.bits(), base.0 + 1));
         attempt.backoffs += 1;
         self.clients.list[client.index()].stage = Stage::BackingOff(attempt);
-        self.set_timer(client, self.now + wait);
+        self.wait(client, wait);
     }
 }

@@ -72,6 +72,7 @@ impl Faults {
         plan.clients = vec![None; context.clients as usize];
         plan.messages.clone_from(&self.messages);
         plan.draws.clone_from(&self.draws);
+        plan.waits.clone_from(&self.waits);
         plan.omit.clone_from(&self.omit);
         super::validate(&plan, context.layout, context.zones, context.horizon)
     }

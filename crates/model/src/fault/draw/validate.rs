@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::bind::RING_MAX;
 use crate::fault::links::{Cut, Links, Shape};
-use crate::fault::{Fault, FaultEntry, FaultKind, FaultPlan, LinkEnd, Target};
+use crate::fault::{Fault, FaultEntry, FaultKind, FaultPlan, LinkEnd, Target, Wait};
 use crate::process::ClusterLayout;
 use seedstorm_base::ids::{ClientId, NodeId, NodeSet};
 use seedstorm_base::suggest::unknown_name;
@@ -59,6 +59,17 @@ pub fn validate(
     }
     for (n, draw) in plan.draws.iter().enumerate() {
         checker.check_node(draw.node, &format!("draws[{n}].node"))?;
+    }
+    for (n, wait) in plan.waits.iter().enumerate() {
+        checker.check_end(wait.who, clients, &format!("waits[{n}].who"))?;
+        wait.then_asks.map_or(Ok(()), |node| checker.check_node(node, &format!("waits[{n}].then_asks")))?;
+        let (field, message) = match wait.who {
+            LinkEnd::Client { .. } if wait.what == Wait::Sync => ("what", "a client has no disk; use \"timer\""),
+            LinkEnd::Client { .. } if wait.life != 1 => ("life", "a client does not restart; omit this"),
+            LinkEnd::Node(_) if wait.then_asks.is_some() => ("then_asks", "only a client asks a node; omit this"),
+            _ => continue,
+        };
+        return Err(PlanError::new(format!("waits[{n}].{field}"), message));
     }
     for (n, op) in plan.omit.iter().enumerate() {
         check_client(op.client, clients, &format!("omit[{n}].client"))?;

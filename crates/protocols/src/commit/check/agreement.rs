@@ -6,7 +6,7 @@ use crate::commit::{CommitConfig, CommitNode, Fact, Outcome, Txn};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Property};
 
 /// The first decision on each transaction, and the node that made it.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Agreement(BTreeMap<Txn, (NodeId, Outcome)>);
 
 impl<P: CommitNode> Property<P> for Agreement {

@@ -6,7 +6,7 @@ use seedstorm_model::property::{
 };
 
 /// Whether each node had an unfinished transaction after its last turn.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct AllDecide(Vec<bool>);
 
 impl<P: CommitNode> Property<P> for AllDecide {

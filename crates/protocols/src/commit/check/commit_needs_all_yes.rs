@@ -7,7 +7,7 @@ use seedstorm_model::process::Voters;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, Property};
 
 /// The participants of each transaction, and those that have voted yes. A vote counts once it is on the voter's disk.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct CommitNeedsAllYes {
     participants: BTreeMap<Txn, Voters>,
     yes: BTreeMap<Txn, Voters>,

@@ -16,7 +16,7 @@ use seedstorm_model::property::{
 };
 
 /// Participants that are uncertain, participants that know the outcome, and the deadlines for the former.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Cooperation {
     bound: Span,
     /// When each uncertain participant became uncertain, since its last boot.

@@ -7,7 +7,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 
 /// Deadlines for pairs of a transaction and a participant, sorted by time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Deadlines {
     order: BTreeSet<(Time, Txn, NodeId)>,
     of: BTreeMap<(Txn, NodeId), Time>,

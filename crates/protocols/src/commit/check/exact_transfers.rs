@@ -15,7 +15,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ExactTransfers {
     opening: i64,
     /// The request of each transaction.

@@ -7,7 +7,7 @@ use seedstorm_history::operations::Answer;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, OpId, Property, Time, WorldEvent};
 
 /// The request of each transaction, the requests that committed, and those that failed.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct FailuresFinal {
     requests: BTreeMap<Txn, OpId>,
     committed: BTreeSet<OpId>,

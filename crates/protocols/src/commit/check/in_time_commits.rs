@@ -11,7 +11,7 @@ use crate::commit::{CommitConfig, CommitNode, Fact, Outcome, Txn};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, Property};
 
 /// Transactions that no node has decided or refused.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct InTimeCommits(BTreeSet<Txn>);
 
 impl<P: CommitNode> Property<P> for InTimeCommits {

@@ -7,7 +7,7 @@ use crate::commit::{CommitConfig, CommitNode, Fact, Outcome, Txn};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The decision of each node on each transaction.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Irrevocable {
     decisions: BTreeMap<(Txn, NodeId), Outcome>,
     /// The commits that were reported in turns that have not ended, with the boot number of the node.

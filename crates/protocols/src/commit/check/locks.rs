@@ -10,7 +10,7 @@ use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidenc
 
 /// Decides after which turns a node's locks are checked. With very many locks this is not every turn: the check would
 /// take longer than the run.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Turns {
     /// For each node: the number of turns to pass over.
     left: Vec<usize>,
@@ -33,7 +33,7 @@ impl Turns {
 }
 
 /// **Locks held**: a participant has locked the accounts of all work that is not decided, also after a restart.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct LocksHeld {
     turns: Turns,
 }
@@ -68,7 +68,7 @@ impl<P: CommitNode> Property<P> for LocksHeld {
 
 /// **Locks released**: locks are only held for transactions that are not decided. It also measures how long accounts
 /// are locked, and how often a transaction finds an account locked.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct LocksReleased {
     /// The locks of each node after its last turn, with the transaction and the time when it took them.
     previous: Vec<BTreeMap<Account, (Txn, Time)>>,

@@ -9,7 +9,7 @@ use seedstorm_model::property::{ClusterLayout, ClusterView, Evaluation, EventCon
 
 /// **Money is conserved** in every committed state: the balances on the disks, plus committed changes that participants
 /// are still uncertain about, add up to the initial total, and no account is overdrawn.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct MoneyConserved {
     opening: i64,
     /// The participants of each transaction, to find the one whose changes are missing.

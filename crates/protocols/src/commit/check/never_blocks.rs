@@ -19,7 +19,7 @@ use seedstorm_model::property::{
 };
 
 /// Which participants are uncertain, and how long they are blocked.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct NeverBlocks {
     bound: Span,
     due: Deadlines,

@@ -16,7 +16,7 @@ use seedstorm_model::property::{
 
 /// Undecided transactions with all their nodes, and the nodes that have voted yes. Also transactions that may abort,
 /// and those that a participant asks others about after its vote.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct NoFailuresCommit {
     open: BTreeMap<Txn, Voters>,
     voted: BTreeMap<Txn, Voters>,

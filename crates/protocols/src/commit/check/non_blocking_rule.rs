@@ -12,7 +12,7 @@ use seedstorm_model::property::{
 };
 
 /// The operational participants that are uncertain: those that have voted since their last boot.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct NonBlockingRule {
     uncertain: BTreeMap<Txn, Vec<NodeId>>,
 }

@@ -6,7 +6,7 @@ use crate::commit::{CommitConfig, CommitNode, Fact, Outcome, Txn};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, OpId, Property};
 
 /// The request of each transaction, and the transaction that committed for each request.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct OncePerRequest {
     requests: BTreeMap<Txn, OpId>,
     committed: BTreeMap<OpId, Txn>,

@@ -21,7 +21,7 @@ use seedstorm_model::property::{
 };
 
 /// The work of a participant for a transaction.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Work {
     /// The version of each account that it found.
     seen: Vec<(Account, Option<Txn>)>,
@@ -29,7 +29,7 @@ struct Work {
 }
 
 /// All reads and writes so far.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Serializable {
     /// Whether all transfers so far depend on each other in the order of their commits.
     is_in_order: bool,

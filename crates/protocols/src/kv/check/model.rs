@@ -4,7 +4,7 @@ use crate::kv::{Answer, Key, Op, Store, Value};
 use crate::replicated::check::{Blur, Model};
 
 /// A model of the store.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct StoreModel;
 
 impl Model for StoreModel {

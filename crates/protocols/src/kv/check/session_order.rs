@@ -15,7 +15,7 @@ use seedstorm_history::operations::History;
 use seedstorm_model::property::{ClusterLayout, Evaluation, Evidence, OpId, Process, Property, Time};
 
 /// See the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct SessionOrder;
 
 /// Written texts and the operations that wrote them; `None` if there are several.

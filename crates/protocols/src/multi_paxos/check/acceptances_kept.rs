@@ -12,11 +12,11 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct AcceptancesKept(Vec<Acceptor>);
 
 /// The acceptances that one node reported.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 struct Acceptor {
     /// The boot number at the last check.
     life: u32,

@@ -10,7 +10,7 @@ use crate::replicated::StateMachine;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, Property, Time, WorldEvent};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct AcceptsCurrentBallot {
     /// For each node, the highest promised ballot.
     promised: Vec<Ballot>,

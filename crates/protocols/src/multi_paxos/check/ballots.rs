@@ -9,7 +9,7 @@ use seedstorm_model::process::{Payload, Shared, Voters};
 use seedstorm_model::property::NodeId;
 
 /// The proposals and acceptances of all ballots.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Ballots<O: Payload> {
     acceptors: Voters,
     of: BTreeMap<Ballot, BallotRecord<O>>,
@@ -18,7 +18,7 @@ pub(super) struct Ballots<O: Payload> {
 }
 
 /// The proposals and acceptances of one ballot.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 struct BallotRecord<O: Payload> {
     /// The first slot with a proposal, and the commands from there on.
     base: Slot,

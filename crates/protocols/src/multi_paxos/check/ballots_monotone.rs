@@ -12,7 +12,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct BallotsMonotone {
     promised: Vec<Ballot>,
     begun: Vec<Ballot>,

@@ -13,7 +13,7 @@ use seedstorm_model::process::Payload;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ChoiceIsStable<O: Payload = Op>(Ballots<O>);
 
 impl<O: Payload> ChoiceIsStable<O> {

@@ -15,7 +15,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct DecidedPrefix<O: Payload = Op> {
     ballots: Ballots<O>,
     /// The chosen command of each slot, once it was looked up.
@@ -24,7 +24,7 @@ pub struct DecidedPrefix<O: Payload = Op> {
 }
 
 /// What was last seen of a node.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct LastSeen {
     life: u32,
     applied: Slot,

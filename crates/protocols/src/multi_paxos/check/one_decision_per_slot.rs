@@ -8,7 +8,7 @@ use seedstorm_model::process::{Payload, Shared};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct OneDecisionPerSlot<O: Payload = Op> {
     /// The command applied in each slot, and the node that applied it first.
     applied: Vec<Option<(Shared<Command<O>>, NodeId)>>,

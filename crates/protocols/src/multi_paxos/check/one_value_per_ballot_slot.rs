@@ -15,7 +15,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct OneValuePerBallotSlot<O: Payload = Op> {
     ballots: Ballots<O>,
     /// For each node, the acceptances reported in the current turn.

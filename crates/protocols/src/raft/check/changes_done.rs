@@ -11,7 +11,7 @@ use seedstorm_history::operations::{Answer, History};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property, Time};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ChangesDone {
     /// The entry that ends the change of each request.
     ends: BTreeMap<OpId, Index>,

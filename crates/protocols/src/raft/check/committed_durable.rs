@@ -21,7 +21,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct CommittedDurable {
     /// The membership that each node uses, and on which its next report is based.
     members: Vec<Membership>,

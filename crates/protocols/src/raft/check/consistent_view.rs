@@ -9,7 +9,7 @@ use crate::raft::{RaftNode, RaftView};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Property};
 
 /// See the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ConsistentView;
 
 /// The first contradiction: the field of [`RaftView`] that is wrong, what it shows, and why that cannot be.

@@ -12,7 +12,7 @@ use seedstorm_model::process::Voters;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ElectedByQuorum {
     /// The voters of each candidate, by term and candidate.
     votes: BTreeMap<(Term, NodeId), Voters>,

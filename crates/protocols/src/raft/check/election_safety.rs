@@ -11,7 +11,7 @@ use crate::raft::{AsRaftFact, Fact, RaftNode, RaftView, Term};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ElectionSafety {
     leaders: BTreeMap<Term, (NodeId, u32)>,
     latest: (Term, (NodeId, u32)),

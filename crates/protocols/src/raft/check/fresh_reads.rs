@@ -25,7 +25,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct FreshReads {
     /// The last entry reported as committed, and the node that reported it first.
     committed: (Position, NodeId),

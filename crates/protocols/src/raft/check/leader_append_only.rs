@@ -10,7 +10,7 @@ use crate::raft::{Position, RaftNode, RaftView, Term};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct LeaderAppendOnly {
     /// For each leader: its term, and the end of its log.
     leading: Vec<Option<(Term, Position)>>,

@@ -13,7 +13,7 @@ use crate::raft::{AsRaftFact, Fact, Log, LogEntry, Position, RaftNode, RaftView,
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct LeaderCompleteness {
     /// By term, ascending: the last entry committed in this term or an earlier one.
     committed: Vec<(Term, Position)>,
@@ -26,7 +26,7 @@ pub struct LeaderCompleteness {
 
 /// The logs of all leaders, as runs of entries of one term. A run is identified by its last position: logs with the
 /// same entry there do not differ before it.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 struct LeaderLogs {
     /// The end of each run, with the end of the previous run.
     before: BTreeMap<Position, Position>,

@@ -14,7 +14,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct LogMatching {
     /// By index: the last term seen there, and the hash.
     latest: Vec<(Term, u64)>,

@@ -9,13 +9,13 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct MonotoneTerms {
     nodes: Vec<LastSeen>,
 }
 
 /// What was last seen of a node.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Hash)]
 struct LastSeen {
     life: u32,
     term: Term,

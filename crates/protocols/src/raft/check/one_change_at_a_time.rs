@@ -9,7 +9,7 @@ use crate::raft::{Index, RaftNode, RaftView};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct OneChangeAtATime {
     /// For each node, the index from which its latest membership is in force.
     since: Vec<Index>,

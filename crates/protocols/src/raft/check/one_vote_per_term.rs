@@ -13,7 +13,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct OneVotePerTerm {
     votes: Vec<BTreeMap<Term, NodeId>>,
     disks: Vec<HardState>,

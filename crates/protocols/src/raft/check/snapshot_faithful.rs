@@ -18,7 +18,7 @@ use seedstorm_model::property::{
 };
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct SnapshotFaithful<M: StateMachine = Store> {
     every: Index,
     /// The state after all entries up to `applied`.

@@ -9,7 +9,7 @@ use crate::replicated::check::FirstApplied;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property};
 
 /// The invariant; see the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct StateMachineSafety {
     applied: FirstApplied<(Term, Option<OpId>)>,
     /// Where each node's log began after its last turn.

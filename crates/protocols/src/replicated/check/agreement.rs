@@ -5,7 +5,7 @@ use crate::replicated::Replica;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, OpId, Property};
 
 /// What was applied first at each index, by any node, over the whole run. `T` identifies an entry.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct FirstApplied<T> {
     /// The entry applied at each index, and the node that applied it first. Nodes may skip entries that were compacted
     /// before they received them.
@@ -67,7 +67,7 @@ impl<T: Copy + PartialEq + std::fmt::Debug> FirstApplied<T> {
 }
 
 /// See the module documentation. Commands are compared by their ids, under which their content never changes.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Agreement(FirstApplied<Option<OpId>>);
 
 impl<P: Replica> Property<P> for Agreement {

@@ -7,7 +7,7 @@ use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::time::Span;
 
 /// Reads each applied entry once, in order.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub struct AppliedLog {
     /// Number of entries read.
     read: u64,

@@ -15,7 +15,7 @@ use seedstorm_base::ids::ClientId;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property};
 
 /// See the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ExactlyOnce<S: Model> {
     /// The expected result of each entry, from the first on.
     steps: Vec<Option<Step<S>>>,
@@ -28,7 +28,7 @@ pub struct ExactlyOnce<S: Model> {
 }
 
 /// The expected result of a command.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Step<S: Model> {
     id: OpId,
     /// The part that it concerns, with its content after the command, if it is an operation on the machine.

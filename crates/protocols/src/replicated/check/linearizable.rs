@@ -21,7 +21,7 @@ use seedstorm_history::operations::{Answer as Ended, History, Moment};
 use seedstorm_model::property::{ClusterLayout, Evaluation, Evidence, Process, Property, Time};
 
 /// See the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Linearizable<S>(PhantomData<S>);
 
 impl<S> Default for Linearizable<S> {

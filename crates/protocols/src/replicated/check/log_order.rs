@@ -16,7 +16,7 @@ use seedstorm_history::operations::{Answer as Ended, History, Moment, Operation}
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property, Time};
 
 /// See the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct LogOrder<S: Model> {
     log: AppliedLog,
     /// The applied entries, from the first on.
@@ -24,7 +24,7 @@ pub struct LogOrder<S: Model> {
 }
 
 /// An applied entry: the time in it, and the operation that takes effect.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 struct Entry<S: Model> {
     now: Option<Span>,
     by: Option<(OpId, ModelOp<S>)>,

@@ -87,7 +87,7 @@ pub trait Blur<S: Model + ?Sized> {
 }
 
 /// A model that is the machine itself. It notices what replication does wrong, but no mistake in the machine.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct Itself<M>(PhantomData<M>);
 
 impl<M: StateMachine> Model for Itself<M> {

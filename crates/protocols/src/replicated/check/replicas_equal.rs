@@ -14,7 +14,7 @@ use seedstorm_model::property::{
 };
 
 /// See the module documentation.
-#[derive(Debug)]
+#[derive(Clone, Debug, Hash)]
 pub struct ReplicasEqual {
     extent: Extent,
     is_never_idle: bool,

@@ -1,0 +1,48 @@
+//! What happens in a step, in the detail that a story and a plan need.
+
+use seedstorm_base::ids::{ClientId, NodeId, OpId};
+use seedstorm_base::time::Span;
+use seedstorm_history::operations::Answer;
+use seedstorm_kernel::runner::stepwise::Handle;
+use seedstorm_model::process::Draw;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Event {
+    Boots(NodeId),
+    Sends(Handle),
+    Arrives(Handle),
+    /// It arrives, and will again.
+    ArrivesFirst(Handle),
+    Lost(Handle),
+    Arms(NodeId, Handle, Span),
+    Disarms(NodeId, Handle),
+    Fires(NodeId, Handle),
+    Draws(NodeId, Draw),
+    Reports(NodeId, Handle),
+    /// A record sets out for a disk that takes time.
+    Issues(NodeId),
+    /// The node waits until its records are synced.
+    Barrier,
+    /// The oldest record on its way is synced.
+    Synced(NodeId),
+    /// A node crashes, and so many of so many unsynced records survive.
+    Crashes(NodeId, Strike, [u32; 2]),
+    /// A client begins an operation with a request to this node.
+    Invokes(OpId, NodeId),
+    /// A client begins to wait: for an answer, or with `false` after "busy".
+    Waits(ClientId, bool),
+    /// It stops waiting. If it goes on, it asks this node.
+    Wakes(ClientId, NodeId),
+    /// An operation of a client ends, with the reply if there is one.
+    Returns(OpId, Answer, Option<Handle>),
+}
+
+/// Where a crash finds a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Strike {
+    BetweenTurns,
+    /// It waits for its disk.
+    AtBarrier,
+    /// So many effects of its turn have left.
+    After(u32),
+}

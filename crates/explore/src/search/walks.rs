@@ -1,0 +1,160 @@
+//! Random walks over the same moves. They remember nothing, and reach states that no search gets to.
+//!
+//! Each walk draws its own habits: how often timers fire and nodes crash, and which messages are slow. Its number alone
+//! decides it.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use super::{Control, Ended, Task, Worker, Wrong};
+use crate::coverage::MAX_IN_TRANSIT;
+use crate::model::{Model, Purpose};
+use crate::world::{Move, Step, World};
+use seedstorm_base::ids::{Endpoint, NodeId};
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream, scale};
+use seedstorm_kernel::scenario::ScenarioError;
+
+/// Maximum number of steps of a walk.
+const LENGTH: usize = 1_000;
+/// What a step may add to the tables of a model, in bytes.
+const BYTES_PER_STEP: u64 = 4_096;
+/// A model is replaced after at most this many steps.
+const MAX_AGE: u64 = 300_000;
+/// The weight of an ordinary message. A slow one has 1.
+const USUAL: u64 = 1 << 12;
+
+/// The numbers of the walks.
+pub(super) struct Queue {
+    next: AtomicU64,
+    /// The lowest that has found something. All before it are finished, so it does not depend on the threads.
+    found: AtomicU64,
+}
+
+impl Queue {
+    pub(super) fn new(task: Task) -> Self {
+        Self { next: AtomicU64::new(task.first_walk), found: AtomicU64::new(u64::MAX) }
+    }
+}
+
+/// The habits of one walk.
+struct Habits {
+    key: RngKey,
+    rng: Stream,
+    timer: u64,
+    crash: u64,
+    request: u64,
+    retry: u64,
+    sync: u64,
+    /// A message is duplicated or lost this many times less often than it arrives.
+    mishap: u64,
+    /// One in so many turns that a crash could cut short is.
+    strike: u64,
+    /// One in so many messages is slow.
+    slow: u64,
+    /// After about so many steps, other messages are slow.
+    patience: u64,
+    /// A node whose messages are slow for now, and whether those to it are too.
+    apart: Option<(NodeId, bool)>,
+}
+
+impl Habits {
+    fn of_walk(number: u64) -> Self {
+        let key = RngKey::new(Seed(number)).fold_in_str("walk");
+        let mut rng = key.stream();
+        let mut power = |low: u64, high: u64| 1u64 << (low + rng.below(high - low + 1));
+        let (timer, crash, request, retry, sync) = (power(4, 10), power(2, 8), power(6, 12), power(3, 9), power(8, 13));
+        let (mishap, strike, slow, patience) = (power(2, 7), power(3, 9), power(1, 8), power(3, 7));
+        Self { key, rng, timer, crash, request, retry, sync, mishap, strike, slow, patience, apart: None }
+    }
+
+    fn weight(&self, model: &Model<'_>, what: Move) -> u64 {
+        match what {
+            Move::Deliver(sent) | Move::Duplicate(sent) | Move::Lose(sent) => {
+                let [from, to] = model.envelopes[sent].link();
+                let is_apart = self
+                    .apart
+                    .is_some_and(|(node, both)| from == Endpoint::Node(node) || both && to == Endpoint::Node(node));
+                let is_between_nodes = matches!((from, to), (Endpoint::Node(_), Endpoint::Node(_)));
+                let is_slow =
+                    is_apart && is_between_nodes || scale(self.key.fold_in(sent.content_hash()).bits(), self.slow) == 0;
+                let usual = if is_slow { 1 } else { USUAL };
+                if matches!(what, Move::Deliver(_)) { usual } else { usual / self.mishap }
+            }
+            Move::Fire(..) => self.timer,
+            Move::Crash(_) => self.crash,
+            Move::Ask(..) => self.request,
+            Move::Retry(..) => self.retry,
+            Move::Sync(_) => self.sync,
+            Move::Boot(_) | Move::Heal => USUAL / 4,
+        }
+    }
+
+    fn choose(&mut self, model: &Model<'_>, moves: &[Move]) -> Option<Move> {
+        if self.rng.below(self.patience) == 0 {
+            let nodes = u64::from(model.rules.nodes);
+            let node = self.rng.below(nodes * 3 / 2 + 1);
+            self.apart = (node < nodes).then(|| (NodeId(node as u32), self.rng.below(4) > 0));
+            self.key = self.key.fold_in(node);
+        }
+        let mut left = self.rng.below(moves.iter().map(|&what| self.weight(model, what)).sum::<u64>().max(1));
+        moves.iter().copied().find(|&what| left.checked_sub(self.weight(model, what)).map(|rest| left = rest).is_none())
+    }
+}
+
+impl Worker<'_> {
+    pub(super) fn walk_on(&mut self, control: &Control, queue: &Queue) -> Result<Ended, ScenarioError> {
+        let max_age = (control.memory / 2 / control.task.jobs as u64 / BYTES_PER_STEP).min(MAX_AGE);
+        let (mut steps, mut age) = (Vec::new(), 0);
+        loop {
+            let number = queue.next.fetch_add(1, Relaxed);
+            if number > queue.found.load(Relaxed) {
+                return Ok(Ended::Stopped);
+            }
+            let walked = self.walk(number, &mut steps);
+            control.walks.fetch_add(1, Relaxed);
+            let goes_on = control.count(steps.len() as u64, steps.len());
+            if let Err(wrong) = walked
+                && let Some(path) = self.bad_path(steps.clone(), wrong)?
+            {
+                queue.found.fetch_min(number, Relaxed);
+                return Ok(Ended::Found(number, path));
+            }
+            if !goes_on {
+                return Ok(Ended::Stopped);
+            }
+            age += steps.len() as u64;
+            if age > max_age {
+                let new = Model::new(self.model.rules, Purpose::Follow)?;
+                let old = std::mem::replace(&mut self.model, new);
+                (self.model.coverage, age) = (old.coverage, 0);
+            }
+        }
+    }
+
+    /// Replaces `steps` with those of a walk.
+    pub(super) fn walk(&mut self, number: u64, steps: &mut Vec<Step>) -> Result<(), Wrong> {
+        let (mut habits, mut world) = (Habits::of_walk(number), self.model.start());
+        steps.clear();
+        while steps.len() < LENGTH && world.transit.len() <= MAX_IN_TRANSIT {
+            self.model.list_moves(&world, &mut self.moves);
+            let Some(what) = habits.choose(&self.model, &self.moves) else { break };
+            steps.push(self.step(&mut habits, &world, what)?);
+            std::mem::swap(&mut world, &mut self.after);
+        }
+        self.check_recovery(&world)
+    }
+
+    fn step(&mut self, habits: &mut Habits, world: &World, what: Move) -> Result<Step, Wrong> {
+        let mut step = Step { what, branch: 0 };
+        let (branches, mut result) = self.model.apply(world, step, &mut self.after);
+        if branches.all > 1 && result.is_ok() {
+            let strikes = branches.whole == 0 || branches.whole < branches.all && habits.rng.below(habits.strike) == 0;
+            let among = if strikes { branches.whole..branches.all } else { 0..branches.whole };
+            step.branch = among.start + habits.rng.below(among.len() as u64) as u32;
+            if step.branch > 0 {
+                result = self.model.apply(world, step, &mut self.after).1;
+            }
+        }
+        let checked = result.and_then(|_| self.model.check_as_end(&self.after));
+        checked.map(|()| step).map_err(|violation| Wrong::Unsafe(vec![step], violation))
+    }
+}
