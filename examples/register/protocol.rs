@@ -130,7 +130,7 @@ impl Server {
                 }
             }
             Msg::Decided(ballot, value) => {
-                (self.ballot, self.vote, self.is_decided) = (ballot, Some((ballot, value)), true)
+                (self.ballot, self.vote, self.is_decided) = (ballot, Some((ballot, value)), true);
             }
             _ => {}
         }

@@ -9,7 +9,7 @@ use seedstorm_kernel::scenario::TimerBudget;
 
 /// Of a draw with more results than this, only the lowest and the highest are tried.
 pub(crate) const MAX_RESULTS: u64 = 8;
-/// Maximum number of combinations of draws in one turn.
+/// Maximum number of combinations of draws in one turn, and of records that survive a crash.
 pub(crate) const MAX_COMBINATIONS: usize = 512;
 /// A state with more messages in transit is not followed.
 pub(crate) const MAX_IN_TRANSIT: usize = 250;
@@ -42,6 +42,8 @@ pub enum Gap {
     WideDraw,
     /// A turn has many draws.
     ManyDraws,
+    /// Many records are unsynced at once.
+    ManyRecords,
     /// A fault point was never hit.
     Point(String),
     /// A property gave up a check.
@@ -74,6 +76,7 @@ impl fmt::Display for Gap {
                 write!(f, "draws from more than {MAX_RESULTS} values: only the lowest and the highest were tried")
             }
             Self::ManyDraws => write!(f, "draws of one turn: only {MAX_COMBINATIONS} combinations were tried"),
+            Self::ManyRecords => f.write_str("crashes with many unsynced records: the latest never survived"),
             Self::Point(name) => write!(f, "the fault point {name:?}: it was never hit"),
             Self::GaveUp(property) => write!(f, "{property}: it gave up a check"),
             Self::Flood => {

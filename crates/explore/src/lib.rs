@@ -241,10 +241,12 @@ fn finding(rules: &Rules<'_>, path: &BadPath, search: Search) -> Result<Finding,
     if search == Search::Breadth && !is_healed {
         return Finding::of(rules, path, true);
     }
-    let shorter = Finding::of(rules, &Model::new(rules, Purpose::Follow)?.shorten(path), false)?;
-    if shorter.run.is_some() {
+    // Asking an ordinary run at each step takes longer, and is rarely needed.
+    let mut model = Model::new(rules, Purpose::Follow)?;
+    let shorter = Finding::of(rules, &model.shorten(path, |_| true), false)?;
+    let is_real = |path: &BadPath| Finding::of(rules, path, false).is_ok_and(|finding| finding.run.is_some());
+    if shorter.run.is_some() || !is_real(path) {
         return Ok(shorter);
     }
-    let whole = Finding::of(rules, path, false)?;
-    Ok(if whole.run.is_some() { whole } else { shorter })
+    Finding::of(rules, &model.shorten(path, is_real), false)
 }

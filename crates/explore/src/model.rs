@@ -23,7 +23,7 @@ pub(crate) use event::{Event, Strike};
 pub(crate) use recovery::Recovery;
 use seedstorm_base::ids::{ClientId, NodeId};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::runner::stepwise::{Handle, Input, Machine, Sight, Stepwise, Table};
+use seedstorm_kernel::runner::stepwise::{Handle, Input, Machine, Named, Sight, Stepwise, Table};
 use seedstorm_kernel::scenario::{ScenarioError, Timing};
 use seedstorm_model::process::WriteId;
 use seedstorm_model::property::{Evidence, Phase, Violation, WorldEvent};
@@ -123,11 +123,23 @@ impl<'a> Model<'a> {
 
     /// Takes a step whose move is possible, and leaves the next state in `after`. A branch that does not exist stands
     /// for the first one.
+    #[inline]
     pub(crate) fn apply(&mut self, world: &World, step: Step, after: &mut World) -> (Branches, Checked<Progress>) {
+        self.apply_some(world, step, true, after)
+    }
+
+    /// As [`apply`](Self::apply). Without `strikes`, the branches in which a crash cuts a turn short are not computed.
+    pub(crate) fn apply_some(
+        &mut self,
+        world: &World,
+        step: Step,
+        strikes: bool,
+        after: &mut World,
+    ) -> (Branches, Checked<Progress>) {
         let Some((node, cause, now)) = self.cause_of(world, step.what) else {
             return (Branches { whole: 1, all: 1 }, self.apply_without_turn(world, step.what, after));
         };
-        let turns = self.turns(node, world.seats[node.index()], cause, now, world.left.crashes > 0);
+        let turns = self.turns(node, world.seats[node.index()], cause, now, strikes && world.left.crashes > 0);
         let all = turns.len() as u32;
         let whole = if all == 1 { 1 } else { turns.iter().filter(|turn| !turn.crashes).count() as u32 };
         let turn = turns.get(step.branch as usize).unwrap_or(&turns[0]);
@@ -240,7 +252,7 @@ impl<'a> Model<'a> {
                 if let Some(budget) = self.armed(world, node, timer).budget.filter(|_| !world.left.is_healed) {
                     after.left.timers[usize::from(budget)] -= 1;
                 }
-                self.note(Event::Fires(node, timer));
+                self.note(Event::Fires(node, timer, after.now.since(world.now)));
             }
             Move::Ask(client, node) => {
                 let request = self.tell_clients(after, Happening::Asks(client, node))?;
@@ -293,6 +305,15 @@ impl<'a> Model<'a> {
 
     fn clocks_move(&self) -> bool {
         self.rules.explore.time != Timing::Late
+    }
+
+    /// The kind of what is in an envelope, as plans name it.
+    pub(crate) fn kind_of(&self, envelope: Envelope) -> String {
+        match envelope.content {
+            Content::Message(_, message) => self.code.kind(Named::Message(message)),
+            Content::Request(..) => "request".to_owned(),
+            Content::Reply(..) => "reply".to_owned(),
+        }
     }
 
     pub(crate) fn machines(&self, world: &World) -> Vec<Machine> {

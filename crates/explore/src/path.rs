@@ -8,7 +8,7 @@ use seedstorm_base::ddmin::ddmin;
 use seedstorm_model::property::Violation;
 
 /// Shortening ends after this many steps were taken.
-const EFFORT: usize = 3_000_000;
+const EFFORT: usize = 400_000;
 
 /// A path that ends badly.
 #[derive(Clone, Debug)]
@@ -32,12 +32,24 @@ impl Model<'_> {
     pub(crate) fn follow(
         &mut self,
         steps: &[Step],
+        taken: impl FnMut(&mut Self, Step),
+    ) -> (World, Option<Rc<Violation>>) {
+        self.follow_loosely(steps, false, taken)
+    }
+
+    /// With `loosely`, the steps are this model's own, and a message of the same kind may stand for one that is missing.
+    fn follow_loosely(
+        &mut self,
+        steps: &[Step],
+        loosely: bool,
         mut taken: impl FnMut(&mut Self, Step),
     ) -> (World, Option<Rc<Violation>>) {
         let mut world = self.start();
         let (mut after, mut moves) = (world.clone(), Vec::new());
         for step in steps {
-            let Some(what) = self.find_move(&world, step.what, &mut moves) else { continue };
+            let same = self.find_move(&world, step.what, &mut moves);
+            let alike = || moves.iter().copied().find(|&other| loosely && self.are_alike(step.what, other));
+            let Some(what) = same.or_else(alike) else { continue };
             let step = Step { what, ..*step };
             let result = self.apply(&world, step, &mut after).1.and_then(|_| self.check_as_end(&after));
             taken(self, step);
@@ -49,29 +61,45 @@ impl Model<'_> {
         (world, None)
     }
 
-    /// Leaves out steps for as long as the same property is violated.
-    pub(crate) fn shorten(&mut self, path: &BadPath) -> BadPath {
-        let (mut best, mut effort) = (path.clone(), 0);
-        let first_boots =
-            path.steps.iter().take(self.rules.nodes as usize).filter(|step| matches!(step.what, Move::Boot(_)));
-        let (boots, rest) = path.steps.split_at(first_boots.count());
-        ddmin(&mut rest.to_vec(), |fewer| {
-            effort += fewer.len() + if path.is_liveness { 1_000 } else { 0 };
-            if effort > EFFORT {
-                return false;
+    fn are_alike(&self, one: Move, other: Move) -> bool {
+        let ((Move::Deliver(one), Move::Deliver(other)) | (Move::Duplicate(one), Move::Duplicate(other))) =
+            (one, other)
+        else {
+            return false;
+        };
+        let [one, other] = [one, other].map(|sent| self.envelopes[sent]);
+        one.link() == other.link() && one.is_copy == other.is_copy && self.kind_of(one) == self.kind_of(other)
+    }
+
+    /// Leaves out steps for as long as the same property is violated, and `is_real` agrees.
+    pub(crate) fn shorten(&mut self, path: &BadPath, is_real: impl Fn(&BadPath) -> bool) -> BadPath {
+        let (mut own, mut effort) = (Vec::new(), 0);
+        self.follow(&path.steps, |_, step| own.push(step));
+        let mut best = BadPath { steps: own, ..path.clone() };
+        loop {
+            let before = best.steps.clone();
+            let (boots, rest) = before.split_at(before.len().min(self.rules.nodes as usize));
+            ddmin(&mut rest.to_vec(), |fewer| {
+                effort += fewer.len() + if path.is_liveness { 100 } else { 0 };
+                let found = (effort < EFFORT).then(|| self.same_failure(&[boots, fewer].concat(), path)).flatten();
+                found.filter(|it| it.steps.len() <= best.steps.len() && is_real(it)).map(|found| best = found).is_some()
+            });
+            if best.steps.len() == before.len() {
+                return best;
             }
-            let mut steps = Vec::new();
-            let violation = match self.follow(&[boots, fewer].concat(), |_, step| steps.push(step)) {
-                (world, None) if path.is_liveness => match self.recovery(&world) {
-                    Recovery::Fails(violation, _) => Some(violation),
-                    _ => None,
-                },
-                (_, violation) => violation.filter(|_| !path.is_liveness),
-            };
-            let Some(violation) = violation.filter(|it| it.property == path.violation.property) else { return false };
-            best = BadPath { steps, violation: Rc::unwrap_or_clone(violation), is_liveness: path.is_liveness };
-            true
-        });
-        best
+        }
+    }
+
+    fn same_failure(&mut self, proposed: &[Step], like: &BadPath) -> Option<BadPath> {
+        let mut steps = Vec::new();
+        let violation = match self.follow_loosely(proposed, true, |_, step| steps.push(step)) {
+            (world, None) if like.is_liveness => match self.recovery(&world) {
+                Recovery::Fails(violation, _) => Some(violation),
+                _ => None,
+            },
+            (_, violation) => violation.filter(|_| !like.is_liveness),
+        };
+        let violation = violation.filter(|it| it.property == like.violation.property)?;
+        Some(BadPath { steps, violation: Rc::unwrap_or_clone(violation), is_liveness: like.is_liveness })
     }
 }

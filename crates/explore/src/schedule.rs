@@ -10,7 +10,7 @@ use crate::world::{Content, Envelope};
 use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::runner::stepwise::{Handle, Named};
+use seedstorm_kernel::runner::stepwise::Handle;
 use seedstorm_model::fault::{
     DrawOverride, DrawValue, Fault, FaultEntry, FaultPlan, FixedFate, MessageOverride, StrikePoint, Target, Unsynced,
     Wait, WaitOverride,
@@ -20,6 +20,8 @@ use seedstorm_model::fault::{
 const STEP: Span = Span::us(1);
 /// How long a sync takes, unless the path needs it to take longer. A crash fits in between.
 pub(crate) const SYNC: Span = Span(2);
+/// More than the steps of a path add to the time of the model.
+const MARGIN: Span = Span::ms(5);
 /// The shortest time.
 const TICK: Span = Span(1);
 
@@ -66,9 +68,10 @@ impl Schedule {
     /// Adds a step. First boots are all at the start.
     pub(crate) fn add_step(&mut self, model: &Model<'_>, events: &[Event], is_first_boot: bool) {
         self.now = if is_first_boot { Time::ZERO } else { self.now + STEP };
-        if let Some(&Event::Fires(node, timer)) = events.first() {
+        if let Some(&Event::Fires(node, timer, passed)) = events.first() {
             let due = self.open(Endpoint::Node(node), Wait::Timer, Some(timer)).map(|it| it.began + it.usual);
-            self.now = self.now.max(due.unwrap_or_default());
+            // So no two instants are closer than in the model.
+            self.now = (self.now + passed).max(due.unwrap_or_default());
         }
         self.step_began = self.now;
         events.iter().for_each(|&event| self.add(model, event));
@@ -85,11 +88,7 @@ impl Schedule {
             }
             Event::Sends(sent) => {
                 let envelope = model.envelopes[sent];
-                let kind = match envelope.content {
-                    Content::Message(_, message) => model.code.kind(Named::Message(message)),
-                    Content::Request(..) => "request".to_owned(),
-                    Content::Reply(..) => "reply".to_owned(),
-                };
+                let kind = model.kind_of(envelope);
                 self.sent.push(Sent { envelope, kind, at: now, arrivals: Vec::new(), in_transit: Some(envelope) });
             }
             Event::Arrives(sent) | Event::ArrivesFirst(sent) | Event::Lost(sent) => {
@@ -99,7 +98,9 @@ impl Schedule {
             Event::Disarms(node, timer) => {
                 self.end(Endpoint::Node(node), Wait::Timer, Some(timer), Ended::Cancelled(now));
             }
-            Event::Fires(node, timer) => self.end(Endpoint::Node(node), Wait::Timer, Some(timer), Ended::Elapsed(now)),
+            Event::Fires(node, timer, _) => {
+                self.end(Endpoint::Node(node), Wait::Timer, Some(timer), Ended::Elapsed(now));
+            }
             Event::Issues(node) => self.begin(Endpoint::Node(node), Wait::Sync, None, SYNC),
             Event::Barrier => self.now = now + SYNC,
             Event::Synced(node) => self.end(Endpoint::Node(node), Wait::Sync, None, Ended::Elapsed(now)),
@@ -113,7 +114,7 @@ impl Schedule {
                 };
                 self.draws.push(DrawOverride { node, life, nth, value });
             }
-            Event::Crashes(node, strike, records) => self.crash(node, strike, records),
+            Event::Crashes(node, strike, survivors, all) => self.crash(node, strike, survivors, all),
             Event::Invokes(id, to) => self.invoked.push((id, now, to)),
             Event::Waits(client, for_answer) => {
                 let policy = &model.rules.policy;
@@ -172,7 +173,7 @@ impl Schedule {
         self.open(who, what, timer).into_iter().for_each(|wait| wait.ended = Some(ended));
     }
 
-    fn crash(&mut self, node: NodeId, strike: Strike, [kept, all]: [u32; 2]) {
+    fn crash(&mut self, node: NodeId, strike: Strike, survivors: u64, all: u32) {
         if strike == Strike::AtBarrier {
             self.now = self.now + TICK;
         }
@@ -180,10 +181,10 @@ impl Schedule {
             Strike::BetweenTurns | Strike::AtBarrier => (self.now, StrikePoint::Between),
             Strike::After(effects) => (Time(self.step_began.0 - TICK.0), StrikePoint::After(effects)),
         };
-        let unsynced = match kept {
-            _ if kept == all => Unsynced::All,
+        let unsynced = match survivors {
+            _ if survivors.count_ones() == all => Unsynced::All,
             0 => Unsynced::None,
-            _ => Unsynced::First(kept),
+            _ => Unsynced::Only(survivors),
         };
         let (id, kind) = (format!("crash-{}", self.crashes.len() + 1), Fault::Crash { unsynced, strike });
         let entry = FaultEntry { id, at: Some(at), after: None, lasts: None, kind, who: Target::node(node) };
@@ -225,11 +226,14 @@ impl Schedule {
             });
         }
         for wait in &self.waits {
-            let lasts = match wait.ended.unwrap_or(Ended::Cancelled(end)) {
+            let ended = wait.ended.unwrap_or(Ended::Cancelled(end));
+            let lasts = match ended {
                 Ended::Elapsed(at) => at.since(wait.began),
                 Ended::Cancelled(at) => wait.usual.max((at + TICK).since(wait.began)),
             };
-            if lasts != wait.usual || wait.fixed.then_asks.is_some() {
+            // A node may compute a duration from its clock, and so get a slightly different one.
+            let is_near = !matches!(ended, Ended::Cancelled(at) if at + MARGIN < wait.began + wait.usual);
+            if lasts != wait.usual || wait.fixed.what == Wait::Timer && is_near {
                 plan.waits.push(WaitOverride { lasts, ..wait.fixed });
             }
         }

@@ -23,7 +23,7 @@ use crate::{Limit, Options, Search, Stage, memory};
 use seedstorm_base::rng::content_hash;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::property::Violation;
-use visited::Visited;
+use visited::{Recent, Visited};
 
 /// How often limits are looked at.
 const POLL: Duration = Duration::from_millis(10);
@@ -54,7 +54,6 @@ pub(crate) struct Searched {
 /// What the threads of a search share.
 struct Control {
     task: Task,
-    memory: u64,
     stop: AtomicBool,
     states: AtomicU64,
     depth: AtomicU64,
@@ -62,8 +61,9 @@ struct Control {
 }
 
 impl Control {
-    /// Counts states. Returns whether the search goes on.
-    fn count(&self, states: u64, depth: usize) -> bool {
+    /// Takes over a count of states. Returns whether the search goes on.
+    fn count(&self, states: &mut u64, depth: usize) -> bool {
+        let states = std::mem::take(states);
         self.depth.fetch_max(depth as u64, Relaxed);
         self.states.fetch_add(states, Relaxed) + states < self.task.states && !self.stop.load(Relaxed)
     }
@@ -79,8 +79,8 @@ enum Ended {
 
 pub(crate) fn run(rules: &Rules<'_>, task: Task, options: &Options<'_>) -> Result<Searched, ScenarioError> {
     let zero = || AtomicU64::new(0);
-    let (began, memory) = (Instant::now(), options.memory);
-    let control = Control { task, memory, stop: AtomicBool::new(false), states: zero(), depth: zero(), walks: zero() };
+    let began = Instant::now();
+    let control = Control { task, stop: AtomicBool::new(false), states: zero(), depth: zero(), walks: zero() };
     let (visited, pool, walks) = (Visited::new(task.jobs), depth::Pool::new(task.jobs), walks::Queue::new(task));
     let work = || {
         let purpose = if task.search == Search::Walks { Purpose::Follow } else { Purpose::Search };
@@ -162,6 +162,9 @@ struct Worker<'a> {
     model: Model<'a>,
     moves: Vec<Move>,
     after: World,
+    recent: Recent,
+    /// The states that it has found and not yet reported. Those before all nodes have booted do not count.
+    uncounted: u64,
     doubts: u32,
 }
 
@@ -176,7 +179,7 @@ enum Wrong {
 impl<'a> Worker<'a> {
     fn new(rules: &'a Rules<'a>, purpose: Purpose) -> Result<Self, ScenarioError> {
         let mut model = Model::new(rules, purpose)?;
-        Ok(Self { after: model.start(), model, moves: Vec::new(), doubts: 0 })
+        Ok(Self { after: model.start(), model, moves: Vec::new(), recent: Recent::new(), uncounted: 0, doubts: 0 })
     }
 
     /// Takes every step from a state, checks the states that are new, and hands them on.
@@ -192,9 +195,12 @@ impl<'a> Worker<'a> {
             while step.branch < branches {
                 let (all, result) = self.model.apply(world, step, &mut self.after);
                 let unsafe_step = |violation| Wrong::Unsafe(vec![step], violation);
-                if result.map_err(unsafe_step)? == Progress::Moved && visited.insert(content_hash(&self.after)) {
+                let state = (result.map_err(unsafe_step)? == Progress::Moved).then(|| content_hash(&self.after));
+                if state.is_some_and(|state| self.recent.insert(state) && visited.insert(state)) {
                     self.model.check_as_end(&self.after).map_err(unsafe_step)?;
                     has_new = true;
+                    self.uncounted +=
+                        u64::from(self.after.seats.last().is_some_and(|&last| self.model.seats[last].life > 0));
                     new(step, &self.after);
                 }
                 (step.branch, branches) = (step.branch + 1, all.all);

@@ -68,14 +68,15 @@ impl Model<'_> {
             }
             Event::Returns(id, Answer::Fail, _) => format!("{id} has failed"),
             Event::Returns(id, ..) => format!("the outcome of {id} is unknown"),
-            Event::Crashes(node, strike, [kept, all]) => {
+            Event::Crashes(node, strike, survivors, all) => {
+                let kept = survivors.count_ones();
                 let when = match strike {
                     Strike::BetweenTurns => "",
                     Strike::AtBarrier => " while it waits for its disk",
                     Strike::After(_) => " before the rest of its turn",
                 };
                 let records =
-                    if all == 0 { String::new() } else { format!("; {kept} of {all} unsynced records survive") };
+                    if all == 0 { String::new() } else { format!("; unsynced records that survive: {kept} of {all}") };
                 format!("{node} crashes{when}{records}")
             }
             _ => return None,

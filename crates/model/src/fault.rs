@@ -421,8 +421,8 @@ pub enum Unsynced {
     All,
     /// A random prefix of each file, drawn independently.
     Independent,
-    /// The first so many.
-    First(u32),
+    /// Those whose bits are set in this number. The oldest record has the lowest bit.
+    Only(u64),
 }
 
 /// Whether a crash or a pause happens between a node's turns or inside one.

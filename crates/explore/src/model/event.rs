@@ -16,7 +16,8 @@ pub(crate) enum Event {
     Lost(Handle),
     Arms(NodeId, Handle, Span),
     Disarms(NodeId, Handle),
-    Fires(NodeId, Handle),
+    /// A timer fires, and the clocks have moved on by this much.
+    Fires(NodeId, Handle, Span),
     Draws(NodeId, Draw),
     Reports(NodeId, Handle),
     /// A record sets out for a disk that takes time.
@@ -25,8 +26,8 @@ pub(crate) enum Event {
     Barrier,
     /// The oldest record on its way is synced.
     Synced(NodeId),
-    /// A node crashes, and so many of so many unsynced records survive.
-    Crashes(NodeId, Strike, [u32; 2]),
+    /// A node crashes. Of so many unsynced records, those survive whose bits are set.
+    Crashes(NodeId, Strike, u64, u32),
     /// A client begins an operation with a request to this node.
     Invokes(OpId, NodeId),
     /// A client begins to wait: for an answer, or with `false` after "busy".

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use super::clients::Moment;
 use super::{Event, Model, Strike, violation};
+use crate::coverage::{Gap, MAX_COMBINATIONS};
 use crate::world::{Armed, Content, Envelope, Seat};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
@@ -31,7 +32,7 @@ pub(super) enum Cause {
 #[derive(Debug)]
 pub(super) struct Turn {
     pub(super) seat: Handle,
-    pub(super) sent: Vec<Handle>,
+    pub(super) sent: Box<[Handle]>,
     /// What the properties are shown.
     pub(super) sights: Handle,
     /// What the node adds to the history.
@@ -42,7 +43,7 @@ pub(super) struct Turn {
     /// What the kernel finds wrong after the sights.
     pub(super) broken: Option<Rc<Violation>>,
     /// Empty unless a path is recorded.
-    pub(super) events: Vec<Event>,
+    pub(super) events: Box<[Event]>,
 }
 
 /// A turn so far.
@@ -118,13 +119,13 @@ impl Model<'_> {
         run.seat.timers.sort_unstable();
         Turn {
             seat: self.seats.add(run.seat),
-            sent: run.sent,
+            sent: run.sent.as_slice().into(),
             sights: self.checks.sights.add(run.sights),
             calls: (!run.calls.is_empty()).then(|| self.callers.histories.add(run.calls)),
             is_quiet: false,
             crashes,
             broken,
-            events: if self.events.is_some() { run.events } else { Vec::new() },
+            events: if self.events.is_some() { run.events.into() } else { Box::default() },
         }
     }
 
@@ -316,7 +317,24 @@ impl Model<'_> {
         Ok(())
     }
 
-    /// Adds the ways in which a crash ends this turn now: any first part of the unsynced records survives.
+    /// The sets of records that may survive a crash, as bits: any first part of those of each file.
+    fn survivors(&mut self, records: &[Handle]) -> Vec<u64> {
+        let files: Vec<u8> = records.iter().map(|&record| self.code.file(record)).collect();
+        let mut all = vec![0u64];
+        for (place, file) in files.iter().enumerate() {
+            if place == u64::BITS as usize || all.len() > MAX_COMBINATIONS {
+                self.coverage.gaps.insert(Gap::ManyRecords);
+                break;
+            }
+            let needed = files[..place].iter().rposition(|earlier| earlier == file).map_or(0, |earlier| 1 << earlier);
+            let more: Vec<u64> =
+                all.iter().filter(|&&set| set & needed == needed).map(|set| set | 1 << place).collect();
+            all.extend(more);
+        }
+        all
+    }
+
+    /// Adds the ways in which a crash ends this turn now.
     fn crash(&mut self, run: &Run, strike: Strike, struck: &mut Vec<Turn>) {
         let (mut down, node) = (run.clone(), run.node);
         let issued = down.seat.unsynced.drain(..).map(|(record, _)| record);
@@ -324,10 +342,11 @@ impl Model<'_> {
         down.seat.machine.memory = None;
         down.seat.timers.clear();
         down.sights.extend([Sight::Event(WorldEvent::Crash { node, lost_disk: false }), Sight::Checkpoint]);
-        for kept in 0..=records.len() {
-            let broken = kept.checked_sub(1).and_then(|last| self.apply_record(&mut down, records[last]).err());
+        for survivors in self.survivors(&records) {
             let mut ended = down.clone();
-            ended.events.push(Event::Crashes(node, strike, [kept as u32, records.len() as u32]));
+            let mut kept = (0..u64::BITS).zip(&records).filter(|(place, _)| survivors >> place & 1 == 1);
+            let broken = kept.try_for_each(|(_, &record)| self.apply_record(&mut ended, record)).err();
+            ended.events.push(Event::Crashes(node, strike, survivors, records.len() as u32));
             let turn = self.finish(ended, true, broken);
             let is_same = |it: &Turn| (it.seat, &it.sent, it.sights) == (turn.seat, &turn.sent, turn.sights);
             if turn.broken.is_some() || !struck.iter().any(is_same) {

@@ -4,14 +4,13 @@ use std::collections::VecDeque;
 
 use super::{Control, Ended, Visited, Worker};
 use crate::world::Step;
-use seedstorm_base::rng::content_hash;
+
 use seedstorm_kernel::scenario::ScenarioError;
 
 impl Worker<'_> {
     pub(super) fn search_breadth(&mut self, control: &Control, visited: &Visited) -> Result<Ended, ScenarioError> {
         let start = self.model.start();
-        visited.insert(content_hash(&start));
-        control.count(1, 0);
+
         // For each state but the first: the number of the one before it, and the step between them.
         let mut parents: Vec<(usize, Step)> = Vec::new();
         let mut queue = VecDeque::from([(start, 0)]);
@@ -22,8 +21,7 @@ impl Worker<'_> {
                 parents.push((number, step));
                 queue.push_back((after.clone(), depth + 1));
             });
-            let new = parents.len() - known;
-            let goes_on = control.count(new as u64, depth + usize::from(new > 0));
+            let goes_on = control.count(&mut self.uncounted, depth + usize::from(parents.len() > known));
             if let Err(wrong) = expanded {
                 let parent = |state: usize| state.checked_sub(1).map(|place| parents[place]);
                 let back = std::iter::successors(parent(number), |&(before, _)| parent(before));

@@ -8,7 +8,7 @@ use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 use super::{Control, Ended, Visited, Worker};
 use crate::world::{Step, World};
-use seedstorm_base::rng::content_hash;
+
 use seedstorm_kernel::scenario::ScenarioError;
 
 /// A thread tells the others how far it is after this many states.
@@ -93,7 +93,7 @@ impl Worker<'_> {
         let mut unused: Vec<World> = Vec::new();
         while let Some(mut path) = pool.take() {
             let (world, _) = self.model.follow(&path, |_, _| {});
-            let (mut new, mut deepest) = (u64::from(visited.insert(content_hash(&world))), 0);
+            let mut deepest = 0;
             let mut stack = VecDeque::from([Pending { world, depth: path.len(), step: None }]);
             while let Some(Pending { world, depth, step }) = stack.pop_back() {
                 path.truncate(depth);
@@ -103,21 +103,18 @@ impl Worker<'_> {
                     let mut world = unused.pop().unwrap_or_else(|| after.clone());
                     world.clone_from(after);
                     stack.push_back(Pending { world, depth: path.len(), step: Some(step) });
-                    new += 1;
                 });
                 unused.push(world);
                 if let Err(wrong) = expanded
                     && let Some(found) = self.bad_path(path.clone(), wrong)?
                 {
-                    control.count(new, deepest);
+                    control.count(&mut self.uncounted, deepest);
                     return Ok(Ended::Found(0, found));
                 }
-                let is_due =
-                    new >= BATCH.min(control.task.states) || control.stop.load(Relaxed) || pool.is_closed.load(Relaxed);
-                if is_due
-                    && !stack.is_empty()
-                    && (!control.count(std::mem::take(&mut new), deepest) || pool.is_closed.load(Relaxed))
-                {
+                let is_due = self.uncounted >= BATCH.min(control.task.states) && !stack.is_empty();
+                let is_over = control.stop.load(Relaxed) || pool.is_closed.load(Relaxed);
+                if is_over || is_due && !control.count(&mut self.uncounted, deepest) {
+                    control.count(&mut self.uncounted, deepest);
                     return Ok(Ended::Stopped);
                 }
                 // The oldest state is likely to have the most below it.
@@ -128,7 +125,7 @@ impl Worker<'_> {
                     pool.give(path[..depth].iter().copied().chain(step).collect());
                 }
             }
-            control.count(new, deepest);
+            control.count(&mut self.uncounted, deepest);
         }
         Ok(Ended::Done)
     }

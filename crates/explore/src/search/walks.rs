@@ -15,10 +15,10 @@ use seedstorm_kernel::scenario::ScenarioError;
 
 /// Maximum number of steps of a walk.
 const LENGTH: usize = 1_000;
-/// What a step may add to the tables of a model, in bytes.
-const BYTES_PER_STEP: u64 = 4_096;
-/// A model is replaced after at most this many steps.
-const MAX_AGE: u64 = 300_000;
+/// A walk is checked as a whole run after so many steps, and at its end. What that finds mostly stays wrong.
+const CHECK_EVERY: usize = 8;
+/// A model is replaced after this many steps. Walks seldom meet, so its tables would only grow.
+const MAX_AGE: u64 = 10_000;
 /// The weight of an ordinary message. A slow one has 1.
 const USUAL: u64 = 1 << 12;
 
@@ -102,7 +102,6 @@ impl Habits {
 
 impl Worker<'_> {
     pub(super) fn walk_on(&mut self, control: &Control, queue: &Queue) -> Result<Ended, ScenarioError> {
-        let max_age = (control.memory / 2 / control.task.jobs as u64 / BYTES_PER_STEP).min(MAX_AGE);
         let (mut steps, mut age) = (Vec::new(), 0);
         loop {
             let number = queue.next.fetch_add(1, Relaxed);
@@ -111,7 +110,7 @@ impl Worker<'_> {
             }
             let walked = self.walk(number, &mut steps);
             control.walks.fetch_add(1, Relaxed);
-            let goes_on = control.count(steps.len() as u64, steps.len());
+            let goes_on = control.count(&mut (steps.len() as u64), steps.len());
             if let Err(wrong) = walked
                 && let Some(path) = self.bad_path(steps.clone(), wrong)?
             {
@@ -122,7 +121,7 @@ impl Worker<'_> {
                 return Ok(Ended::Stopped);
             }
             age += steps.len() as u64;
-            if age > max_age {
+            if age > MAX_AGE {
                 let new = Model::new(self.model.rules, Purpose::Follow)?;
                 let old = std::mem::replace(&mut self.model, new);
                 (self.model.coverage, age) = (old.coverage, 0);
@@ -139,22 +138,27 @@ impl Worker<'_> {
             let Some(what) = habits.choose(&self.model, &self.moves) else { break };
             steps.push(self.step(&mut habits, &world, what)?);
             std::mem::swap(&mut world, &mut self.after);
+            if steps.len().is_multiple_of(CHECK_EVERY) {
+                self.check_as_end(&world)?;
+            }
         }
+        self.check_as_end(&world)?;
         self.check_recovery(&world)
+    }
+
+    fn check_as_end(&mut self, world: &World) -> Result<(), Wrong> {
+        self.model.check_as_end(world).map_err(|violation| Wrong::Unsafe(Vec::new(), violation))
     }
 
     fn step(&mut self, habits: &mut Habits, world: &World, what: Move) -> Result<Step, Wrong> {
         let mut step = Step { what, branch: 0 };
-        let (branches, mut result) = self.model.apply(world, step, &mut self.after);
+        let strikes = habits.rng.below(habits.strike) == 0;
+        let (branches, mut result) = self.model.apply_some(world, step, strikes, &mut self.after);
         if branches.all > 1 && result.is_ok() {
-            let strikes = branches.whole == 0 || branches.whole < branches.all && habits.rng.below(habits.strike) == 0;
-            let among = if strikes { branches.whole..branches.all } else { 0..branches.whole };
-            step.branch = among.start + habits.rng.below(among.len() as u64) as u32;
-            if step.branch > 0 {
-                result = self.model.apply(world, step, &mut self.after).1;
-            }
+            let first = if branches.whole < branches.all { branches.whole } else { 0 };
+            step.branch = first + habits.rng.below((branches.all - first).into()) as u32;
+            result = self.model.apply_some(world, step, strikes, &mut self.after).1;
         }
-        let checked = result.and_then(|_| self.model.check_as_end(&self.after));
-        checked.map(|()| step).map_err(|violation| Wrong::Unsafe(vec![step], violation))
+        result.map(|_| step).map_err(|violation| Wrong::Unsafe(vec![step], violation))
     }
 }

@@ -221,7 +221,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             let mut rng = key.fold_in_str("cache").stream();
             slot.disk.lose_cache(unsynced == fault::Unsynced::Independent, &mut |changes| match unsynced {
                 fault::Unsynced::None => 0,
-                fault::Unsynced::All | fault::Unsynced::First(_) => changes,
+                fault::Unsynced::All | fault::Unsynced::Only(_) => changes,
                 fault::Unsynced::Prefix | fault::Unsynced::Independent => rng.below(changes + 1),
             });
         }
@@ -329,7 +329,7 @@ fn draw_surviving_writes(files: &[u8], keep: fault::Unsynced, key: RngKey) -> Ve
     match keep {
         fault::Unsynced::None => vec![false; files.len()],
         fault::Unsynced::All => vec![true; files.len()],
-        fault::Unsynced::First(kept) => (0..total).map(|place| place < kept.into()).collect(),
+        fault::Unsynced::Only(bits) => (0..total).map(|place| place < 64 && bits >> place & 1 == 1).collect(),
         fault::Unsynced::Prefix => {
             let kept = scale(key.bits(), total + 1);
             (0..total).map(|place| place < kept).collect()
