@@ -13,8 +13,8 @@ fn scenarios() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
     for folder in std::fs::read_dir(root).unwrap() {
         let folder = folder.unwrap().path();
-        // `tests/cli/programs.rs` runs those of installed programs.
-        if ["sweeps", "program", "maelstrom"].iter().any(|name| folder.ends_with(name)) {
+        // `tests/cli/programs.rs` runs those of installed programs, and `explore.rs` the models.
+        if ["sweeps", "explore", "program", "maelstrom"].iter().any(|name| folder.ends_with(name)) {
             continue;
         }
         files.extend(std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path()));

@@ -8,6 +8,7 @@ mod cluster;
 mod commitment;
 mod compose;
 mod elections;
+mod explore;
 mod failure_detectors;
 mod fault_points;
 mod golden;

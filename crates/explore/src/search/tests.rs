@@ -17,7 +17,9 @@ const CLASSIC: &str = r#""protocol": "raft", "params": {"pre_vote": false, "chec
 const BANK: &str = r#""nodes": {"coordinator": 1, "participant": 2}"#;
 
 /// Each operation is a client's number and its text.
-fn model(fields: &str, script: &[(u32, &str)], explore: &str) -> (&'static dyn Runner, Scenario) {
+type Script<'a> = &'a [(u32, &'a str)];
+
+fn model(fields: &str, script: Script<'_>, explore: &str) -> (&'static dyn Runner, Scenario) {
     let ops: Vec<String> =
         script.iter().map(|(client, op)| format!(r#"{{"at": "0s", "client": {client}, "op": "{op}"}}"#)).collect();
     let nodes = if fields.contains("nodes") { "" } else { r#""nodes": 3,"# };
@@ -32,7 +34,7 @@ fn without_layout(text: &str) -> String {
 }
 
 /// Walks are repeated by the simulator, and must end with the same disks, and memories unless these hold the time.
-fn assert_simulator_follows(fields: &str, script: &[(u32, &str)], time: &str, stores_time: bool) {
+fn assert_simulator_follows(fields: &str, script: Script<'_>, time: &str, stores_time: bool) {
     let budget = format!(r#""timers": 10, "crashes": 3, "duplicates": 2, "losses": 2, "retries": 4, "time": "{time}""#);
     let variants = ["", r#", "disk": {"sync": "0s"}"#, r#", "network": {"fifo": true}"#];
     for (variant, reduces) in variants.into_iter().flat_map(|variant| [(variant, true), (variant, false)]) {
@@ -98,7 +100,7 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
     let (paxos, propose) = (r#""protocol": "paxos", "nodes": 2"#, [(0, "propose")]);
     let (commit, transfer) = (format!(r#""protocol": "two_phase", {BANK}"#), [(0, "transfer a0 a1 5")]);
     let (raft, put) = (format!(r#"{CLASSIC}, "nodes": 2"#), [(0, "put k1 a")]);
-    let cases: [(&str, &[(u32, &str)], &str); 10] = [
+    let cases: [(&str, Script<'_>, &str); 10] = [
         (r#""protocol": "paxos""#, &propose, r#""timers": 0"#),
         (paxos, &[(0, "propose"), (1, "propose")], r#""timers": 0, "duplicates": 1"#),
         (paxos, &propose, r#""timers": 1, "crashes": 1, "losses": 1"#),
@@ -117,5 +119,17 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
         [plain.0, reduced.0, reduced.1.len()]
     });
     // States of the plain search, states with reductions, and what nodes can be.
-    assert_eq!(counts, [[0; 3]; 10]);
+    let known = [
+        [19498, 3154, 637],
+        [41739, 8087, 447],
+        [73003, 12591, 967],
+        [15625, 5614, 656],
+        [36656, 10980, 458],
+        [1341, 858, 26],
+        [31494, 7710, 704],
+        [2463, 707, 111],
+        [5002, 1369, 444],
+        [2764, 851, 153],
+    ];
+    assert_eq!(counts, known);
 }
