@@ -61,12 +61,12 @@ impl Check {
         self.expect_to_pass(|failures| Ok(run(self.job(), seeds, failures))).tally
     }
 
-    /// Explores all runs of a small model as `explore` does, and expects that every property holds in all of its states.
-    /// If the scenario expects a violation, some run must show it. Files are saved as by [`seeds`](Self::seeds).
+    /// Explores all runs of a small model as `explore` does, and expects that every property holds in all states. If
+    /// the scenario expects a violation, some run must show it. Files are saved as by [`seeds`](Self::seeds).
     ///
     /// # Panics
-    /// If a property is violated, if a limit is reached before all states are seen, or if too little happens. The message
-    /// is the report, with the steps to the violation.
+    /// If a property is violated, if a limit is reached before all states are seen, or if too little happens. The
+    /// message is the report, with the steps to the violation.
     #[track_caller]
     pub fn all(&self) -> Explored {
         let explore = |failures: &FailureArgs| {

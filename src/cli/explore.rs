@@ -141,10 +141,13 @@ impl ModelRun<'_> {
             )
         };
         let model = catch_panic(|| job.model()).map_err(before_start)??;
-        if model.faults != Faults::default() {
-            note(
-                "faults: exploring does not use them; \"explore\" says how many crashes and duplicates a run may have",
-            );
+        let drawn = [
+            ("faults", model.faults != Faults::default()),
+            ("network.loss", !model.network.loss.is_never()),
+            ("network.duplicate", !model.network.duplicate.is_never()),
+        ];
+        for (path, _) in drawn.into_iter().filter(|(_, is_set)| *is_set) {
+            note(&format!("{path}: exploring does not use this; \"explore\" says how much may happen in a run"));
         }
         let stop = interrupt::stop_flag();
         let options = Options { stop, listener: &Watcher { progress, note, lines: Cell::new(0) }, ..self.options };

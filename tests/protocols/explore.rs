@@ -106,7 +106,7 @@ fn the_models_that_come_with_seedstorm_hold() {
 fn a_finding_is_a_reproducer_like_any_other() {
     let desk = Desk::new();
     let found = document(desk.run(&["explore", TWO_PHASE, "--bug", "forgets-abort", "--json"]));
-    assert_eq!(found["says"], "VIOLATED: agreement, after 13 steps; no violation takes fewer");
+    assert_eq!(found["says"], "VIOLATED: agreement, after 14 steps; no violation takes fewer");
     let file = |name: &str| found["findings"][0]["kept"][name].as_str().unwrap();
     let violated = ["VIOLATED: agreement, a safety property", "two outcomes of one transaction"];
     assert_says(run(&["replay", file("reproducer")]), Exit::Safety, &violated);
@@ -170,6 +170,27 @@ fn histories_are_checked() {
 }
 
 #[test]
+fn a_first_request_may_arrive_twice() {
+    let desk = Desk::new();
+    let model = desk.changed(TWO_PHASE, &json!({"explore": {"timers": 0, "duplicates": 1, "crashes": 1}}));
+    assert_says(
+        desk.explore(&model, &["--bug=repeated-request"]),
+        Exit::Safety,
+        &["the copy of Transfer", "once_per_request"],
+    );
+}
+
+#[test]
+fn a_property_with_deadlines_needs_time_to_pass() {
+    let desk = Desk::new();
+    let model = |explore: Value| desk.changed(TWO_PHASE, &json!({"checks": ["cooperation"], "explore": explore}));
+    let said = ["not exhausted: cooperation: it has deadlines", "NOT ALL CHECKED"];
+    assert_says(desk.explore(&model(json!({"timers": 0})), &[]), Exit::Unknown, &said);
+    let in_time = model(json!({"timers": 14, "crashes": 1, "time": "in_time"}));
+    assert_says(desk.explore(&in_time, &["--bug=no-cooperation"]), Exit::Safety, &["VIOLATED: cooperation"]);
+}
+
+#[test]
 fn nodes_that_do_not_recover_are_found() {
     let desk = Desk::new();
     assert_says(desk.explore(RING, &[]), Exit::Holds, &["safety and liveness", "HOLDS in all"]);
@@ -179,6 +200,10 @@ fn nodes_that_do_not_recover_are_found() {
     let lossy = |losses: u8| desk.oddity("nothing", &json!({"liveness": true, "losses": losses}));
     assert_says(desk.explore(&lossy(0), &[]), Exit::Holds, &["HOLDS in all 4 states"]);
     assert_says(desk.explore(&lossy(1), &[]), Exit::Liveness, &["is lost", "is zero"]);
+    // A restart would help, but need not come.
+    let first_life =
+        desk.changed(&desk.oddity("needs a restart", &json!({"liveness": true, "crashes": 1})), &json!({"nodes": 1}));
+    assert_says(desk.explore(&first_life, &["--search=depth"]), Exit::Liveness, &["after 0 steps"]);
     // A circle has no last state.
     let circle = desk.oddity("echoes", &json!({"liveness": true}));
     for search in ["--search=breadth", "--search=depth"] {
@@ -192,10 +217,10 @@ fn the_answer_says_what_was_not_exhausted() {
     let cases = [
         ("draws few", Exit::Safety, "n1 draws 5"),
         ("passes five", Exit::Safety, "not_both_five, after 2 steps"),
-        ("draws many", Exit::Holds, "not exhausted draws from more than 8 values"),
-        ("stores time", Exit::Holds, "not exhausted time: nodes store it"),
-        ("stores a duration", Exit::Holds, "not exhausted random durations"),
-        ("has a point", Exit::Holds, "not exhausted the fault point \"five\""),
+        ("draws many", Exit::Holds, "not exhausted: draws from more than 8 values"),
+        ("stores time", Exit::Holds, "not exhausted: time: nodes store it"),
+        ("stores a duration", Exit::Holds, "not exhausted: random durations"),
+        ("has a point", Exit::Holds, "not exhausted: the fault point \"five\""),
         ("multiplies", Exit::Unknown, "NOT ALL CHECKED"),
         ("calls itself", Exit::Unknown, "a run does not end"),
         ("waits", Exit::Unknown, "an ordinary run of these 4 steps does not show"),
@@ -270,6 +295,7 @@ fn what_exploring_leaves_out_is_refused_by_its_name() {
         (json!({"protocol": "heartbeat"}), "protocol: heartbeat cannot be explored; for that"),
         (json!({"explore": {"crashes": 256}}), "explore.crashes"),
         (json!({"explore": {"timers": "2"}}), "explore.timers: expected a number from 0 to 255"),
+        (json!({"explore": {"timers": {"leave": 1}, "time": "in_time"}}), "explore.timers: in time"),
         (json!({"explore": {"wipes": 1}}), "explore.wipes"),
     ];
     for (fields, why) in cases {
@@ -320,7 +346,7 @@ fn a_test_checks_all_runs() {
     let desk = Desk::new();
     let model = |fields: Value| desk.changed(RING, &fields);
     let check = |file: String| catch_unwind(AssertUnwindSafe(|| seedstorm::check::<TokenRing>(file).all()));
-    assert_eq!(check(model(json!({"explore": {"timers": 1}}))).unwrap().states, 0);
+    assert_eq!(check(model(json!({"explore": {"timers": 1}}))).unwrap().states, 14);
     for (fields, verdict) in
         [(json!({"bug": "duplicate-token"}), "VIOLATED"), (json!({"explore": {"states": 2}}), "NOT ALL SEEN")]
     {

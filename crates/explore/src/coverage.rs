@@ -36,6 +36,8 @@ pub enum Gap {
     FrozenClocks,
     /// Nodes store the time or act on it, and it was only ever the deadline of a timer.
     FewInstants,
+    /// A property has deadlines, and the time stood still.
+    Deadlines(&'static str),
     /// Random durations matter, and only the shortest were tried.
     Durations,
     /// A draw has many results.
@@ -58,7 +60,7 @@ impl Gap {
     /// Whether states of the model itself are unchecked, and not only left out of it.
     #[must_use]
     pub fn leaves_states_unchecked(&self) -> bool {
-        matches!(self, Self::GaveUp(_) | Self::Flood | Self::Recovery)
+        matches!(self, Self::Deadlines(_) | Self::GaveUp(_) | Self::Flood | Self::Recovery)
     }
 }
 
@@ -70,6 +72,9 @@ impl fmt::Display for Gap {
             ),
             Self::FewInstants => {
                 f.write_str("time: nodes store it or act on it, and their clocks moved only to the deadlines of timers")
+            }
+            Self::Deadlines(property) => {
+                write!(f, "{property}: it has deadlines, and the time stood still (\"time\": \"in_time\" moves it)")
             }
             Self::Durations => f.write_str("random durations: only the shortest were tried"),
             Self::WideDraw => {
@@ -83,7 +88,7 @@ impl fmt::Display for Gap {
                 write!(f, "states with more than {MAX_IN_TRANSIT} messages in transit: they were not followed")
             }
             Self::Recovery => {
-                f.write_str("liveness: the model does not recover from some states, but ordinary runs do")
+                f.write_str("liveness: the model does not recover from some states, and no ordinary run has shown that")
             }
         }
     }

@@ -113,7 +113,10 @@ impl Finding {
         let mut run = None;
         for seed in 0..if path.is_liveness { HEALS } else { 1 } {
             plan.seeds = Seeds::derive(Seed(seed));
-            let outcome = rules.runner.run(&scenario, plan.clone(), RunOptions::default())?.outcome;
+            let outcome = rules
+                .runner
+                .run(&scenario, plan.clone(), RunOptions { stop: Some(rules.stop), ..RunOptions::default() })?
+                .outcome;
             if outcome.violation.is_some() {
                 run = Some(OrdinaryRun { scenario, plan, outcome });
                 break;

@@ -8,13 +8,14 @@
 //! | liveness | `model/recovery` |
 //! | breadth first, depth first, random walks | `search` |
 //! | from a path to an ordinary run | `schedule`, `finding` |
-//! | what is refused | `rules` |
+//! | what is refused, and when reductions apply | `rules` |
 
 mod coverage;
 mod finding;
 mod memo;
 mod memory;
 mod model;
+mod options;
 mod path;
 mod rules;
 mod schedule;
@@ -22,16 +23,13 @@ mod search;
 mod story;
 mod world;
 
-use std::num::NonZeroUsize;
-use std::sync::atomic::AtomicBool;
-use std::time::{Duration, Instant};
-
-use serde::{Deserialize, Serialize};
+use std::time::Instant;
 
 pub use coverage::{Coverage, Gap};
 pub use finding::{Finding, OrdinaryRun};
 pub use memory::default_memory;
 use model::{Model, Purpose};
+pub use options::{Limit, Listener, Options, Search, Stage};
 use path::BadPath;
 use rules::Rules;
 use search::{Searched, Task};
@@ -43,105 +41,7 @@ pub use story::StoryStep;
 const FIRST_STATES: u64 = 200_000;
 /// The steps of the walks that come before the search in depth, and of those after it if no time is given.
 const FIRST_STEPS: u64 = 300_000;
-const LAST_STEPS: u64 = 5_000_000;
-
-/// A way to go through states.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Search {
-    /// Breadth first, which finds a shortest path.
-    Breadth,
-    /// Depth first, which needs least memory, and uses all threads.
-    Depth,
-    /// Random walks, which prove nothing, and get furthest.
-    Walks,
-}
-
-/// What ended a search before it had seen everything.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Limit {
-    /// It found something.
-    Violation,
-    /// The number of states, or of steps.
-    States,
-    /// The time.
-    Time,
-    /// The memory.
-    Memory,
-    /// The caller.
-    Interrupt,
-}
-
-/// One search, or what it has done so far.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Stage {
-    /// Its kind.
-    pub search: Search,
-    /// The different states that it has reached. For walks: their steps.
-    pub states: u64,
-    /// The steps of its longest path.
-    pub depth: u64,
-    /// The number of its walks.
-    pub walks: u64,
-    /// How long it took.
-    pub took: Duration,
-    /// The most memory that the process had, in bytes.
-    pub memory: u64,
-    /// What ended it, unless it has seen everything or still runs.
-    pub limit: Option<Limit>,
-}
-
-/// Is told how a search goes.
-pub trait Listener {
-    /// Called many times a second.
-    fn progress(&self, _so_far: &Stage) {}
-    /// A search has ended.
-    fn finished(&self, _stage: &Stage) {}
-}
-
-impl Listener for () {}
-
-/// How to explore.
-#[derive(Clone, Copy)]
-pub struct Options<'a> {
-    /// The only search to make. By default: breadth first and walks for a moment, then depth first, and more walks if
-    /// that does not end.
-    pub search: Option<Search>,
-    /// The number of threads.
-    pub jobs: NonZeroUsize,
-    /// The time for all searches together.
-    pub time: Option<Duration>,
-    /// The limit of states, in place of the scenario's.
-    pub states: Option<u64>,
-    /// The limit of the memory of this process, in bytes.
-    pub memory: u64,
-    /// The number of the first walk.
-    pub first_walk: u64,
-    /// Whether to take also those steps for which others stand. That must find the same.
-    pub is_plain: bool,
-    /// Ends the search when it is set.
-    pub stop: &'a AtomicBool,
-    /// Is told how it goes.
-    pub listener: &'a dyn Listener,
-}
-
-impl Default for Options<'_> {
-    fn default() -> Self {
-        static NEVER: AtomicBool = AtomicBool::new(false);
-        Self {
-            search: None,
-            jobs: std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN),
-            time: None,
-            states: None,
-            memory: default_memory(),
-            first_walk: 0,
-            is_plain: false,
-            stop: &NEVER,
-            listener: &(),
-        }
-    }
-}
+const LAST_STEPS: u64 = 2_000_000;
 
 /// What exploring has shown.
 #[derive(Clone, Debug, Default)]
@@ -170,7 +70,7 @@ impl Exploration {
 /// It cannot, or a setting is invalid.
 pub fn check(runner: &dyn Runner, scenario: &Scenario) -> Result<(), ScenarioError> {
     runner.stepwise(scenario)?;
-    Rules::new(runner, scenario, true).map(drop)
+    Rules::new(runner, scenario, &Options::default()).map(drop)
 }
 
 /// Explores a concrete scenario that was validated. Unless a limit of time or memory ends it, what it finds and the
@@ -180,7 +80,7 @@ pub fn check(runner: &dyn Runner, scenario: &Scenario) -> Result<(), ScenarioErr
 /// The scenario cannot be explored.
 pub fn explore(runner: &dyn Runner, scenario: &Scenario, options: &Options<'_>) -> Result<Exploration, ScenarioError> {
     check(runner, scenario)?;
-    let rules = Rules::new(runner, scenario, !options.is_plain)?;
+    let rules = Rules::new(runner, scenario, options)?;
     let mut result = Exploration::default();
     for mut task in tasks(options, options.states.or(rules.explore.states)) {
         task.first_walk += result.stages.iter().map(|stage| stage.walks).sum::<u64>();
@@ -205,20 +105,20 @@ fn tasks(options: &Options<'_>, states: Option<u64>) -> Vec<Task> {
     let began = Instant::now();
     let task = |search, states: u64, tenths: u32| Task {
         search,
-        jobs: if search == Search::Breadth { 1 } else { options.jobs.get() },
+        jobs: if search == Search::Breadth || states < u64::MAX { 1 } else { options.jobs.get() },
         states,
         deadline: options.time.and_then(|time| began.checked_add(time / 10 * tenths)),
         first_walk: options.first_walk,
     };
     let most = states.unwrap_or(u64::MAX);
-    let steps = if options.time.is_some() { u64::MAX } else { most.min(LAST_STEPS) };
+    let steps = if options.time.is_some() { most } else { most.min(LAST_STEPS) };
     match options.search {
         Some(Search::Walks) => vec![task(Search::Walks, states.unwrap_or(steps), 10)],
         Some(search) => vec![task(search, most, 10)],
         None if most <= FIRST_STATES => vec![task(Search::Breadth, most, 6), task(Search::Walks, steps, 10)],
         None => vec![
             task(Search::Breadth, FIRST_STATES, 2),
-            Task { jobs: 1, ..task(Search::Walks, FIRST_STEPS, 4) },
+            task(Search::Walks, FIRST_STEPS, 4),
             task(Search::Depth, most, 7),
             task(Search::Walks, steps, 10),
         ],

@@ -20,7 +20,7 @@ use crate::world::{Content, Envelope, Left, Move, Seat, Step, World};
 use checks::Checks;
 use clients::{Callers, Happening};
 pub(crate) use event::{Event, Strike};
-pub(crate) use recovery::Recovery;
+pub(crate) use recovery::{PATIENCE, Recovery};
 use seedstorm_base::ids::{ClientId, NodeId};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::runner::stepwise::{Handle, Input, Machine, Named, Sight, Stepwise, Table};
@@ -48,6 +48,9 @@ pub(crate) struct Model<'a> {
     recovering: Memo<()>,
     /// Whether steps that change nothing are reported as [idle](Progress::Idle).
     skips_idle: bool,
+    purpose: Purpose,
+    /// How many steps it has taken.
+    pub(crate) age: u64,
     /// What has happened, if a path is recorded.
     pub(crate) events: Option<Vec<Event>>,
 }
@@ -97,6 +100,8 @@ impl<'a> Model<'a> {
             callers: Callers::default(),
             recovering: Memo::default(),
             skips_idle: purpose == Purpose::Search && rules.may_leave_messages(),
+            purpose,
+            age: 0,
             events: (purpose == Purpose::Record).then(Vec::new),
         })
     }
@@ -136,6 +141,7 @@ impl<'a> Model<'a> {
         strikes: bool,
         after: &mut World,
     ) -> (Branches, Checked<Progress>) {
+        self.age += 1;
         let Some((node, cause, now)) = self.cause_of(world, step.what) else {
             return (Branches { whole: 1, all: 1 }, self.apply_without_turn(world, step.what, after));
         };
@@ -159,11 +165,11 @@ impl<'a> Model<'a> {
             Move::Sync(node) => (node, Cause::Sync),
             Move::Crash(node) => (node, Cause::Crash),
             Move::Boot(node) => (node, Cause::Boot),
-            Move::Ask(client, node) => {
+            Move::Ask(client, node) if self.rules.has_prompt_requests(world.left) => {
                 let (id, op, _) = self.next_operation(world.clients, client)?;
                 (node, Cause::Input(Input::Request(id, op)))
             }
-            Move::Lose(_) | Move::Retry(..) | Move::Heal => return None,
+            Move::Ask(..) | Move::Lose(_) | Move::Retry(..) | Move::Heal => return None,
         };
         Some((node, cause, world.now))
     }
@@ -180,6 +186,10 @@ impl<'a> Model<'a> {
                 after.left.retries -= u8::from(!world.left.is_healed);
                 self.note(Event::Wakes(client, node));
                 let request = self.tell_clients(after, Happening::Wakes(client, node, world.left.is_healed))?;
+                request.into_iter().for_each(|request| self.send(after, request));
+            }
+            Move::Ask(client, node) => {
+                let request = self.tell_clients(after, Happening::Asks(client, node))?;
                 request.into_iter().for_each(|request| self.send(after, request));
             }
             Move::Deliver(reply) => {
@@ -267,8 +277,8 @@ impl<'a> Model<'a> {
     /// histories, unless the client can do something meanwhile.
     fn is_prompt(&self, world: &World, sent: Handle) -> bool {
         let Content::Reply(id, _) = self.envelopes[sent].content else { return false };
-        let may_be_missed = world.left.retries > 0 || self.rules.explore.liveness && world.left.losses > 0;
-        self.rules.reduces && !(may_be_missed && self.is_open(world.clients, id))
+
+        self.rules.reduces && !(self.rules.may_be_missed(world.left) && self.is_open(world.clients, id))
     }
 
     /// Whether a client that may ask any node was only sent away or ignored. It can ask the right one later instead.
@@ -277,7 +287,6 @@ impl<'a> Model<'a> {
         let is_unchanged = after.seats == world.seats && turn.sent.iter().all(is_reply);
         self.skips_idle
             && is_unchanged
-            && world.left.retries == 0
             && self
                 .next_operation(world.clients, client)
                 .is_some_and(|(id, op, to)| to.is_none() && self.still_asks(after.clients, id, op))

@@ -1,8 +1,9 @@
 //! Paths through a model: following one, and making it shorter.
 
 use std::rc::Rc;
+use std::sync::atomic::Ordering::Relaxed;
 
-use crate::model::{Model, Recovery};
+use crate::model::{Model, PATIENCE, Recovery};
 use crate::world::{Move, Step, World};
 use seedstorm_base::ddmin::ddmin;
 use seedstorm_model::property::Violation;
@@ -21,7 +22,6 @@ pub(crate) struct BadPath {
 }
 
 impl BadPath {
-    /// Steps after a heal are possible without it, too, given a larger budget.
     pub(crate) fn unsafe_after(steps: Vec<Step>, violation: Rc<Violation>) -> Self {
         Self { steps, violation: Rc::unwrap_or_clone(violation), is_liveness: false }
     }
@@ -37,7 +37,7 @@ impl Model<'_> {
         self.follow_loosely(steps, false, taken)
     }
 
-    /// With `loosely`, the steps are this model's own, and a message of the same kind may stand for one that is missing.
+    /// With `loosely`, the steps are this model's own, and a message of the same kind stands for a missing one.
     fn follow_loosely(
         &mut self,
         steps: &[Step],
@@ -80,8 +80,10 @@ impl Model<'_> {
             let before = best.steps.clone();
             let (boots, rest) = before.split_at(before.len().min(self.rules.nodes as usize));
             ddmin(&mut rest.to_vec(), |fewer| {
-                effort += fewer.len() + if path.is_liveness { 100 } else { 0 };
-                let found = (effort < EFFORT).then(|| self.same_failure(&[boots, fewer].concat(), path)).flatten();
+                effort += fewer.len() + if path.is_liveness { PATIENCE / 4 } else { 0 };
+                let found = (effort < EFFORT && !self.rules.stop.load(Relaxed))
+                    .then(|| self.same_failure(&[boots, fewer].concat(), path))
+                    .flatten();
                 found.filter(|it| it.steps.len() <= best.steps.len() && is_real(it)).map(|found| best = found).is_some()
             });
             if best.steps.len() == before.len() {
@@ -94,7 +96,7 @@ impl Model<'_> {
         let mut steps = Vec::new();
         let violation = match self.follow_loosely(proposed, true, |_, step| steps.push(step)) {
             (world, None) if like.is_liveness => match self.recovery(&world) {
-                Recovery::Fails(violation, _) => Some(violation),
+                Recovery::Fails(violation) => Some(violation),
                 _ => None,
             },
             (_, violation) => violation.filter(|_| !like.is_liveness),

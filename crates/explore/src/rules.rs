@@ -1,5 +1,8 @@
 //! What stays the same in all runs of a model, and what a scenario may not ask for.
 
+use std::sync::atomic::AtomicBool;
+
+use crate::options::Options;
 use crate::world::{Left, TIMER_KINDS};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
@@ -26,10 +29,16 @@ pub(crate) struct Rules<'a> {
     pub(crate) scripts: Vec<Vec<usize>>,
     /// Whether runs are left out for which another run stands.
     pub(crate) reduces: bool,
+    /// Set when the caller has no more patience.
+    pub(crate) stop: &'a AtomicBool,
 }
 
 impl<'a> Rules<'a> {
-    pub(crate) fn new(runner: &'a dyn Runner, scenario: &'a Scenario, reduces: bool) -> Result<Self, ScenarioError> {
+    pub(crate) fn new(
+        runner: &'a dyn Runner,
+        scenario: &'a Scenario,
+        options: &Options<'a>,
+    ) -> Result<Self, ScenarioError> {
         let layout = scenario.nodes.layout(runner.groups())?;
         let (policy, _) = shared_policy(&scenario.workload)?;
         let explore = scenario.explore.clone().unwrap_or_default();
@@ -45,12 +54,32 @@ impl<'a> Rules<'a> {
         scripts.iter_mut().for_each(|script| script.sort_by_key(|&place| policy.script[place].at));
         let first = layout.groups().iter().find(|group| !group.members.is_empty());
         let askable = first.map_or(0..0, |group| group.members.clone()).map(NodeId).collect();
-        Ok(Self { runner, scenario, explore, nodes: layout.len(), askable, policy, scripts, reduces })
+        Ok(Self {
+            runner,
+            scenario,
+            explore,
+            nodes: layout.len(),
+            askable,
+            policy,
+            scripts,
+            reduces: !options.is_plain,
+            stop: options.stop,
+        })
     }
 
     /// Whether a message that never arrives stands for one that is lost, or that arrives and changes nothing.
     pub(crate) fn may_leave_messages(&self) -> bool {
         self.reduces && self.explore.time != Timing::InTime && !self.scenario.network.fifo && !self.explore.liveness
+    }
+
+    /// Whether it matters if a request or a reply does not arrive while its client waits.
+    pub(crate) fn may_be_missed(&self, left: Left) -> bool {
+        left.retries > 0 || self.explore.liveness && left.losses > 0
+    }
+
+    /// Whether the first request of an operation arrives at once. The operation could as well begin later.
+    pub(crate) fn has_prompt_requests(&self, left: Left) -> bool {
+        self.reduces && left.duplicates == 0 && !self.may_be_missed(left)
     }
 
     pub(crate) fn syncs_at_once(&self) -> bool {
@@ -113,6 +142,9 @@ fn check_size(nodes: u32, policy: &ClientPolicy, explore: &Explore) -> Result<()
         _ if policy.clients > MAX_PARTIES => ("workload.clients", at_most(MAX_PARTIES as usize, "clients")),
         _ if policy.script.len() > MAX_OPERATIONS => ("workload.script", at_most(MAX_OPERATIONS, "operations")),
         _ if explore.states == Some(0) => ("explore.states", "must be at least 1".to_owned()),
+        TimerBudget::ByKind(_) if explore.time == Timing::InTime => {
+            ("explore.timers", "in time, all timers fire in the order of their deadlines; give one number".to_owned())
+        }
         TimerBudget::ByKind(kinds) if kinds.len() > TIMER_KINDS => {
             ("explore.timers", format!("at most {TIMER_KINDS} kinds can have a budget; give one number for all"))
         }

@@ -138,12 +138,19 @@ pub(crate) enum Move {
     /// The node crashes between two turns.
     Crash(NodeId),
     Boot(NodeId),
-    /// A client begins its next operation, and the request reaches this node.
+    /// A client begins its next operation with a request to this node.
     Ask(ClientId, NodeId),
     /// A client stops waiting. It asks this node, or gives up.
     Retry(ClientId, NodeId),
     /// Nothing fails from now on.
     Heal,
+}
+
+impl Move {
+    /// Whether it cannot happen after a heal.
+    pub(crate) fn is_fault(self) -> bool {
+        matches!(self, Self::Crash(_) | Self::Lose(_) | Self::Duplicate(_))
+    }
 }
 
 /// A move, and one of the ways in which it can go: the results of draws, and where a crash cuts the turn short.

@@ -20,10 +20,13 @@ pub(super) fn details(scenario: &ScenarioResults, explored: &Explored, format: T
         finding.kept.iter().for_each(|artifacts| add_artifacts(&mut out, artifacts));
     } else {
         explored.unconfirmed.iter().for_each(|what| out.row_in(TextStyle::Warning, "in the model", what));
-        explored.not_exhausted.iter().for_each(|gap| out.row_in(TextStyle::Warning, "not exhausted", gap));
+        explored
+            .not_exhausted
+            .iter()
+            .for_each(|gap| out.row_in(TextStyle::Warning, "note", &format!("not exhausted: {gap}")));
         explored.vacuous.iter().for_each(|why| out.row_in(TextStyle::Warning, "vacuous", why));
         if !explored.never_evaluated.is_empty() {
-            out.row_in(TextStyle::Aside, "not evaluated", &explored.never_evaluated.join(", "));
+            out.row_in(TextStyle::Aside, "note", &format!("never evaluated: {}", explored.never_evaluated.join(", ")));
         }
         out.row("checked", if explored.liveness { "safety and liveness" } else { "safety, not liveness" });
     }

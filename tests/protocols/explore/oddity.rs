@@ -1,6 +1,6 @@
 //! Two nodes that do one odd thing, which `params.does` names.
 
-use seedstorm::process::{Io, NodeId, Process, Span};
+use seedstorm::process::{Io, NodeId, Process, SingleValueDisk, Span};
 use seedstorm::property::{ClusterLayout, ClusterView, Convergence, Evaluation, Evidence, NodeSet, Property, Time};
 use seedstorm::protocol::{Explorable, ParamError, Protocol, Setup};
 use seedstorm::workload::NoClients;
@@ -25,14 +25,17 @@ impl Process for Oddity {
     type Config = Params;
     type Msg = Ping;
     type Timer = Tick;
-    type Disk = ();
+    type Disk = SingleValueDisk<bool>;
     type Op = ();
     type Reply = ();
     type Fact = ();
 
-    fn boot((): &(), io: &mut Io<'_, Self>) -> Self {
+    fn boot(has_run: &SingleValueDisk<bool>, io: &mut Io<'_, Self>) -> Self {
         io.broadcast(Ping);
-        Self(0)
+        if io.config().does == "needs a restart" {
+            io.persist(true);
+        }
+        Self(has_run.0.into())
     }
 
     fn on_message(&mut self, from: NodeId, ping: Ping, io: &mut Io<'_, Self>) {

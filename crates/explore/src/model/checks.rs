@@ -1,6 +1,7 @@
 //! Shows the properties what happens. Each has its own states, of which there are far fewer than of all together.
 
-use super::{Checked, Model, violation};
+use super::draws::LATER;
+use super::{Checked, Model, Purpose, violation};
 use crate::coverage::Gap;
 use crate::memo::Memo;
 use crate::world::World;
@@ -82,8 +83,11 @@ impl Model<'_> {
                 let (nodes, history) = surroundings.get_or_insert_with(|| {
                     (self.machines(world), past.map_or_else(History::default, |past| self.history(past)))
                 });
-                let result =
-                    self.code.show(*state, &self.checks.sights[sights], &Scene { now: world.now, nodes, history });
+                let scene = Scene { now: world.now, nodes, history };
+                let result = self.code.show(*state, &self.checks.sights[sights], &scene);
+                if result.broken.is_none() {
+                    self.look_for_deadlines((name, *state), sights, scene);
+                }
                 self.coverage.evaluated.extend(result.was_evaluated.then_some(name));
                 self.coverage.gaps.extend(result.is_unknown.then_some(Gap::GaveUp(name)));
                 if !result.needs_nodes {
@@ -105,6 +109,17 @@ impl Model<'_> {
             None => Ok(self.checks.lists.add(states)),
         };
         (result, needs_nodes)
+    }
+
+    /// Notes a property that would be violated if the clocks had moved.
+    fn look_for_deadlines(&mut self, (name, state): (&'static str, Handle), sights: Handle, scene: Scene<'_>) {
+        let is_open = self.purpose == Purpose::Search
+            && !self.clocks_move()
+            && !self.coverage.gaps.contains(&Gap::Deadlines(name));
+        let later = Scene { now: scene.now + LATER, ..scene };
+        if is_open && self.code.show(state, &self.checks.sights[sights], &later).broken.is_some() {
+            self.coverage.gaps.insert(Gap::Deadlines(name));
+        }
     }
 
     /// The first property whose final state is not reached, and what it waits for.

@@ -9,7 +9,7 @@ use seedstorm_model::process::{ChosenDraws, Draw};
 use seedstorm_model::property::Evidence;
 
 /// How much later a handler is called once more, to see whether the time matters to it.
-const LATER: Span = Span::secs(3_607);
+pub(super) const LATER: Span = Span::secs(3_607);
 
 impl Model<'_> {
     /// Calls a handler. Until that has made a difference, it is also called at another time, and with the longest

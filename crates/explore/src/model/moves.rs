@@ -32,11 +32,7 @@ impl Model<'_> {
             return;
         }
         let armed = || seats().flat_map(|(node, seat)| seat.timers.iter().map(move |armed| (node, armed)));
-        let first = if is_in_time {
-            armed().filter(|(_, it)| world.left.is_healed || it.budget.is_some()).map(|(_, it)| it.due).min()
-        } else {
-            None
-        };
+        let first = if is_in_time { armed().map(|(_, armed)| armed.due).min() } else { None };
         for (node, armed) in armed().filter(|(_, armed)| first.is_none_or(|first| armed.due <= first)) {
             if world.left.is_healed || armed.budget.is_some_and(|budget| world.left.timers[usize::from(budget)] > 0) {
                 moves.push(Move::Fire(node, armed.timer));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{Visited, Worker};
 use crate::finding::Recorded;
 use crate::model::Purpose;
+use crate::options::Options;
 use crate::rules::Rules;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{Seed, content_hash};
@@ -39,10 +40,10 @@ fn assert_simulator_follows(fields: &str, script: Script<'_>, time: &str, stores
     let variants = ["", r#", "disk": {"sync": "0s"}"#, r#", "network": {"fifo": true}"#];
     for (variant, reduces) in variants.into_iter().flat_map(|variant| [(variant, true), (variant, false)]) {
         let (runner, scenario) = model(&format!("{fields}{variant}"), script, &budget);
-        let rules = Rules::new(runner, &scenario, reduces).unwrap();
+        let rules = Rules::new(runner, &scenario, &Options { is_plain: !reduces, ..Options::default() }).unwrap();
         let (mut worker, mut steps) = (Worker::new(&rules, Purpose::Follow).unwrap(), Vec::new());
         for walk in 0..if cfg!(debug_assertions) { 15 } else { 1_000 } {
-            // With few losses, three-phase commit may break.
+            // What it may find is not the point here.
             let _ = worker.walk(walk, &mut steps);
             let (end, _) = worker.model.follow(&steps, |_, _| {});
             let Recorded { story, scenario, plan } = Recorded::new(&rules, &steps, false).unwrap();
@@ -100,7 +101,7 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
     let (paxos, propose) = (r#""protocol": "paxos", "nodes": 2"#, [(0, "propose")]);
     let (commit, transfer) = (format!(r#""protocol": "two_phase", {BANK}"#), [(0, "transfer a0 a1 5")]);
     let (raft, put) = (format!(r#"{CLASSIC}, "nodes": 2"#), [(0, "put k1 a")]);
-    let cases: [(&str, Script<'_>, &str); 10] = [
+    let cases: [(&str, Script<'_>, &str); 13] = [
         (r#""protocol": "paxos""#, &propose, r#""timers": 0"#),
         (paxos, &[(0, "propose"), (1, "propose")], r#""timers": 0, "duplicates": 1"#),
         (paxos, &propose, r#""timers": 1, "crashes": 1, "losses": 1"#),
@@ -111,25 +112,18 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
         (&raft, &put, r#""timers": 1, "crashes": 1"#),
         (&raft, &put, r#""timers": 2"#),
         (r#""protocol": "multi_paxos", "nodes": 2"#, &put, r#""timers": 2"#),
+(paxos, &propose, r#""timers": 0, "crashes": 1, "losses": 1, "liveness": true"#),
+(&format!(r#"{paxos}, "network": {{"fifo": true}}"#), &propose, r#""timers": 1, "duplicates": 1, "losses": 1"#),
+(&commit, &transfer, r#""timers": 1, "crashes": 1, "time": "in_time""#),
     ];
     let counts = cases.map(|(fields, script, explore)| {
         let (runner, scenario) = model(fields, script, explore);
-        let [plain, reduced] = [false, true].map(|reduces| reach(&Rules::new(runner, &scenario, reduces).unwrap()));
+        let [plain, reduced] = [false, true].map(|reduces| {
+            reach(&Rules::new(runner, &scenario, &Options { is_plain: !reduces, ..Options::default() }).unwrap())
+        });
         assert!(plain.1 == reduced.1, "{fields}, {explore}: {} and {}", plain.1.len(), reduced.1.len());
         [plain.0, reduced.0, reduced.1.len()]
     });
     // States of the plain search, states with reductions, and what nodes can be.
-    let known = [
-        [19498, 3154, 637],
-        [41739, 8087, 447],
-        [73003, 12591, 967],
-        [15625, 5614, 656],
-        [36656, 10980, 458],
-        [1341, 858, 26],
-        [31494, 7710, 704],
-        [2463, 707, 111],
-        [5002, 1369, 444],
-        [2764, 851, 153],
-    ];
-    assert_eq!(counts, known);
+    let known = [[19501, 3154, 637], [55113, 9971, 447], [73089, 12591, 967], [22021, 7466, 656], [36663, 10980, 458], [1497, 991, 26], [31519, 7710, 704], [2845, 707, 111], [5764, 1369, 444], [2996, 851, 153],[0;3],[0;3],[0;3]];assert_eq!(counts, known);
 }

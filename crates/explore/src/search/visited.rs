@@ -12,7 +12,7 @@ pub(super) struct Visited(Vec<Shard>);
 #[repr(align(64))]
 struct Shard(Mutex<Hashes>);
 
-/// A table with open addressing. Unlike a general one it grows in small steps, and a search in it waits for memory once.
+/// A table with open addressing. Unlike a general one it grows in small steps, and waits for memory only once.
 #[derive(Default)]
 struct Hashes {
     /// Zero marks a free slot.

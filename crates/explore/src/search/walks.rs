@@ -102,7 +102,7 @@ impl Habits {
 
 impl Worker<'_> {
     pub(super) fn walk_on(&mut self, control: &Control, queue: &Queue) -> Result<Ended, ScenarioError> {
-        let (mut steps, mut age) = (Vec::new(), 0);
+        let mut steps = Vec::new();
         loop {
             let number = queue.next.fetch_add(1, Relaxed);
             if number > queue.found.load(Relaxed) {
@@ -120,11 +120,10 @@ impl Worker<'_> {
             if !goes_on {
                 return Ok(Ended::Stopped);
             }
-            age += steps.len() as u64;
-            if age > MAX_AGE {
+            if self.model.age > MAX_AGE {
                 let new = Model::new(self.model.rules, Purpose::Follow)?;
                 let old = std::mem::replace(&mut self.model, new);
-                (self.model.coverage, age) = (old.coverage, 0);
+                self.model.coverage = old.coverage;
             }
         }
     }
