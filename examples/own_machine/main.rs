@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use seedstorm::process::{ClientId, RandomSource};
+use seedstorm::protocol::Explorable;
 use seedstorm::protocol::raft::{Raft, check};
 use seedstorm::protocol::replicated::check::Itself;
 use seedstorm::protocol::replicated::{Clients, DrawOp, Service, StateMachine};
@@ -49,6 +50,7 @@ impl DrawOp for Tickets {
 impl Service<Raft<Self>> for Tickets {
     const NAME: &'static str = "tickets";
     const ABOUT: &'static str = "numbered tickets, each of which is taken once";
+    const EXPLORABLE: Explorable<Raft<Self>, Self::Checks> = Explorable::YES;
     type Checks = check::AllOf<Itself<Self>>;
     type Workload = Clients<Self>;
 }

@@ -265,8 +265,8 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 11] =
-    ["run", "replay", "gate", "sweep", "merge", "bugs", "shrink", "history", "maelstrom", "list", "schema"];
+const COMMANDS: [&str; 12] =
+    ["run", "replay", "gate", "explore", "sweep", "merge", "bugs", "shrink", "history", "maelstrom", "list", "schema"];
 
 fn commands(folder: &Path) -> String {
     let help = output(folder, "--help");
@@ -309,6 +309,7 @@ fn documents(folder: &Path) -> String {
     );
     for (command, document) in [
         ("run", json(folder, &format!("run {default} --seed 95 --out r.reproducer.json --json"))),
+        ("explore", json(folder, "explore explore/paxos --bug broken-promise --no-shrink --json")),
         (
             "reproducer of a run",
             serde_json::from_str(&fs::read_to_string(folder.join("r.reproducer.json")).unwrap()).unwrap(),

@@ -112,9 +112,9 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
         (&raft, &put, r#""timers": 1, "crashes": 1"#),
         (&raft, &put, r#""timers": 2"#),
         (r#""protocol": "multi_paxos", "nodes": 2"#, &put, r#""timers": 2"#),
-(paxos, &propose, r#""timers": 0, "crashes": 1, "losses": 1, "liveness": true"#),
-(&format!(r#"{paxos}, "network": {{"fifo": true}}"#), &propose, r#""timers": 1, "duplicates": 1, "losses": 1"#),
-(&commit, &transfer, r#""timers": 1, "crashes": 1, "time": "in_time""#),
+        (paxos, &propose, r#""timers": 0, "crashes": 1, "losses": 1, "liveness": true"#),
+        (&format!(r#"{paxos}, "network": {{"fifo": true}}"#), &propose, r#""timers": 1, "duplicates": 1, "losses": 1"#),
+        (&commit, &transfer, r#""timers": 1, "crashes": 1, "time": "in_time""#),
     ];
     let counts = cases.map(|(fields, script, explore)| {
         let (runner, scenario) = model(fields, script, explore);
@@ -125,5 +125,20 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
         [plain.0, reduced.0, reduced.1.len()]
     });
     // States of the plain search, states with reductions, and what nodes can be.
-    let known = [[19501, 3154, 637], [55113, 9971, 447], [73089, 12591, 967], [22021, 7466, 656], [36663, 10980, 458], [1497, 991, 26], [31519, 7710, 704], [2845, 707, 111], [5764, 1369, 444], [2996, 851, 153],[0;3],[0;3],[0;3]];assert_eq!(counts, known);
+    let known = [
+        [19501, 3154, 637],
+        [55113, 9971, 447],
+        [73089, 12591, 967],
+        [22021, 7466, 656],
+        [36663, 10980, 458],
+        [1497, 991, 26],
+        [31519, 7710, 704],
+        [2845, 707, 111],
+        [5764, 1369, 444],
+        [2996, 851, 153],
+        [0; 3],
+        [0; 3],
+        [0; 3],
+    ];
+    assert_eq!(counts, known);
 }
