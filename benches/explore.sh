@@ -55,6 +55,7 @@ model() {
   two_phase/forgets-abort) echo ../../scenarios/explore/two_phase ;;
   two_phase/no-cooperation) echo two_phase-cooperation ;;
   three_phase/recovered-takes-part | three_phase/answers-again) echo three_phase-restarts ;;
+  paxos/duel) echo paxos-live ;;
   raft/no-pre-vote | raft/no-check-quorum | raft/no-randomness) echo raft ;;
   raft/*) echo raft-snapshots ;;
   *) echo "$1" ;;

@@ -98,7 +98,13 @@ fn the_models_that_come_with_seedstorm_hold() {
     let results = document(Desk::new().run(&["gate", "scenarios/explore", "--json"]));
     let states =
         results["scenarios"].as_array().unwrap().iter().map(|it| json!([it["protocol"], it["explored"]["states"]]));
-    let expected = json!([["multi_paxos", 0]]);
+    let expected = json!([
+        ["multi_paxos", 760_006],
+        ["paxos", 3_192_101],
+        ["raft", 1_155_187],
+        ["three_phase", 164_154],
+        ["two_phase", 346_148]
+    ]);
     assert_eq!((json!(states.collect::<Vec<_>>()), &results["exit_code"]), (expected, &json!(0)));
 }
 

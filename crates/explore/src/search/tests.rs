@@ -136,9 +136,9 @@ fn reductions_leave_out_states_but_nothing_that_nodes_can_be() {
         [2845, 707, 111],
         [5764, 1369, 444],
         [2996, 851, 153],
-        [0; 3],
-        [0; 3],
-        [0; 3],
+        [521, 485, 45],
+        [4820, 2718, 95],
+        [2533, 1849, 207],
     ];
     assert_eq!(counts, known);
 }
