@@ -185,13 +185,9 @@ impl<'a> Model<'a> {
             Move::Retry(client, node) => {
                 after.left.retries -= u8::from(!world.left.is_healed);
                 self.note(Event::Wakes(client, node));
-                let request = self.tell_clients(after, Happening::Wakes(client, node, world.left.is_healed))?;
-                request.into_iter().for_each(|request| self.send(after, request));
+                self.let_clients_send(after, Happening::Wakes(client, node, world.left.is_healed))?;
             }
-            Move::Ask(client, node) => {
-                let request = self.tell_clients(after, Happening::Asks(client, node))?;
-                request.into_iter().for_each(|request| self.send(after, request));
-            }
+            Move::Ask(client, node) => self.let_clients_send(after, Happening::Asks(client, node))?,
             Move::Deliver(reply) => {
                 after.transit.remove(place_of(after, reply));
                 self.deliver_reply(after, reply)?;
@@ -199,7 +195,10 @@ impl<'a> Model<'a> {
                     return Ok(Progress::Idle);
                 }
             }
-            _ => {
+            Move::Duplicate(_) | Move::Fire(..) | Move::Sync(_) | Move::Crash(_) | Move::Boot(_) => {
+                unreachable!("{what:?} is a turn")
+            }
+            Move::Heal => {
                 after.left = Left { is_healed: true, ..Left::default() };
                 let heal = self.checks.sights.add(vec![Sight::Event(WorldEvent::Phase(Phase::Liveness))]);
                 after.checks = self.show(world, heal)?;
@@ -294,7 +293,11 @@ impl<'a> Model<'a> {
 
     fn deliver_reply(&mut self, world: &mut World, reply: Handle) -> Checked<()> {
         self.note(Event::Arrives(reply));
-        let request = self.tell_clients(world, Happening::Reply(reply))?;
+        self.let_clients_send(world, Happening::Reply(reply))
+    }
+
+    fn let_clients_send(&mut self, world: &mut World, happening: Happening) -> Checked<()> {
+        let request = self.tell_clients(world, happening)?;
         request.into_iter().for_each(|request| self.send(world, request));
         Ok(())
     }

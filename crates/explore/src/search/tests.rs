@@ -35,6 +35,7 @@ fn without_layout(text: &str) -> String {
 }
 
 /// Walks are repeated by the simulator, and must end with the same disks, and memories unless these hold the time.
+/// `WALKS=1000` makes more of them.
 fn assert_simulator_follows(fields: &str, script: Script<'_>, time: &str, stores_time: bool) {
     let budget = format!(r#""timers": 10, "crashes": 3, "duplicates": 2, "losses": 2, "retries": 4, "time": "{time}""#);
     let variants = ["", r#", "disk": {"sync": "0s"}"#, r#", "network": {"fifo": true}"#];
@@ -42,7 +43,7 @@ fn assert_simulator_follows(fields: &str, script: Script<'_>, time: &str, stores
         let (runner, scenario) = model(&format!("{fields}{variant}"), script, &budget);
         let rules = Rules::new(runner, &scenario, &Options { is_plain: !reduces, ..Options::default() }).unwrap();
         let (mut worker, mut steps) = (Worker::new(&rules, Purpose::Follow).unwrap(), Vec::new());
-        for walk in 0..if cfg!(debug_assertions) { 15 } else { 1_000 } {
+        for walk in 0..std::env::var("WALKS").map_or(15, |walks| walks.parse().unwrap()) {
             // What it may find is not the point here.
             let _ = worker.walk(walk, &mut steps);
             let (end, _) = worker.model.follow(&steps, |_, _| {});
