@@ -114,6 +114,8 @@ fn a_finding_is_a_reproducer_like_any_other() {
     let found = document(desk.run(&["explore", TWO_PHASE, "--bug", "forgets-abort", "--json"]));
     assert_eq!(found["says"], "VIOLATED: agreement, after 14 steps; no violation takes fewer");
     let file = |name: &str| found["findings"][0]["kept"][name].as_str().unwrap();
+    // Its steps are far enough apart for a diagram.
+    assert_eq!(found["findings"][0]["first"]["at"], "230.00001ms");
     let violated = ["VIOLATED: agreement, a safety property", "two outcomes of one transaction"];
     assert_says(run(&["replay", file("reproducer")]), Exit::Safety, &violated);
     assert_says(desk.run(&["run", file("shrunk")]), Exit::Safety, &violated);

@@ -4,7 +4,7 @@ use crate::coverage::Gap;
 use crate::model::{Model, Purpose};
 use crate::path::BadPath;
 use crate::rules::Rules;
-use crate::schedule::{SYNC, Schedule};
+use crate::schedule::{CLOSE, SYNC, Schedule};
 use crate::story::StoryStep;
 use crate::world::Step;
 use seedstorm_base::distribution::Distribution;
@@ -22,6 +22,8 @@ use seedstorm_model::workload::{ClientPlacement, Scripted};
 
 /// Under how many seeds the phase after the heal is run, since they choose the core.
 const HEALS: u64 = 6;
+/// Times between two steps with which a diagram can be read, the best first.
+const READABLE: [Span; 2] = [Span::ms(10), Span::ms(1)];
 /// How long the page cache keeps a record: longer than any path takes.
 const KEPT: Span = Span::secs(3_600_000);
 
@@ -60,9 +62,9 @@ pub(crate) struct Recorded {
 
 impl Recorded {
     /// With `goes_on`, the run has a liveness phase.
-    pub(crate) fn new(rules: &Rules<'_>, steps: &[Step], goes_on: bool) -> Result<Self, ScenarioError> {
+    pub(crate) fn new(rules: &Rules<'_>, steps: &[Step], goes_on: bool, spacing: Span) -> Result<Self, ScenarioError> {
         let mut model = Model::new(rules, Purpose::Record)?;
-        let (mut schedule, mut story, mut taken) = (Schedule::default(), Vec::new(), 0);
+        let (mut schedule, mut story, mut taken) = (Schedule::new(spacing), Vec::new(), 0);
         model.follow(steps, |model, step| {
             let events = model.events.replace(Vec::new()).unwrap_or_default();
             taken += 1;
@@ -107,21 +109,49 @@ fn scenario_of(rules: &Rules<'_>, schedule: &Schedule, goes_on: bool) -> Scenari
     scenario
 }
 
+impl OrdinaryRun {
+    /// Runs a path. Returns `None` if nothing is violated.
+    fn failing(rules: &Rules<'_>, recorded: &Recorded, seed: u64) -> Result<Option<Self>, ScenarioError> {
+        let plan = FaultPlan { seeds: Seeds::derive(Seed(seed)), ..recorded.plan.clone() };
+        let options = RunOptions { stop: Some(rules.stop), ..RunOptions::default() };
+        let outcome = rules.runner.run(&recorded.scenario, plan.clone(), options)?.outcome;
+        Ok(outcome.violation.is_some().then(|| Self { scenario: recorded.scenario.clone(), plan, outcome }))
+    }
+
+    /// Whether the same happens in both, whatever the instants.
+    fn is_like(&self, other: &Self) -> bool {
+        let [one, other] = [self, other].map(|Self { outcome, .. }| {
+            (outcome.events, &outcome.facts, outcome.violation.as_ref().map(|it| (&it.property, &it.evidence)))
+        });
+        one == other
+    }
+}
+
 impl Finding {
     pub(crate) fn of(rules: &Rules<'_>, path: &BadPath, is_shortest: bool) -> Result<Self, ScenarioError> {
-        let Recorded { story, scenario, mut plan } = Recorded::new(rules, &path.steps, path.is_liveness)?;
-        let mut run = None;
-        for seed in 0..if path.is_liveness { HEALS } else { 1 } {
-            plan.seeds = Seeds::derive(Seed(seed));
-            let outcome = rules
-                .runner
-                .run(&scenario, plan.clone(), RunOptions { stop: Some(rules.stop), ..RunOptions::default() })?
-                .outcome;
-            if outcome.violation.is_some() {
-                run = Some(OrdinaryRun { scenario, plan, outcome });
+        let recorded = Recorded::new(rules, &path.steps, path.is_liveness, CLOSE)?;
+        let seeds = 0..if path.is_liveness { HEALS } else { 1 };
+        let run =
+            seeds.into_iter().find_map(|seed| OrdinaryRun::failing(rules, &recorded, seed).transpose()).transpose()?;
+        Ok(Self {
+            story: recorded.story,
+            is_shortest,
+            violation: path.violation.clone(),
+            is_liveness: path.is_liveness,
+            run,
+        })
+    }
+
+    /// Moves the steps of its run apart, as far as that changes nothing else.
+    pub(crate) fn spread(mut self, rules: &Rules<'_>, path: &BadPath) -> Result<Self, ScenarioError> {
+        let Some(close) = self.run.as_ref().filter(|_| !path.is_liveness) else { return Ok(self) };
+        for spacing in READABLE {
+            let run = OrdinaryRun::failing(rules, &Recorded::new(rules, &path.steps, false, spacing)?, 0)?;
+            if run.as_ref().is_some_and(|run| run.is_like(close)) {
+                self.run = run;
                 break;
             }
         }
-        Ok(Self { story, is_shortest, violation: path.violation.clone(), is_liveness: path.is_liveness, run })
+        Ok(self)
     }
 }

@@ -139,14 +139,14 @@ fn finding(rules: &Rules<'_>, path: &BadPath, search: Search) -> Result<Finding,
     // Liveness is checked only in last states, and so is what breaks after the heal.
     let is_healed = path.is_liveness || path.steps.iter().any(|step| step.what == world::Move::Heal);
     if search == Search::Breadth && !is_healed {
-        return Finding::of(rules, path, true);
+        return Finding::of(rules, path, true)?.spread(rules, path);
     }
-    // Asking an ordinary run at each step takes longer, and is rarely needed.
-    let mut model = Model::new(rules, Purpose::Follow)?;
-    let shorter = Finding::of(rules, &model.shorten(path, |_| true), false)?;
     let is_real = |path: &BadPath| Finding::of(rules, path, false).is_ok_and(|finding| finding.run.is_some());
-    if shorter.run.is_some() || !is_real(path) {
-        return Ok(shorter);
+    let mut model = Model::new(rules, Purpose::Follow)?;
+    let mut shorter = model.shorten(path, |_| true);
+    // Asking an ordinary run at each step takes longer, and is rarely needed.
+    if !is_real(&shorter) && is_real(path) {
+        shorter = model.shorten(path, is_real);
     }
-    Finding::of(rules, &model.shorten(path, is_real), false)
+    Finding::of(rules, &shorter, false)?.spread(rules, &shorter)
 }

@@ -1,7 +1,7 @@
 //! Gives the events of a path their instants, as a plan that makes an ordinary run take the same path.
 //!
-//! Steps are a microsecond apart, and a timer does not fire before its deadline. Every message, timer, sync and request
-//! gets the duration that puts it in its place.
+//! Steps are evenly spaced, but a timer does not fire before its deadline. Every message, timer, sync and request gets
+//! the duration that puts it in its place.
 
 use std::collections::BTreeMap;
 
@@ -16,11 +16,11 @@ use seedstorm_model::fault::{
     Wait, WaitOverride,
 };
 
-/// The time between two steps.
-const STEP: Span = Span::us(1);
+/// The time between two steps with which nodes see nearly the clocks of the model.
+pub(crate) const CLOSE: Span = Span::us(1);
 /// How long a sync takes, unless the path needs it to take longer. A crash fits in between.
 pub(crate) const SYNC: Span = Span(2);
-/// More than the steps of a path add to the time of the model.
+/// More than close steps add to the time of the model.
 const MARGIN: Span = Span::ms(5);
 /// The shortest time.
 const TICK: Span = Span(1);
@@ -28,6 +28,8 @@ const TICK: Span = Span(1);
 /// A path so far, with instants.
 #[derive(Default)]
 pub(crate) struct Schedule {
+    /// The time between two steps.
+    spacing: Span,
     now: Time,
     step_began: Time,
     lives: BTreeMap<NodeId, u32>,
@@ -65,9 +67,13 @@ enum Ended {
 }
 
 impl Schedule {
+    pub(crate) fn new(spacing: Span) -> Self {
+        Self { spacing, ..Self::default() }
+    }
+
     /// Adds a step. First boots are all at the start.
     pub(crate) fn add_step(&mut self, model: &Model<'_>, events: &[Event], is_first_boot: bool) {
-        self.now = if is_first_boot { Time::ZERO } else { self.now + STEP };
+        self.now = if is_first_boot { Time::ZERO } else { self.now + self.spacing };
         if let Some(&Event::Fires(node, timer, passed)) = events.first() {
             let due = self.open(Endpoint::Node(node), Wait::Timer, Some(timer)).map(|it| it.began + it.usual);
             // So no two instants are closer than in the model.
@@ -196,7 +202,7 @@ impl Schedule {
 
     /// The length of the phase that holds the path.
     pub(crate) fn length(&self) -> Span {
-        (self.now + STEP).since(Time::ZERO)
+        (self.now + self.spacing).since(Time::ZERO)
     }
 
     /// With `goes_on`, what is still in transit arrives after the path. Otherwise it is lost.
@@ -209,7 +215,7 @@ impl Schedule {
             let nth = counts.entry((from, to, &sent.kind)).or_insert(0);
             *nth += 1;
             // A client counts on a copy even if it does not arrive.
-            let later = sent.in_transit.filter(|it| goes_on || it.is_copy).map(|_| end + STEP);
+            let later = sent.in_transit.filter(|it| goes_on || it.is_copy).map(|_| end + self.spacing);
             let mut delays = sent.arrivals.iter().copied().chain(later).map(|at| at.since(sent.at));
             let fate = match (delays.next(), delays.next()) {
                 (Some(first), Some(second)) => FixedFate::Twice(first, second),

@@ -7,6 +7,7 @@ use crate::finding::Recorded;
 use crate::model::Purpose;
 use crate::options::Options;
 use crate::rules::Rules;
+use crate::schedule::CLOSE;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{Seed, content_hash};
 use seedstorm_built_in::BUILT_IN;
@@ -47,7 +48,7 @@ fn assert_simulator_follows(fields: &str, script: Script<'_>, time: &str, stores
             // What it may find is not the point here.
             let _ = worker.walk(walk, &mut steps);
             let (end, _) = worker.model.follow(&steps, |_, _| {});
-            let Recorded { story, scenario, plan } = Recorded::new(&rules, &steps, false).unwrap();
+            let Recorded { story, scenario, plan } = Recorded::new(&rules, &steps, false, CLOSE).unwrap();
             let options = RunOptions { nodes: (0..rules.nodes).map(NodeId).collect(), ..RunOptions::default() };
             let run = runner.run(&scenario, plan, options).unwrap();
             let context = format!("walk {walk} of {fields}{variant}, reduced: {reduces}\n{story:#?}");
