@@ -6,10 +6,11 @@ mod register;
 
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use seedstorm::cli::{Exit, run_captured};
-use seedstorm::explore::{Options, Search, explore};
+use seedstorm::explore::{Limit, Options, Search, explore};
 use seedstorm::rng::Seed;
 use seedstorm::runner::{BUILT_IN, ProtocolRunner, Runner, runner_for};
 use seedstorm::scenario::Document;
@@ -254,8 +255,11 @@ fn a_limit_ends_a_model_without_end_and_is_named() {
         Exit::Unknown,
         &["at the limit of memory"],
     );
-    let args = ["explore".to_owned(), endless];
-    assert_eq!(run_captured(&runners(), &args, Duration::from_millis(50)).0, Exit::Interrupted);
+    // The flag of the command line would stop other tests, too.
+    let options = Options { stop: &AtomicBool::new(true), ..Options::default() };
+    let model = Document::load(endless.as_ref()).unwrap().resolve(Seed(0)).unwrap();
+    let stages = explore(ProtocolRunner::<oddity::Oddity>::NEW, &model, &options).unwrap().stages;
+    assert_eq!(stages.last().unwrap().limit, Some(Limit::Interrupt));
 }
 
 #[test]
