@@ -156,7 +156,7 @@ pub(super) enum Bug {
     NoDriftMargin,
     /// An operator who repeats a request hears that a joint change is done when it has only begun.
     #[bug(
-        breaks("changes_done", "snapshot_faithful"),
+        breaks("changes_done"),
         reached = "joint changes, and a new leader",
         source = "found here, by mutation testing"
     )]

@@ -33,7 +33,7 @@ fn top_level_fields() {
     "protocol": "rafft"
         line 2, column 3: protocol: there is no protocol "rafft"; did you mean "raft"? (known: raft, two_phase)
     "settel": "10s"
-        line 5, column 3: settel: unknown field; did you mean "settle"? (known: seedstorm, about, protocol, nodes, params, params_of, network, disk, clock, node, workload, faults, boot, run_for, settle, settle_delay, outside, pairwise, expect, checks, sometimes, never, max_seeds, broke_in, bug, budget, max_repeats)
+        line 5, column 3: settel: unknown field; did you mean "settle"? (known: seedstorm, about, protocol, nodes, params, params_of, network, disk, clock, node, workload, faults, boot, run_for, settle, settle_delay, outside, pairwise, expect, checks, sometimes, never, max_seeds, broke_in, bug, budget, max_repeats, explore)
     "outside": "quiet"
         line 5, column 3: outside: unknown value "quiet" (known: silent, as-is)
     "about": 5
@@ -299,7 +299,7 @@ fn kinds() {
         ("", r#""faults": {"crash": {"every": "5s", "down": ["1s", "2s", "3s"]}}"#),
     ]), @r#"
     "faults": {"crsh": {"every": "5s", "down": "1s"}}
-        line 5, column 14: faults.crsh: unknown field; did you mean "crash"? (known: swarm, budget, crash, kill, power, wipe, damage, pause, slow, partition, clog, loss, delay, duplicate, sync_fail, disk_full, drift, jump, start, retire, upgrade, timeline, messages, draws, omit, points, noise, seeds)
+        line 5, column 14: faults.crsh: unknown field; did you mean "crash"? (known: swarm, budget, crash, kill, power, wipe, damage, pause, slow, partition, clog, loss, delay, duplicate, sync_fail, disk_full, drift, jump, start, retire, upgrade, timeline, messages, draws, waits, omit, points, noise, seeds)
     "faults": {"crash": {"every": "5s"}}
         line 5, column 14: faults.crash: "down" is missing
     "faults": {"crash": {"every": "0s", "down": "1s"}}
@@ -307,7 +307,7 @@ fn kinds() {
     "faults": {"crash": {"every": "5s", "down": "1s", "shapes": ["ring"]}}
         line 5, column 53: faults.crash.shapes: unknown field (known: every, per, who, aimed, after, down, unsynced, strike)
     "faults": {"crash": {"every": "5s", "down": "1s", "unsynced": "some"}}
-        line 5, column 53: faults.crash.unsynced: unknown value "some"; did you mean "none"? (known: none, prefix, all, independent)
+        line 5, column 53: faults.crash.unsynced: unknown value "some"; did you mean "none"? (known: none, prefix, all, independent, only)
     "faults": {"partition": {"every": "5s", "lasts": "1s", "shapes": ["isolated"]}}
         line 5, column 69: faults.partition.shapes[0]: unknown value "isolated"; did you mean "isolate"? (known: isolate, halves, minority, bridge, ring, link, one_way, flapping, all)
     "faults": {"partition": {"every": "5s", "lasts": "1s", "shapes": []}}
