@@ -244,8 +244,8 @@ impl Model<'_> {
             }
             Effect::Fact(fact) => self.report(run, fact)?,
             Effect::Refuse(why) => {
-                let evidence = Evidence::new("a node refused to run").node(node).value("reason", why);
-                return Err(violation("clean_boot", evidence));
+                let evidence = Evidence::new("a node refused to run, although no fault had damaged or wiped its disk");
+                return Err(violation("clean_boot", evidence.node(node).value("reason", why)));
             }
         }
         Ok(())
