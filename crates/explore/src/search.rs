@@ -128,7 +128,7 @@ pub(crate) fn run(rules: &Rules<'_>, task: Task, options: &Options<'_>) -> Resul
     Ok(Searched { stage, coverage, found })
 }
 
-/// Calls `work` on each of so many threads, and `watch` again and again until they have ended.
+/// Runs `work` on `jobs` threads, and calls `watch` periodically until all have ended.
 fn in_threads<T: Send>(jobs: usize, work: impl Fn() -> T + Sync, mut watch: impl FnMut()) -> Vec<T> {
     thread::scope(|scope| {
         let (alive, ended) = mpsc::channel::<()>();

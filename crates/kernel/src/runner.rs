@@ -5,6 +5,7 @@
 //! [`Runner`], which all commands accept.
 
 mod doubts;
+mod drive;
 mod find;
 mod lockstep;
 mod node_params;
@@ -15,15 +16,15 @@ pub mod stepwise;
 mod typed;
 
 use std::marker::PhantomData;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::panics::{self, CaughtPanic, catch_panic};
 pub use crate::panics::{fail, give_up, panic_text};
 use crate::scenario::{Document, ProtocolSchema, Scenario, ScenarioError, parse_settings};
 use crate::sim::{Outcome, REPETITION, Sim, Tracer};
+use drive::run_to_end;
 use find::with_known;
 pub use find::{absent_engine, runner_for, runner_named};
 pub use lockstep::FirstDifference;
@@ -31,14 +32,14 @@ pub use observe::{NodeSnapshot, StateObserver};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
-use seedstorm_base::time::{MonotonicTime, Span, Time};
+use seedstorm_base::time::{Span, Time};
 use seedstorm_history::Event;
 use seedstorm_model::fault::draw::Names;
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
-use seedstorm_model::process::{ClusterLayout, Process};
+use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::{Properties, PropertyInfo};
 use seedstorm_model::protocol::{BugInfo, OwnFact, Protocol, ProtocolInfo, Schemas};
-use seedstorm_model::workload::Workload;
+
 use typed::ProtocolSetup;
 pub use typed::{TypedScenario, sim};
 
@@ -446,79 +447,5 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
         plan: &FaultPlan,
     ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
         lockstep::run_lockstep(|| typed::sim_of::<P>(self.info(), scenario, plan.clone()))
-    }
-}
-
-/// Runs a simulation as the options say.
-fn run_to_end<P: Protocol>(mut sim: SimOf<P>, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-    let RunOptions { until, nodes, tracer, observer, traffic, fates, history, print_panics, stop, plain: _ } = options;
-    if let Some(tracer) = tracer {
-        sim.trace_to(tracer);
-    }
-    if traffic {
-        sim.count_messages();
-    }
-    if fates {
-        sim.record_fates();
-    }
-    let drive = || match observer {
-        Some(watcher) => observe::run_observed(&mut sim, until, stop, watcher),
-        None => run_until_stopped(&mut sim, until, stop),
-    };
-    let driven = if print_panics { panics::catch_and_print_panic(drive) } else { catch_panic(drive) };
-    let interrupted = unless_panicked(&mut sim, driven)?;
-    let nodes = nodes.iter().filter(|node| node.index() < sim.nodes().count() as usize);
-    let nodes = nodes.map(|&node| dump_node(&sim, node)).collect();
-    let history = if history { sim.history_events() } else { Vec::new() };
-    Ok(RunResult { outcome: sim.outcome(), nodes, fates: sim.fates().to_vec(), history, interrupted })
-}
-
-/// Notes a panic as the failure of its run, and returns `false`. One that gives up the run is an error.
-fn unless_panicked<P: Process, C: Properties<P>, W: Workload<P>>(
-    sim: &mut Sim<P, C, W>,
-    result: Result<bool, CaughtPanic>,
-) -> Result<bool, ScenarioError> {
-    result.or_else(|panic| match panic.given_up {
-        Some(why) => Err(why),
-        None => {
-            sim.panicked(panic.evidence());
-            Ok(false)
-        }
-    })
-}
-
-/// Runs to the end or to `until`. Returns whether `stop` ended the run earlier.
-fn run_until_stopped<P: Process, C: Properties<P>, W: Workload<P>>(
-    sim: &mut Sim<P, C, W>,
-    until: Option<Time>,
-    stop: Option<&AtomicBool>,
-) -> bool {
-    // Number of events between two checks of `stop`, high enough that the checks cost nothing.
-    const STRIDE: u32 = 4_096;
-    let limit = until.unwrap_or(Time::MAX);
-    loop {
-        for _ in 0..STRIDE {
-            if !sim.step_until(limit) {
-                sim.run_until(until.unwrap_or(sim.now()));
-                return false;
-            }
-        }
-        if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
-            return true;
-        }
-    }
-}
-
-fn dump_node<P: Process, C: Properties<P>, W: Workload<P>>(sim: &Sim<P, C, W>, node: NodeId) -> NodeDump {
-    let (clock, timers) = sim.timers(node);
-    let left = |deadline: MonotonicTime| deadline.since(clock);
-    NodeDump {
-        node,
-        condition: sim.condition(node),
-        life: sim.life(node),
-        clock: Span(clock.0),
-        timers: timers.into_iter().map(|(timer, deadline)| (format!("{timer:?}"), left(deadline))).collect(),
-        memory: sim.node(node).map(|state| format!("{state:#?}")),
-        disk: format!("{:#?}", sim.disk(node)),
     }
 }

@@ -26,7 +26,7 @@ pub(crate) enum Event {
     Barrier,
     /// The oldest record on its way is synced.
     Synced(NodeId),
-    /// A node crashes. Of so many unsynced records, those survive whose bits are set.
+    /// A node crashes: where, a bit for each unsynced record that survives, and the number of unsynced records.
     Crashes(NodeId, Strike, u64, u32),
     /// A client begins an operation with a request to this node.
     Invokes(OpId, NodeId),
@@ -44,6 +44,6 @@ pub(crate) enum Strike {
     BetweenTurns,
     /// It waits for its disk.
     AtBarrier,
-    /// So many effects of its turn have left.
+    /// Inside a turn, after this number of its effects.
     After(u32),
 }

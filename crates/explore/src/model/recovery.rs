@@ -8,7 +8,7 @@ use crate::world::{Move, Step, World};
 use seedstorm_base::rng::{content_hash, scale};
 use seedstorm_model::property::{Evidence, Violation};
 
-/// After so many steps the nodes count as not getting anywhere.
+/// Maximum number of steps after the heal. Nodes that need more count as not recovering.
 pub(crate) const PATIENCE: usize = 2_000;
 /// How many generations of messages arrive between two timers, at most.
 const ROUNDS: usize = 16;

@@ -76,7 +76,7 @@ impl Pool {
     }
 }
 
-/// A state that is still to be expanded. It is one step from the state so deep on the present path.
+/// A state that is still to be expanded. It is one step from the state at `depth` on the present path.
 struct Pending {
     world: World,
     depth: usize,

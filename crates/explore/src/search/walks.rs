@@ -15,7 +15,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 
 /// Maximum number of steps of a walk.
 const LENGTH: usize = 1_000;
-/// A walk is checked as a whole run after so many steps, and at its end. What that finds mostly stays wrong.
+/// Number of steps between two checks of the history and of all nodes. The last state is always checked.
 const CHECK_EVERY: usize = 8;
 /// A model is replaced after this many steps. Walks seldom meet, so its tables would only grow.
 const MAX_AGE: u64 = 10_000;
@@ -46,11 +46,11 @@ struct Habits {
     sync: u64,
     /// A message is duplicated or lost this many times less often than it arrives.
     mishap: u64,
-    /// One in so many turns that a crash could cut short is.
+    /// A crash cuts a turn short with probability 1 / `strike`.
     strike: u64,
-    /// One in so many messages is slow.
+    /// A message is slow with probability 1 / `slow`.
     slow: u64,
-    /// After about so many steps, other messages are slow.
+    /// Mean number of steps until the slow messages are drawn again.
     patience: u64,
     /// A node whose messages are slow for now, and whether those to it are too.
     apart: Option<(NodeId, bool)>,

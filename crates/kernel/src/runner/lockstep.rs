@@ -6,7 +6,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 
 use crate::panics::catch_panic;
-use crate::runner::unless_panicked;
+use crate::runner::drive::unless_panicked;
 use crate::scenario::ScenarioError;
 use crate::sim::{Record, Sim, Tracer};
 use seedstorm_base::rng::Digest;
