@@ -8,7 +8,7 @@ pub use seedstorm_protocols::raft;
 #[cfg(feature = "protocols")]
 #[doc(inline)]
 pub use seedstorm_protocols::{
-    checkpoint, commit, coordination, heartbeat, multi_paxos, paxos, primary_backup, ring, service, three_phase,
+    checkpoint, commit, coordination, heartbeat, multi_paxos, paxos, primary_backup, ring, rumor, service, three_phase,
     two_phase,
 };
 #[cfg(feature = "kv")]

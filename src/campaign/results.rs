@@ -82,6 +82,9 @@ pub struct ScenarioResults {
     /// What no run of its protocol can show.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blind_spot: Option<String>,
+    /// The promises that its settings give up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gives_up: Vec<String>,
     /// Why its runs took longer than they had to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub slowdowns: Vec<String>,

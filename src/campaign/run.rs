@@ -1,6 +1,6 @@
 //! One seed of a scenario, run as part of a campaign.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
 use super::pairs;
@@ -9,12 +9,15 @@ use seedstorm_base::intern::intern;
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
-use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, own_bugs};
+use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, open_settings, own_bugs};
 use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, Outcome, PANIC};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::process::PointCounts;
 use seedstorm_model::protocol::BugInfo;
+
+/// Number of seeds that stand for all that a scenario can draw.
+const FIRST_SEEDS: u64 = 32;
 
 /// A scenario to be run under many seeds.
 #[derive(Clone)]
@@ -55,6 +58,8 @@ pub struct SeedResult {
     /// How often the check of a property was given up because it took too long. Only properties for which that
     /// happened.
     pub unknown: Vec<(&'static str, u64)>,
+    /// The properties that were violated, as the settings allow.
+    pub counted: Vec<String>,
     /// How many facts of each kind were reported.
     pub facts: Vec<(String, u64)>,
     /// The median time from the first attempt of an answered operation to its answer.
@@ -119,13 +124,12 @@ impl<'e> Job<'e> {
     /// What cannot have been meant in the scenario, whatever a seed draws: as far as the first few seeds show.
     #[must_use]
     pub fn doubts(&self) -> Vec<String> {
-        const SEEDS: u64 = 32;
         let of_seed = |seed| {
             let Ok(scenario) = self.document.resolve(Seed(seed)) else { return Vec::new() };
             self.runner.doubts(&scenario).into_iter().chain(scenario.warning().map(str::to_owned)).collect()
         };
         let mut doubts = of_seed(0);
-        for seed in 1..SEEDS {
+        for seed in 1..FIRST_SEEDS {
             if !doubts.is_empty() {
                 let others: Vec<String> = of_seed(seed);
                 // The numbers in them may be drawn.
@@ -137,6 +141,15 @@ impl<'e> Job<'e> {
             }
         }
         doubts
+    }
+
+    /// The promises that the scenario gives up, in any of the first few seeds.
+    #[must_use]
+    pub fn given_up(&self) -> Vec<String> {
+        let seeds = if open_settings(self.document.value()).is_empty() { 1 } else { FIRST_SEEDS };
+        let scenarios = (0..seeds).filter_map(|seed| self.document.resolve(Seed(seed)).ok());
+        let all: BTreeSet<_> = scenarios.flat_map(|scenario| self.runner.given_up(&scenario)).collect();
+        all.iter().map(ToString::to_string).collect()
     }
 
     /// Returns the scenario and the fault plan that this seed draws.
@@ -205,6 +218,7 @@ impl SeedResult {
             points: outcome.points.clone(),
             evaluated: outcome.properties.iter().map(|line| (line.info.name, line.evaluated)).collect(),
             unknown: unknown.map(|line| (line.info.name, line.unknown)).collect(),
+            counted: outcome.allowed_violations().map(str::to_owned).collect(),
             facts: outcome.facts.clone(),
             latency: median(&outcome.clients.service_time.ended),
             settings: Vec::new(),
@@ -233,6 +247,7 @@ impl SeedResult {
             points: BTreeMap::new(),
             evaluated: Vec::new(),
             unknown: Vec::new(),
+            counted: Vec::new(),
             facts: Vec::new(),
             latency: None,
             settings: Vec::new(),

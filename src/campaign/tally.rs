@@ -40,6 +40,9 @@ pub struct Tally {
     /// happened.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unknown: BTreeMap<String, u64>,
+    /// In how many runs each property was violated that the settings give up.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub counted: BTreeMap<String, u64>,
     /// How many facts of each kind were reported.
     pub facts: BTreeMap<String, u64>,
     /// The number of runs in which each thing happened: `fault crash` took effect, `check log_matching` was not
@@ -103,6 +106,7 @@ impl Tally {
         self.add_points(&run.points);
         run.evaluated.iter().for_each(|&(name, count)| add(&mut self.evaluated, name, count));
         run.unknown.iter().for_each(|&(name, count)| add(&mut self.unknown, name, count));
+        run.counted.iter().for_each(|name| add(&mut self.counted, name, 1));
         run.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
         seen::in_run(run).for_each(|(what, happened)| add(&mut self.seen, &what, happened.into()));
         pairs::add(&mut self.together, run);
@@ -122,6 +126,7 @@ impl Tally {
         self.add_points(&other.points);
         other.evaluated.iter().for_each(|(name, count)| add(&mut self.evaluated, name, *count));
         other.unknown.iter().for_each(|(name, count)| add(&mut self.unknown, name, *count));
+        other.counted.iter().for_each(|(name, runs)| add(&mut self.counted, name, *runs));
         other.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
         other.seen.iter().for_each(|(what, runs)| add(&mut self.seen, what, *runs));
         pairs::merge(&mut self.together, &other.together);

@@ -63,7 +63,9 @@ impl Exit {
 impl From<&RunVerdict> for Exit {
     fn from(verdict: &RunVerdict) -> Self {
         match verdict {
-            RunVerdict::Holds | RunVerdict::AsExpected { .. } | RunVerdict::CutShort => Self::Holds,
+            RunVerdict::Holds | RunVerdict::Counted { .. } | RunVerdict::AsExpected { .. } | RunVerdict::CutShort => {
+                Self::Holds
+            }
             RunVerdict::Broke { kind: FailureKind::Panic, .. } => Self::Panicked,
             RunVerdict::Broke { kind: FailureKind::Safety, .. } => Self::Safety,
             RunVerdict::Broke { kind: FailureKind::Liveness, .. } => Self::Liveness,

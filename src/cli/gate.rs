@@ -123,7 +123,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         return Err(CliError::input(format!("--bug: none of these protocols has the bug {bug:?} (see `list bugs`)")));
     }
     for job in &jobs {
-        job.doubts().iter().for_each(|doubt| console.print_note(&format!("{}: {doubt}", scenario_path(job))));
+        for note in job.doubts().into_iter().chain(job.given_up()) {
+            console.print_note(&format!("{}: {note}", scenario_path(job)));
+        }
     }
     let corpus = args.corpus.as_deref().map(|folder| corpus::run(folder, runners, console)).transpose()?;
     let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);

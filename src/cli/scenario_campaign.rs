@@ -64,6 +64,7 @@ impl ScenarioCampaign<'_> {
             missing: Vec::new(),
             too_few: Vec::new(),
             blind_spot: job.runner.blind_spot().map(str::to_owned),
+            gives_up: job.given_up(),
             slowdowns: job.runner.take_slowdowns(),
             patterns: job.patterns(),
             explored: None,

@@ -1,5 +1,6 @@
 //! `sweep`: runs a grid of settings under many seeds and plots the results.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -99,6 +100,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let folder = args.folder();
     let files = SweepFiles { folder: &folder, runners };
     args.check_names(&header.design, runners, before.as_ref(), &tolerance)?;
+    note_given_up(&header.design, cells, runners, console);
     let (mut journal, found) = Journal::open(&folder, &header, args.force).map_err(sweep_files::journal_error)?;
     let sweep = PreparedSweep { args, header, cells, files: &files };
     let results = match found {
@@ -201,6 +203,13 @@ impl PreparedSweep<'_> {
             }
         }
     }
+}
+
+/// Names the promises that some cell gives up, as far as the first cells show.
+fn note_given_up(design: &Design, cells: usize, runners: &[&dyn Runner], console: &Console) {
+    let jobs = (0..cells.min(CELLS_MAX)).filter_map(|cell| Job::new(runners, design.scenario(cell).ok()?).ok());
+    let all: BTreeSet<String> = jobs.flat_map(|job| job.given_up()).collect();
+    all.iter().for_each(|text| console.print_note(text));
 }
 
 /// Loads the baseline, and checks that it has the same grid.

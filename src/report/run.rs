@@ -3,6 +3,7 @@
 pub(crate) mod brief;
 pub mod excerpt;
 pub mod json;
+mod losses;
 pub mod nodes;
 pub mod page;
 pub mod replay_diff;

@@ -4,4 +4,5 @@ pub mod charts;
 pub mod figures;
 mod meaning;
 pub mod page;
+mod promises;
 pub mod text;

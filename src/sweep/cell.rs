@@ -29,6 +29,12 @@ pub struct Cell {
     /// Number of runs that violated each property.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub broke: BTreeMap<String, u64>,
+    /// The promises that its settings give up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gives_up: Vec<String>,
+    /// Number of runs that went on after a violation of these promises.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub counted: u64,
     /// The figures by name: the name of the metric and, for distributions, of the statistic, as in `latency.p99`.
     pub figures: BTreeMap<String, Figure>,
     /// For distributions that are drawn as a whole: the percentiles from 0 to 100.
@@ -112,6 +118,8 @@ impl Cell {
             digest: samples.first().map_or_else(Digest::default, |sample| sample.digest),
             narrow: false,
             broke: BTreeMap::new(),
+            gives_up: Vec::new(),
+            counted: samples.iter().filter(|sample| sample.counted).count() as u64,
             figures: BTreeMap::new(),
             curves: BTreeMap::new(),
             tails: BTreeMap::new(),

@@ -91,7 +91,7 @@ pub fn measure_run(
     };
     let panicked_at_start = || {
         let (digest, broke, seen) = (Digest::default(), Some(PANIC.to_owned()), BTreeMap::new());
-        (Sample { seed, digest, broke, seen, course: None }, Vec::new())
+        (Sample { seed, digest, broke, counted: false, seen, course: None }, Vec::new())
     };
     catch_panic(run).unwrap_or_else(|_| Ok(Some(panicked_at_start())))
 }
@@ -357,6 +357,7 @@ impl ActiveCell<'_> {
     fn finished(&self, design: &Design) -> FinishedCell {
         let samples: Vec<&Sample> = self.samples.range(..self.until).map(|(_, sample)| sample).collect();
         let mut cell = Cell::of(self.cell, design.labels(self.cell), &samples, &design.curves());
+        cell.gives_up = self.job.given_up();
         let metrics = merge_metrics(self.metrics.iter().cloned());
         cell.narrow = design.precision.as_ref().is_some_and(|until| {
             let unit = super::unit_of(&metrics, &until.metric);

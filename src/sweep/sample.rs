@@ -21,6 +21,9 @@ pub struct Sample {
     /// The violated property, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broke: Option<String>,
+    /// Whether properties were violated that the settings give up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub counted: bool,
     /// The value of each metric, in whole numbers, so that saving it loses no precision.
     pub seen: BTreeMap<String, Observation>,
     /// What happened when, if the sweep has charts of it.
@@ -166,6 +169,7 @@ pub fn measures(outcome: &Outcome) -> Vec<Measure> {
     };
     let mut measures = client_measures(&outcome.clients);
     measures.extend([
+        downtime_per_year(&outcome.clients),
         Measure::new(
             "messages_per_operation",
             "messages per operation, including those of clients",
@@ -184,6 +188,21 @@ pub fn measures(outcome: &Outcome) -> Vec<Measure> {
     ]);
     measures.extend(outcome.measures.iter().cloned());
     measures
+}
+
+/// The time in which the system did not serve, as minutes of a year.
+fn downtime_per_year(clients: &Availability) -> Measure {
+    const MINUTES_OF_A_YEAR: u128 = 525_960;
+    // Milliseconds, so that the product has room.
+    const UNIT: u128 = 1_000_000;
+    let (served, whole) = clients.served_time.map_or((0, 0), |served| (served.part.0, served.whole.0));
+    let total = u128::from(whole.saturating_sub(served)) * MINUTES_OF_A_YEAR / UNIT;
+    let reading = Reading::CountEach { total: total as u64, of: (u128::from(whole) / UNIT) as u64 };
+    Measure::new(
+        "downtime_per_year",
+        "minutes without service in a year, if failures are as frequent as in the scenario",
+        reading,
+    )
 }
 
 fn client_measures(clients: &Availability) -> Vec<Measure> {
@@ -240,6 +259,7 @@ impl Sample {
         let seen = measures.into_iter().map(|measure| (measure.name.to_owned(), Observation::from(measure.reading)));
         let broke = outcome.failure().map(|failure| failure.property);
         let course = wanted.course.then(|| RunCourse::from(&outcome.course));
-        (Self { seed, digest: outcome.digest, broke, seen: seen.collect(), course }, metrics)
+        let counted = outcome.allowed_violations().next().is_some();
+        (Self { seed, digest: outcome.digest, broke, counted, seen: seen.collect(), course }, metrics)
     }
 }

@@ -81,7 +81,7 @@ fn variables_are_replaced_by_their_values_everywhere() {
 fn sample(seed: u64, broke: Option<&str>, seen: &[(&str, Observation)]) -> Sample {
     let seen: BTreeMap<String, Observation> =
         seen.iter().map(|(name, seen)| ((*name).to_owned(), seen.clone())).collect();
-    Sample { seed, digest: Digest::default(), broke: broke.map(str::to_owned), seen, course: None }
+    Sample { seed, digest: Digest::default(), broke: broke.map(str::to_owned), counted: false, seen, course: None }
 }
 
 #[test]

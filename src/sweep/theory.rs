@@ -3,6 +3,7 @@
 //! Each is a function of a concrete scenario, so it has a value at every point of a grid and in between. If a formula
 //! does not apply to a scenario, it has no value there.
 
+mod losses;
 mod queues;
 
 use serde_json::Value;
@@ -81,6 +82,20 @@ pub const THEORIES: &[Theory] = &[
         about: "the mean time until both copies are lost, if disks fail and are replaced at constant rates",
         source: "a Markov chain, as for mirrored disks: Patterson, Gibson and Katz, A Case for RAID, 1988",
         value: two_copies_lost,
+        place: |_| None,
+    },
+    Theory {
+        name: "majority_lost",
+        about: "the mean time until a majority of the disks is lost, if they fail and are replaced at constant rates",
+        source: "a Markov chain whose states are the numbers of lost disks",
+        value: losses::majority_lost,
+        place: |_| None,
+    },
+    Theory {
+        name: "unsynced_writes",
+        about: "the writes since the last sync, for a thousand power failures",
+        source: "exponential times between failures, and syncs at a fixed interval from each boot on",
+        value: losses::unsynced_writes,
         place: |_| None,
     },
     Theory {

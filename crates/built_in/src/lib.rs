@@ -6,7 +6,7 @@
 use seedstorm_kernel::runner::{ProtocolRunner, Runner};
 use seedstorm_protocols::{
     checkpoint::Worker, coordination::Coordination, heartbeat::Heartbeat, multi_paxos::MultiPaxos, paxos::Paxos,
-    primary_backup::PrimaryBackup, raft::Raft, ring::Ring, service::Service, three_phase::ThreePhase,
+    primary_backup::PrimaryBackup, raft::Raft, ring::Ring, rumor::Rumor, service::Service, three_phase::ThreePhase,
     two_phase::TwoPhase,
 };
 
@@ -26,4 +26,5 @@ pub static BUILT_IN: &[&dyn Runner] = &[
     ProtocolRunner::<TwoPhase>::NEW,
     ProtocolRunner::<ThreePhase>::NEW,
     ProtocolRunner::<Heartbeat>::NEW,
+    ProtocolRunner::<Rumor>::NEW,
 ];

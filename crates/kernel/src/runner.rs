@@ -38,7 +38,7 @@ use seedstorm_model::fault::draw::Names;
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::{Properties, PropertyInfo};
-use seedstorm_model::protocol::{BugInfo, OwnFact, Protocol, ProtocolInfo, Schemas};
+use seedstorm_model::protocol::{BugInfo, GivenUp, OwnFact, Protocol, ProtocolInfo, Schemas};
 
 use typed::ProtocolSetup;
 pub use typed::{TypedScenario, sim};
@@ -161,6 +161,10 @@ pub trait Runner: Sync {
         Vec::new()
     }
 
+    /// The promises that the settings of a concrete scenario give up.
+    fn given_up(&self, _scenario: &Scenario) -> Vec<GivenUp> {
+        Vec::new()
+    }
     /// The kinds of fact that a concrete scenario declares, besides those of its protocol.
     fn own_facts(&self, _scenario: &Scenario) -> Vec<OwnFact> {
         Vec::new()
@@ -396,6 +400,10 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
 
     fn doubts(&self, scenario: &Scenario) -> Vec<String> {
         ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.doubts(scenario)).unwrap_or_default()
+    }
+
+    fn given_up(&self, scenario: &Scenario) -> Vec<GivenUp> {
+        ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.given_up(scenario)).unwrap_or_default()
     }
 
     fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {

@@ -116,6 +116,9 @@ pub struct Scenario {
     /// The expected result of a run.
     #[serde(default)]
     pub expect: Expect,
+    /// Whether a run stops at the first violation, or goes on to measure what clients lose.
+    #[serde(default, skip_serializing_if = "OnViolation::is_stop")]
+    pub on_violation: OnViolation,
     /// Optional properties to check as well. They hold only under certain conditions, which this scenario must meet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<String>,
@@ -178,6 +181,24 @@ pub enum Expect {
     Holds,
     /// This property is violated, and no other.
     Violates(String),
+}
+
+/// What a run does when one of the protocol's properties is violated.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum OnViolation {
+    /// It stops, and has failed.
+    #[default]
+    Stop,
+    /// It goes on to its end. It has failed only if the settings do not give that property up.
+    Count,
+}
+
+impl OnViolation {
+    fn is_stop(&self) -> bool {
+        *self == Self::Stop
+    }
 }
 
 impl Scenario {

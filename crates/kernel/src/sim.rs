@@ -39,6 +39,7 @@ mod machine;
 mod measures;
 mod network;
 mod node;
+mod options;
 mod outcome;
 mod phases;
 mod queue;
@@ -76,7 +77,7 @@ pub use repetition::REPETITION;
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet, OpId, Voters};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Seeds, content_hash};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::fault::{FaultPlan, MessageOverride, Reseed, SharedBoot};
+use seedstorm_model::fault::{FaultPlan, Reseed, SharedBoot};
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{ClusterLayout, FaultPoints, Outbox, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, PropertyResults, Violation, WorldEvent};
@@ -293,48 +294,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.service_rng_key = service_rng_key(seeds.node);
     }
 
-    /// Sends every trace record to `tracer` from now on.
-    pub fn trace_to(&mut self, tracer: Tracer) {
-        self.tracer = Some(tracer);
-    }
-
-    /// Returns the nodes with trace records since the last call, so that an observer can skip all others. Nodes are
-    /// recorded from the first call on, and only while a tracer is set.
-    pub fn touched(&mut self) -> NodeSet {
-        self.touched.replace(NodeSet::new()).unwrap_or_default()
-    }
-
-    /// Enables these optional properties.
-    pub fn enable_properties(&mut self, names: &[&str]) {
-        for (n, info) in C::infos().iter().enumerate() {
-            if names.contains(&info.name) {
-                self.property_results.enable(n);
-            }
-        }
-    }
-
-    /// Ends the run as violated when a node reports a fact of one of these kinds.
-    pub fn forbid_facts(&mut self, kinds: &[String]) {
-        self.forbidden_facts = kinds.to_vec();
-    }
-
-    /// Counts the messages between nodes by kind from now on.
-    pub fn count_messages(&mut self) {
-        self.message_counter.get_or_insert_with(|| MessageCounter::new(self.layout.len()));
-    }
-
-    /// Records the fate of every message from now on.
-    pub fn record_fates(&mut self) {
-        self.network.record_fates();
-    }
-
-    /// Returns the fate of every message since [`record_fates`](Self::record_fates), in the form in which a plan fixes
-    /// it. Messages dropped by a partition are left out, because the partition itself decides their fate.
-    #[must_use]
-    pub fn fates(&self) -> &[MessageOverride] {
-        self.network.fates()
-    }
-
     /// Gives a node an input now, without a sender and without network delay. The history does not record an injected
     /// request.
     pub fn inject(&mut self, node: NodeId, input: Input<P>) {
@@ -438,6 +397,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Ends the run for a reason that the protocol's properties do not cover, unless a property is violated already.
     pub(super) fn end_early(&mut self, ending: Ending, name: &str, evidence: Evidence) {
+        self.property_results.conclude();
         if self.property_results.violation.is_none() {
             self.phase_state.ending = Some(ending);
             self.property_results.violation = Some(Violation { property: name.to_owned(), at: self.now, evidence });
@@ -478,6 +438,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if self.property_results.violation.is_none() {
             self.properties.on_history(self.now, &self.clients.history, &mut self.property_results);
         }
+        self.property_results.conclude();
     }
 
     /// Runs a checkpoint if a fault took effect. Must be called at the end of every event in which one may have.

@@ -10,6 +10,7 @@ mod info;
 pub mod measure;
 pub mod projected;
 mod report;
+mod results;
 pub mod series;
 mod tuple;
 
@@ -22,6 +23,7 @@ pub use crate::process::{ClusterLayout, NodeId, Process};
 pub use fork::Fork;
 use measure::Measure;
 pub use report::Report;
+pub use results::{Counted, PropertyResults};
 pub use seedstorm_base::ids::{NodeSet, OpId};
 pub use seedstorm_base::time::Time;
 use seedstorm_history::operations::{Answer, History};
@@ -51,6 +53,10 @@ pub trait Property<P: Process>: Sized {
 
     /// Creates the property before the first event.
     fn new(config: &P::Config, layout: &ClusterLayout) -> Self;
+
+    /// Called before the first event of a run that goes on after violations (`"on_violation": "count"`). Only such a
+    /// run can measure what follows from them.
+    fn on_counting(&mut self) {}
 
     /// Called when a node reports a fact.
     fn on_fact(&mut self, _at: EventContext, _fact: &P::Fact) -> Evaluation {
@@ -369,74 +375,4 @@ pub struct PropertyInfo {
     /// Whether it is checked only in scenarios that name it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub optional: bool,
-}
-
-/// Counts the evaluations of a run, and stores the first violation of an enabled property.
-#[derive(Clone, Debug, Default)]
-pub struct PropertyResults {
-    now: Time,
-    evaluations: Vec<u64>,
-    unknown: Vec<u64>,
-    enabled: Vec<bool>,
-    /// The first violation.
-    pub violation: Option<Violation>,
-}
-
-impl PropertyResults {
-    /// Makes an empty result for each property; `enabled` says which of them are enabled.
-    #[must_use]
-    pub fn new(enabled: Vec<bool>) -> Self {
-        let none = || vec![0; enabled.len()];
-        Self { evaluations: none(), unknown: none(), enabled, ..Self::default() }
-    }
-
-    /// Enables the `n`-th property.
-    pub fn enable(&mut self, n: usize) {
-        self.enabled[n] = true;
-    }
-
-    /// Whether the `n`-th property is enabled.
-    #[must_use]
-    pub fn is_enabled(&self, n: usize) -> bool {
-        self.enabled[n]
-    }
-
-    /// Sets the time that is recorded for the next violation.
-    #[inline]
-    pub fn set_now(&mut self, now: Time) {
-        self.now = now;
-    }
-
-    /// How often each property was evaluated non-vacuously.
-    #[must_use]
-    pub fn evaluations(&self) -> &[u64] {
-        &self.evaluations
-    }
-
-    /// How often the evaluation of each property would have taken too long.
-    #[must_use]
-    pub fn unknown(&self) -> &[u64] {
-        &self.unknown
-    }
-
-    /// Records an evaluation of the `n`-th property.
-    #[inline(always)]
-    pub fn record(&mut self, n: usize, name: &'static str, evaluation: Evaluation) {
-        match evaluation {
-            Evaluation::Skip => {}
-            Evaluation::Held => self.evaluations[n] += 1,
-            Evaluation::Unknown => self.unknown[n] += 1,
-            Evaluation::Broken(evidence) => self.record_violation(n, name, *evidence),
-        }
-    }
-
-    #[cold]
-    fn record_violation(&mut self, n: usize, name: &'static str, evidence: Evidence) {
-        if !self.enabled[n] {
-            return;
-        }
-        self.evaluations[n] += 1;
-        let violation = Violation { property: name.to_owned(), at: self.now, evidence };
-        self.violation.get_or_insert(violation);
-    }
 }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::fault::spec::Faults;
 use crate::process::{ClusterLayout, Process};
 use crate::property::{ClusterView, Properties};
 use crate::workload::Workload;
@@ -18,10 +19,12 @@ pub use seedstorm_derive::Bugs;
 
 pub mod convergence_bound;
 mod explorable;
+mod given_up;
 
 #[doc(hidden)]
 pub use explorable::Copier;
 pub use explorable::Explorable;
+pub use given_up::GivenUp;
 
 /// The configuration that all nodes of a protocol share.
 pub type ConfigOf<P> = <<P as Protocol>::Node as Process>::Config;
@@ -198,6 +201,11 @@ pub trait Protocol: 'static {
     /// Settings that are valid, but that contradict each other or a network in which almost no message arrives sooner
     /// than after `hop`. They are named before the first run.
     fn doubts(_config: &ConfigOf<Self>, _hop: Span) -> Vec<ParamError> {
+        Vec::new()
+    }
+
+    /// The promises that these settings give up, or these faults. They are named before the first run, and in reports.
+    fn gives_up(_config: &ConfigOf<Self>, _faults: &Faults) -> Vec<GivenUp> {
         Vec::new()
     }
 

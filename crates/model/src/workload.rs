@@ -130,6 +130,9 @@ pub struct ClientPolicy {
     pub backoff: Span,
     /// The maximum of that wait, without the random part.
     pub backoff_max: Span,
+    /// Whether that wait has a random part. Without one, clients that were turned away together return together.
+    #[serde(skip_serializing_if = "Clone::clone")]
+    pub jitter: bool,
     /// Where clients run: co-located with a node, and affected by the faults of its links, or remote, or as drawn from
     /// the seed.
     pub stands: ClientPlacement,
@@ -151,6 +154,7 @@ impl Default for ClientPolicy {
             attempts: 8,
             backoff: Span::ms(20),
             backoff_max: Span::ms(320),
+            jitter: true,
             stands: ClientPlacement::Drawn,
             script: Vec::new(),
         }

@@ -15,12 +15,16 @@ pub mod coordination;
 pub mod heartbeat;
 #[cfg(feature = "kv")]
 pub mod kv;
+#[cfg(feature = "raft")]
+mod losses;
 #[cfg(feature = "all")]
 pub mod multi_paxos;
 #[cfg(feature = "all")]
 pub mod paxos;
 #[cfg(feature = "all")]
 pub mod primary_backup;
+#[cfg(feature = "raft")]
+mod priority;
 #[cfg(feature = "raft")]
 mod quorum;
 #[cfg(feature = "raft")]
@@ -30,9 +34,13 @@ pub mod replicated;
 #[cfg(feature = "all")]
 pub mod ring;
 #[cfg(feature = "all")]
+pub mod rumor;
+#[cfg(feature = "all")]
 pub mod service;
 #[cfg(feature = "raft")]
 mod settings;
+#[cfg(feature = "raft")]
+mod sync_policy;
 #[cfg(feature = "all")]
 pub mod three_phase;
 #[cfg(feature = "all")]

@@ -5,6 +5,7 @@
 //! compare-and-set, and its revision is its number. The right to serve is a lease.
 //!
 //! - `failover`: how a primary is found.
+//! - `promotion`: which server that is.
 //! - `replication`: how copies become equal, join and leave.
 //! - `server`: what a server has, and how it answers clients.
 //!
@@ -25,6 +26,7 @@ pub mod check;
 mod config;
 mod failover;
 mod message;
+mod promotion;
 mod replication;
 mod server;
 mod view;
@@ -35,9 +37,10 @@ use crate::raft::{Index, LogEntry, Raft};
 use crate::replicated::{CommandKind, Replica, Replicated};
 use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, Names, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Bugs, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
 
 use bugs::Bug;
 pub use config::{PrimaryBackupConfig, PrimaryBackupParams, Recovery, Replication};
@@ -164,7 +167,8 @@ impl Protocol for PrimaryBackup {
     const ROLES: &'static [&'static str] = &["monitor", "primary", "candidate", "backup", "spare"];
     const FACTS: &'static [&'static str] = Fact::NAMES;
     const MESSAGES: &'static [&'static str] = Message::NAMES;
-    const SHARED_PARAMS: &'static [&'static str] = &["monitor", "replication", "fenced"];
+    const SHARED_PARAMS: &'static [&'static str] =
+        &["monitor", "replication", "fenced", "priority", "no_failover", "max_lag"];
     const SOMETIMES: &'static [&'static str] = &["promoted", "committed"];
     const PROGRESS_FACTS: &'static [&'static str] = &["promoted", "committed"];
     const LEADER_ROLE: Option<&'static str> = Some("primary");
@@ -189,6 +193,10 @@ impl Protocol for PrimaryBackup {
         config.monitor.doubts_of_servers("monitor", hop).chain(idle).chain(timeout).collect()
     }
 
+    fn gives_up(config: &PrimaryBackupConfig, _: &Faults) -> Vec<GivenUp> {
+        config.gives_up()
+    }
+
     fn ruled_out(config: &PrimaryBackupConfig) -> Vec<(&'static str, &'static str)> {
         crate::settings::ruled_out(&[(config.copies == 1, &["joined", "left", "backup"], "there is only one copy")])
     }
@@ -210,6 +218,10 @@ impl Protocol for PrimaryBackup {
                 Replication::SemiSynchronous(some) => backups.len().min(some.max(1) as usize),
                 Replication::Synchronous | Replication::Asynchronous => backups.len(),
             };
+            if config.limits_promotion() {
+                // Only the last primary is sure to be allowed to serve again.
+                return is_there(primary) && (config.params.sync.is_each_write() || config.params.max_lag.is_none());
+            }
             is_there(primary) || lost < may_lose
         });
         (is_possible && candidates.len() == nodes.count() as usize).then(|| candidates.clone())

@@ -50,6 +50,8 @@
 //! with entries of a term that its node has forgotten. The commit index is not on disk: after a restart, a node learns
 //! it from its leader.
 //!
+//! The setting `sync` trades these guarantees for speed (`unsynced`, `promises`).
+//!
 //! **Membership** (`membership`, `change`) is part of the log and can change: one voter at a time, or any number of
 //! voters in a joint change. Learners receive the log and do not vote (thesis, chapter 4). A leader can transfer
 //! leadership to a given node (`transfer`, thesis 3.10).
@@ -62,9 +64,10 @@ use crate::kv::Store;
 use crate::replicated::{Replicated, Reply, Service, StateMachine};
 use seedstorm_base::ids::{NodeSet, OpId, Voters};
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, Shared, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Explorable, GivenUp, HealedTiming, ParamError, Protocol, Setup};
 
 mod adapter;
 pub(crate) mod bound;
@@ -84,6 +87,7 @@ mod membership_log;
 mod message;
 mod old_lease;
 mod progress;
+mod promises;
 mod read;
 mod replication;
 mod request;
@@ -91,9 +95,11 @@ mod snapshot;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod unsynced;
 mod view;
 mod workload;
 
+pub use crate::sync_policy::SyncPolicy;
 pub use adapter::{Adapted, RaftAdapter};
 pub use bugs::BUGS;
 pub use config::{LeaseGuard, RaftConfig, RaftParams, ReadBy};
@@ -172,6 +178,7 @@ impl<M: StateMachine> Process for Raft<M> {
         } else {
             raft.recover(disk, io);
             raft.restart_election_timer(io);
+            io.config().params.sync.arm(Timer::Sync, io);
         }
         raft
     }
@@ -195,12 +202,16 @@ impl<M: StateMachine> Process for Raft<M> {
             Timer::Election => self.on_election_timeout(io),
             Timer::Heartbeat => self.on_heartbeat(io),
             Timer::Quorum => self.on_quorum_check(io),
+            Timer::Sync => Self::on_sync_due(io),
+            Timer::Written => self.on_own_entries_synced(WriteId(0), io),
         }
     }
 
     fn on_request(&mut self, id: OpId, request: Request<M::Op>, io: &mut Io<'_, Self>) {
         match (&self.role, request) {
-            (Role::Leader(leadership), _) if leadership.transfer.is_some() => io.reply(id, Reply::Busy),
+            (Role::Leader(leadership), _) if leadership.transfer.is_some() || Self::only_votes(io.me(), io) => {
+                io.reply(id, Reply::Busy);
+            }
             (Role::Leader(_), Request::Operation(op)) if self.machine().is_read(&op) => self.read(id, op, io),
             (Role::Leader(_), Request::Operation(op)) => self.propose(id, op, io),
             (Role::Leader(_), Request::Change(change)) => self.change(id, change, io),
@@ -271,7 +282,7 @@ impl<M: Service<Self>> Protocol for Raft<M> {
         [names @ .., _with_lease] => names,
         [] => &[],
     };
-    const SHARED_PARAMS: &'static [&'static str] = &["voters"];
+    const SHARED_PARAMS: &'static [&'static str] = &["voters", "priority", "voting_only"];
     const SOMETIMES: &'static [&'static str] =
         &["elected", "stepped_down", "quorum_lost", "truncated", "read_confirmed", "redirected", "deduplicated"];
     const PROGRESS_FACTS: &'static [&'static str] = &["elected", "committed"];
@@ -297,6 +308,10 @@ impl<M: Service<Self>> Protocol for Raft<M> {
 
     fn doubts(config: &RaftConfig, hop: Span) -> Vec<ParamError> {
         config.doubts(hop)
+    }
+
+    fn gives_up(config: &RaftConfig, faults: &Faults) -> Vec<GivenUp> {
+        config.gives_up(faults)
     }
 
     fn ruled_out(config: &RaftConfig) -> Vec<(&'static str, &'static str)> {

@@ -8,6 +8,7 @@
 //! - `entry`: what a copy has of a key, and how copies are merged.
 //! - `requests`: how a member answers clients; what happens if copies do not answer.
 //! - `repair`: how copies become equal that have missed writes.
+//! - `tombstones`: how deletions are remembered, and forgotten.
 //! - `view` and `membership`: how members join and leave while the ring serves. The [coordination
 //!   service](super::coordination) on the monitors records the members, so that two changes cannot make two rings.
 
@@ -21,6 +22,7 @@ mod message;
 mod placement;
 mod repair;
 mod requests;
+mod tombstones;
 mod view;
 mod workload;
 
@@ -28,12 +30,13 @@ use crate::coordination::{self, Coordination, Registers, hosts_service, serve};
 use crate::raft::Raft;
 use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, Names, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
-use seedstorm_model::protocol::{BugInfo, Bugs, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
 
 use bugs::Bug;
-pub use config::{Counters, PlacementKind, RingConfig, RingParams, Versions};
+pub use config::{Counters, PlacementKind, RingConfig, RingParams, Tombstones, Versions};
 pub use entry::{Dot, Entry, Version};
 pub use member::Member;
 pub use message::{Disk, Entries, Fact, Message, Part, Timer, Write};
@@ -145,8 +148,19 @@ impl Protocol for Ring {
     const ROLES: &'static [&'static str] = &["monitor", "member", "outside"];
     const FACTS: &'static [&'static str] = Fact::NAMES;
     const MESSAGES: &'static [&'static str] = Message::NAMES;
-    const SHARED_PARAMS: &'static [&'static str] =
-        &["monitor", "copies", "read", "write", "versions", "counters", "placement", "points", "zones", "keys"];
+    const SHARED_PARAMS: &'static [&'static str] = &[
+        "monitor",
+        "copies",
+        "read",
+        "write",
+        "versions",
+        "counters",
+        "placement",
+        "points",
+        "zones",
+        "keys",
+        "tombstones",
+    ];
     const SOMETIMES: &'static [&'static str] = &["written"];
     const PROGRESS_FACTS: &'static [&'static str] = &["written"];
 
@@ -166,6 +180,10 @@ impl Protocol for Ring {
             .then(|| ParamError::new("sloppy", "with a repair of 0s, what others store for a copy never reaches it"));
         let timeout = crate::settings::too_short("timeout", params.timeout, hop);
         config.monitor.doubts_of_servers("monitor", hop).chain(stuck).chain(timeout).collect()
+    }
+
+    fn gives_up(config: &RingConfig, _: &Faults) -> Vec<GivenUp> {
+        config.gives_up()
     }
 
     fn ruled_out(config: &RingConfig) -> Vec<(&'static str, &'static str)> {

@@ -56,3 +56,14 @@ pub(crate) fn ruled_out(rules: &[(bool, &[&'static str], &'static str)]) -> Vec<
     let holding = rules.iter().filter(|(holds, ..)| *holds);
     holding.flat_map(|&(_, names, why)| names.iter().map(move |&name| (name, why))).collect()
 }
+
+/// The promises whose condition holds, each with the setting that gives it up and the properties that depend on it.
+#[cfg(feature = "all")]
+pub(crate) fn given_up(
+    rules: &[(bool, &str, &'static str, &'static [&'static str])],
+) -> Vec<seedstorm_model::protocol::GivenUp> {
+    let holding = rules.iter().filter(|(holds, ..)| *holds);
+    holding
+        .map(|&(_, setting, promise, properties)| seedstorm_model::protocol::GivenUp::by(setting, promise, properties))
+        .collect()
+}

@@ -29,6 +29,7 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
                 &format!("{file}patterns that never matched: {}", unseen.join(", ")),
             );
         }
+        scenario.gives_up.iter().for_each(|text| out.row_in(TextStyle::Aside, "note", &format!("{file}{text}")));
         scenario.slowdowns.iter().for_each(|why| out.row_in(TextStyle::Aside, "note", &format!("{file}{why}")));
     }
     let blind_spots: BTreeSet<&String> = scenarios.iter().flat_map(|scenario| &scenario.blind_spot).collect();
@@ -53,11 +54,15 @@ fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     }
 }
 
-/// What follows a verdict if checks have given up; otherwise nothing.
+/// What follows a verdict if checks have given up, or if violations were only counted; otherwise nothing.
 pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
     let given_up = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
     let sentence = |(name, times)| format!("; but {name} gave up {}, and says nothing there", plural(times, "time"));
-    given_up.into_iter().map(sentence).collect()
+    let counted = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.counted));
+    let counted: Vec<String> =
+        counted.into_iter().map(|(name, runs)| format!("{name} in {}", plural(runs, "run"))).collect();
+    let counted = (!counted.is_empty()).then(|| format!("; violated, as the settings allow: {}", counted.join(", ")));
+    given_up.into_iter().map(sentence).chain(counted).collect()
 }
 
 /// Adds to a verdict how often checks have given up.

@@ -20,6 +20,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     run.add_single_members(&mut out);
     summary::add_operations(&mut out, &outcome.clients);
+    super::losses::add(&mut out, outcome);
     summary::add_messages(&mut out, &outcome.counters);
     summary::add_figures(&mut out, outcome);
     add_invariants(&mut out, outcome);
@@ -31,7 +32,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
 fn add_invariants(out: &mut TextReport, outcome: &Outcome) {
     let idle = outcome.properties.iter().filter(|line| line.evaluated == 0).map(|line| line.info.name);
     let idle: Vec<&str> = idle.collect();
-    let held = outcome.properties.len() - idle.len();
+    let held = outcome.properties.len() - idle.len() - outcome.counted.len();
     let idle = if idle.is_empty() { String::new() } else { format!("; never evaluated: {}", idle.join(", ")) };
     out.row("invariants", &format!("{held} held{idle}"));
 }

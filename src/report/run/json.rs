@@ -15,6 +15,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_history::ReadError;
 use seedstorm_kernel::scenario::{FORMAT, Scenario, ScenarioError};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::protocol::GivenUp;
 
 /// The report of a run.
 #[derive(Clone, Debug, Serialize)]
@@ -36,6 +37,9 @@ pub struct RunDocument<'a> {
     pub scenario: &'a Scenario,
     /// All settings of the protocol, including defaults.
     pub params: Value,
+    /// The promises that the settings give up.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gives_up: Vec<GivenUp>,
     /// The paths of the settings that were drawn from the seed.
     pub open: &'a BTreeSet<String>,
     /// The results, including the fault plan as it was carried out.
@@ -72,6 +76,7 @@ impl<'a> RunDocument<'a> {
             exit_code,
             scenario: run.scenario,
             params: run.runner.params(run.scenario).unwrap_or_default(),
+            gives_up: run.runner.given_up(run.scenario),
             open: run.open,
             outcome,
             story: &[],

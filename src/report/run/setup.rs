@@ -55,12 +55,15 @@ pub fn text(run: &RunSetup<'_>, format: TextFormat) -> String {
     heading(run, format) + &configuration(run, format)
 }
 
-/// The name of the scenario, the seed, and what the scenario is about.
+/// The name of the scenario, the seed, what the scenario is about, and which promises it gives up.
 pub(crate) fn heading(run: &RunSetup<'_>, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
     let seed = run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
     out.line(TextStyle::Heading, &format!("{}{seed}", run.source));
     out.line(TextStyle::Plain, &run.scenario.about);
+    for given_up in run.runner.given_up(run.scenario) {
+        out.line(TextStyle::Warning, &given_up.to_string());
+    }
     out.into_text()
 }
 

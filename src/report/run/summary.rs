@@ -26,6 +26,7 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     ledger::add_points(&mut out, &outcome.points);
     add_facts(&mut out, runner, scenario, outcome);
     add_clients(&mut out, outcome);
+    super::losses::add(&mut out, outcome);
     add_messages(&mut out, &outcome.counters);
     add_other_messages(&mut out, &outcome.counters);
     add_traffic(&mut out, outcome.traffic.as_ref());
@@ -289,6 +290,9 @@ fn add_invariants(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) 
         let broken = outcome.violation.as_ref().is_some_and(|violation| violation.property == line.info.name);
         let (style, word) = match line.evaluated {
             _ if broken => (TextStyle::Bad, "VIOLATED"),
+            _ if outcome.counted.iter().any(|counted| counted.first.property == line.info.name) => {
+                (TextStyle::Warning, "counted")
+            }
             0 if line.unknown > 0 => (TextStyle::Warning, "unknown"),
             0 => (TextStyle::Warning, "never evaluated"),
             _ => (TextStyle::Plain, "held"),

@@ -33,6 +33,11 @@ pub enum RunVerdict {
         /// The name of the property.
         property: String,
     },
+    /// Only properties were violated that the settings give up, and the scenario counts violations.
+    Counted {
+        /// Their names.
+        properties: Vec<String>,
+    },
     /// The run was stopped early on request, without a violation so far.
     CutShort,
 }
@@ -46,7 +51,10 @@ pub fn run_verdict(expect: &Expect, outcome: &Outcome) -> RunVerdict {
         }
         (_, Some(Failure { kind, property, .. })) => RunVerdict::Broke { kind, property },
         (Expect::Violates(property), None) => RunVerdict::NotShown { property: property.clone() },
-        (Expect::Holds, None) => RunVerdict::Holds,
+        (Expect::Holds, None) if outcome.counted.is_empty() => RunVerdict::Holds,
+        (Expect::Holds, None) => {
+            RunVerdict::Counted { properties: outcome.allowed_violations().map(str::to_owned).collect() }
+        }
     }
 }
 
@@ -119,6 +127,13 @@ pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (T
             let line =
                 format!("NOT REPRODUCED: {property} was expected to fail, but this seed passes; try other seeds");
             (TextStyle::Warning, line)
+        }
+        RunVerdict::Counted { properties } => (
+            TextStyle::Warning,
+            format!("VIOLATED, AS THE SETTINGS ALLOW: {}; all other invariants held", properties.join(", ")),
+        ),
+        RunVerdict::CutShort if !outcome.counted.is_empty() => {
+            (TextStyle::Warning, format!("STOPPED at {at}, after violations that were counted"))
         }
         RunVerdict::CutShort => (TextStyle::Warning, format!("STOPPED at {at}: no violation so far")),
     }

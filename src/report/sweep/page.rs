@@ -62,12 +62,18 @@ impl Page<'_> {
             header.design.vary.iter().map(|axis| format!("{} × {}", axis.points.len(), axis.name)).collect();
         let size = format!("{} ({}), {}", plural(cells.len() as u64, "cell"), axes.join(", "), plural(runs, "run"));
         let verdict = match cells.iter().flat_map(|cell| cell.broke.values()).sum() {
+            0 if cells.iter().any(|cell| cell.counted > 0) => {
+                "No run violated a property that its settings promise.".to_owned()
+            }
             0 => "No run violated a property.".to_owned(),
             broken => {
                 format!("<a class=\"bad\" href=\"#violated.runs\">{} violated a property.</a>", plural(broken, "run"))
             }
         };
         writeln!(page, "<p class=\"dim\">{}. {verdict}</p>", Escaped(size))?;
+        for sentence in super::promises::sentences(self.results) {
+            writeln!(page, "<p class=\"dim\">{}.</p>", Escaped(sentence))?;
+        }
         let [featured, rest] = featured_and_rest(self.results, self.charts);
         self.write_charts(page, &featured, &rest)?;
         comparisons::write_theory(page, self.results, self.charts)?;

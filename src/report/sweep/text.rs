@@ -41,6 +41,9 @@ pub fn text(results: &Results, charts: &[RenderedChart], folder: &str, format: T
         let names: Vec<String> = figures.iter().map(|name| figure_words(name)).collect();
         out.row("figures", &names.join("; "));
     }
+    for sentence in super::promises::sentences(results) {
+        out.row_in(TextStyle::Warning, "note", &sentence);
+    }
     let broken: u64 = results.cells.iter().flat_map(|cell| cell.broke.values()).sum();
     if broken > 0 {
         out.row_in(

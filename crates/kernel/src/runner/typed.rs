@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::doubts::{self, Known};
 use super::{RunOptions, RunResult, Runner, SimOf, node_params, run_to_end};
-use crate::scenario::{Boot, Scenario, ScenarioError, split_workload};
+use crate::scenario::{Boot, Expect, OnViolation, Scenario, ScenarioError, split_workload};
 use crate::sim::{Configs, ProtocolHooks, Setup, Sim};
 use seedstorm_base::rng::{RngKey, Seed, Seeds};
 use seedstorm_base::suggest::unknown_name;
@@ -13,7 +13,7 @@ use seedstorm_model::fault::draw::{self, Names, RuledOut};
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use seedstorm_model::process::{ClusterLayout, Damage, Durable, Process};
 use seedstorm_model::property::Properties;
-use seedstorm_model::protocol::{ConfigOf, HealedTiming, OwnFact, Protocol, ProtocolInfo, WorkloadParams};
+use seedstorm_model::protocol::{ConfigOf, GivenUp, HealedTiming, OwnFact, Protocol, ProtocolInfo, WorkloadParams};
 use seedstorm_model::workload::{ClientPolicy, Workload};
 
 /// A concrete scenario whose settings have the protocol's types, and are valid.
@@ -136,6 +136,22 @@ impl<P: Protocol> ProtocolSetup<P> {
         self.configs.all().flat_map(P::own_facts).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
+    /// The promises that the settings of any node give up.
+    pub(super) fn given_up(&self, scenario: &Scenario) -> Vec<GivenUp> {
+        let all = self.configs.all().flat_map(|config| P::gives_up(config, &scenario.faults));
+        all.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// The properties that may be violated without a failure, if the scenario counts violations. One that it expects
+    /// to be violated is never among them.
+    fn counted(&self, scenario: &Scenario) -> Option<Vec<&'static str>> {
+        let is_expected = |name: &str| matches!(&scenario.expect, Expect::Violates(expected) if expected == name);
+        (scenario.on_violation == OnViolation::Count).then(|| {
+            let names = self.given_up(scenario).into_iter().flat_map(|given_up| given_up.properties);
+            names.copied().filter(|name| !is_expected(name)).collect()
+        })
+    }
+
     /// What is valid in a scenario, but cannot have been meant.
     pub(super) fn doubts(&self, scenario: &Scenario) -> Vec<String> {
         let config = self.configs.shared();
@@ -229,7 +245,7 @@ impl<P: Protocol> ProtocolSetup<P> {
     /// The simulation of a plan whose upgrades this setup knows.
     fn into_sim(self, scenario: &Scenario, plan: FaultPlan) -> Result<SimOf<P>, ScenarioError> {
         let script = self.script()?;
-        let info = self.info;
+        let (info, counted) = (self.info, self.counted(scenario));
         let requested = P::operations_within(self.configs.shared(), scenario.run_for + self.bound);
         let setup = Setup {
             world: scenario.world(self.bound, requested),
@@ -252,6 +268,7 @@ impl<P: Protocol> ProtocolSetup<P> {
         let mut sim = Sim::new(setup, self.load, script);
         sim.enable_properties(&scenario.optional_properties());
         sim.forbid_facts(&scenario.never);
+        counted.into_iter().for_each(|given_up| sim.count_violations(given_up));
         scenario.max_repeats.into_iter().for_each(|most| sim.limit_repeats(most));
         sim.configure(&scenario.faults.kinds().collect::<Vec<FaultKind>>());
         Ok(sim)

@@ -15,7 +15,7 @@ use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
-use seedstorm_model::property::{Evidence, Phase, Properties, PropertyInfo, Report, Violation};
+use seedstorm_model::property::{Counted, Evidence, Phase, Properties, PropertyInfo, Report, Violation};
 use seedstorm_model::workload::Workload;
 
 /// The result of a run.
@@ -25,6 +25,9 @@ pub struct Outcome {
     pub ending: Ending,
     /// The violated property, or what else ended the run early, if anything did.
     pub violation: Option<Violation>,
+    /// The violations after which it went on, if the scenario counts them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub counted: Vec<Counted>,
     /// How the liveness phase went.
     pub liveness: Liveness,
     /// The digest of everything that happened.
@@ -136,6 +139,7 @@ impl Outcome {
         Self {
             ending: Ending::Panicked,
             violation: Some(Violation { property: PANIC.to_owned(), at, evidence }),
+            counted: Vec::new(),
             liveness: Liveness::NotReached,
             digest: Digest::default(),
             events: 0,
@@ -157,6 +161,11 @@ impl Outcome {
             undrawn: Vec::new(),
             unasked: Vec::new(),
         }
+    }
+
+    /// The properties that were violated without a failure, because the settings give them up.
+    pub fn allowed_violations(&self) -> impl Iterator<Item = &str> {
+        self.counted.iter().filter(|counted| counted.is_given_up).map(|counted| counted.first.property.as_str())
     }
 
     /// Whether it exceeded its event budget.
@@ -276,6 +285,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         Outcome {
             ending: self.ending(),
             violation: self.property_results.violation.clone(),
+            counted: self.property_results.counted().to_vec(),
             liveness: self.phase_state.liveness(),
             digest: self.log.digest,
             events: self.log.events,

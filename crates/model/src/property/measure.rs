@@ -225,6 +225,13 @@ pub struct WaitSummary {
 }
 
 impl Waits {
+    /// The time from the start of the run until something happened, or until now if it has not.
+    #[must_use]
+    pub fn until(happened: Option<Time>, now: Time) -> Self {
+        let time = vec![happened.unwrap_or(now).since(Time::ZERO)];
+        if happened.is_some() { Self { ended: time, open: Vec::new() } } else { Self { ended: Vec::new(), open: time } }
+    }
+
     /// Summarises the durations. Returns `None` if there are none.
     #[must_use]
     pub fn summary(&self) -> Option<WaitSummary> {

@@ -23,6 +23,8 @@ pub trait Properties<P: Process>: Sized {
     }
     /// Creates the properties before the first event.
     fn new(config: &P::Config, layout: &ClusterLayout) -> Self;
+    /// Called before the first event of a run that goes on after violations.
+    fn on_counting(&mut self) {}
     /// Called when a node reports a fact.
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact, results: &mut PropertyResults);
     /// Called after a node's turn.
@@ -84,6 +86,10 @@ macro_rules! impl_properties {
             fn new(_config: &P::Config, _layout: &ClusterLayout) -> Self {
                 ($($property::new(_config, _layout),)*)
             }
+            fn on_counting(&mut self) {
+                $(self.$n.on_counting();)*
+            }
+
             #[inline]
             fn on_fact(&mut self, _at: EventContext, _fact: &P::Fact, _results: &mut PropertyResults) {
                 $(_results.record($n, $property::NAME, self.$n.on_fact(_at, _fact));)*
@@ -113,6 +119,7 @@ macro_rules! impl_properties {
                 _results: &PropertyResults,
             ) -> Option<(&'static str, String)> {
                 $(if _results.is_enabled($n)
+                    && !_results.is_given_up($property::NAME)
                     && let Convergence::Waiting(why) = self.$n.converged(_core, _nodes)
                 {
                     return Some(($property::NAME, why));

@@ -7,7 +7,7 @@ use super::session::MAX_NODES;
 use crate::raft::{RaftConfig, RaftParams};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::ClusterLayout;
-use seedstorm_model::protocol::{InjectedBug, ParamError, Setup};
+use seedstorm_model::protocol::{GivenUp, InjectedBug, ParamError, Setup};
 
 /// Settings of the service, and of the nodes that use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +95,16 @@ impl CoordinationConfig {
         };
         let own = [idle(!self.params.fenced, "fenced", "worker"), idle(!self.params.nonces, "nonces", "caller")];
         self.doubts_of_servers("service", hop).chain(own.into_iter().flatten()).collect()
+    }
+
+    /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
+    pub(super) fn gives_up(&self) -> Vec<GivenUp> {
+        let mut all = crate::settings::given_up(&[
+            (!self.params.fenced, "fenced", "updates under a lock are not lost", &["no_lost_updates"]),
+            (!self.params.nonces, "nonces", "each call is counted once", &["calls_counted"]),
+        ]);
+        all.extend(self.service.gives_up_as("service"));
+        all
     }
 
     pub(super) fn ruled_out(&self) -> Vec<(&'static str, &'static str)> {

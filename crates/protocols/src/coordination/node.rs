@@ -20,8 +20,9 @@ use crate::replicated::Replicated;
 use seedstorm_base::ids::{ClientId, NodeId, OpId, Voters};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Embed, Io, Names, NodeStatus, Process, Shared, WriteId, WriteOf};
-use seedstorm_model::protocol::{BugInfo, Bugs, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
 
 /// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -346,6 +347,10 @@ impl Protocol for Coordination {
 
     fn doubts(config: &CoordinationConfig, hop: Span) -> Vec<ParamError> {
         config.doubts(hop)
+    }
+
+    fn gives_up(config: &CoordinationConfig, _: &Faults) -> Vec<GivenUp> {
+        config.gives_up()
     }
 
     fn ruled_out(config: &CoordinationConfig) -> Vec<(&'static str, &'static str)> {

@@ -1,12 +1,17 @@
 //! Settings.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
 use crate::coordination::{CoordinationConfig, service_config};
-use crate::raft::RaftParams;
+use crate::priority::Ranks;
+use crate::raft::{RaftParams, SyncPolicy};
+use crate::settings::given_up;
+use seedstorm_base::ids::NodeSet;
 use seedstorm_base::time::Span;
-use seedstorm_model::protocol::{InjectedBug, ParamError, Setup};
+use seedstorm_model::protocol::{GivenUp, InjectedBug, ParamError, Setup};
 
 /// When the primary confirms a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +62,20 @@ pub struct PrimaryBackupParams {
     pub timeout: Span,
     /// Maximum number of entries in a message.
     pub piece: u32,
+    /// When a server syncs its log: `"each_write"`, `{"every": "1s"}` or `"never"`.
+    #[serde(skip_serializing_if = "SyncPolicy::is_each_write")]
+    pub sync: SyncPolicy,
+    /// Priorities by the number of the node, such as `{"4": 2}`; other servers have 1. A failover promotes the highest
+    /// that `max_lag` allows, and among equals the furthest.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub priority: BTreeMap<String, u32>,
+    /// Servers that are never promoted.
+    #[serde(skip_serializing_if = "NodeSet::is_empty")]
+    pub no_failover: NodeSet,
+    /// A server is not promoted if it lacks more entries than this: of the furthest that answers, or of those that the
+    /// primary last reported to the monitors. Default: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_lag: Option<u64>,
     /// Settings of the monitors, which are those of Raft.
     pub monitor: RaftParams,
 }
@@ -73,6 +92,10 @@ impl Default for PrimaryBackupParams {
             heartbeat: Span::ms(50),
             timeout: Span::ms(100),
             piece: 64,
+            sync: SyncPolicy::EachWrite,
+            priority: BTreeMap::new(),
+            no_failover: NodeSet::new(),
+            max_lag: None,
             monitor: RaftParams::default(),
         }
     }
@@ -87,6 +110,7 @@ pub struct PrimaryBackupConfig {
     pub(super) copies: usize,
     /// How long a primary may serve after it asked for a renewal, on its own clock.
     pub(super) lease: Span,
+    pub(super) ranks: Ranks,
     pub(super) monitor: CoordinationConfig,
     pub(super) injected_bug: InjectedBug<Bug>,
 }
@@ -94,7 +118,46 @@ pub struct PrimaryBackupConfig {
 impl PrimaryBackupConfig {
     /// Whether no confirmed write may be lost.
     pub(super) fn keeps_writes(&self) -> bool {
-        self.params.fenced && self.params.replication != Replication::Asynchronous
+        self.params.fenced
+            && self.params.replication != Replication::Asynchronous
+            && self.params.sync.is_each_write()
+            && !self.may_pass_over_writes()
+    }
+
+    /// Whether only some backups have a confirmed write, and another one can be preferred to them.
+    fn may_pass_over_writes(&self) -> bool {
+        let PrimaryBackupParams { replication, priority, no_failover, max_lag, .. } = &self.params;
+        let is_choosy = !priority.is_empty() || !no_failover.is_empty();
+        matches!(replication, Replication::SemiSynchronous(_)) && is_choosy && *max_lag != Some(0)
+    }
+
+    /// Whether some copies cannot take over.
+    pub(super) fn limits_promotion(&self) -> bool {
+        self.params.max_lag.is_some() || !self.params.no_failover.is_empty()
+    }
+
+    /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
+    pub(super) fn gives_up(&self) -> Vec<GivenUp> {
+        const FAILOVER: &str = "confirmed writes survive a failover";
+        const ANY_COPY: &str = "any copy can take over";
+        let params = &self.params;
+        let (writes, none): (&[&str], &[&str]) = (&["no_lost_writes"], &[]);
+        let mut all = given_up(&[
+            (params.replication == Replication::Asynchronous, "replication", FAILOVER, writes),
+            (!params.fenced, "fenced", "only one server confirms writes at a time", writes),
+            (
+                !params.sync.is_each_write(),
+                "sync",
+                "confirmed writes survive crashes of machines",
+                &["no_lost_writes", "data_there"],
+            ),
+            (self.may_pass_over_writes() && !params.priority.is_empty(), "priority", FAILOVER, writes),
+            (self.may_pass_over_writes() && !params.no_failover.is_empty(), "no_failover", FAILOVER, writes),
+            (!params.no_failover.is_empty(), "no_failover", ANY_COPY, none),
+            (params.max_lag.is_some(), "max_lag", ANY_COPY, none),
+        ]);
+        all.extend(self.monitor.as_ref().gives_up_as("monitor"));
+        all
     }
 
     pub(super) fn new(setup: &Setup<'_, PrimaryBackupParams>) -> Result<Self, ParamError> {
@@ -137,7 +200,12 @@ impl PrimaryBackupConfig {
         if params.piece == 0 {
             return Err(ParamError::new("piece", "must be at least 1"));
         }
-        Ok(Self { params: params.clone(), copies, lease, monitor, injected_bug: InjectedBug::named(setup.bug) })
+        params.sync.check()?;
+        let ranks = Ranks::new(&params.priority, ("no_failover", &params.no_failover), servers.members.clone())?;
+        if params.no_failover.len() == count {
+            return Err(ParamError::new("no_failover", "names all servers, so none could be primary; leave one out"));
+        }
+        Ok(Self { params: params.clone(), copies, lease, ranks, monitor, injected_bug: InjectedBug::named(setup.bug) })
     }
 }
 

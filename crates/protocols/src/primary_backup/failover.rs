@@ -8,8 +8,9 @@
 use std::collections::BTreeMap;
 
 use super::message::{Fact, Message, Timer};
+use super::promotion::successor;
 use super::server::{Role, Server, is_fenced, needed};
-use super::view::{CopyId, View, serving, view};
+use super::view::{CopyId, View, position, serving, view};
 use super::{PrimaryBackup, Replication};
 use crate::coordination::{Action, Answer, Compare, Field, LeaseId, Name, Op, Outcome, Relation, Reply, Revision, Txn};
 use crate::raft::Position;
@@ -33,7 +34,7 @@ pub(super) struct Candidacy {
     answers: BTreeMap<CopyId, Position>,
 }
 
-fn equals(key: Name, field: Field, with: String) -> Compare {
+pub(super) fn equals(key: Name, field: Field, with: String) -> Compare {
     Compare { key, field, relation: Relation::Equal, with: with.into() }
 }
 
@@ -42,7 +43,8 @@ impl Server {
         io.arm(Timer::Look, io.config().params.keep_alive);
         if !self.sessions[0].is_busy() {
             self.question = Question::Look;
-            let look = Txn { then: vec![Action::Get(view()), Action::Get(serving())], ..Txn::default() };
+            let mut look = Txn { then: vec![Action::Get(view()), Action::Get(serving())], ..Txn::default() };
+            self.exchange_position(&mut look, io);
             self.sessions[0].ask(look.into(), io);
         }
     }
@@ -79,6 +81,8 @@ impl Server {
         for (key, item) in items {
             if key == serving() {
                 self.serving = item.value.text().parse().ok().map(NodeId);
+            } else if key == position() {
+                self.reported = item.value.text().parse().unwrap_or(0);
             } else if item.modified > self.view.number {
                 // Another server has recorded this view.
                 self.step_down(io);
@@ -88,6 +92,7 @@ impl Server {
         let may_serve = self.serving == Some(io.me());
         match self.role {
             Role::Primary(_) if !may_serve && is_fenced(io) => self.step_down(io),
+            Role::Backup if io.config().params.no_failover.contains(io.me()) => {}
             Role::Backup if self.serving.is_none() && (self.view.number == 0 || self.view.has(self.copy)) => {
                 self.campaign(io);
             }
@@ -128,7 +133,7 @@ impl Server {
         }
     }
 
-    /// Takes over if it is the furthest, and if one of those who answered must have all confirmed writes.
+    /// Takes over if it is the best successor, and if one of those who answered must have all confirmed writes.
     pub(super) fn decide(&mut self, io: &mut Io<'_, PrimaryBackup>) {
         let Role::Candidate(Candidacy { answers }) = &self.role else { return };
         let has_answered = |copy: &&CopyId| answers.contains_key(copy);
@@ -141,8 +146,7 @@ impl Server {
                     || missing < needed(backups.len(), io).max(1)
             }
         };
-        let furthest = answers.iter().max_by_key(|&(copy, last)| (last, std::cmp::Reverse(copy)));
-        if !is_enough || furthest.is_none_or(|(&copy, _)| copy != self.copy) {
+        if !is_enough || successor(answers, self.reported, io.config()) != Some(self.copy) {
             self.role = Role::Backup;
             return;
         }

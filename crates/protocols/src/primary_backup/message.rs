@@ -70,6 +70,8 @@ pub enum Timer {
     Heartbeat,
     /// The primary's lease ends.
     LeaseEnds,
+    /// A server that does not sync each write syncs its log.
+    Sync,
 }
 
 /// What a server reports.

@@ -126,7 +126,7 @@ impl Server {
         let entry = Entry { term: self.view.number, command: command.into() };
         self.log.push(entry.clone());
         let last = self.log.last().index;
-        io.persist(Write::Entries(last, vec![entry]));
+        io.config().params.sync.store(Write::Entries(last, vec![entry]), io);
         let Role::Primary(primary) = &self.role else { return };
         let ready = primary.followers.iter().filter(|(_, follower)| follower.next == last);
         let ready: Vec<NodeId> = ready.map(|(&server, _)| server).collect();
@@ -328,7 +328,7 @@ impl Server {
         }
         self.log.truncate(first);
         entries.iter().for_each(|entry| self.log.push(entry.clone()));
-        io.persist(Write::Entries(first, entries.to_vec()));
+        io.config().params.sync.store(Write::Entries(first, entries.to_vec()), io);
         if first <= self.commit {
             // Confirmed writes were lost. The others are executed again.
             (self.state, self.commit) = (Replicated::default(), 0);

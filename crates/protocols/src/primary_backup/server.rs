@@ -32,6 +32,8 @@ pub struct Server {
     pub(super) view: View,
     /// Who may serve, as far as it knows.
     pub(super) serving: Option<NodeId>,
+    /// How far a primary last said that it had confirmed writes, if `max_lag` is set.
+    pub(super) reported: Index,
     /// The first view whose primary it follows.
     pub(super) follows: Revision,
     pub(super) log: Log,
@@ -58,6 +60,7 @@ impl Server {
         let boots = next_boot(before, io);
         io.persist(Write::Boots([number, boots]));
         io.arm_within(Timer::Look, Span::ZERO, io.config().params.keep_alive);
+        io.config().params.sync.arm(Timer::Sync, io);
         Self {
             copy: CopyId { server: io.me(), disk: number },
             sessions: [0, 1].map(|number| Session::new(number, boots, io)),
@@ -68,6 +71,7 @@ impl Server {
             told_at: io.now(),
             view: View::default(),
             serving: None,
+            reported: 0,
             follows: disk.log.last().term,
             log: disk.log.clone(),
             state: Replicated::default(),
@@ -129,6 +133,10 @@ impl Server {
             Timer::Decide => self.decide(io),
             Timer::KeepAlive => self.renew(io),
             Timer::Heartbeat => self.on_heartbeat(io),
+            Timer::Sync => {
+                io.write(Write::Entries(self.log.last().index + 1, Vec::new()));
+                io.config().params.sync.arm(Timer::Sync, io);
+            }
             Timer::LeaseEnds if is_fenced(io) => self.step_down(io),
             Timer::LeaseEnds | Timer::Monitor(_) => {}
         }

@@ -14,6 +14,11 @@ pub(super) fn serving() -> Name {
     "serving".into()
 }
 
+/// The key under which a primary reports how far it has confirmed writes.
+pub(super) fn position() -> Name {
+    "position".into()
+}
+
 /// A copy of the data: the server that has it, and the number that its disk got when it was empty. A server that has
 /// lost its disk has another copy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -61,6 +61,15 @@ impl<N: RaftAdapter> Protocol for Adapted<N> {
                 "must be \"promised\": only our own Raft waits for the end of leases",
             ));
         }
+        let RaftParams { sync, priority, voting_only, .. } = setup.params;
+        let own = [
+            ("sync", !sync.is_each_write()),
+            ("priority", !priority.is_empty()),
+            ("voting_only", !voting_only.is_empty()),
+        ];
+        if let Some((field, _)) = own.iter().find(|(_, is_set)| *is_set) {
+            return Err(ParamError::new(field, "only our own Raft has this setting; omit it"));
+        }
         RaftConfig::new(setup)
     }
 

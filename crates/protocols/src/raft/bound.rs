@@ -64,7 +64,8 @@ pub(super) fn bound(config: &RaftConfig, healed: &HealedTiming) -> Span {
         batch: params.max_entries_per_append,
         resend_delay: config.min_timeout(),
     };
-    elections(config).bound(&pace, healed)
+    // Each rank makes attempts longer by a timeout, and may hand over to the next.
+    elections(config).bound(&pace, healed).times(u64::from(config.ranks.last()) + 1)
 }
 
 fn elections(config: &RaftConfig) -> Elections {

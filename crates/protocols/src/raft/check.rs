@@ -12,6 +12,7 @@ mod fresh_reads;
 mod leader_append_only;
 mod leader_completeness;
 mod log_matching;
+mod lost_entries;
 mod monotone_terms;
 mod one_change_at_a_time;
 mod one_vote_per_term;

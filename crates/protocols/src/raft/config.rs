@@ -1,11 +1,16 @@
 //! The settings of Raft, and the configuration that all nodes of a run share.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::bugs::Bug;
 use super::lease;
 use super::membership::Membership;
+use crate::priority::Ranks;
 use crate::settings::{check_nodes, check_sizes, check_times, ruled_out, too_short};
+use crate::sync_policy::SyncPolicy;
+use seedstorm_base::ids::NodeSet;
 use seedstorm_base::time::Span;
 use seedstorm_model::protocol::{InjectedBug, ParamError, Setup};
 
@@ -77,6 +82,17 @@ pub struct RaftParams {
     pub snapshot_every: Option<u32>,
     /// Number of entries covered by the snapshot that a node keeps, for followers that are only slightly behind.
     pub snapshot_keep: u32,
+    /// When a node syncs its log: `"each_write"`, `{"every": "1s"}` or `"never"`. Term and vote are always synced.
+    #[serde(skip_serializing_if = "SyncPolicy::is_each_write")]
+    pub sync: SyncPolicy,
+    /// Priorities by the number of the node, such as `{"2": 0}`; others have 1. Nodes with a higher one start elections
+    /// sooner, and a leader hands over to them once they keep up.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub priority: BTreeMap<String, u32>,
+    /// Nodes that vote and store the log, but serve no client. One is elected only if no other node is, and then hands
+    /// over.
+    #[serde(skip_serializing_if = "NodeSet::is_empty")]
+    pub voting_only: NodeSet,
 }
 
 impl LeaseGuard {
@@ -102,6 +118,9 @@ impl Default for RaftParams {
             voters: None,
             snapshot_every: Some(10_000),
             snapshot_keep: 5_000,
+            sync: SyncPolicy::EachWrite,
+            priority: BTreeMap::new(),
+            voting_only: NodeSet::new(),
         }
     }
 }
@@ -119,6 +138,7 @@ pub struct RaftConfig {
     pub(super) lease: Option<Span>,
     /// How long later leaders must wait for the end of a lease, if they do.
     pub(super) waited_out: Option<Span>,
+    pub(super) ranks: Ranks,
     pub(super) injected_bug: InjectedBug<Bug>,
     /// The name of the injected bug, if it is none of our Raft: adapters and state machines have their own.
     pub bug: Option<&'static str>,
@@ -140,6 +160,9 @@ impl RaftConfig {
         ])?;
         check_snapshots(params)?;
         check_reads(params)?;
+        params.sync.check()?;
+        let nodes = setup.layout.groups()[0].spares.end;
+        let ranks = Ranks::new(&params.priority, ("voting_only", &params.voting_only), 0..nodes)?;
         let members = setup.layout.groups()[0].members.clone();
         let voters = members.take(setup.params.voters.map_or(usize::MAX, |count| count as usize));
         let injected_bug = InjectedBug::named(setup.bug);
@@ -152,7 +175,8 @@ impl RaftConfig {
         Ok(Self {
             params: setup.params.clone(),
             initial: Membership::of(voters.map(seedstorm_base::ids::NodeId).collect()),
-            nodes: setup.layout.groups()[0].spares.end,
+            nodes,
+            ranks,
             lease: by_lease.then_some(lease),
             waited_out,
             injected_bug,
@@ -201,6 +225,9 @@ fn check_voters(setup: &Setup<'_, RaftParams>) -> Result<(), ParamError> {
         Some(0) => Err(ParamError::new("voters", "must be at least 1")),
         Some(voters) if voters as usize > members => {
             Err(ParamError::new("voters", format!("must be at most {members}, the number of initial nodes")))
+        }
+        voters if NodeSet::range(0..voters.unwrap_or(members as u32)).without(&setup.params.voting_only).is_empty() => {
+            Err(ParamError::new("voting_only", "names all voters, so none could serve clients; leave one out"))
         }
         _ => Ok(()),
     }

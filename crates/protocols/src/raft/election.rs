@@ -51,7 +51,9 @@ impl<M: StateMachine> Raft<M> {
         if io.config().injected_bug.is(Bug::NoRandomness) {
             high = low;
         }
-        io.arm_within(Timer::Election, low, high);
+        // Each rank has its turn before the next one.
+        let wait = high.times(io.config().ranks.of(io.me()).into());
+        io.arm_within(Timer::Election, low + wait, high + wait);
     }
 
     pub(super) fn on_election_timeout(&mut self, io: &mut Io<'_, Self>) {

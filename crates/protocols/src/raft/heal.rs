@@ -39,7 +39,11 @@ pub(super) fn choose_core<M: StateMachine>(
         possible.extend(view.state.pending_membership());
     }
     let furthest = possible.iter().fold(Voters::NONE, |all, membership| all.or(membership.electorate()));
-    let is_enough = |nodes: Voters| possible.iter().all(|membership| membership.has_quorum(nodes));
+    let voting_only = config.voting_only();
+    let can_serve = |nodes: Voters, voters: Voters| nodes.without(voting_only).iter().any(|node| voters.contains(node));
+    let is_enough = |nodes: Voters| {
+        possible.iter().all(|membership| membership.has_quorum(nodes) && can_serve(nodes, membership.voters))
+    };
     let mut core = quorum_core(furthest, candidates, is_enough, rng)?;
     let learners = possible.iter().fold(Voters::NONE, |all, membership| all.or(membership.learners));
     for learner in learners.without(furthest).iter().filter(|&learner| candidates.contains(learner)) {

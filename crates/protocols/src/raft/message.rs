@@ -121,6 +121,10 @@ pub enum Timer {
     Heartbeat,
     /// When it fires, a leader checks whether it has heard from a majority.
     Quorum,
+    /// When it fires, a node that does not sync each write syncs its log.
+    Sync,
+    /// When it fires, a leader that does not sync each write counts its own entries as stored.
+    Written,
 }
 
 /// The facts that nodes report.

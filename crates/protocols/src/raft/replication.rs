@@ -47,7 +47,11 @@ impl<M: StateMachine> Raft<M> {
             self.members.push(index, membership);
         }
         let entries: Rc<[Entry<M::Op>]> = Rc::from([entry]);
-        let write_id = io.write(Write::Append(Rc::clone(&entries)));
+        let write_id = if io.config().params.sync.is_each_write() {
+            io.write(Write::Append(Rc::clone(&entries)))
+        } else {
+            Self::write_own_unsynced(Rc::clone(&entries), io)
+        };
         leadership.unsynced.push_back((write_id, index));
         CachedBatch { from: index, entries: Some(entries) }
     }
@@ -92,6 +96,7 @@ impl<M: StateMachine> Raft<M> {
         }
         io.arm(Timer::Heartbeat, io.config().params.heartbeat);
         self.expire_pending(io);
+        self.hand_over_by_priority(io);
         self.commit_after_old_lease(io);
         self.tick_when_due(io);
         self.start_round_on_heartbeat(io);
@@ -231,6 +236,10 @@ impl<M: StateMachine> Raft<M> {
 
     fn accept_entries(&mut self, append: Append<M::Op>, io: &mut Io<'_, Self>) -> Outcome {
         let prev = append.prev;
+        // Injected bugs can look like lost entries, and must not be covered up.
+        if self.may_contradict(&append) && io.config().injected_bug.0.is_none() {
+            self.undo_lost_entries(&append, io);
+        }
         if !self.log.agrees(prev) {
             return Outcome::Conflicts { at: prev.index, hint: self.log.last_up_to(prev.index, prev.term) };
         }
@@ -270,7 +279,7 @@ impl<M: StateMachine> Raft<M> {
         if io.config().injected_bug.is(Bug::AckBeforeSync) {
             let _ = io.write(Write::Append(new));
         } else {
-            io.persist(Write::Append(new));
+            io.config().params.sync.store(Write::Append(new), io);
         }
         self.synced = self.log.last().index;
         if conflict {

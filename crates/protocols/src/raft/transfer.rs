@@ -3,6 +3,8 @@
 //! The leader accepts no more requests, brings the other node's log up to date, and asks that node to start an election
 //! at once. The node's request for votes states that the leader wants this election, so nodes that hear from that
 //! leader vote, too. If the leader still leads after an election timeout, it resumes normal operation.
+//!
+//! A leader begins a transfer by itself if a voter with a higher priority keeps up with it.
 
 use super::Raft;
 use super::election::Role;
@@ -15,7 +17,8 @@ use seedstorm_model::process::{Io, MonotonicTime, NodeId};
 /// A leadership transfer in progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Transfer {
-    id: OpId,
+    /// The request, if there was one.
+    id: Option<OpId>,
     to: NodeId,
     deadline: MonotonicTime,
     /// Whether the other node was asked to start an election. After that, it is unknown whether it will take over.
@@ -30,8 +33,8 @@ impl Transfer {
     /// Ends the transfer. If the other node was already asked to start an election, the request stays unanswered: the
     /// node may still take over later, and the leader at that time will answer.
     pub(super) fn cancel<M: StateMachine>(self, io: &mut Io<'_, Raft<M>>) {
-        if !self.is_requested {
-            io.reply(self.id, Reply::Refused("it lacks too much to lead"));
+        if let Some(id) = self.id.filter(|_| !self.is_requested) {
+            io.reply(id, Reply::Refused("it lacks too much to lead"));
         }
     }
 }
@@ -39,9 +42,12 @@ impl Transfer {
 impl<M: StateMachine> Raft<M> {
     /// Starts a transfer of leadership to this node, if it can lead.
     pub(super) fn transfer(&mut self, id: OpId, to: NodeId, io: &mut Io<'_, Self>) {
-        let Role::Leader(leadership) = &mut self.role else { return };
+        let Role::Leader(leadership) = &self.role else { return };
         if to == io.me() {
             return io.reply(id, Reply::Answer(M::Answer::default()));
+        }
+        if Self::only_votes(to, io) {
+            return io.reply(id, Reply::Refused("it only votes"));
         }
         if !self.members.current().voters.contains(to) {
             return io.reply(id, Reply::Refused("it does not vote"));
@@ -49,6 +55,37 @@ impl<M: StateMachine> Raft<M> {
         if leadership.change.is_some() {
             return io.reply(id, Reply::Busy);
         }
+        self.begin_transfer(Some(id), to, io);
+    }
+
+    /// Whether the settings bar a node from serving clients.
+    #[inline]
+    pub(super) fn only_votes(node: NodeId, io: &Io<'_, Self>) -> bool {
+        io.config().params.voting_only.contains(node)
+    }
+
+    /// Begins a transfer to the voter with the highest priority above its own that has all committed entries, and that
+    /// has answered lately.
+    pub(super) fn hand_over_by_priority(&mut self, io: &mut Io<'_, Self>) {
+        let ranks = &io.config().ranks;
+        let own = ranks.of(io.me());
+        let Role::Leader(leadership) = &self.role else { return };
+        if own == 0 || leadership.transfer.is_some() || leadership.change.is_some() {
+            return;
+        }
+        let keeps_up = |node: &NodeId| {
+            let progress = &leadership.progress[node.index()];
+            let is_there = !progress.is_probing() && io.now().since(progress.last_contact) < io.config().min_timeout();
+            is_there && progress.matched >= self.commit
+        };
+        let preferred = self.members.current().voters.iter().filter(|&node| ranks.of(node) < own);
+        if let Some(to) = preferred.filter(keeps_up).min_by_key(|&node| ranks.of(node)) {
+            self.begin_transfer(None, to, io);
+        }
+    }
+
+    fn begin_transfer(&mut self, id: Option<OpId>, to: NodeId, io: &mut Io<'_, Self>) {
+        let Role::Leader(leadership) = &mut self.role else { return };
         leadership.transfer =
             Some(Transfer { id, to, deadline: io.now() + io.config().min_timeout(), is_requested: false });
         self.replicate_to(to, &mut CachedBatch::default(), io);

@@ -16,7 +16,7 @@ use crate::raft::RaftParams;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::Shared;
-use seedstorm_model::protocol::{InjectedBug, ParamError, Setup};
+use seedstorm_model::protocol::{GivenUp, InjectedBug, ParamError, Setup};
 
 /// How copies are assigned to nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +51,25 @@ pub enum Counters {
     Register,
 }
 
+/// For how long a copy remembers that a key was deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Tombstones {
+    /// For ever.
+    Forever,
+    /// For this time after the deletion, by the clocks of the nodes.
+    For(Span),
+    /// Not at all.
+    None,
+}
+
+impl Tombstones {
+    pub(super) fn are_forever(&self) -> bool {
+        *self == Self::Forever
+    }
+}
+
 /// Settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -83,6 +102,10 @@ pub struct RingParams {
     pub read_repair: bool,
     /// Time between two comparisons with another member; 0 for none.
     pub repair: Span,
+    /// For how long a copy remembers a deletion: `"forever"`, `{"for": "10s"}` or `"none"`. After that, a copy that has
+    /// missed it brings the old value back.
+    #[serde(skip_serializing_if = "Tombstones::are_forever")]
+    pub tombstones: Tombstones,
     /// How long a member waits for copies until it hands a write to other nodes.
     pub timeout: Span,
     /// After this time without an answer, the monitors remove a member.
@@ -109,6 +132,7 @@ impl Default for RingParams {
             keys: 0,
             read_repair: true,
             repair: Span::ms(200),
+            tombstones: Tombstones::Forever,
             timeout: Span::ms(100),
             ttl: Span::secs(3),
             keep_alive: Span::ms(200),
@@ -156,11 +180,32 @@ impl RingConfig {
         if sloppy { 0 } else { (read + write).saturating_sub(copies) }
     }
 
+    /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
+    pub(super) fn gives_up(&self) -> Vec<GivenUp> {
+        const FRESH: &str = "reads find all confirmed writes";
+        let RingParams { copies, read, write, sloppy, counters, tombstones, .. } = self.params;
+        let both: &[&str] = &["no_stale_reads", "no_lost_counts"];
+        let mut all = crate::settings::given_up(&[
+            (
+                read + write <= copies,
+                "read",
+                "reads find all confirmed writes: read and write together do not exceed copies",
+                both,
+            ),
+            (sloppy, "sloppy", FRESH, both),
+            (self.is_by_clock(), "versions", "a write replaces only earlier ones", &["no_stale_reads"]),
+            (counters == Counters::Register, "counters", "counters show all confirmed additions", &["no_lost_counts"]),
+            (!tombstones.are_forever(), "tombstones", "deleted keys stay deleted", &["no_stale_reads"]),
+        ]);
+        all.extend(self.monitor.as_ref().gives_up_as("monitor"));
+        all
+    }
+
     /// Whether only a copy can take the operation, because it numbers its writes and has its own sums.
     pub(super) fn needs_copy(&self, op: &Op) -> bool {
         match op {
             Op::Read(_) | Op::Count(_) | Op::Leave(_) => false,
-            Op::Write(..) => !self.is_by_clock(),
+            Op::Write(..) | Op::Delete(_) => !self.is_by_clock(),
             Op::Add(..) => !self.is_by_clock() || self.params.counters == Counters::Merged,
         }
     }
@@ -169,7 +214,7 @@ impl RingConfig {
     pub(super) fn reads_first(&self, op: &Op) -> bool {
         match op {
             Op::Read(_) | Op::Count(_) | Op::Leave(_) => true,
-            Op::Write(..) => !self.is_by_clock(),
+            Op::Write(..) | Op::Delete(_) => !self.is_by_clock(),
             Op::Add(..) => self.params.counters == Counters::Register,
         }
     }

@@ -85,12 +85,12 @@ impl Entry {
     }
 
     /// Replaces all values that were read. Those that the reader had not seen stay.
-    pub(super) fn overwrite(&mut self, read: &Self, copy: CopyId, by: OpId, value: Value) {
-        if self.is_next(by) {
+    pub(super) fn overwrite(&mut self, read: &Self, copy: CopyId, at: (WallTime, OpId), value: Value) {
+        if self.is_next(at.1) {
             self.versions.retain(|version| !read.has_seen(version.dot));
             let number = self.seen.entry(copy).or_default();
             *number += 1;
-            self.versions.push(Version { at: (WallTime(0), by), dot: (copy, *number), value });
+            self.versions.push(Version { at, dot: (copy, *number), value });
             self.versions.sort_unstable();
         }
     }

@@ -8,6 +8,7 @@ use super::entry::Entry;
 use super::message::{Disk, Entries, Fact, Message, Timer, Write};
 use super::placement::{Place, Placement};
 use super::requests::Request;
+use super::tombstones::has_expired;
 use super::view::{Members, View};
 use super::workload::Reply;
 use crate::coordination::{Instance, Revision, Session, next_boot};
@@ -109,6 +110,7 @@ impl Member {
         if !is_first || !is_complete {
             member.prepare(io);
         }
+        member.collect_tombstones(io);
         member
     }
 
@@ -120,6 +122,7 @@ impl Member {
             Timer::Look => self.look(io),
             Timer::Late(id) => self.on_late(id, io),
             Timer::Repair => self.repair(io),
+            Timer::Collect => self.collect_tombstones(io),
             Timer::Monitor(_) => {}
         }
     }
@@ -251,8 +254,10 @@ impl Member {
         count
     }
 
-    /// Replaces entries.
-    pub(super) fn store(&mut self, entries: Entries, io: &mut Io<'_, Ring>) {
+    /// Replaces entries. A tombstone that has expired removes its key.
+    pub(super) fn store(&mut self, mut entries: Entries, io: &mut Io<'_, Ring>) {
+        let expired = entries.extract_if(.., |(_, entry)| has_expired(entry, io)).map(|(place, _)| place);
+        self.purge(expired.collect(), io);
         if !entries.is_empty() {
             self.entries.extend(entries.iter().cloned());
             io.persist(Write::Entries(entries));

@@ -127,6 +127,8 @@ pub enum Timer {
     Late(OpId),
     /// The member passes on what it has stored for others, and compares its copies with those of the next member.
     Repair,
+    /// The member removes tombstones that have expired.
+    Collect,
 }
 
 /// What a member reports.
@@ -157,6 +159,11 @@ pub enum Fact {
     Repaired {
         /// Their number.
         keys: u64,
+    },
+    /// It has forgotten a key that was deleted.
+    Purged {
+        /// The key.
+        place: Place,
     },
 }
 
@@ -196,6 +203,8 @@ pub enum Write {
     Boot(CopyId, u32, bool),
     /// All keys are there.
     Complete,
+    /// Removes entries, and replaces the name.
+    Purge(Vec<Place>, CopyId),
 }
 
 impl Durable for Disk {
@@ -218,6 +227,10 @@ impl Durable for Disk {
                 (self.name, self.boots, self.is_complete) = (name, boots, is_complete);
             }
             Write::Complete => self.is_complete = true,
+            Write::Purge(places, name) => {
+                places.iter().for_each(|place| drop(self.entries.remove(place)));
+                self.name = name;
+            }
         }
     }
 

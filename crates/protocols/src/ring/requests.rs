@@ -6,9 +6,10 @@ use super::entry::Entry;
 use super::member::Member;
 use super::message::{Fact, Message, Timer, Write};
 use super::placement::{Place, place};
+use super::tombstones::tombstone;
 use super::workload::{Answer, Op, Reply};
 use seedstorm_base::ids::{NodeId, OpId};
-use seedstorm_model::process::{Io, Shared};
+use seedstorm_model::process::{Io, Shared, WallTime};
 
 /// An operation that a member coordinates.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -148,6 +149,7 @@ impl Member {
         io.arm(Timer::Late(id), io.config().params.timeout);
         let value = match &request.op {
             Op::Write(_, value) => value.clone(),
+            Op::Delete(_) => tombstone(),
             op => (request.entry.number() + op.amount()).to_string().into(),
         };
         if !io.config().needs_copy(&request.op) {
@@ -163,7 +165,9 @@ impl Member {
         let mut own = self.entries.get(&place).map(|own| (**own).clone()).unwrap_or_default();
         if io.config().reads_first(&request.op) {
             own.merge(&request.entry, io.config());
-            own.overwrite(&request.entry, self.name, id, value);
+            // Only the age of a tombstone depends on the clock.
+            let at = if matches!(request.op, Op::Delete(_)) { io.wall() } else { WallTime(0) };
+            own.overwrite(&request.entry, self.name, (at, id), value);
         } else {
             own.add(self.name, id, request.op.amount());
         }

@@ -25,6 +25,8 @@ pub enum Op {
     Count(Key),
     /// An operator removes a member, which serves until others have its keys.
     Leave(NodeId),
+    /// Removes the values of a key.
+    Delete(Key),
 }
 
 impl Op {
@@ -32,7 +34,7 @@ impl Op {
     #[must_use]
     pub const fn key(&self) -> Key {
         match *self {
-            Self::Read(key) | Self::Write(key, _) | Self::Add(key, _) | Self::Count(key) => key,
+            Self::Read(key) | Self::Write(key, _) | Self::Add(key, _) | Self::Count(key) | Self::Delete(key) => key,
             Self::Leave(_) => Key(0),
         }
     }
@@ -67,7 +69,14 @@ impl Answer {
         match op {
             Op::Count(_) if config.params.counters == Counters::Register => Self::Count(entry.number()),
             Op::Count(_) => Self::Count(entry.count()),
-            _ => Self::Values(entry.versions.iter().map(|version| version.value.clone()).collect()),
+            _ => Self::Values(
+                entry
+                    .versions
+                    .iter()
+                    .filter(|version| !version.is_tombstone())
+                    .map(|version| version.value.clone())
+                    .collect(),
+            ),
         }
     }
 }
@@ -100,11 +109,13 @@ pub struct LoadParams {
     pub counts: u32,
     /// Relative frequency of additions, and of subtractions.
     pub adds: u32,
+    /// Relative frequency of deletions of values.
+    pub deletes: u32,
 }
 
 impl Default for LoadParams {
     fn default() -> Self {
-        Self { keys: 5, counters: 2, reads: 3, writes: 3, counts: 1, adds: 1 }
+        Self { keys: 5, counters: 2, reads: 3, writes: 3, counts: 1, adds: 1, deletes: 0 }
     }
 }
 
@@ -120,15 +131,17 @@ impl Workload<Ring> for Load {
     }
 
     fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
-        let LoadParams { keys, counters, reads, writes, counts, adds } = self.0;
+        let LoadParams { keys, counters, reads, writes, counts, adds, deletes } = self.0;
         let value = Key(rng.below(keys.into()) as u32);
         let counter = Key(keys + rng.below(counters.into()) as u32);
-        let drawn = rng.below(u64::from(reads + writes + counts + 2 * adds)) as u32;
+        let [reads, writes, counts, adds, deletes] = [reads, writes, counts, adds, deletes].map(u64::from);
+        let drawn = rng.below(reads + writes + counts + 2 * adds + deletes);
         Some(match drawn {
             _ if drawn < reads => Op::Read(value),
             _ if drawn < reads + counts => Op::Count(counter),
             _ if drawn < reads + counts + adds => Op::Add(counter, 1 + rng.below(9) as i64),
             _ if drawn < reads + counts + 2 * adds => Op::Add(counter, -1 - rng.below(9) as i64),
+            _ if drawn < reads + counts + 2 * adds + deletes => Op::Delete(value),
             _ => Op::Write(value, OpId { client, n }.to_string().into()),
         })
     }
@@ -139,10 +152,12 @@ impl Workload<Ring> for Load {
             ["read", key] => Ok(Op::Read(key.parse()?)),
             ["write", key, value] => Ok(Op::Write(key.parse()?, value.into())),
             ["add", key, amount] => Ok(Op::Add(key.parse()?, number(amount)?)),
+            ["delete", key] => Ok(Op::Delete(key.parse()?)),
             ["count", key] => Ok(Op::Count(key.parse()?)),
             ["leave", node] => Ok(Op::Leave(NodeId(number(node.trim_start_matches('n'))? as u32))),
             _ => Err(format!(
-                "{text:?} is not an operation; expected \"read K\", \"write K V\", \"add K N\", \"count K\" or \"leave NODE\""
+                "{text:?} is not an operation; expected \"read K\", \"write K V\", \"delete K\", \"add K N\", \
+                 \"count K\" or \"leave NODE\""
             )),
         }
     }
@@ -165,6 +180,7 @@ impl Workload<Ring> for Load {
             },
             (Op::Read(_), _) => ("read", history::Value::Nil),
             (Op::Write(_, value), _) => ("write", text(value)),
+            (Op::Delete(_), _) => ("write", history::Value::Nil),
             (Op::Add(_, amount), _) => ("add", history::Value::Int(*amount)),
             (Op::Count(_), Some(Reply::Answer(Answer::Count(count)))) => ("read", history::Value::Int(*count)),
             (Op::Count(_), _) => ("read", history::Value::Nil),

@@ -209,7 +209,7 @@ impl Calls {
         if most == Span::ZERO {
             return self.attempt(number, Why::Retry, layer, io);
         }
-        let wait = io.jitter(Span::ZERO, most);
+        let wait = if layer.jitter { io.jitter(Span::ZERO, most) } else { most };
         self.at(wait, Due::Retry(number), io);
         None
     }

@@ -18,7 +18,7 @@ const FEATURED: usize = 4;
 
 /// The figures that are drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
-const DEFAULT_FIGURES: [(&str, u8); 20] = [
+const DEFAULT_FIGURES: [(&str, u8); 23] = [
     ("served_time_share", 2),
     ("availability", 2),
     ("latency.p99", 2),
@@ -39,7 +39,16 @@ const DEFAULT_FIGURES: [(&str, u8); 20] = [
     ("lost_work", 1),
     ("lost_writes", 1),
     ("stale_reads", 1),
+    ("residue", 1),
+    ("rumors_per_node", 1),
+    ("last_delay.p50", 1),
 ];
+
+/// What clients lose. A figure is drawn by default if it is above zero in some cell, and then before all others.
+const LOSSES: [&str; 3] = ["lost_per_1000_crashes", "longest_loss.p90", "deleted_reads"];
+
+/// The other price that clients pay. It is drawn beside the losses.
+const DOWNTIME: &str = "downtime_per_year";
 
 /// Returns the charts of a sweep: those that its file defines, otherwise one for each common figure. Metrics that were
 /// chosen by name always have one.
@@ -78,7 +87,12 @@ fn figures_without_chart(results: &Results) -> Vec<String> {
         return missing.filter_map(|name| named(name).into_iter().min_by_key(|figure| rank(figure))).collect();
     }
     let mut figures: Vec<String> = if design.metrics.is_empty() {
-        DEFAULT_FIGURES.iter().map(|(name, _)| (*name).to_owned()).filter(|name| known.contains(name)).collect()
+        let occurs =
+            |name: &&str| results.cells.iter().filter_map(|cell| cell.figure(name)).any(|figure| figure.value > 0.0);
+        let mut names: Vec<&str> = LOSSES.into_iter().filter(occurs).collect();
+        names.extend((!names.is_empty()).then_some(DOWNTIME));
+        names.extend(DEFAULT_FIGURES.map(|(name, _)| name));
+        names.into_iter().map(str::to_owned).filter(|name| known.contains(name)).collect()
     } else {
         design.metrics.iter().flat_map(named).collect()
     };
@@ -95,7 +109,8 @@ fn is_named(figure: &str, name: &str) -> bool {
 fn rank(figure: &str) -> u8 {
     match DEFAULT_FIGURES.iter().find(|(name, _)| *name == figure) {
         Some((_, rank)) => *rank,
-        None if is_violation(figure) => 0,
+        None if is_violation(figure) || LOSSES.contains(&figure) => 0,
+        None if figure == DOWNTIME => 1,
         None if figure.ends_with(".p50") => 6,
         None => 7,
     }

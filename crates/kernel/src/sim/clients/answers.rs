@@ -105,11 +105,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         attempt.redirected = false;
         let client = attempt.id.client;
         let key = self.clients.op_key(client, attempt.id.n).fold_in(4).fold_in(attempt.requests.into());
-        let ClientPolicy { backoff, backoff_max, .. } = self.clients.policy;
+        let ClientPolicy { backoff, backoff_max, jitter, .. } = self.clients.policy;
         // A healed core must answer within a bound, which does not allow for growing waits.
         let doublings = if self.clients.healed { 0 } else { attempt.backoffs.min(32) };
         let base = backoff.times(1 << doublings).min(backoff_max.max(backoff));
-        let wait = base + Span(scale(key.bits(), base.0 + 1));
+        let wait = if jitter { base + Span(scale(key.bits(), base.0 + 1)) } else { base };
         attempt.backoffs += 1;
         self.clients.list[client.index()].stage = Stage::BackingOff(attempt);
         self.wait(client, wait);

@@ -101,14 +101,11 @@ impl Property<PrimaryBackup> for DataThere {
     }
 
     fn measurements(&self, now: Time) -> Vec<Measure> {
-        let mut until_loss = Waits::default();
-        let of = if self.lost.is_some() { &mut until_loss.ended } else { &mut until_loss.open };
-        of.push(self.lost.unwrap_or(now).since(Time::ZERO));
         vec![
             Measure::new(
                 "time_to_data_loss",
                 "the time until no disk has all confirmed writes",
-                Reading::Waits(until_loss),
+                Reading::Waits(Waits::until(self.lost, now)),
             ),
             Measure::new(
                 "few_copies",

@@ -9,7 +9,7 @@ use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, NodeSet, NodeView, Property, Time,
 };
 
-/// A property that is checked unless replication is asynchronous or unfenced.
+/// A property that is checked unless the settings allow confirmed writes to be lost.
 #[derive(Debug)]
 pub struct KeptPromise<C>(C);
 

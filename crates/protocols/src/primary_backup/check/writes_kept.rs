@@ -1,18 +1,18 @@
 //! **Writes are kept**: each confirmed write is in the log of every later primary.
 //!
-//! This is promised unless replication is asynchronous, or primaries are not fenced. There, it is checked only if a
-//! scenario names it. How many writes are lost is always measured.
+//! Where the settings give this promise up, it is checked only if a scenario names it. How many writes are lost is
+//! always measured.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::coordination::Revision;
+use crate::losses::Losses;
 use crate::primary_backup::{Fact, PrimaryBackup, PrimaryBackupConfig, Server};
 use crate::raft::{Index, LogEntry};
 use seedstorm_base::ids::OpId;
-use seedstorm_base::time::Span;
-use seedstorm_model::property::measure::{Measure, Reading};
+use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
-    ClusterLayout, ClusterView, Evaluation, EventContext, Evidence, NodeView, Property, Time,
+    ClusterLayout, ClusterView, Evaluation, EventContext, Evidence, NodeView, Property, Time, WorldEvent,
 };
 
 /// See the module documentation. `PROMISED` tells the two cases apart.
@@ -24,9 +24,7 @@ pub struct WritesKept<const PROMISED: bool> {
     is_new: bool,
     /// The confirmed writes that were not lost, and when they were confirmed.
     confirmed: BTreeMap<OpId, Time>,
-    lost: u64,
-    /// For each failover, how old the oldest write was that it lost; zero if it lost none.
-    ages: Vec<Span>,
+    losses: Losses,
     /// The last entry that each server had executed.
     executed: Vec<Index>,
 }
@@ -40,16 +38,12 @@ impl<const PROMISED: bool> WritesKept<PROMISED> {
         let Some((&first, _)) = self.confirmed.iter().find(|(id, _)| !there.contains(id)) else {
             return Evaluation::Held;
         };
-        let before = self.confirmed.len();
-        let oldest =
-            self.confirmed.iter().filter(|(id, _)| !there.contains(id)).map(|(_, &at)| at).min().unwrap_or(now);
+        let lost: Vec<Time> = self.confirmed.iter().filter(|(id, _)| !there.contains(id)).map(|(_, &at)| at).collect();
         self.confirmed.retain(|id, _| there.contains(id));
-        let lost = (before - self.confirmed.len()) as u64;
-        self.lost += lost;
-        self.ages.push(now.since(oldest));
+        self.losses.add(now, &lost);
         Evidence::new("a primary does not have all confirmed writes")
             .value("missing", first)
-            .value("in all", lost)
+            .value("in all", lost.len())
             .into()
     }
 }
@@ -71,8 +65,7 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
             newest: 0,
             is_new: false,
             confirmed: BTreeMap::new(),
-            lost: 0,
-            ages: Vec::new(),
+            losses: Losses::default(),
             executed,
         }
     }
@@ -98,7 +91,7 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
             let is_failover = !self.confirmed.is_empty();
             let result = self.judge(at.now, server);
             if is_failover && matches!(result, Evaluation::Held) {
-                self.ages.push(Span::ZERO);
+                self.losses.add(at.now, &[]);
             }
             return result;
         }
@@ -113,20 +106,12 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
         }
     }
 
-    fn measurements(&self, _now: Time) -> Vec<Measure> {
-        if !self.applies {
-            return Vec::new();
-        }
-        let whole = self.lost + self.confirmed.len() as u64;
-        let share = Reading::Share { part: self.lost.into(), whole: whole.into() };
-        let ages = Reading::Times(self.ages.clone());
-        vec![
-            Measure::new("lost_writes", "the share of confirmed writes that a later primary does not have", share),
-            Measure::new(
-                "loss_window",
-                "how old the oldest confirmed write was that a failover lost, zero if it lost none (RPO)",
-                ages,
-            ),
-        ]
+    fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
+        self.losses.on_world_event(now, event);
+        Evaluation::Skip
+    }
+
+    fn measurements(&self, now: Time) -> Vec<Measure> {
+        if self.applies { self.losses.measurements(now, self.confirmed.len()) } else { Vec::new() }
     }
 }

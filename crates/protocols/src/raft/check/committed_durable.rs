@@ -14,8 +14,10 @@
 //! it, because no node boots from it: it can no longer help to elect a leader without the entry.
 
 use super::is_quorum;
+use super::lost_entries::LostEntries;
 use crate::raft::{AsRaftFact, Fact, Membership, Position, RaftNode};
 use seedstorm_model::process::Voters;
+use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Evaluation, EventContext, Evidence, NodeId, NodeView, Property, Time, WorldEvent,
 };
@@ -32,6 +34,8 @@ pub struct CommittedDurable {
     /// For each node, the end of its synced log after its last turn; `None` from a crash or a pause until its next
     /// turn.
     ends: Vec<Option<Position>>,
+    /// What is lost, if the run goes on after violations.
+    lost: Option<Box<LostEntries>>,
 }
 
 impl CommittedDurable {
@@ -57,10 +61,18 @@ impl<P: RaftNode> Property<P> for CommittedDurable {
             upto: (Position::default(), initial),
             reports: vec![None; nodes],
             ends: vec![Some(Position::default()); nodes],
+            lost: None,
         }
     }
 
+    fn on_counting(&mut self) {
+        self.lost = Some(Box::default());
+    }
+
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> Evaluation {
+        if let (Some(lost), Some(fact)) = (&mut self.lost, fact.as_raft()) {
+            lost.on_fact(at, fact);
+        }
         match fact.as_raft() {
             Some(&Fact::Committed { upto, .. }) => {
                 let report = (upto, self.members[at.node.index()]);
@@ -77,6 +89,9 @@ impl<P: RaftNode> Property<P> for CommittedDurable {
 
     #[inline]
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, P>) -> Evaluation {
+        if let Some(lost) = &mut self.lost {
+            lost.on_turn(at, view);
+        }
         self.ends[at.node.index()] = Some(P::raft_disk(view.disk).end());
         self.members[at.node.index()] = view.state.raft().members.current();
         let Some(report) = self.reports[at.node.index()].take() else { return Evaluation::Skip };
@@ -84,7 +99,10 @@ impl<P: RaftNode> Property<P> for CommittedDurable {
         Self::check_on_disks(report, |node| self.ends[node.index()].is_some_and(ends_before))
     }
 
-    fn on_world_event(&mut self, _now: Time, event: &WorldEvent) -> Evaluation {
+    fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
+        if let Some(lost) = &mut self.lost {
+            lost.on_world_event(now, event, self.upto.1);
+        }
         match *event {
             WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
                 self.ends[node.index()] = None;
@@ -102,5 +120,9 @@ impl<P: RaftNode> Property<P> for CommittedDurable {
             return Evaluation::Skip;
         }
         Self::check_on_disks(self.upto, |node| P::raft_disk(nodes.disk(node)).lacks(entry))
+    }
+
+    fn measurements(&self, now: Time) -> Vec<Measure> {
+        self.lost.as_ref().map_or_else(Vec::new, |lost| lost.measurements(now))
     }
 }

@@ -1,8 +1,8 @@
 //! **Fresh reads**: a read finds each write that was confirmed before it began, or a newer one.
 //!
-//! This is promised if quorums overlap, and if a write replaces only what its writer has seen: also after disks were
-//! lost, as far as `lost_disks` says. Otherwise, it is checked only if a scenario names it. How many reads miss a write
-//! is always measured.
+//! A deletion is a write of no value. This is promised if quorums overlap, if a write replaces only what its writer has
+//! seen, and if tombstones stay: also after disks were lost, as far as `lost_disks` says. Otherwise, it is checked only
+//! if a scenario names it. How many reads miss a write, and how many return what was deleted, is always measured.
 
 use std::collections::BTreeMap;
 
@@ -22,8 +22,8 @@ use seedstorm_model::property::{
 pub struct FreshReads<const PROMISED: bool> {
     applies: bool,
     lost: LostDisks,
-    /// Number of reads, and of those that found several values.
-    reads: [u64; 2],
+    /// Number of reads, of those that found several values, and of those that found a deleted one.
+    reads: [u64; 3],
     /// For each read that missed a write, how long that had been confirmed.
     ages: Vec<Span>,
     /// Number of reads whose clients had just written the key, and of those that missed this write.
@@ -53,19 +53,30 @@ struct Reads<'a> {
     all: u64,
     /// Number of those that found several values.
     several: u64,
+    /// Number of those that found a value whose deletion had been confirmed.
+    deleted: u64,
     /// Number of those after a write of the same client, and of those that missed it.
     own: [u64; 2],
     /// Those that missed a write.
     stale: Vec<Stale<'a>>,
 }
 
-fn reads<'a>(history: &'a History<Op, Reply>, lost: &LostDisks) -> Reads<'a> {
-    let mut writes: BTreeMap<Key, Vec<(&Value, Period)>> = BTreeMap::new();
+/// The writes of each key. Deletions have no value.
+fn writes_by_key(history: &History<Op, Reply>) -> BTreeMap<Key, Vec<(Option<&Value>, Period)>> {
+    let mut writes: BTreeMap<Key, Vec<_>> = BTreeMap::new();
     for operation in &history.operations {
-        if let Op::Write(key, value) = &operation.op {
-            writes.entry(*key).or_default().push((value, (operation.invoked, confirmed(operation))));
-        }
+        let value = match &operation.op {
+            Op::Write(_, value) => Some(value),
+            Op::Delete(_) => None,
+            _ => continue,
+        };
+        writes.entry(operation.op.key()).or_default().push((value, (operation.invoked, confirmed(operation))));
     }
+    writes
+}
+
+fn reads<'a>(history: &'a History<Op, Reply>, lost: &LostDisks) -> Reads<'a> {
+    let writes = writes_by_key(history);
     let mut reads = Reads::default();
     let mut last: BTreeMap<ClientId, &Operation<Op, Reply>> = BTreeMap::new();
     for read in &history.operations {
@@ -76,14 +87,27 @@ fn reads<'a>(history: &'a History<Op, Reply>, lost: &LostDisks) -> Reads<'a> {
         let of_key = writes.get(key).map_or(&[][..], Vec::as_slice);
         // A write that was not confirmed may take place at any later time.
         let ended = |value: &Value| {
-            let write = of_key.iter().find(|(written, _)| *written == value);
+            let write = of_key.iter().find(|(written, _)| *written == Some(value));
             write.map_or(Time::ZERO, |(_, (_, confirmed))| confirmed.unwrap_or(Time::MAX))
         };
-        let newest = values.iter().map(ended).max().unwrap_or(Time::ZERO);
+        let read_ended = read.returned.map_or(Time::MAX, |(at, _)| at);
+        let deletions = of_key
+            .iter()
+            .filter(|(value, (began, _))| value.is_none() && *began <= read_ended)
+            .map(|(_, period)| *period);
+        let last_deletion = || deletions.clone().map(|(_, confirmed)| confirmed.unwrap_or(Time::MAX)).max();
+        let newest = values.iter().map(ended).max().or_else(last_deletion).unwrap_or(Time::ZERO);
+        let is_deleted = |value| {
+            let written = ended(value);
+            deletions
+                .clone()
+                .any(|(began, confirmed)| began > written && confirmed.is_some_and(|at| at <= read.invoked))
+        };
+        reads.deleted += u64::from(values.iter().any(is_deleted));
         let periods = of_key.iter().filter_map(|&(_, (began, confirmed))| Some([began, confirmed?]));
         let mut missed = periods.filter(|&[began, confirmed]| began > newest && confirmed <= read.invoked);
         if let Some(confirmed) = missed.clone().map(|[_, confirmed]| confirmed).min() {
-            let is_excused = missed.all(|write| lost.excuses(write, read.returned.map_or(Time::MAX, |(at, _)| at)));
+            let is_excused = missed.all(|write| lost.excuses(write, read_ended));
             reads.stale.push(Stale { read, values, confirmed, is_excused });
         }
         if let Some(write) = before.filter(|write| matches!(write.op, Op::Write(written, _) if written == *key))
@@ -102,14 +126,17 @@ impl<const PROMISED: bool> Property<Ring> for FreshReads<PROMISED> {
     const OPTIONAL: bool = !PROMISED;
 
     fn applies(config: &RingConfig) -> bool {
-        PROMISED == (config.overlap() > 0 && config.params.versions == Versions::Vectors)
+        PROMISED
+            == (config.overlap() > 0
+                && config.params.versions == Versions::Vectors
+                && config.params.tombstones.are_forever())
     }
 
     fn new(config: &RingConfig, _layout: &ClusterLayout) -> Self {
         Self {
             applies: Self::applies(config),
             lost: LostDisks::new(config),
-            reads: [0; 2],
+            reads: [0; 3],
             ages: Vec::new(),
             own: [0; 2],
         }
@@ -126,8 +153,8 @@ impl<const PROMISED: bool> Property<Ring> for FreshReads<PROMISED> {
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        let Reads { all, several, own, stale } = reads(history, &self.lost);
-        self.reads = [all, several];
+        let Reads { all, several, deleted, own, stale } = reads(history, &self.lost);
+        self.reads = [all, several, deleted];
         self.own = own;
         self.ages = stale.iter().map(|stale| stale.read.invoked.since(stale.confirmed)).collect();
         match stale.iter().find(|stale| !(PROMISED && stale.is_excused)) {
@@ -145,7 +172,7 @@ impl<const PROMISED: bool> Property<Ring> for FreshReads<PROMISED> {
         if !self.applies {
             return Vec::new();
         }
-        let [reads, several] = self.reads.map(u128::from);
+        let [reads, several, deleted] = self.reads.map(u128::from);
         let share = |part| Reading::Share { part, whole: reads };
         let [all, missed] = self.own.map(u128::from);
         let ages = Reading::Times(self.ages.clone());
@@ -161,6 +188,11 @@ impl<const PROMISED: bool> Property<Ring> for FreshReads<PROMISED> {
                 Reading::Share { part: missed, whole: all },
             ),
             Measure::new("staleness", "how long a write had been confirmed that a read missed", ages),
+            Measure::new(
+                "deleted_reads",
+                "the share of reads that returned a value whose deletion had been confirmed",
+                share(deleted),
+            ),
             Measure::new("siblings", "the share of reads that found several values", share(several)),
         ]
     }

@@ -1,7 +1,7 @@
 //! **Writes are kept**: what was confirmed is on some disk, or a later write has replaced it, as long as fewer disks
 //! are lost than a write needs. In the end, each key has as many equal copies as it should, and no members change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ring::{Entry, Fact, Member, Place, Ring, RingConfig, View};
 use seedstorm_base::ids::NodeId;
@@ -19,6 +19,8 @@ pub struct WritesKept {
     /// Number of disks that may still be lost.
     spare: u32,
     confirmed: BTreeMap<Place, Vec<Shared<Entry>>>,
+    /// The keys that a copy has forgotten after a deletion. Disks no longer show what has replaced their writes.
+    purged: BTreeSet<Place>,
 }
 
 /// Whether a copy has heard of all that another one had.
@@ -44,11 +46,18 @@ impl Property<Ring> for WritesKept {
             repairs: config.params.repair > seedstorm_base::time::Span::ZERO,
             spare: config.params.write,
             confirmed: BTreeMap::new(),
+            purged: BTreeSet::new(),
         }
     }
 
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
-        if let Fact::Written { place, entry, .. } = fact {
+        if let Fact::Purged { place } = fact {
+            self.purged.insert(*place);
+            self.confirmed.remove(place);
+        }
+        if let Fact::Written { place, entry, .. } = fact
+            && !self.purged.contains(place)
+        {
             let confirmed = self.confirmed.entry(*place).or_default();
             confirmed.retain(|earlier| !covers(entry, earlier));
             confirmed.push(entry.clone());

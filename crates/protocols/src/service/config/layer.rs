@@ -80,6 +80,9 @@ pub struct LayerParams {
     pub backoff: Span,
     /// The maximum of that time.
     pub backoff_max: Span,
+    /// Whether that wait is random. Otherwise it is the whole time, and calls that failed together return together.
+    #[serde(skip_serializing_if = "Clone::clone")]
+    pub jitter: bool,
     /// The number of retries and hedged requests for each request, on average. Unless it is 0, the first ten are free.
     /// `null`: no limit.
     #[serde(deserialize_with = "budget")]
@@ -108,6 +111,7 @@ impl Default for LayerParams {
             attempts: 3,
             backoff: Span::ms(20),
             backoff_max: Span::secs(1),
+            jitter: true,
             budget: Ratio::new(1, 10),
             hedge: None,
             balance: Balance::TwoChoices,

@@ -1,0 +1,121 @@
+//! What came of the evaluations of a run's properties.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Evaluation, Evidence, Time, Violation};
+
+/// The violations of one property in a run that went on after them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counted {
+    /// The first one.
+    pub first: Violation,
+    /// Number of evaluations that failed. One cause can fail many.
+    pub times: u64,
+    /// Whether the settings give this property up. Otherwise the run has failed.
+    pub is_given_up: bool,
+}
+
+/// Counts the evaluations of a run, and stores the first violation of an enabled property.
+#[derive(Clone, Debug, Default)]
+pub struct PropertyResults {
+    now: Time,
+    evaluations: Vec<u64>,
+    unknown: Vec<u64>,
+    enabled: Vec<bool>,
+    /// If violations are only counted: the properties that the settings give up.
+    given_up: Option<Vec<&'static str>>,
+    counted: Vec<Counted>,
+    /// The first violation.
+    pub violation: Option<Violation>,
+}
+
+impl PropertyResults {
+    /// Makes an empty result for each property; `enabled` says which of them are enabled.
+    #[must_use]
+    pub fn new(enabled: Vec<bool>) -> Self {
+        let none = || vec![0; enabled.len()];
+        Self { evaluations: none(), unknown: none(), enabled, ..Self::default() }
+    }
+
+    /// Enables the `n`-th property.
+    pub fn enable(&mut self, n: usize) {
+        self.enabled[n] = true;
+    }
+
+    /// Whether the `n`-th property is enabled.
+    #[must_use]
+    pub fn is_enabled(&self, n: usize) -> bool {
+        self.enabled[n]
+    }
+
+    /// From now on, violations are counted, and are not stored as the [first one](Self::violation).
+    pub fn count_violations(&mut self, given_up: Vec<&'static str>) {
+        self.given_up = Some(given_up);
+    }
+
+    /// Whether violations of this property are counted, and fail no run.
+    #[must_use]
+    pub fn is_given_up(&self, name: &str) -> bool {
+        self.given_up.as_ref().is_some_and(|names| names.contains(&name))
+    }
+
+    /// The violations that were counted, in the order in which they were found.
+    #[must_use]
+    pub fn counted(&self) -> &[Counted] {
+        &self.counted
+    }
+
+    /// The run ends. Stores the first counted violation of a property that was not given up.
+    pub fn conclude(&mut self) {
+        if self.violation.is_none() {
+            self.violation =
+                self.counted.iter().find(|counted| !counted.is_given_up).map(|counted| counted.first.clone());
+        }
+    }
+
+    /// Sets the time that is recorded for the next violation.
+    #[inline]
+    pub fn set_now(&mut self, now: Time) {
+        self.now = now;
+    }
+
+    /// How often each property was evaluated non-vacuously.
+    #[must_use]
+    pub fn evaluations(&self) -> &[u64] {
+        &self.evaluations
+    }
+
+    /// How often the evaluation of each property would have taken too long.
+    #[must_use]
+    pub fn unknown(&self) -> &[u64] {
+        &self.unknown
+    }
+
+    /// Records an evaluation of the `n`-th property.
+    #[inline(always)]
+    pub fn record(&mut self, n: usize, name: &'static str, evaluation: Evaluation) {
+        match evaluation {
+            Evaluation::Skip => {}
+            Evaluation::Held => self.evaluations[n] += 1,
+            Evaluation::Unknown => self.unknown[n] += 1,
+            Evaluation::Broken(evidence) => self.record_violation(n, name, *evidence),
+        }
+    }
+
+    #[cold]
+    fn record_violation(&mut self, n: usize, name: &'static str, evidence: Evidence) {
+        if !self.enabled[n] {
+            return;
+        }
+        self.evaluations[n] += 1;
+        if let Some(counted) = self.counted.iter_mut().find(|counted| counted.first.property == name) {
+            counted.times += 1;
+            return;
+        }
+        let violation = Violation { property: name.to_owned(), at: self.now, evidence };
+        if self.given_up.is_some() {
+            return self.counted.push(Counted { first: violation, times: 1, is_given_up: self.is_given_up(name) });
+        }
+        self.violation.get_or_insert(violation);
+    }
+}

@@ -1,0 +1,69 @@
+//! What clients lose: how many confirmed writes, how far back, and how often.
+
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::property::WorldEvent;
+use seedstorm_model::property::measure::{Measure, Reading};
+
+/// The losses of a run.
+#[derive(Clone, Debug, Default, Hash)]
+pub(crate) struct Losses {
+    writes: u64,
+    /// Number of times that writes were lost.
+    occasions: u64,
+    /// The longest time from the first to the last write that were lost together.
+    longest: Span,
+    /// For each failover, how old the oldest write was that it lost; zero if it lost none.
+    ages: Vec<Span>,
+    /// Number of instants at which nodes crashed, and the last of them.
+    crashes: u64,
+    last_crash: Option<Time>,
+}
+
+impl Losses {
+    pub(crate) fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
+        if matches!(event, WorldEvent::Crash { .. }) && self.last_crash.replace(now) != Some(now) {
+            self.crashes += 1;
+        }
+    }
+
+    /// A failover has lost the writes that were confirmed at these times, if any.
+    pub(crate) fn add(&mut self, now: Time, confirmed: &[Time]) {
+        let first = confirmed.iter().copied().min().unwrap_or(now);
+        let last = confirmed.iter().copied().max().unwrap_or(now);
+        self.writes += confirmed.len() as u64;
+        self.occasions += u64::from(!confirmed.is_empty());
+        self.longest = self.longest.max(last.since(first));
+        self.ages.push(now.since(first));
+    }
+
+    /// The measures, if `remaining` confirmed writes were not lost.
+    pub(crate) fn measurements(&self, now: Time, remaining: usize) -> Vec<Measure> {
+        vec![
+            Measure::new(
+                "lost_writes",
+                "the share of confirmed writes that a later primary does not have",
+                Reading::Share { part: self.writes.into(), whole: u128::from(self.writes) + remaining as u128 },
+            ),
+            Measure::new(
+                "loss_window",
+                "how old the oldest confirmed write was that a failover lost, zero if it lost none (RPO)",
+                Reading::Times(self.ages.clone()),
+            ),
+            Measure::new(
+                "lost_per_1000_crashes",
+                "confirmed writes that are lost for a thousand crashes; nodes that crash together count as one",
+                Reading::CountEach { total: self.writes * 1000, of: self.crashes },
+            ),
+            Measure::new(
+                "longest_loss",
+                "how far back the largest loss of a run reaches: from the first to the last write that it took",
+                Reading::Times(vec![self.longest]),
+            ),
+            Measure::new(
+                "losses",
+                "how often confirmed writes are lost",
+                Reading::Rate { count: self.occasions, over: now.0.into() },
+            ),
+        ]
+    }
+}

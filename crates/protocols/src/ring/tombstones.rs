@@ -1,0 +1,60 @@
+//! Deletions. A deletion is a write of a *tombstone*, which replaces values like any other write and which reads do not
+//! show. A copy that removes a tombstone knows nothing of the key any more, so it takes the old value from a copy that
+//! has missed the deletion (Demers and others, "Epidemic algorithms for replicated database maintenance", 1987, section
+//! 2: death certificates).
+
+use super::entry::{Entry, Version};
+use super::member::Member;
+use super::message::{Fact, Timer, Write};
+use super::placement::Place;
+use super::{Ring, Tombstones};
+use crate::kv::Value;
+use crate::primary_backup::CopyId;
+use seedstorm_model::process::Io;
+
+/// The value of a tombstone. No client can write it.
+pub(super) fn tombstone() -> Value {
+    "".into()
+}
+
+impl Version {
+    /// Whether it stands for a deletion.
+    #[must_use]
+    pub fn is_tombstone(&self) -> bool {
+        self.value.text().is_empty()
+    }
+}
+
+/// Whether an entry has nothing but tombstones that are old enough to go.
+pub(super) fn has_expired(entry: &Entry, io: &Io<'_, Ring>) -> bool {
+    let is_old = |version: &Version| match io.config().params.tombstones {
+        Tombstones::Forever => false,
+        Tombstones::For(lasts) => i128::from(io.wall().0) - i128::from(version.at.0.0) >= i128::from(lasts.0),
+        Tombstones::None => true,
+    };
+    let is_empty = entry.counts.is_empty() && !entry.versions.is_empty();
+    is_empty && entry.versions.iter().all(|version| version.is_tombstone() && is_old(version))
+}
+
+impl Member {
+    /// Removes the tombstones that have expired. It looks again after a twentieth of their lifetime.
+    pub(super) fn collect_tombstones(&mut self, io: &mut Io<'_, Ring>) {
+        let Tombstones::For(lasts) = io.config().params.tombstones else { return };
+        io.arm(Timer::Collect, seedstorm_base::time::Span(lasts.0 / 20).max(io.config().params.timeout));
+        let expired = self.entries.iter().filter(|(_, entry)| has_expired(entry, io)).map(|(&place, _)| place);
+        self.purge(expired.collect(), io);
+    }
+
+    /// Forgets these keys. Other copies may remember how many writes of them it has numbered, so it takes a new name.
+    pub(super) fn purge(&mut self, places: Vec<Place>, io: &mut Io<'_, Ring>) {
+        if places.is_empty() {
+            return;
+        }
+        for &place in &places {
+            self.entries.remove(&place);
+            io.fact(Fact::Purged { place });
+        }
+        self.name = CopyId { disk: self.name.disk + 1, ..self.name };
+        io.persist(Write::Purge(places, self.name));
+    }
+}
