@@ -13,6 +13,7 @@ mod input;
 mod inside;
 mod lab;
 mod list;
+mod losses;
 mod maelstrom;
 mod panic;
 mod programs;

@@ -230,8 +230,8 @@ fn scenarios(folder: &Path) -> String {
 }
 
 /// A run of each kind of protocol, so that everything is measured.
-const MEASURED: [&str; 8] = [
-    "raft/default",
+const MEASURED: [&str; 9] = [
+    "raft/unsynced",
     "coordination/default",
     "heartbeat/swim",
     "two_phase/default",
@@ -239,6 +239,7 @@ const MEASURED: [&str; 8] = [
     "ring/default",
     "checkpoint/default",
     "service/default",
+    "rumor/default",
 ];
 
 fn measures(folder: &Path) -> String {

@@ -15,6 +15,7 @@ mod primary_backup;
 mod raft;
 mod raft_members;
 mod ring;
+mod rumor;
 mod service;
 mod swim;
 
@@ -23,7 +24,7 @@ use seedstorm::protocol::BugInfo;
 use seedstorm::runner::{BUILT_IN, Runner};
 use seedstorm::scenario::Document;
 
-const PROFILES: [Profile; 40] = [
+const PROFILES: [Profile; 41] = [
     checkpoint::PROFILE,
     checkpoint::SAVING,
     commitment::TWO_PHASE,
@@ -60,6 +61,7 @@ const PROFILES: [Profile; 40] = [
     ring::PROFILE,
     ring::CHURN,
     ring::RETURNING,
+    rumor::PROFILE,
     service::PROFILE,
     service::BUDGET,
     swim::PROFILE,

@@ -7,7 +7,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::fault::spec::Faults;
 use crate::process::{ClusterLayout, Process};
 use crate::property::{ClusterView, Properties};
 use crate::workload::Workload;
@@ -135,6 +134,9 @@ pub trait Protocol: 'static {
     const CLIENTS_ARE_NODES: bool = false;
     /// Whether faults spare the nodes of the last group, and their links.
     const SPARES_LAST_GROUP: bool = false;
+    /// The properties that hold only as long as nodes keep what they have synced. A scenario that wipes disks gives
+    /// them up.
+    const NEED_DISKS: &'static [&'static str] = &[];
     /// Whether all runs of a small model can be explored. If the node and the properties derive `Clone` and `Hash`,
     /// set it to [`Explorable::YES`].
     const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::NO;
@@ -204,8 +206,8 @@ pub trait Protocol: 'static {
         Vec::new()
     }
 
-    /// The promises that these settings give up, or these faults. They are named before the first run, and in reports.
-    fn gives_up(_config: &ConfigOf<Self>, _faults: &Faults) -> Vec<GivenUp> {
+    /// The promises that these settings give up. They are named before the first run, and in reports.
+    fn gives_up(_config: &ConfigOf<Self>) -> Vec<GivenUp> {
         Vec::new()
     }
 

@@ -37,7 +37,6 @@ use crate::raft::{Index, LogEntry, Raft};
 use crate::replicated::{CommandKind, Replica, Replicated};
 use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::time::Span;
-use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, Names, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
@@ -193,7 +192,7 @@ impl Protocol for PrimaryBackup {
         config.monitor.doubts_of_servers("monitor", hop).chain(idle).chain(timeout).collect()
     }
 
-    fn gives_up(config: &PrimaryBackupConfig, _: &Faults) -> Vec<GivenUp> {
+    fn gives_up(config: &PrimaryBackupConfig) -> Vec<GivenUp> {
         config.gives_up()
     }
 

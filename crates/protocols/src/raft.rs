@@ -64,7 +64,6 @@ use crate::kv::Store;
 use crate::replicated::{Replicated, Reply, Service, StateMachine};
 use seedstorm_base::ids::{NodeSet, OpId, Voters};
 use seedstorm_base::time::Span;
-use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, Shared, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Explorable, GivenUp, HealedTiming, ParamError, Protocol, Setup};
@@ -275,6 +274,7 @@ impl<M: Service<Self>> Protocol for Raft<M> {
     const ABOUT: &'static str = M::ABOUT;
     const BUGS: &'static [BugInfo] = M::BUGS;
     const EXPLORABLE: Explorable<Self, M::Checks> = M::EXPLORABLE;
+    const NEED_DISKS: &'static [&'static str] = promises::NEED_DISKS;
     const ROLES: &'static [&'static str] = Role::<M>::NAMES;
     const FACTS: &'static [&'static str] = Fact::NAMES;
     /// Without the last one, [`Message::WithLease`]: it has the name of the message in it.
@@ -310,8 +310,8 @@ impl<M: Service<Self>> Protocol for Raft<M> {
         config.doubts(hop)
     }
 
-    fn gives_up(config: &RaftConfig, faults: &Faults) -> Vec<GivenUp> {
-        config.gives_up(faults)
+    fn gives_up(config: &RaftConfig) -> Vec<GivenUp> {
+        config.gives_up()
     }
 
     fn ruled_out(config: &RaftConfig) -> Vec<(&'static str, &'static str)> {

@@ -30,7 +30,6 @@ use crate::coordination::{self, Coordination, Registers, hosts_service, serve};
 use crate::raft::Raft;
 use seedstorm_base::ids::{NodeId, NodeSet, OpId};
 use seedstorm_base::time::Span;
-use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, Names, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
@@ -182,7 +181,7 @@ impl Protocol for Ring {
         config.monitor.doubts_of_servers("monitor", hop).chain(stuck).chain(timeout).collect()
     }
 
-    fn gives_up(config: &RingConfig, _: &Faults) -> Vec<GivenUp> {
+    fn gives_up(config: &RingConfig) -> Vec<GivenUp> {
         config.gives_up()
     }
 

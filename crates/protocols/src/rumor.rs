@@ -15,7 +15,6 @@ mod config;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Span;
-use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Io, Names, Never, NodeStatus, Process, RandomSource, SingleValueDisk};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
@@ -266,7 +265,7 @@ impl Protocol for Rumor {
         round.filter(|_| config.params.feedback).into_iter().collect()
     }
 
-    fn gives_up(config: &RumorConfig, _: &Faults) -> Vec<GivenUp> {
+    fn gives_up(config: &RumorConfig) -> Vec<GivenUp> {
         crate::settings::given_up(&[(
             config.params.anti_entropy.is_none(),
             "anti_entropy",

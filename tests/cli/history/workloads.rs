@@ -76,6 +76,7 @@ fn the_history_of_every_protocol_is_judged_and_a_wrong_answer_in_it_is_found() {
         ("checkpoint", "", ""),
         ("service", "", ""),
         ("heartbeat", "", ""),
+        ("rumor", "", ""),
     ];
     for (protocol, answer, wrong) in protocols {
         let scenario = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("scenarios/{protocol}/default.json"));

@@ -136,10 +136,14 @@ impl<P: Protocol> ProtocolSetup<P> {
         self.configs.all().flat_map(P::own_facts).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// The promises that the settings of any node give up.
+    /// The promises that the settings of any node give up, and lost disks.
     pub(super) fn given_up(&self, scenario: &Scenario) -> Vec<GivenUp> {
-        let all = self.configs.all().flat_map(|config| P::gives_up(config, &scenario.faults));
-        all.collect::<BTreeSet<_>>().into_iter().collect()
+        let by_wipes = (scenario.faults.includes(FaultKind::Wipe) && !P::NEED_DISKS.is_empty()).then(|| GivenUp {
+            setting: "faults.wipe".to_owned(),
+            promise: "what is confirmed stays: that needs nodes to keep their disks",
+            properties: P::NEED_DISKS,
+        });
+        self.configs.all().flat_map(P::gives_up).chain(by_wipes).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// The properties that may be violated without a failure, if the scenario counts violations. One that it expects

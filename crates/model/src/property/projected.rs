@@ -72,6 +72,10 @@ impl<V: Projection, C: Property<V::Inner>> Property<V::Outer> for Projected<V, C
         Self { property: C::new(V::config(config), layout), projection: PhantomData }
     }
 
+    fn on_counting(&mut self) {
+        self.property.on_counting();
+    }
+
     fn on_fact(&mut self, at: EventContext, fact: &<V::Outer as Process>::Fact) -> Evaluation {
         V::fact(fact).map_or(Evaluation::Skip, |fact| self.property.on_fact(at, fact))
     }

@@ -99,7 +99,22 @@ impl CoordinationConfig {
 
     /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
     pub(super) fn gives_up(&self) -> Vec<GivenUp> {
+        const ON_THE_LOG: &[&str] = &[
+            "log_order",
+            "leases_last",
+            "leases_end",
+            "watches_complete",
+            "tokens_grow",
+            "no_lost_updates",
+            "calls_counted",
+        ];
         let mut all = crate::settings::given_up(&[
+            (
+                !self.params.service.sync.is_each_write(),
+                "service.sync",
+                "leases, locks and watches can be relied on",
+                ON_THE_LOG,
+            ),
             (!self.params.fenced, "fenced", "updates under a lock are not lost", &["no_lost_updates"]),
             (!self.params.nonces, "nonces", "each call is counted once", &["calls_counted"]),
         ]);

@@ -20,7 +20,6 @@ use crate::replicated::Replicated;
 use seedstorm_base::ids::{ClientId, NodeId, OpId, Voters};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
-use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::{Embed, Io, Names, NodeStatus, Process, Shared, WriteId, WriteOf};
 use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
 
@@ -349,7 +348,7 @@ impl Protocol for Coordination {
         config.doubts(hop)
     }
 
-    fn gives_up(config: &CoordinationConfig, _: &Faults) -> Vec<GivenUp> {
+    fn gives_up(config: &CoordinationConfig) -> Vec<GivenUp> {
         config.gives_up()
     }
 

@@ -82,7 +82,8 @@ pub struct RaftParams {
     pub snapshot_every: Option<u32>,
     /// Number of entries covered by the snapshot that a node keeps, for followers that are only slightly behind.
     pub snapshot_keep: u32,
-    /// When a node syncs its log: `"each_write"`, `{"every": "1s"}` or `"never"`. Term and vote are always synced.
+    /// When a node syncs its log: `"each_write"`, `{"every": "1s"}` or `"never"`. Term, vote and changes of members
+    /// are always synced.
     #[serde(skip_serializing_if = "SyncPolicy::is_each_write")]
     pub sync: SyncPolicy,
     /// Priorities by the number of the node, such as `{"2": 0}`; others have 1. Nodes with a higher one start elections

@@ -1,17 +1,15 @@
-//! The promises of Raft that settings and faults give up.
+//! The promises of Raft that settings and lost disks give up.
 
 use super::RaftConfig;
 use seedstorm_base::ids::Voters;
-use seedstorm_model::fault::FaultKind;
-use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::protocol::GivenUp;
 
 /// The properties that need disks to remember: first votes and terms, then entries.
-const NEED_DISKS: &[&str] = &[
+pub(super) const NEED_DISKS: &[&str] = &[
     "one_vote_per_term",
-    "monotone_terms",
     "election_safety",
     "log_matching",
+    "monotone_terms",
     "committed_durable",
     "leader_completeness",
     "state_machine_safety",
@@ -25,21 +23,17 @@ const NEED_DISKS: &[&str] = &[
 ];
 
 /// Those of them that need the entries.
-const NEED_LOGS: &[&str] = NEED_DISKS.split_at(4).1;
+const NEED_LOGS: &[&str] = NEED_DISKS.split_at(3).1;
 
 impl RaftConfig {
     /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
-    pub(super) fn gives_up(&self, faults: &Faults) -> Vec<GivenUp> {
+    pub(super) fn gives_up(&self) -> Vec<GivenUp> {
         let mut all = Vec::new();
         if !self.params.sync.is_each_write() {
             all.push(GivenUp::by("sync", "confirmed writes survive crashes of machines", NEED_LOGS));
         }
         if self.initial.has_quorum(self.voting_only()) {
             all.push(GivenUp::by("voting_only", "any majority can serve clients", &[]));
-        }
-        if faults.includes(FaultKind::Wipe) {
-            let promise = "confirmed writes survive, for which nodes must remember their votes and entries";
-            all.push(GivenUp { setting: "faults.wipe".to_owned(), promise, properties: NEED_DISKS });
         }
         all
     }

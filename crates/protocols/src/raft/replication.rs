@@ -47,7 +47,7 @@ impl<M: StateMachine> Raft<M> {
             self.members.push(index, membership);
         }
         let entries: Rc<[Entry<M::Op>]> = Rc::from([entry]);
-        let write_id = if io.config().params.sync.is_each_write() {
+        let write_id = if Self::sync_for(&entries, io).is_each_write() {
             io.write(Write::Append(Rc::clone(&entries)))
         } else {
             Self::write_own_unsynced(Rc::clone(&entries), io)
@@ -279,7 +279,7 @@ impl<M: StateMachine> Raft<M> {
         if io.config().injected_bug.is(Bug::AckBeforeSync) {
             let _ = io.write(Write::Append(new));
         } else {
-            io.config().params.sync.store(Write::Append(new), io);
+            Self::sync_for(&new, io).store(Write::Append(new), io);
         }
         self.synced = self.log.last().index;
         if conflict {

@@ -8,12 +8,21 @@ use std::rc::Rc;
 
 use super::log::{Entry, Index, Log, Position};
 use super::message::{Append, Fact, Timer};
-use super::{Raft, Snapshot, Write};
+use super::{Raft, Snapshot, SyncPolicy, Write};
 use crate::replicated::{Replicated, StateMachine};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, WriteId};
 
 impl<M: StateMachine> Raft<M> {
+    /// When these entries are synced. Changes of members always are at once: a node that forgot one could elect a
+    /// second leader.
+    #[inline]
+    pub(super) fn sync_for(entries: &[Entry<M::Op>], io: &Io<'_, Self>) -> SyncPolicy {
+        let sync = io.config().params.sync;
+        let is_change = |entry: &Entry<M::Op>| entry.command.membership().is_some();
+        if sync.is_each_write() || entries.iter().any(is_change) { SyncPolicy::EachWrite } else { sync }
+    }
+
     /// Writes the leader's own entries. They count once [`Timer::Written`] fires, after this turn.
     pub(super) fn write_own_unsynced(entries: Rc<[Entry<M::Op>]>, io: &mut Io<'_, Self>) -> WriteId {
         io.write_unforced(Write::Append(entries));

@@ -1,5 +1,7 @@
-//! Deletions. A deletion is a write of a *tombstone*, which replaces values like any other write and which reads do not
-//! show. A copy that removes a tombstone knows nothing of the key any more, so it takes the old value from a copy that
+//! Deletions. A deletion is a write of a *tombstone*, which replaces values like any other write. Reads show it
+//! only beside a value that it has not replaced.
+//!
+//! A copy that removes a tombstone knows nothing of the key any more, so it takes the old value from a copy that
 //! has missed the deletion (Demers and others, "Epidemic algorithms for replicated database maintenance", 1987, section
 //! 2: death certificates).
 

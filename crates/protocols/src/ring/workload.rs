@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Ring;
 use super::config::{Counters, RingConfig};
-use super::entry::Entry;
+use super::entry::{Entry, Version};
 use crate::kv::{Key, Value};
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::RandomSource;
@@ -55,7 +55,8 @@ impl Op {
 /// The result of an operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Answer {
-    /// The values of the key: several if none of their writers had seen the others.
+    /// The values of the key: several if none of their writers had seen the others. An empty one among them
+    /// stands for a deletion.
     Values(Vec<Value>),
     /// What the counter shows.
     Count(i64),
@@ -69,14 +70,8 @@ impl Answer {
         match op {
             Op::Count(_) if config.params.counters == Counters::Register => Self::Count(entry.number()),
             Op::Count(_) => Self::Count(entry.count()),
-            _ => Self::Values(
-                entry
-                    .versions
-                    .iter()
-                    .filter(|version| !version.is_tombstone())
-                    .map(|version| version.value.clone())
-                    .collect(),
-            ),
+            _ if entry.versions.iter().all(Version::is_tombstone) => Self::Values(Vec::new()),
+            _ => Self::Values(entry.versions.iter().map(|version| version.value.clone()).collect()),
         }
     }
 }
@@ -171,7 +166,7 @@ impl Workload<Ring> for Load {
     }
 
     fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
-        let text = |value: &Value| history::Value::from(value.text());
+        let text = |value: &Value| if value.text().is_empty() { history::Value::Nil } else { value.text().into() };
         let (name, value) = match (op, reply) {
             (Op::Read(_), Some(Reply::Answer(Answer::Values(values)))) => match values.as_slice() {
                 [] => ("read", history::Value::Nil),

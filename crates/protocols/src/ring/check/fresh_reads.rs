@@ -95,15 +95,16 @@ fn reads<'a>(history: &'a History<Op, Reply>, lost: &LostDisks) -> Reads<'a> {
             .iter()
             .filter(|(value, (began, _))| value.is_none() && *began <= read_ended)
             .map(|(_, period)| *period);
-        let last_deletion = || deletions.clone().map(|(_, confirmed)| confirmed.unwrap_or(Time::MAX)).max();
-        let newest = values.iter().map(ended).max().or_else(last_deletion).unwrap_or(Time::ZERO);
+        let shows_deletion = values.is_empty() || values.iter().any(|value| value.text().is_empty());
+        let shown = deletions.clone().filter(|_| shows_deletion).map(|(_, confirmed)| confirmed.unwrap_or(Time::MAX));
+        let newest = values.iter().map(ended).chain(shown).max().unwrap_or(Time::ZERO);
         let is_deleted = |value| {
             let written = ended(value);
             deletions
                 .clone()
                 .any(|(began, confirmed)| began > written && confirmed.is_some_and(|at| at <= read.invoked))
         };
-        reads.deleted += u64::from(values.iter().any(is_deleted));
+        reads.deleted += u64::from(!shows_deletion && values.iter().any(is_deleted));
         let periods = of_key.iter().filter_map(|&(_, (began, confirmed))| Some([began, confirmed?]));
         let mut missed = periods.filter(|&[began, confirmed]| began > newest && confirmed <= read.invoked);
         if let Some(confirmed) = missed.clone().map(|[_, confirmed]| confirmed).min() {
