@@ -130,7 +130,7 @@ impl ScenarioResults {
             missing: Vec::new(),
             too_few: Vec::new(),
             blind_spot: None,
-            gives_up: Vec::new(),
+            gives_up: job.given_up(),
             slowdowns: Vec::new(),
             patterns: Vec::new(),
             explored: Some(Explored::of(exploration, model)),

@@ -94,6 +94,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         job.document.inject_bug(bug);
     }
     args.failure_args.check()?;
+    job.given_up().iter().for_each(|text| console.print_note(text));
     let search = args.search.map(|search| match search {
         SearchArg::Breadth => Search::Breadth,
         SearchArg::Depth => Search::Depth,

@@ -26,8 +26,10 @@ fn a_gate_passes_with_a_caveat_unless_something_else_is_violated() {
     assert!(said.code == 0 && said.err.contains(PROMISE), "{}", said.err);
     assert!(said.unwrapped().contains("violated, as the settings allow: committed_durable in 20 runs"), "{}", said.out);
     assert!(said.unwrapped().contains(PROMISE), "{}", said.out);
-    let said = lab.run(&["gate", "raft/unsynced", "--from", "131", "--seeds", "1", "--bug", "vote-amnesia"]);
-    assert!(said.code == 1 && said.out.contains("VIOLATED: elected_by_quorum"), "{}", said.out);
+    // These break what `sync` gives up, too, but some do so before a crash has taken anything.
+    for bug in ["blind-cas", "no-dedup"] {
+        assert_eq!(lab.run(&["gate", "raft/unsynced", "--seeds", "60", "--no-shrink", "--bug", bug]).code, 1, "{bug}");
+    }
 }
 
 #[test]
@@ -66,7 +68,7 @@ fn settings_that_exclude_each_other_are_refused_by_name() {
             "params.voting_only: expected the number of a node from 0 to 2",
         ),
         ("raft", json!({ "params": { "sync": { "every": "0s" } } }), "params.sync.every: must be at least"),
-        ("raft", json!({ "on_violation": "count", "explore": {} }), "on_violation: \"count\" and \"explore\" exclude"),
+        ("raft", json!({ "on_violation": "count" }), "on_violation: \"count\" and exploring exclude"),
         (
             "primary_backup",
             json!({ "nodes": servers, "params": { "priority": { "1": 2 }, "no_failover": [1] } }),
@@ -83,22 +85,22 @@ fn settings_that_exclude_each_other_are_refused_by_name() {
     for (protocol, mut scenario, message) in cases {
         (scenario["seedstorm"], scenario["protocol"]) = (1.into(), protocol.into());
         lab.write("bad.json", &scenario.to_string());
-        let said = lab.run(&["run", "bad.json"]);
+        let said = lab.run(&[if scenario["on_violation"].is_null() { "run" } else { "explore" }, "bad.json"]);
         assert!(said.code == 2 && said.err.contains(message), "{message}: {}", said.err);
     }
 }
 
-/// Runs a shipped sweep, and asserts that this many points agree with their theory, and none differs.
-fn agrees_with_theory(name: &str, points: u64) {
+/// Runs a shipped sweep with fewer seeds, and asserts that this many points agree with their theory, and none differs.
+fn agrees_with_theory(name: &str, seeds: &str, points: u64) {
     let lab = Sandbox::new();
     let file = format!("{}/scenarios/sweeps/{name}.json", env!("CARGO_MANIFEST_DIR"));
-    let theory = lab.run(&["sweep", &file, "--json"]).json()["theory"][0].take();
+    let theory = lab.run(&["sweep", &file, "--seeds", seeds, "--json"]).json()["theory"][0].take();
     assert_eq!((&theory["held"], &theory["parted"]), (&json!(points), &json!([])), "{name}");
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[cfg_attr(debug_assertions, ignore = "takes long without optimisation")]
 fn losses_agree_with_theory() {
-    agrees_with_theory("sync", 7);
-    agrees_with_theory("majority", 4);
+    agrees_with_theory("sync", "6", 7);
+    agrees_with_theory("majority", "60", 4);
 }

@@ -57,7 +57,7 @@ fn a_power_failure_loses_the_writes_since_the_last_sync() {
             assert_eq!(ratio(&outcome, "lost_writes").0, *lost, "{protocol}, {sync}");
             assert_eq!(ratio(&outcome, "lost_per_1000_crashes"), (1000 * lost, 1), "{protocol}, {sync}");
             let Reading::Times(longest) = reading(&outcome, "longest_loss") else { panic!() };
-            assert!(longest[0].0.abs_diff(Span::ms(100 * lost.saturating_sub(1)).0) < Span::ms(10).0, "{longest:?}");
+            assert!(longest[0].0.abs_diff(Span::ms((100 * lost).saturating_sub(50)).0) < Span::ms(10).0, "{longest:?}");
         }
     }
 }

@@ -273,11 +273,13 @@ impl<'a> Model<'a> {
     }
 
     /// Whether a reply reaches its client at once. A later arrival only makes the operation longer, and so permits more
-    /// histories, unless the client can do something meanwhile.
+    /// histories, unless the client can do something meanwhile, or another reply can come first.
     fn is_prompt(&self, world: &World, sent: Handle) -> bool {
         let Content::Reply(id, _) = self.envelopes[sent].content else { return false };
 
-        self.rules.reduces && !(self.rules.may_be_missed(world.left) && self.is_open(world.clients, id))
+        let has_rival = || self.rules.explore.duplicates > 0 || self.has_several_requests(world.clients, id.client);
+        self.rules.reduces
+            && !((self.rules.may_be_missed(world.left) || has_rival()) && self.is_open(world.clients, id))
     }
 
     /// Whether a client that may ask any node was only sent away or ignored. It can ask the right one later instead.

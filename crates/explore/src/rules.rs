@@ -7,7 +7,7 @@ use crate::world::{Left, TIMER_KINDS};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::Runner;
-use seedstorm_kernel::scenario::{Explore, Scenario, ScenarioError, TimerBudget, Timing, shared_policy};
+use seedstorm_kernel::scenario::{Explore, OnViolation, Scenario, ScenarioError, TimerBudget, Timing, shared_policy};
 use seedstorm_model::fault::FaultKind;
 use seedstorm_model::workload::ClientPolicy;
 
@@ -44,6 +44,10 @@ impl<'a> Rules<'a> {
         let explore = scenario.explore.clone().unwrap_or_default();
         if layout.groups().iter().any(|group| !group.spares.is_empty()) {
             return Err(left_out("nodes", "spare nodes"));
+        }
+        if scenario.on_violation == OnViolation::Count {
+            let message = "\"count\" and exploring exclude each other: a search ends at the first violation";
+            return Err(ScenarioError::new("on_violation", message));
         }
         check_faults(scenario)?;
         check_size(layout.len(), &policy, &explore)?;

@@ -135,7 +135,7 @@ pub trait Protocol: 'static {
     /// Whether faults spare the nodes of the last group, and their links.
     const SPARES_LAST_GROUP: bool = false;
     /// The properties that hold only as long as nodes keep what they have synced. A scenario that wipes disks gives
-    /// them up.
+    /// them up, from the first wipe on.
     const NEED_DISKS: &'static [&'static str] = &[];
     /// Whether all runs of a small model can be explored. If the node and the properties derive `Clone` and `Hash`,
     /// set it to [`Explorable::YES`].
@@ -191,6 +191,9 @@ pub trait Protocol: 'static {
     fn adopt_workload(_config: &mut ConfigOf<Self>, _workload: &WorkloadParams<Self>) -> Result<(), ParamError> {
         Ok(())
     }
+
+    /// Tells a configuration that the run goes on after violations, for nodes that must then cope with what follows.
+    fn on_counting(_config: &mut ConfigOf<Self>) {}
 
     /// Checks the settings against the network, in which almost no message arrives sooner than after `hop`.
     ///

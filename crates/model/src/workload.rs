@@ -131,7 +131,7 @@ pub struct ClientPolicy {
     /// The maximum of that wait, without the random part.
     pub backoff_max: Span,
     /// Whether that wait has a random part. Without one, clients that were turned away together return together.
-    #[serde(skip_serializing_if = "Clone::clone")]
+    #[serde(skip_serializing_if = "is_true")]
     pub jitter: bool,
     /// Where clients run: co-located with a node, and affected by the faults of its links, or remote, or as drawn from
     /// the seed.
@@ -140,6 +140,13 @@ pub struct ClientPolicy {
     /// dropped.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub script: Vec<Scripted>,
+}
+
+/// For switches that are written only if they are off.
+#[doc(hidden)]
+#[must_use]
+pub fn is_true(switch: &bool) -> bool {
+    *switch
 }
 
 impl Default for ClientPolicy {

@@ -10,19 +10,18 @@ pub(crate) struct Losses {
     writes: u64,
     /// Number of times that writes were lost.
     occasions: u64,
-    /// The longest time from the first to the last write that were lost together.
+    /// The longest time from a write to the failure that lost it.
     longest: Span,
     /// For each failover, how old the oldest write was that it lost; zero if it lost none.
     ages: Vec<Span>,
-    /// Number of instants at which nodes crashed, and the last of them.
-    crashes: u64,
-    last_crash: Option<Time>,
+    /// The instants at which nodes crashed.
+    crashes: Vec<Time>,
 }
 
 impl Losses {
     pub(crate) fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
-        if matches!(event, WorldEvent::Crash { .. }) && self.last_crash.replace(now) != Some(now) {
-            self.crashes += 1;
+        if matches!(event, WorldEvent::Crash { .. }) && self.crashes.last() != Some(&now) {
+            self.crashes.push(now);
         }
     }
 
@@ -32,7 +31,9 @@ impl Losses {
         let last = confirmed.iter().copied().max().unwrap_or(now);
         self.writes += confirmed.len() as u64;
         self.occasions += u64::from(!confirmed.is_empty());
-        self.longest = self.longest.max(last.since(first));
+        // Without a crash, a leader that was cut off has confirmed them.
+        let failed = self.crashes.get(self.crashes.partition_point(|&crash| crash < last)).unwrap_or(&last);
+        self.longest = self.longest.max(failed.since(first));
         self.ages.push(now.since(first));
     }
 
@@ -52,11 +53,11 @@ impl Losses {
             Measure::new(
                 "lost_per_1000_crashes",
                 "confirmed writes that are lost for a thousand crashes; nodes that crash together count as one",
-                Reading::CountEach { total: self.writes * 1000, of: self.crashes },
+                Reading::CountEach { total: self.writes * 1000, of: self.crashes.len() as u64 },
             ),
             Measure::new(
                 "longest_loss",
-                "how far back the largest loss of a run reaches: from the first to the last write that it took",
+                "how far back the longest loss of a run reaches: from the first lost write to the failure",
                 Reading::Times(vec![self.longest]),
             ),
             Measure::new(

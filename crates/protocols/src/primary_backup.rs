@@ -219,7 +219,7 @@ impl Protocol for PrimaryBackup {
             };
             if config.limits_promotion() {
                 // Only the last primary is sure to be allowed to serve again.
-                return is_there(primary) && (config.params.sync.is_each_write() || config.params.max_lag.is_none());
+                return is_there(primary);
             }
             is_there(primary) || lost < may_lose
         });

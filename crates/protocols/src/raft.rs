@@ -310,6 +310,10 @@ impl<M: Service<Self>> Protocol for Raft<M> {
         config.doubts(hop)
     }
 
+    fn on_counting(config: &mut RaftConfig) {
+        config.expects_losses = true;
+    }
+
     fn gives_up(config: &RaftConfig) -> Vec<GivenUp> {
         config.gives_up()
     }

@@ -56,13 +56,13 @@ fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
 
 /// What follows a verdict if checks have given up, or if violations were only counted; otherwise nothing.
 pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
-    let given_up = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
+    let unknown = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
     let sentence = |(name, times)| format!("; but {name} gave up {}, and says nothing there", plural(times, "time"));
     let counted = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.counted));
     let counted: Vec<String> =
         counted.into_iter().map(|(name, runs)| format!("{name} in {}", plural(runs, "run"))).collect();
     let counted = (!counted.is_empty()).then(|| format!("; violated, as the settings allow: {}", counted.join(", ")));
-    given_up.into_iter().map(sentence).chain(counted).collect()
+    unknown.into_iter().map(sentence).chain(counted).collect()
 }
 
 /// Adds to a verdict how often checks have given up.

@@ -101,6 +101,11 @@ impl Model<'_> {
         self.client(clients, client).attempt.is_some()
     }
 
+    /// Whether more than one of a client's requests may still be answered.
+    pub(super) fn has_several_requests(&self, clients: Handle, client: ClientId) -> bool {
+        self.client(clients, client).attempt.is_some_and(|attempt| attempt.unsettled > 1)
+    }
+
     pub(super) fn is_open(&self, clients: Handle, id: OpId) -> bool {
         self.client(clients, id.client).ended == id.n && self.is_waiting(clients, id.client)
     }
@@ -177,7 +182,7 @@ impl Model<'_> {
                 let it = &mut list[client.index()];
                 let Some(mut attempt) = it.attempt else { return };
                 if is_healed {
-                    // It never gives up. Counting stops, so that a circle is one.
+                    // It repeats what it may repeat without end. Counting stops, so that a circle is one.
                     (attempt.tries, attempt.unsettled) = (0, if attempt.unsettled > 0 { u32::MAX / 2 } else { 0 });
                 }
                 self.retry(OpId { client, n: it.ended }, it, Attempt { to, is_redirected: false, ..attempt }, out);

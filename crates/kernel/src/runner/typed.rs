@@ -83,6 +83,9 @@ impl<P: Protocol> ProtocolSetup<P> {
             node_params::configs::<P>(info.bugs, scenario, &layout, &node_params::upgrades(scenario, timeline))?;
         let (policy, load_params): (ClientPolicy, WorkloadParams<P>) = split_workload(&scenario.workload)?;
         for config in configs.all_mut() {
+            if scenario.on_violation == OnViolation::Count {
+                P::on_counting(config);
+            }
             P::adopt_workload(config, &load_params)
                 .map_err(|error| ScenarioError::new(format!("workload.{}", error.field), error.message))?;
         }
@@ -140,20 +143,23 @@ impl<P: Protocol> ProtocolSetup<P> {
     pub(super) fn given_up(&self, scenario: &Scenario) -> Vec<GivenUp> {
         let by_wipes = (scenario.faults.includes(FaultKind::Wipe) && !P::NEED_DISKS.is_empty()).then(|| GivenUp {
             setting: "faults.wipe".to_owned(),
-            promise: "what is confirmed stays: that needs nodes to keep their disks",
-            properties: P::NEED_DISKS,
+            promise: "confirmed writes survive",
+            properties: Vec::new(),
+            after_data_loss: P::NEED_DISKS.to_vec(),
         });
         self.configs.all().flat_map(P::gives_up).chain(by_wipes).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// The properties that may be violated without a failure, if the scenario counts violations. One that it expects
-    /// to be violated is never among them.
-    fn counted(&self, scenario: &Scenario) -> Option<Vec<&'static str>> {
-        let is_expected = |name: &str| matches!(&scenario.expect, Expect::Violates(expected) if expected == name);
-        (scenario.on_violation == OnViolation::Count).then(|| {
-            let names = self.given_up(scenario).into_iter().flat_map(|given_up| given_up.properties);
-            names.copied().filter(|name| !is_expected(name)).collect()
-        })
+    /// What may be violated without a failure, if the scenario counts violations. A property that it expects to be
+    /// violated is never among that.
+    fn counted(&self, scenario: &Scenario) -> Option<Vec<GivenUp>> {
+        let mut all = (scenario.on_violation == OnViolation::Count).then(|| self.given_up(scenario))?;
+        if let Expect::Violates(expected) = &scenario.expect {
+            for names in all.iter_mut().flat_map(|it| [&mut it.properties, &mut it.after_data_loss]) {
+                names.retain(|name| name != expected);
+            }
+        }
+        Some(all)
     }
 
     /// What is valid in a scenario, but cannot have been meant.
@@ -272,7 +278,7 @@ impl<P: Protocol> ProtocolSetup<P> {
         let mut sim = Sim::new(setup, self.load, script);
         sim.enable_properties(&scenario.optional_properties());
         sim.forbid_facts(&scenario.never);
-        counted.into_iter().for_each(|given_up| sim.count_violations(given_up));
+        counted.into_iter().for_each(|given_up| sim.count_violations(&given_up));
         scenario.max_repeats.into_iter().for_each(|most| sim.limit_repeats(most));
         sim.configure(&scenario.faults.kinds().collect::<Vec<FaultKind>>());
         Ok(sim)

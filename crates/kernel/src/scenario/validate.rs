@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::typed::shared_policy;
-use super::{Expect, OnViolation, Scenario, ScenarioError};
+use super::{Expect, Scenario, ScenarioError};
 use crate::sim::config::{Capacity, NetworkConfig};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::suggest::unknown_name;
@@ -48,10 +48,6 @@ impl Scenario {
         if self.clock.drift_ppm >= 1_000_000 {
             let message = "must be less than 1000000, because the clock could stop otherwise";
             return Err(ScenarioError::new("clock.drift_ppm", message));
-        }
-        if self.on_violation == OnViolation::Count && self.explore.is_some() {
-            let message = "\"count\" and \"explore\" exclude each other: exploring ends at the first violation";
-            return Err(ScenarioError::new("on_violation", message));
         }
         if self.max_seeds == Some(0) {
             return Err(ScenarioError::new("max_seeds", "must be at least 1"));

@@ -247,6 +247,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if P::OUTLIVED_BY_MACHINE {
             self.leave_messages(node, last_messages);
         }
+        if kept.0 < kept.1 || crash.lost_disk {
+            self.property_results.note_data_loss();
+        }
         self.world_event(&WorldEvent::Crash { node, lost_disk: crash.lost_disk });
     }
 

@@ -86,7 +86,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// The first violation, if there is one.
     #[must_use]
     pub fn violation(&self) -> Option<&Violation> {
-        self.property_results.violation.as_ref()
+        self.property_results.failure()
     }
 
     /// The node with the leader role. If several have it: the one with the highest epoch, then the lowest number.

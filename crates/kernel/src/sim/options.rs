@@ -6,6 +6,7 @@ use seedstorm_base::ids::NodeSet;
 use seedstorm_model::fault::MessageOverride;
 use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
+use seedstorm_model::protocol::GivenUp;
 use seedstorm_model::workload::Workload;
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
@@ -30,7 +31,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     /// Lets the run go on after violations. Those of the properties in `given_up` do not fail it.
-    pub fn count_violations(&mut self, given_up: Vec<&'static str>) {
+    pub fn count_violations(&mut self, given_up: &[GivenUp]) {
         self.property_results.count_violations(given_up);
         self.properties.on_counting();
     }

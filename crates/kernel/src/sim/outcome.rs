@@ -284,7 +284,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.properties.report(&mut report);
         Outcome {
             ending: self.ending(),
-            violation: self.property_results.violation.clone(),
+            violation: self.property_results.failure().cloned(),
             counted: self.property_results.counted().to_vec(),
             liveness: self.phase_state.liveness(),
             digest: self.log.digest,
@@ -348,7 +348,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     fn ending(&self) -> Ending {
-        match (&self.property_results.violation, self.phase_state.ending) {
+        match (self.property_results.failure(), self.phase_state.ending) {
             (Some(_), Some(ending)) if ending != Ending::Completed => ending,
             (Some(_), _) => Ending::Safety,
             (None, Some(ending)) => ending,

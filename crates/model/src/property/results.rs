@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Evaluation, Evidence, Time, Violation};
+use crate::protocol::GivenUp;
 
 /// The violations of one property in a run that went on after them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +25,8 @@ pub struct PropertyResults {
     enabled: Vec<bool>,
     /// If violations are only counted: the properties that the settings give up.
     given_up: Option<Vec<&'static str>>,
+    /// Those that they give up once a crash has taken data from a disk.
+    after_data_loss: Vec<&'static str>,
     counted: Vec<Counted>,
     /// The first violation.
     pub violation: Option<Violation>,
@@ -49,8 +52,16 @@ impl PropertyResults {
     }
 
     /// From now on, violations are counted, and are not stored as the [first one](Self::violation).
-    pub fn count_violations(&mut self, given_up: Vec<&'static str>) {
-        self.given_up = Some(given_up);
+    pub fn count_violations(&mut self, given_up: &[GivenUp]) {
+        self.given_up = Some(given_up.iter().flat_map(|it| &it.properties).copied().collect());
+        self.after_data_loss = given_up.iter().flat_map(|it| &it.after_data_loss).copied().collect();
+    }
+
+    /// A crash has taken data from a disk.
+    pub fn note_data_loss(&mut self) {
+        if let Some(given_up) = &mut self.given_up {
+            given_up.append(&mut self.after_data_loss);
+        }
     }
 
     /// Whether violations of this property are counted, and fail no run.
@@ -65,12 +76,16 @@ impl PropertyResults {
         &self.counted
     }
 
-    /// The run ends. Stores the first counted violation of a property that was not given up.
+    /// The violation that fails the run: the stored one, or the first counted one that was not given up.
+    #[must_use]
+    pub fn failure(&self) -> Option<&Violation> {
+        let counted = || self.counted.iter().find(|counted| !counted.is_given_up).map(|counted| &counted.first);
+        self.violation.as_ref().or_else(counted)
+    }
+
+    /// The run ends. Stores its [failure](Self::failure).
     pub fn conclude(&mut self) {
-        if self.violation.is_none() {
-            self.violation =
-                self.counted.iter().find(|counted| !counted.is_given_up).map(|counted| counted.first.clone());
-        }
+        self.violation = self.failure().cloned();
     }
 
     /// Sets the time that is recorded for the next violation.

@@ -11,15 +11,29 @@ pub struct GivenUp {
     pub setting: String,
     /// The promise, as a clause: "confirmed writes survive a power failure".
     pub promise: &'static str,
-    /// The properties that depend on it. Their violations do not fail a run that counts them.
-    pub properties: &'static [&'static str],
+    /// The properties that can be violated at any time. That does not fail a run that counts violations.
+    pub properties: Vec<&'static str>,
+    /// Those that can be violated once a crash has taken data from a disk. Before that, they must hold.
+    pub after_data_loss: Vec<&'static str>,
 }
 
 impl GivenUp {
     /// A promise that is given up by this setting under `params`.
     #[must_use]
-    pub fn by(setting: &str, promise: &'static str, properties: &'static [&'static str]) -> Self {
-        Self { setting: format!("params.{setting}"), promise, properties }
+    pub fn by(setting: &str, promise: &'static str, properties: &[&'static str]) -> Self {
+        Self {
+            setting: format!("params.{setting}"),
+            promise,
+            properties: properties.to_vec(),
+            after_data_loss: Vec::new(),
+        }
+    }
+
+    /// Adds properties that can be violated once a crash has taken data from a disk.
+    #[must_use]
+    pub fn after_data_loss(mut self, properties: &[&'static str]) -> Self {
+        self.after_data_loss.extend(properties);
+        self
     }
 }
 

@@ -109,16 +109,10 @@ impl CoordinationConfig {
             "calls_counted",
         ];
         let mut all = crate::settings::given_up(&[
-            (
-                !self.params.service.sync.is_each_write(),
-                "service.sync",
-                "leases, locks and watches can be relied on",
-                ON_THE_LOG,
-            ),
             (!self.params.fenced, "fenced", "updates under a lock are not lost", &["no_lost_updates"]),
             (!self.params.nonces, "nonces", "each call is counted once", &["calls_counted"]),
         ]);
-        all.extend(self.service.gives_up_as("service"));
+        all.extend(self.service.gives_up_as("service", ON_THE_LOG));
         all
     }
 

@@ -139,6 +139,16 @@ impl PrimaryBackupConfig {
     /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
     pub(super) fn gives_up(&self) -> Vec<GivenUp> {
         const FAILOVER: &str = "confirmed writes survive a failover";
+        const ON_THE_VIEW: &[&str] = &[
+            "one_primary",
+            "writes_kept",
+            "no_lost_writes",
+            "data_there",
+            "exactly_once",
+            "replicas_equal",
+            "linearizable",
+            "copies_return",
+        ];
         const ANY_COPY: &str = "any copy can take over";
         let params = &self.params;
         let (writes, none): (&[&str], &[&str]) = (&["no_lost_writes"], &[]);
@@ -156,7 +166,7 @@ impl PrimaryBackupConfig {
             (!params.no_failover.is_empty(), "no_failover", ANY_COPY, none),
             (params.max_lag.is_some(), "max_lag", ANY_COPY, none),
         ]);
-        all.extend(self.monitor.as_ref().gives_up_as("monitor"));
+        all.extend(self.monitor.as_ref().gives_up_as("monitor", ON_THE_VIEW));
         all
     }
 

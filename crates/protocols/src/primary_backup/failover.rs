@@ -146,7 +146,7 @@ impl Server {
                     || missing < needed(backups.len(), io).max(1)
             }
         };
-        if !is_enough || successor(answers, self.reported, io.config()) != Some(self.copy) {
+        if !is_enough || successor(answers, (self.reported, self.view.copies.first()), io.config()) != Some(self.copy) {
             self.role = Role::Backup;
             return;
         }

@@ -13,10 +13,11 @@ use crate::coordination::{Action, Field, Txn};
 use crate::raft::{Index, Position};
 use seedstorm_model::process::Io;
 
-/// The copy that is to take over, of those that have said how far they are.
+/// The copy that is to take over, of those that have said how far they are. If all lag too far, the last primary may
+/// serve again: otherwise none ever could after it has lost unsynced writes.
 pub(super) fn successor(
     answers: &BTreeMap<CopyId, Position>,
-    reported: Index,
+    (reported, primary): (Index, Option<&CopyId>),
     config: &PrimaryBackupConfig,
 ) -> Option<CopyId> {
     let furthest = *answers.values().max()?;
@@ -27,9 +28,11 @@ pub(super) fn successor(
             is_same && last.index.saturating_add(lag) >= furthest.index.max(reported)
         })
     };
-    let allowed =
-        answers.iter().filter(|(copy, last)| !config.params.no_failover.contains(copy.server) && is_close(**last));
-    let best = allowed.max_by_key(|&(copy, last)| (Reverse(config.ranks.of(copy.server)), last, Reverse(copy)));
+    let allowed = answers.iter().filter(|&(copy, last)| {
+        !config.params.no_failover.contains(copy.server) && (is_close(*last) || Some(copy) == primary)
+    });
+    let best = allowed
+        .max_by_key(|&(copy, last)| (is_close(*last), Reverse(config.ranks.of(copy.server)), last, Reverse(copy)));
     best.map(|(&copy, _)| copy)
 }
 

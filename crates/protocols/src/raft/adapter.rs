@@ -42,6 +42,7 @@ impl<N: RaftAdapter> Protocol for Adapted<N> {
     const NAME: &'static str = N::NAME;
     const ABOUT: &'static str = N::ABOUT;
     const BUGS: &'static [BugInfo] = N::BUGS;
+    const NEED_DISKS: &'static [&'static str] = <Raft>::NEED_DISKS;
     const ROLES: &'static [&'static str] = <Raft>::ROLES;
     const FACTS: &'static [&'static str] = <Raft>::FACTS;
     const PROGRESS_FACTS: &'static [&'static str] = <Raft>::PROGRESS_FACTS;

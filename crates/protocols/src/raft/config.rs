@@ -140,6 +140,8 @@ pub struct RaftConfig {
     /// How long later leaders must wait for the end of a lease, if they do.
     pub(super) waited_out: Option<Span>,
     pub(super) ranks: Ranks,
+    /// Whether followers go back when committed entries were lost.
+    pub(super) expects_losses: bool,
     pub(super) injected_bug: InjectedBug<Bug>,
     /// The name of the injected bug, if it is none of our Raft: adapters and state machines have their own.
     pub bug: Option<&'static str>,
@@ -178,6 +180,7 @@ impl RaftConfig {
             initial: Membership::of(voters.map(seedstorm_base::ids::NodeId).collect()),
             nodes,
             ranks,
+            expects_losses: !params.sync.is_each_write(),
             lease: by_lease.then_some(lease),
             waited_out,
             injected_bug,

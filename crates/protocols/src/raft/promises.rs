@@ -30,7 +30,8 @@ impl RaftConfig {
     pub(super) fn gives_up(&self) -> Vec<GivenUp> {
         let mut all = Vec::new();
         if !self.params.sync.is_each_write() {
-            all.push(GivenUp::by("sync", "confirmed writes survive crashes of machines", NEED_LOGS));
+            let promise = "confirmed writes survive crashes of machines";
+            all.push(GivenUp::by("sync", promise, &["committed_durable"]).after_data_loss(NEED_LOGS));
         }
         if self.initial.has_quorum(self.voting_only()) {
             all.push(GivenUp::by("voting_only", "any majority can serve clients", &[]));
@@ -38,11 +39,19 @@ impl RaftConfig {
         all
     }
 
-    /// What these settings give up if they are those of a service on Raft, under this name.
+    /// What these settings give up as those of a coordination service, in this section. `dependent` are the properties
+    /// that rely on what the service has recorded.
     #[cfg(feature = "all")]
-    pub(crate) fn gives_up_as(&self, name: &str) -> Option<GivenUp> {
-        let promise = "what the coordination service has recorded survives crashes of machines";
-        (!self.params.sync.is_each_write()).then(|| GivenUp::by(&format!("{name}.sync"), promise, NEED_LOGS))
+    pub(crate) fn gives_up_as(&self, section: &str, dependent: &[&'static str]) -> Vec<GivenUp> {
+        let mut all = self.gives_up();
+        for given_up in &mut all {
+            given_up.setting.insert_str("params.".len(), &format!("{section}."));
+            if !given_up.after_data_loss.is_empty() {
+                given_up.promise = "what the coordination service has recorded survives crashes of machines";
+                given_up.after_data_loss.extend(dependent);
+            }
+        }
+        all
     }
 
     pub(super) fn voting_only(&self) -> Voters {

@@ -237,7 +237,7 @@ impl<M: StateMachine> Raft<M> {
     fn accept_entries(&mut self, append: Append<M::Op>, io: &mut Io<'_, Self>) -> Outcome {
         let prev = append.prev;
         // Injected bugs can look like lost entries, and must not be covered up.
-        if self.may_contradict(&append) && io.config().injected_bug.0.is_none() {
+        if io.config().expects_losses && io.config().injected_bug.0.is_none() {
             self.undo_lost_entries(&append, io);
         }
         if !self.log.agrees(prev) {

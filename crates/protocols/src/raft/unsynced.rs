@@ -36,14 +36,7 @@ impl<M: StateMachine> Raft<M> {
         io.config().params.sync.arm(Timer::Sync, io);
     }
 
-    /// Whether a message is about entries that the node has applied, other than the usual: that it follows the last.
-    #[inline]
-    pub(super) fn may_contradict(&self, append: &Append<M::Op>) -> bool {
-        append.prev.index < self.commit || append.prev.index == self.commit && !self.log.contains(append.prev)
-    }
-
     /// Goes back if a leader's message contradicts entries that the node has applied.
-    #[cold]
     pub(super) fn undo_lost_entries(&mut self, append: &Append<M::Op>, io: &mut Io<'_, Self>) {
         let entries = (append.prev.index + 1..).zip(append.entries.iter().map(|entry| entry.term));
         let sent = [(append.prev.index, append.prev.term)].into_iter().chain(entries);

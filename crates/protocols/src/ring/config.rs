@@ -182,22 +182,19 @@ impl RingConfig {
 
     /// See [`Protocol::gives_up`](seedstorm_model::protocol::Protocol::gives_up).
     pub(super) fn gives_up(&self) -> Vec<GivenUp> {
+        const ON_THE_VIEW: &[&str] =
+            &["writes_kept", "fresh_reads", "no_stale_reads", "counters_exact", "no_lost_counts"];
         const FRESH: &str = "reads find all confirmed writes";
         let RingParams { copies, read, write, sloppy, counters, tombstones, .. } = self.params;
         let both: &[&str] = &["no_stale_reads", "no_lost_counts"];
         let mut all = crate::settings::given_up(&[
-            (
-                read + write <= copies,
-                "read",
-                "reads find all confirmed writes: read and write together do not exceed copies",
-                both,
-            ),
+            (read + write <= copies, "read", "the quorums of reads and writes overlap", both),
             (sloppy, "sloppy", FRESH, both),
             (self.is_by_clock(), "versions", "a write replaces only earlier ones", &["no_stale_reads"]),
             (counters == Counters::Register, "counters", "counters show all confirmed additions", &["no_lost_counts"]),
             (!tombstones.are_forever(), "tombstones", "deleted keys stay deleted", &["no_stale_reads"]),
         ]);
-        all.extend(self.monitor.as_ref().gives_up_as("monitor"));
+        all.extend(self.monitor.as_ref().gives_up_as("monitor", ON_THE_VIEW));
         all
     }
 

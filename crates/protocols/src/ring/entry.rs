@@ -84,12 +84,12 @@ impl Entry {
         }
     }
 
-    /// Replaces all values that were read. Those that the reader had not seen stay.
-    pub(super) fn overwrite(&mut self, read: &Self, copy: CopyId, at: (WallTime, OpId), value: Value) {
+    /// Replaces all values that were read. Those that the reader had not seen stay. The write gets a number above `floor`.
+    pub(super) fn overwrite(&mut self, read: &Self, (copy, floor): Dot, at: (WallTime, OpId), value: Value) {
         if self.is_next(at.1) {
             self.versions.retain(|version| !read.has_seen(version.dot));
             let number = self.seen.entry(copy).or_default();
-            *number += 1;
+            *number = floor.max(*number) + 1;
             self.versions.push(Version { at, dot: (copy, *number), value });
             self.versions.sort_unstable();
         }
@@ -169,7 +169,12 @@ mod tests {
                     1 => own.counts.entry(copy(one)).or_default()[rng.below(2) as usize] += 1,
                     _ => {
                         let read = own.clone();
-                        own.overwrite(&read, copy(one), OpId { client: ClientId(one as u32), n: step }, "v".into());
+                        own.overwrite(
+                            &read,
+                            (copy(one), 0),
+                            (WallTime(0), OpId { client: ClientId(one as u32), n: step }),
+                            "v".into(),
+                        );
                     }
                 }
             }

@@ -23,6 +23,8 @@ pub struct Member {
     /// The name under which it numbers writes and counts. It is new whenever the node has lost or removed keys: others
     /// may know larger numbers under the old name.
     pub(super) name: CopyId,
+    /// The highest number that it has given to a write of a key that it has forgotten.
+    pub(super) numbered: u64,
     pub(super) lease: Instance,
     /// Its session with the monitors for the view.
     pub(super) session: Session,
@@ -83,6 +85,7 @@ impl Member {
         }
         let mut member = Self {
             name,
+            numbered: disk.numbered,
             lease: Instance::boot(boots, io),
             session: Session::new(1, boots, io),
             is_proposing: false,
@@ -256,7 +259,7 @@ impl Member {
 
     /// Replaces entries. A tombstone that has expired removes its key.
     pub(super) fn store(&mut self, mut entries: Entries, io: &mut Io<'_, Ring>) {
-        let expired = entries.extract_if(.., |(_, entry)| has_expired(entry, io)).map(|(place, _)| place);
+        let expired = entries.extract_if(.., |(_, entry)| has_expired(entry, io));
         self.purge(expired.collect(), io);
         if !entries.is_empty() {
             self.entries.extend(entries.iter().cloned());

@@ -164,6 +164,8 @@ pub enum Fact {
     Purged {
         /// The key.
         place: Place,
+        /// Its tombstones.
+        entry: Shared<Entry>,
     },
 }
 
@@ -180,6 +182,8 @@ pub struct Disk {
     pub view: Shared<View>,
     /// The name under which it counts.
     pub name: CopyId,
+    /// The highest number that it has given to a write of a key that it has forgotten.
+    pub numbered: u64,
     /// The number of the last boot.
     pub boots: u32,
     /// Whether it has all keys of which it has copies.
@@ -203,8 +207,8 @@ pub enum Write {
     Boot(CopyId, u32, bool),
     /// All keys are there.
     Complete,
-    /// Removes entries, and replaces the name.
-    Purge(Vec<Place>, CopyId),
+    /// Removes entries, and replaces [`Disk::numbered`].
+    Purge(Vec<Place>, u64),
 }
 
 impl Durable for Disk {
@@ -227,9 +231,9 @@ impl Durable for Disk {
                 (self.name, self.boots, self.is_complete) = (name, boots, is_complete);
             }
             Write::Complete => self.is_complete = true,
-            Write::Purge(places, name) => {
+            Write::Purge(places, numbered) => {
                 places.iter().for_each(|place| drop(self.entries.remove(place)));
-                self.name = name;
+                self.numbered = numbered;
             }
         }
     }

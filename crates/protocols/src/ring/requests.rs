@@ -167,7 +167,7 @@ impl Member {
             own.merge(&request.entry, io.config());
             // Only the age of a tombstone depends on the clock.
             let at = if matches!(request.op, Op::Delete(_)) { io.wall() } else { WallTime(0) };
-            own.overwrite(&request.entry, self.name, (at, id), value);
+            own.overwrite(&request.entry, (self.name, self.numbered), (at, id), value);
         } else {
             own.add(self.name, id, request.op.amount());
         }

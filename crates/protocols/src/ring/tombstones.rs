@@ -7,11 +7,11 @@
 
 use super::entry::{Entry, Version};
 use super::member::Member;
-use super::message::{Fact, Timer, Write};
-use super::placement::Place;
+use super::message::{Entries, Fact, Timer, Write};
+
 use super::{Ring, Tombstones};
 use crate::kv::Value;
-use crate::primary_backup::CopyId;
+
 use seedstorm_model::process::Io;
 
 /// The value of a tombstone. No client can write it.
@@ -43,20 +43,26 @@ impl Member {
     pub(super) fn collect_tombstones(&mut self, io: &mut Io<'_, Ring>) {
         let Tombstones::For(lasts) = io.config().params.tombstones else { return };
         io.arm(Timer::Collect, seedstorm_base::time::Span(lasts.0 / 20).max(io.config().params.timeout));
-        let expired = self.entries.iter().filter(|(_, entry)| has_expired(entry, io)).map(|(&place, _)| place);
+        let expired = self
+            .entries
+            .iter()
+            .filter(|(_, entry)| has_expired(entry, io))
+            .map(|(&place, entry)| (place, entry.clone()));
         self.purge(expired.collect(), io);
     }
 
-    /// Forgets these keys. Other copies may remember how many writes of them it has numbered, so it takes a new name.
-    pub(super) fn purge(&mut self, places: Vec<Place>, io: &mut Io<'_, Ring>) {
-        if places.is_empty() {
+    /// Forgets keys whose tombstones have expired. Other copies may remember how many writes of them it has numbered,
+    /// so it numbers all later writes from there on.
+    pub(super) fn purge(&mut self, expired: Entries, io: &mut Io<'_, Ring>) {
+        if expired.is_empty() {
             return;
         }
-        for &place in &places {
+        let places = expired.iter().map(|&(place, _)| place).collect();
+        for (place, entry) in expired {
             self.entries.remove(&place);
-            io.fact(Fact::Purged { place });
+            self.numbered = self.numbered.max(entry.seen.get(&self.name).copied().unwrap_or(0));
+            io.fact(Fact::Purged { place, entry });
         }
-        self.name = CopyId { disk: self.name.disk + 1, ..self.name };
-        io.persist(Write::Purge(places, self.name));
+        io.persist(Write::Purge(places, self.numbered));
     }
 }

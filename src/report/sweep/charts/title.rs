@@ -22,7 +22,7 @@ const QUESTIONS: [(&str, &str); 42] = [
     ("leader_changes", "How often does the leader change?"),
     ("lock_time", "How long do accounts stay locked?"),
     ("longest_gap", "How long is the longest gap between answers?"),
-    ("longest_loss", "How far back does the largest loss reach?"),
+    ("longest_loss", "How far back does the longest loss reach?"),
     ("losses", "How often are confirmed writes lost?"),
     ("lost_per_1000_crashes", "How many confirmed writes do a thousand crashes lose?"),
     ("lost_updates", "How many confirmed updates are lost?"),

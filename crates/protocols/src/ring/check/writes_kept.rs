@@ -1,7 +1,7 @@
 //! **Writes are kept**: what was confirmed is on some disk, or a later write has replaced it, as long as fewer disks
 //! are lost than a write needs. In the end, each key has as many equal copies as it should, and no members change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::ring::{Entry, Fact, Member, Place, Ring, RingConfig, View};
 use seedstorm_base::ids::NodeId;
@@ -19,8 +19,8 @@ pub struct WritesKept {
     /// Number of disks that may still be lost.
     spare: u32,
     confirmed: BTreeMap<Place, Vec<Shared<Entry>>>,
-    /// The keys that a copy has forgotten after a deletion. Disks no longer show what has replaced their writes.
-    purged: BTreeSet<Place>,
+    /// The tombstones that copies have forgotten. What they had replaced need not be on any disk.
+    purged: BTreeMap<Place, Vec<Shared<Entry>>>,
 }
 
 /// Whether a copy has heard of all that another one had.
@@ -46,22 +46,19 @@ impl Property<Ring> for WritesKept {
             repairs: config.params.repair > seedstorm_base::time::Span::ZERO,
             spare: config.params.write,
             confirmed: BTreeMap::new(),
-            purged: BTreeSet::new(),
+            purged: BTreeMap::new(),
         }
     }
 
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
-        if let Fact::Purged { place } = fact {
-            self.purged.insert(*place);
-            self.confirmed.remove(place);
-        }
-        if let Fact::Written { place, entry, .. } = fact
-            && !self.purged.contains(place)
-        {
-            let confirmed = self.confirmed.entry(*place).or_default();
-            confirmed.retain(|earlier| !covers(entry, earlier));
-            confirmed.push(entry.clone());
-        }
+        let (place, entry, lists) = match fact {
+            Fact::Written { place, entry, .. } => (place, entry, &mut self.confirmed),
+            Fact::Purged { place, entry } => (place, entry, &mut self.purged),
+            _ => return Evaluation::Skip,
+        };
+        let list = lists.entry(*place).or_default();
+        list.retain(|earlier| !covers(entry, earlier));
+        list.push(entry.clone());
         Evaluation::Skip
     }
 
@@ -77,12 +74,13 @@ impl Property<Ring> for WritesKept {
             return Evaluation::Skip;
         }
         let mut missing = self.confirmed.clone();
-        for disk in (0..nodes.count()).map(|node| nodes.disk(NodeId(node))) {
-            let hints = disk.hints.iter().map(|((_, place), entry)| (place, entry));
-            for (place, entry) in disk.entries.iter().chain(hints) {
-                if let Some(confirmed) = missing.get_mut(place) {
-                    confirmed.retain(|earlier| !covers(entry, earlier));
-                }
+        let disks = (0..nodes.count()).map(|node| nodes.disk(NodeId(node)));
+        let stored = disks
+            .flat_map(|disk| disk.entries.iter().chain(disk.hints.iter().map(|((_, place), entry)| (place, entry))));
+        let purged = self.purged.iter().flat_map(|(place, entries)| entries.iter().map(move |entry| (place, entry)));
+        for (place, entry) in stored.chain(purged) {
+            if let Some(confirmed) = missing.get_mut(place) {
+                confirmed.retain(|earlier| !covers(entry, earlier));
             }
         }
         match missing.iter().find(|(_, confirmed)| !confirmed.is_empty()) {

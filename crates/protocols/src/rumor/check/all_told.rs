@@ -52,7 +52,7 @@ impl Property<Rumor> for AllTold {
         let residue =
             Reading::TimeShare { part: (self.heard.len() - delays.len()) as u128, whole: self.heard.len() as u128 };
         vec![
-            Measure::new("residue", "the share of the nodes that never hear the news", residue),
+            Measure::new("residue", "the share of the nodes that have not heard the news at the end", residue),
             Measure::new("news_delay", "the time until a node hears the news, if it does", Reading::Times(delays)),
             Measure::new("last_delay", "the time until the last of those nodes hears it", Reading::Times(last)),
         ]

@@ -81,7 +81,7 @@ pub struct LayerParams {
     /// The maximum of that time.
     pub backoff_max: Span,
     /// Whether that wait is random. Otherwise it is the whole time, and calls that failed together return together.
-    #[serde(skip_serializing_if = "Clone::clone")]
+    #[serde(skip_serializing_if = "seedstorm_model::workload::is_true")]
     pub jitter: bool,
     /// The number of retries and hedged requests for each request, on average. Unless it is 0, the first ten are free.
     /// `null`: no limit.
