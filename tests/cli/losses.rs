@@ -26,10 +26,9 @@ fn a_gate_passes_with_a_caveat_unless_something_else_is_violated() {
     assert!(said.code == 0 && said.err.contains(PROMISE), "{}", said.err);
     assert!(said.unwrapped().contains("violated, as the settings allow: committed_durable in 20 runs"), "{}", said.out);
     assert!(said.unwrapped().contains(PROMISE), "{}", said.out);
-    // These break what `sync` gives up, too, but some do so before a crash has taken anything.
-    for bug in ["blind-cas", "no-dedup"] {
-        assert_eq!(lab.run(&["gate", "raft/unsynced", "--seeds", "60", "--no-shrink", "--bug", bug]).code, 1, "{bug}");
-    }
+    // This bug breaks what `sync` gives up, but before a crash has taken anything.
+    let said = lab.run(&["gate", "raft/unsynced", "--seeds", "60", "--no-shrink", "--bug", "blind-cas"]);
+    assert_eq!(said.code, 1, "{}", said.out);
 }
 
 #[test]

@@ -6,6 +6,7 @@
 //! history of the clients.
 
 mod fork;
+mod given_up;
 mod info;
 pub mod measure;
 pub mod projected;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::fault::FaultKind;
 pub use crate::process::{ClusterLayout, NodeId, Process};
 pub use fork::Fork;
+pub use given_up::GivenUp;
 use measure::Measure;
 pub use report::Report;
 pub use results::{Counted, PropertyResults};

@@ -18,12 +18,11 @@ pub use seedstorm_derive::Bugs;
 
 pub mod convergence_bound;
 mod explorable;
-mod given_up;
 
+pub use crate::property::GivenUp;
 #[doc(hidden)]
 pub use explorable::Copier;
 pub use explorable::Explorable;
-pub use given_up::GivenUp;
 
 /// The configuration that all nodes of a protocol share.
 pub type ConfigOf<P> = <<P as Protocol>::Node as Process>::Config;

@@ -10,5 +10,5 @@ pub(crate) const PROFILE: Profile = Profile {
         ("rekindled", 10),     // 84 %, from seed 0 on
         ("only-hot-news", 20), // 36 %, from seed 0 on
     ],
-    of_liveness: &["only-hot-news"],
+    of_liveness: &[],
 };

@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Evaluation, Evidence, Time, Violation};
-use crate::protocol::GivenUp;
+use super::{Evaluation, Evidence, GivenUp, Time, Violation};
 
 /// The violations of one property in a run that went on after them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -84,7 +84,8 @@ impl Entry {
         }
     }
 
-    /// Replaces all values that were read. Those that the reader had not seen stay. The write gets a number above `floor`.
+    /// Replaces all values that were read. Those that the reader had not seen stay.
+    /// The write gets a number above `floor`.
     pub(super) fn overwrite(&mut self, read: &Self, (copy, floor): Dot, at: (WallTime, OpId), value: Value) {
         if self.is_next(at.1) {
             self.versions.retain(|version| !read.has_seen(version.dot));

@@ -33,7 +33,7 @@ fn top_level_fields() {
     "protocol": "rafft"
         line 2, column 3: protocol: there is no protocol "rafft"; did you mean "raft"? (known: raft, two_phase)
     "settel": "10s"
-        line 5, column 3: settel: unknown field; did you mean "settle"? (known: seedstorm, about, protocol, nodes, params, params_of, network, disk, clock, node, workload, faults, boot, run_for, settle, settle_delay, outside, pairwise, expect, checks, sometimes, never, max_seeds, broke_in, bug, budget, max_repeats, explore)
+        line 5, column 3: settel: unknown field; did you mean "settle"? (known: seedstorm, about, protocol, nodes, params, params_of, network, disk, clock, node, workload, faults, boot, run_for, settle, settle_delay, outside, pairwise, expect, on_violation, checks, sometimes, never, max_seeds, broke_in, bug, budget, max_repeats, explore)
     "outside": "quiet"
         line 5, column 3: outside: unknown value "quiet" (known: silent, as-is)
     "about": 5
@@ -264,7 +264,7 @@ fn params_and_workload() {
     "params": {"election_timeout": ["150ms"]}
         line 5, column 14: params.election_timeout: expected a list of 2 items, found a list of 1
     "workload": {"client": 3}
-        line 5, column 16: workload.client: unknown field; did you mean "clients"? (known: attempts, backoff, backoff_max, clients, deadline, every, keys, kind, load, ops, script, stands, timeout)
+        line 5, column 16: workload.client: unknown field; did you mean "clients"? (known: attempts, backoff, backoff_max, clients, deadline, every, jitter, keys, kind, load, ops, script, stands, timeout)
     "workload": {"clients": 3, "kind": "queue"}
         line 5, column 30: workload.kind: unknown value "queue" (known: kv, register)
     "workload": {"clients": 1, "script": [{"at": "1s", "client": 1, "op": "put"}]}
