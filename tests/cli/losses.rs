@@ -89,7 +89,7 @@ fn settings_that_exclude_each_other_are_refused_by_name() {
     }
 }
 
-/// Runs a shipped sweep with fewer seeds, and asserts that this many points agree with their theory, and none differs.
+/// Runs a shipped sweep, and asserts that this many points agree with their theory, and none differs.
 fn agrees_with_theory(name: &str, seeds: &str, points: u64) {
     let lab = Sandbox::new();
     let file = format!("{}/scenarios/sweeps/{name}.json", env!("CARGO_MANIFEST_DIR"));
@@ -100,6 +100,6 @@ fn agrees_with_theory(name: &str, seeds: &str, points: u64) {
 #[test]
 #[cfg_attr(debug_assertions, ignore = "takes long without optimisation")]
 fn losses_agree_with_theory() {
-    agrees_with_theory("sync", "6", 7);
+    agrees_with_theory("sync", "40", 7);
     agrees_with_theory("majority", "60", 4);
 }
