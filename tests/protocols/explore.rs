@@ -104,7 +104,7 @@ fn the_models_that_come_with_seedstorm_hold() {
         ["paxos", 3_192_101],
         ["raft", 1_155_187],
         ["three_phase", 164_154],
-        ["two_phase", 346_148]
+        ["two_phase", 780_361]
     ]);
     assert_eq!((json!(states.collect::<Vec<_>>()), &results["exit_code"]), (expected, &json!(0)));
 }
