@@ -65,9 +65,9 @@ pub enum Fact {
 /// A node that tells the news.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Spreading {
-    /// Whether anyone needed the news in this round, if it has told anyone.
+    /// Whether a receiver needed the news in this round; `None` if it has told no node.
     was_needed: Option<bool>,
-    /// Number of rounds in a row in which nobody did.
+    /// Number of rounds in a row in which no receiver needed the news.
     in_vain: u32,
 }
 

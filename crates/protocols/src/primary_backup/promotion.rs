@@ -1,7 +1,7 @@
 //! Which server is promoted: by default the furthest, or as `priority`, `no_failover` and `max_lag` say.
 //!
 //! The others cannot ask a primary that has failed how far it was. So it reports that to the monitors whenever it looks
-//! at the view, as Patroni does. What it has confirmed since then is lost beyond `max_lag`.
+//! at the view, as Patroni does. So a failover can lose `max_lag` entries, and those since the last report.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
