@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# install.sh FOLDER...: installs what the scenarios and programs of these folders need, under /opt/found/FOLDER.
+# Simulated machines can read /opt, and the same path on each machine gives the same runs.
+#
+# The files of the folder are copied there. Then each line of its file `needs` is carried out:
+#
+#     apt PACKAGE...      Debian's packages, into the system
+#     pip PACKAGE...      for /usr/bin/python3, which finds them beside a script
+#     npm PACKAGE...      into node_modules
+#     conda PACKAGE...    from conda-forge, with micromamba, into conda
+#     go FILE.go...       builds each file into bin, with the Go libraries from Debian
+#     cargo               builds the folder's package into bin
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+
+missing() {
+  for package; do
+    dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'ok installed' || echo "$package"
+  done
+}
+
+# provide WAY WORD...: carries out a line of `needs` in the working directory.
+provide() {
+  local way=$1
+  shift
+  case $way in
+    apt) missing "$@" | DEBIAN_FRONTEND=noninteractive xargs -r apt-get install -y -qq --no-install-recommends \
+      -o DPkg::Lock::Timeout=600 >/dev/null ;;
+    pip) python3 -m pip --python /usr/bin/python3 install --quiet --upgrade --root-user-action ignore --target . "$@" ;;
+    npm) npm install --silent --prefix . --save-exact "$@" ;;
+    conda) micromamba create -y -q -p "$PWD/conda" -c conda-forge "$@" >/dev/null ;;
+    go) for file; do GO111MODULE=off GOPATH=/usr/share/gocode go build -o "bin/${file%.go}" "$file"; done ;;
+    cargo) cargo install --quiet --locked --force --debug --path . --root . --target-dir /opt/found/.target ;;
+    *) echo "$folder/needs: \"$way\" is not apt, pip, npm, conda, go or cargo" >&2 && exit 2 ;;
+  esac
+}
+
+[ $# -gt 0 ] || { echo "usage: $0 FOLDER..., such as etcd" >&2 && exit 2; }
+for folder; do
+  folder=$(basename "$folder")
+  [ -f "$here/$folder/needs" ] || { echo "$here/$folder/needs: no such file" >&2 && exit 2; }
+  mkdir -p "/opt/found/$folder"
+  cd "/opt/found/$folder"
+  cp -Rp "$here/$folder/." "$here/real.py" .
+  touch .provided
+  while read -r -u 3 -a words; do
+    [[ ${#words[@]} -gt 0 && ${words[0]} != "#"* ]] || continue
+    if [[ ${words[0]} =~ ^(pip|npm|conda)$ ]] && grep -qxF "${words[*]}" .provided; then continue; fi
+    provide "${words[@]}"
+    grep -qxF "${words[*]}" .provided || echo "${words[*]}" >>.provided
+  done 3<needs
+done
