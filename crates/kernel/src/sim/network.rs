@@ -5,6 +5,7 @@ mod clear;
 mod fates;
 mod ordinals;
 mod overrides;
+mod queues;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,7 @@ use clear::{Core, TouchedLinks};
 use fates::Fates;
 pub(crate) use ordinals::Ordinals;
 use overrides::Overrides;
+use queues::LinkQueues;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::{Ratio, RngKey, Seed};
@@ -118,20 +120,6 @@ pub(crate) enum LinkEffect {
     Repeat(Ratio),
 }
 
-/// State of one link, stored only for links that need it.
-#[derive(Clone, Copy, Debug, Default)]
-struct LinkState {
-    /// When the link can take the next message.
-    free_at: Time,
-    /// When the last message arrives.
-    last_arrival: Time,
-    /// How often either end had crashed when it was last used.
-    crashes: u32,
-}
-
-/// Up to this number, link states are stored without checking whether they are still needed.
-const MIN_PRUNE_SIZE: usize = 1024;
-
 /// Merges the settings into one entry per link, sorted by the link's ends. If a link is listed several times, the last
 /// value of each field counts.
 fn merge_link_settings(list: &[LinkConfig]) -> Vec<LinkConfig> {
@@ -162,11 +150,7 @@ pub(crate) struct Network {
     zones: Vec<(NodeSet, Vec<Option<Distribution>>)>,
     /// Links with their own settings, one entry for each, sorted by the link's ends.
     links: Vec<LinkConfig>,
-    link_states: BTreeMap<(u32, u32), LinkState>,
-    /// If there are more link states than this, those of idle links are removed.
-    prune_above: usize,
-    /// How many times the link states of each node were reset by a crash.
-    link_resets: BTreeMap<u32, u32>,
+    queues: LinkQueues,
     overrides: Overrides,
     /// The fates of all messages, if they are recorded.
     fates: Option<Fates>,
@@ -190,9 +174,7 @@ impl Network {
             counts_bytes: capacities.flatten().any(|capacity| matches!(capacity, Capacity::Bytes(_))),
             zones,
             links: merge_link_settings(&config.links),
-            link_states: BTreeMap::new(),
-            prune_above: MIN_PRUNE_SIZE,
-            link_resets: BTreeMap::new(),
+            queues: LinkQueues::default(),
             overrides: Overrides::new(overrides),
             fates: None,
             config,
@@ -262,9 +244,7 @@ impl Network {
 
     /// From `now` on, messages within `core` take at most `delay`, and do not wait for earlier ones.
     pub(crate) fn heal(&mut self, now: Time, core: NodeSet, delay: Span) {
-        for state in self.link_states.values_mut() {
-            (state.free_at, state.last_arrival) = (state.free_at.min(now + delay), state.last_arrival.min(now + delay));
-        }
+        self.queues.empty_by(now + delay);
         self.healed = Some(Core::new(&core, delay, &self.active));
         self.refresh();
     }
@@ -426,51 +406,12 @@ impl Network {
         if !fifo && capacity.is_none() {
             return fate;
         }
-        self.prune(envelope.sent);
-        let ends = (envelope.from.word() as u32, envelope.to.word() as u32);
-        let crashes = self.crashes_of(ends.0) + self.crashes_of(ends.1);
-        let state = self.link_states.entry(ends).or_default();
-        if state.crashes != crashes {
-            *state = LinkState { crashes, ..LinkState::default() };
-        }
-        let mut wait = |delay: Span| {
-            let mut arrives = envelope.sent + delay;
-            if let Some(capacity) = capacity {
-                let starts = state.free_at.max(envelope.sent);
-                state.free_at = starts + capacity.time_for(bytes);
-                arrives = arrives + state.free_at.since(envelope.sent);
-            }
-            if fifo {
-                arrives = arrives.max(state.last_arrival);
-                state.last_arrival = arrives;
-            }
-            arrives.since(envelope.sent)
-        };
-        match fate {
-            Fate::Deliver(delay) => Fate::Deliver(wait(delay)),
-            Fate::Twice(first, second) => Fate::Twice(wait(first), wait(second)),
-            Fate::Lost | Fate::Cut => fate,
-        }
+        self.queues.pass(envelope, fifo, capacity.map(|capacity| capacity.time_for(bytes)), fate)
     }
 
     /// A crash closes the node's connections: later messages do not wait for earlier ones.
     pub(crate) fn reset_links(&mut self, node: NodeId) {
-        if !self.link_states.is_empty() {
-            *self.link_resets.entry(Endpoint::Node(node).word() as u32).or_default() += 1;
-        }
-    }
-
-    fn crashes_of(&self, end: u32) -> u32 {
-        self.link_resets.get(&end).copied().unwrap_or(0)
-    }
-
-    /// Removes the states of idle links, which are like new ones. This runs each time the number of states has doubled,
-    /// which bounds the memory they take.
-    fn prune(&mut self, now: Time) {
-        if self.link_states.len() > self.prune_above {
-            self.link_states.retain(|_, state| state.free_at > now || state.last_arrival > now);
-            self.prune_above = MIN_PRUNE_SIZE.max(2 * self.link_states.len());
-        }
+        self.queues.reset(node);
     }
 
     /// Overrides that matched no message.

@@ -55,6 +55,7 @@ impl Core {
         self.nodes.get(node.index() / 64).is_some_and(|bits| bits >> (node.0 % 64) & 1 == 1)
     }
 
+    #[inline]
     pub(super) fn is_clear(&self, from: NodeId, to: NodeId) -> bool {
         !self.is_touched && self.contains(from) && self.contains(to)
     }

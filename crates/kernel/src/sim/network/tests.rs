@@ -94,7 +94,7 @@ fn a_fifo_link_delivers_in_order() {
         last = arrives;
     }
     // After a crash at either end, no message waits for earlier ones.
-    network.link_states.values_mut().for_each(|state| state.last_arrival = Time::MAX);
+    network.queues.link_states.values_mut().for_each(|state| state.last_arrival = Time::MAX);
     network.reset_links(NodeId(1));
     assert!(matches!(network.fate(&envelope(0, 1, last.0, 7), PING), Fate::Deliver(delay) if delay <= Span::ms(10)));
 }
@@ -105,7 +105,7 @@ fn states_of_idle_links_are_removed() {
     for n in 0..100_000 {
         let _ = network.fate(&envelope(0, 1 + n, u64::from(n) * 1_000_000, 7), PING);
     }
-    assert!(network.link_states.len() <= MIN_PRUNE_SIZE + 1, "{}", network.link_states.len());
+    assert!(network.queues.link_states.len() <= queues::MIN_PRUNE_SIZE + 1, "{}", network.queues.link_states.len());
 }
 
 #[test]
