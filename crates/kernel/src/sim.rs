@@ -413,9 +413,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     fn prefetch_nodes(&mut self) {
         let slots = &self.nodes.0;
         let upcoming = self.queue.upcoming().filter_map(Event::receiver).map(|node| &slots[node.index()]);
-        black_box(upcoming.clone().map(Slot::touch_cache_lines).fold(0, usize::wrapping_add));
-        // Only now is it known where their timers are.
-        black_box(upcoming.map(|slot| slot.timers.touch_cache_lines()).fold(0, u64::wrapping_add));
+        black_box(upcoming.map(Slot::touch_cache_lines).fold(0, usize::wrapping_add));
     }
 
     fn world_event(&mut self, event: &WorldEvent) {

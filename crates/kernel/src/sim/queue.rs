@@ -42,6 +42,7 @@ mod ring;
 mod slab;
 #[cfg(test)]
 mod tests;
+mod vacancies;
 
 use heap::Heap;
 use ring::{MIN_BUCKETS, Ring};
@@ -258,7 +259,7 @@ impl<E> Queue<E> {
     /// yields that bucket's events. If the caller reads one byte of each event's node, and passes the sum to
     /// [`std::hint::black_box`], the processor waits for all those nodes at once. This is only a hint: later pushes may
     /// come first, so nothing but speed may depend on it.
-    pub(crate) fn upcoming(&mut self) -> impl Iterator<Item = &E> + Clone {
+    pub(crate) fn upcoming(&mut self) -> impl Iterator<Item = &E> {
         let len = self.run.len();
         let is_due = self.not_shown > 0 && len <= self.not_shown;
         let start = if is_due { len.saturating_sub(UPCOMING) } else { len };

@@ -47,18 +47,16 @@ impl<T: Copy + Eq> Timers<T> {
         self.0.len()
     }
 
-    /// Reads the first few entries, which loads them into the cache.
-    #[inline(always)]
-    pub(crate) fn touch_cache_lines(&self) -> u64 {
-        self.0.iter().take(4).fold(0, |sum, entry| sum ^ entry.queued.1)
-    }
-
     /// Starts or restarts a timer that fires at `at`. Returns whether an event must be queued for it: an event that is
     /// already queued may be reused.
     #[inline]
     pub(crate) fn arm(&mut self, timer: T, deadline: MonotonicTime, at: Time, order: u64) -> bool {
         let state = TimerState::Armed { deadline, at, order };
         let Some(entry) = self.0.iter_mut().find(|entry| entry.timer == timer) else {
+            if self.0.capacity() == 0 {
+                // Many nodes never need more, and there may be a million of them.
+                self.0.reserve_exact(2);
+            }
             self.0.push(TimerEntry { timer, queued: (at, order), state });
             return true;
         };

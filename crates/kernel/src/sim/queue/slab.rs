@@ -5,13 +5,12 @@
 //! loads the cache line in which its payload begins. For the same reason slots are aligned to cache lines: payloads of
 //! up to 40 bytes take one, up to 104 bytes take two.
 
+use super::vacancies::Vacancies;
+
 /// Times are below two to this power: 2^56 ns are 833 days.
 pub(super) const TIME_BITS: u32 = 56;
 const SEQ_BITS: u32 = 40;
 const SLOT_BITS: u32 = 32;
-
-/// The end of the free list.
-const NONE: u32 = u32::MAX;
 
 /// `time:56, seq:40, slot:32`, so that comparing two integers compares time and then sequence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,23 +47,23 @@ impl Key {
     }
 }
 
-/// A vacant slot has no event, and its key is the number of the next vacant slot.
+/// A vacant slot has no event.
 #[repr(align(64))]
 struct Slot<E> {
     key: Key,
     event: Option<E>,
 }
 
-/// Payloads by slot number. The slot vacated last is reused first, while it is still in the cache.
+/// Payloads by slot number.
 pub(super) struct Slab<E> {
     slots: Vec<Slot<E>>,
-    vacant: u32,
+    vacant: Vacancies,
     len: usize,
 }
 
 impl<E> Slab<E> {
     pub(super) fn new() -> Self {
-        Self { slots: Vec::new(), vacant: NONE, len: 0 }
+        Self { slots: Vec::new(), vacant: Vacancies::default(), len: 0 }
     }
 
     pub(super) fn events(&self) -> impl Iterator<Item = &E> {
@@ -79,37 +78,31 @@ impl<E> Slab<E> {
     #[inline(always)]
     pub(super) fn insert(&mut self, time: u64, seq: u64, event: E) -> Key {
         // The event is used only to fill its slot, so that it is constructed there instead of being copied.
-        if self.vacant == NONE {
-            self.grow();
-        }
+        let number = self.vacant.take().unwrap_or_else(|| self.grow());
         self.len += 1;
-        let number = self.vacant;
         let slot = &mut self.slots[number as usize];
-        self.vacant = slot.key.slot();
         slot.key = Key::new(time, seq, number);
         // The slot is vacant, so there is nothing to drop.
         std::mem::forget(slot.event.replace(event));
         slot.key
     }
 
-    /// Appends a vacant slot.
+    /// Appends a slot, and returns its number.
     #[cold]
-    fn grow(&mut self) {
+    fn grow(&mut self) -> u32 {
         let number = self.slots.len() as u32;
-        assert!(number < NONE, "more than 2^32 events pending");
-        self.slots.push(Slot { key: Key(u128::from(self.vacant)), event: None });
-        self.vacant = number;
+        assert!(number < u32::MAX, "more than 2^32 events pending");
+        self.slots.push(Slot { key: Key::LAST, event: None });
+        self.vacant.extend_to(number);
+        number
     }
 
     /// Moves the event out and vacates its slot.
     #[inline(always)]
     pub(super) fn take(&mut self, number: u32) -> E {
-        let slot = &mut self.slots[number as usize];
-        let event = slot.event.take().expect("a key stands for exactly one event");
-        slot.key = Key(u128::from(self.vacant));
-        self.vacant = number;
+        self.vacant.insert(number);
         self.len -= 1;
-        event
+        self.slots[number as usize].event.take().expect("a key stands for exactly one event")
     }
 
     /// Changes the time of an event. Returns its new key.
