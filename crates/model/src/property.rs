@@ -60,6 +60,12 @@ pub trait Property<P: Process>: Sized {
     /// run can measure what follows from them.
     fn on_counting(&mut self) {}
 
+    /// Whether it needs facts, turns, checkpoints and the history even while it is disabled. One that neither measures
+    /// nor reports anything does not, and saves their time.
+    fn runs_if_disabled(&self) -> bool {
+        true
+    }
+
     /// Called when a node reports a fact.
     fn on_fact(&mut self, _at: EventContext, _fact: &P::Fact) -> Evaluation {
         Evaluation::Skip

@@ -72,6 +72,10 @@ impl<V: Projection, C: Property<V::Inner>> Property<V::Outer> for Projected<V, C
         Self { property: C::new(V::config(config), layout), projection: PhantomData }
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        self.property.runs_if_disabled()
+    }
+
     fn on_counting(&mut self) {
         self.property.on_counting();
     }

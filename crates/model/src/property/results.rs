@@ -44,6 +44,7 @@ impl PropertyResults {
 
     /// Whether the `n`-th property is enabled.
     #[must_use]
+    #[inline]
     pub fn is_enabled(&self, n: usize) -> bool {
         self.enabled[n]
     }

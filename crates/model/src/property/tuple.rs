@@ -92,25 +92,31 @@ macro_rules! impl_properties {
 
             #[inline]
             fn on_fact(&mut self, _at: EventContext, _fact: &P::Fact, _results: &mut PropertyResults) {
-                $(_results.record($n, $property::NAME, self.$n.on_fact(_at, _fact));)*
+                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                    _results.record($n, $property::NAME, self.$n.on_fact(_at, _fact));
+                })*
             }
             #[inline(always)]
             fn on_turn(&mut self, _at: EventContext, _view: NodeView<'_, P>, _results: &mut PropertyResults) {
-                $(_results.record($n, $property::NAME, self.$n.on_turn(_at, _view));)*
+                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                    _results.record($n, $property::NAME, self.$n.on_turn(_at, _view));
+                })*
             }
             fn on_world_event(&mut self, _now: Time, _event: &WorldEvent, _results: &mut PropertyResults) {
                 $(_results.record($n, $property::NAME, self.$n.on_world_event(_now, _event));)*
             }
             fn on_checkpoint(&mut self, _now: Time, _nodes: ClusterView<'_, P>, _results: &mut PropertyResults) {
-                $(_results.record($n, $property::NAME, self.$n.on_checkpoint(_now, _nodes));)*
+                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                    _results.record($n, $property::NAME, self.$n.on_checkpoint(_now, _nodes));
+                })*
             }
             fn on_history(&mut self, _now: Time, _history: &History<P::Op, P::Reply>, _results: &mut PropertyResults) {
-                $(
+                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
                     let (at, evaluation) = self.$n.on_history(_now, _history);
                     _results.set_now(at);
                     _results.record($n, $property::NAME, evaluation);
                     _results.set_now(_now);
-                )*
+                })*
             }
             fn waiting(
                 &self,

@@ -25,6 +25,10 @@ impl<C: Property<PrimaryBackup> + Debug> Property<PrimaryBackup> for KeptPromise
         Self(C::new(config, layout))
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        false
+    }
+
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, PrimaryBackup>) -> Evaluation {
         self.0.on_turn(at, view)
     }

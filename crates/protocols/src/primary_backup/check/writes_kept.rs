@@ -72,6 +72,10 @@ impl<const PROMISED: bool> Property<PrimaryBackup> for WritesKept<PROMISED> {
         }
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        self.applies
+    }
+
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
         if let Fact::Promoted { view } = *fact {
             (self.newest, self.is_new) = (self.newest.max(view), true);

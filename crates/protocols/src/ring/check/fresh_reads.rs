@@ -144,6 +144,10 @@ impl<const PROMISED: bool> Property<Ring> for FreshReads<PROMISED> {
         }
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        self.applies
+    }
+
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
         self.lost.on_world_event(now, event);
         Evaluation::Skip

@@ -28,6 +28,10 @@ impl Property<Service> for AtMostOnce {
         Self { is_over: false }
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        false
+    }
+
     fn on_world_event(&mut self, _: Time, event: &WorldEvent) -> Evaluation {
         self.is_over |= *event == WorldEvent::Phase(Phase::Over);
         Evaluation::Skip

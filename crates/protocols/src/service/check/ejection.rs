@@ -37,6 +37,10 @@ impl Property<Service> for Ejections {
         Self { ejected: BTreeMap::new(), most: layout.nodes().map(most).collect() }
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        false
+    }
+
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
         match *fact {
             Fact::Ejected(server) => {

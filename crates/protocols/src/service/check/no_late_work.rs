@@ -22,6 +22,10 @@ impl Property<Service> for NoLateWork {
         Self
     }
 
+    fn runs_if_disabled(&self) -> bool {
+        false
+    }
+
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
         let (kind, until, of) = match *fact {
             Fact::Began(of) => ("a server begins with a request whose caller has gone", of.now, of),

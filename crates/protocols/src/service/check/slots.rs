@@ -53,7 +53,8 @@ impl Slot {
 #[derive(Clone, Debug)]
 pub(super) struct Slots {
     all: Vec<Slot>,
-    length: Span,
+    /// A slot lasts a millisecond, doubled this often.
+    doublings: u32,
     patience: Span,
     /// The time of the last event.
     now: Time,
@@ -68,21 +69,25 @@ const MOST: usize = 1 << 14;
 
 impl Slots {
     pub(super) fn new(patience: Span) -> Self {
-        Self { all: Vec::new(), length: Span::ms(1), patience, now: Time::ZERO, opened: None, failed: 0 }
+        Self { all: Vec::new(), doublings: 0, patience, now: Time::ZERO, opened: None, failed: 0 }
+    }
+
+    fn place(&self, time: Time) -> usize {
+        usize::try_from((time.0 / Span::ms(1).0) >> self.doublings).unwrap_or(usize::MAX)
     }
 
     pub(super) fn at(&mut self, time: Time) -> &mut Slot {
         self.now = self.now.max(time);
-        while time.0 / self.length.0 >= MOST as u64 {
-            let pairs = self.all.chunks(2).map(|pair| {
-                let mut both = pair[0].clone();
+        while self.place(time) >= MOST {
+            let pairs = self.all.chunks_mut(2).map(|pair| {
+                let mut both = std::mem::take(&mut pair[0]);
                 pair[1..].iter().for_each(|next| both.extend(next));
                 both
             });
             self.all = pairs.collect();
-            self.length = self.length.times(2);
+            self.doublings += 1;
         }
-        let place = (time.0 / self.length.0) as usize;
+        let place = self.place(time);
         while self.all.len() <= place {
             let queue = self.all.last().map_or(0, |last| last.queue);
             self.all.push(Slot { queue, ..Slot::default() });
@@ -106,7 +111,8 @@ impl Slots {
             Fact::Failed(came) => {
                 self.failed += 1;
                 // A failure does not move the time of the last event, by which recovery is judged.
-                if let Some(slot) = self.all.get_mut((came.min(self.now).0 / self.length.0) as usize) {
+                let place = self.place(came.min(self.now));
+                if let Some(slot) = self.all.get_mut(place) {
                     slot.ended += 1;
                 }
             }
@@ -117,7 +123,7 @@ impl Slots {
 
     /// The slots between two instants.
     pub(super) fn between(&self, from: Time, to: Time) -> &[Slot] {
-        let place = |time: Time| ((time.0 / self.length.0) as usize).min(self.all.len());
+        let place = |time: Time| self.place(time).min(self.all.len());
         &self.all[place(from)..place(to).max(place(from))]
     }
 
