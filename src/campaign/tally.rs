@@ -108,7 +108,7 @@ impl Tally {
         run.unknown.iter().for_each(|&(name, count)| add(&mut self.unknown, name, count));
         run.counted.iter().for_each(|name| add(&mut self.counted, name, 1));
         run.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
-        seen::in_run(run).for_each(|(what, happened)| add(&mut self.seen, &what, happened.into()));
+        seen::in_run(run).for_each(|(what, happened)| *self.seen.entry(what).or_default() += u64::from(happened));
         pairs::add(&mut self.together, run);
         self.merge_expected(Finding::expected(run));
         finding::merge(&mut self.findings, Finding::of(run).into_iter().collect());
@@ -124,11 +124,11 @@ impl Tally {
         self.merge_slowest(other.slowest);
         self.ledger.add(&other.ledger);
         self.add_points(&other.points);
-        other.evaluated.iter().for_each(|(name, count)| add(&mut self.evaluated, name, *count));
-        other.unknown.iter().for_each(|(name, count)| add(&mut self.unknown, name, *count));
-        other.counted.iter().for_each(|(name, runs)| add(&mut self.counted, name, *runs));
-        other.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
-        other.seen.iter().for_each(|(what, runs)| add(&mut self.seen, what, *runs));
+        add_all(&mut self.evaluated, other.evaluated);
+        add_all(&mut self.unknown, other.unknown);
+        add_all(&mut self.counted, other.counted);
+        add_all(&mut self.facts, other.facts);
+        add_all(&mut self.seen, other.seen);
         pairs::merge(&mut self.together, &other.together);
         self.merge_expected(other.expected);
         finding::merge(&mut self.findings, other.findings);
@@ -156,6 +156,10 @@ impl Tally {
             (Some(_), None) => {}
         }
     }
+}
+
+fn add_all(sums: &mut BTreeMap<String, u64>, more: BTreeMap<String, u64>) {
+    more.into_iter().for_each(|(name, count)| *sums.entry(name).or_default() += count);
 }
 
 fn add(sums: &mut BTreeMap<String, u64>, name: &str, count: u64) {

@@ -189,7 +189,7 @@ impl FromStr for Span {
 pub fn decimal(number: &str, scale: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let fraction = fraction.trim_end_matches('0');
-    let digits: u128 = format!("0{whole}{fraction}").parse().ok()?;
+    let digits: u128 = ["0", whole, fraction].concat().parse().ok()?;
     let divisor = 10u128.checked_pow(fraction.len().try_into().ok()?)?;
     let scaled = digits.checked_mul(scale.into())?;
     (scaled % divisor == 0).then_some(scaled / divisor)?.try_into().ok()

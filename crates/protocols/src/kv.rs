@@ -53,7 +53,8 @@ impl FromStr for Key {
 }
 
 /// A value. Clones share its text.
-#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Eq, Hash, Serialize, Deserialize)]
+#[expect(clippy::derived_hash_with_manual_eq, reason = "both go by the text")]
 #[serde(from = "String", into = "String")]
 pub struct Value(Rc<str>);
 
@@ -68,6 +69,14 @@ impl Value {
     /// Returns this text followed by that of `more`.
     fn extended(&self, more: &Self) -> Self {
         Self([self.text(), more.text()].concat().into())
+    }
+}
+
+impl PartialEq for Value {
+    /// Equal values are mostly clones.
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        Rc::ptr_eq(&self.0, &other.0) || self.0 == other.0
     }
 }
 

@@ -28,9 +28,18 @@ impl<K: Eq + Hash, V> Lookup<K, V> {
     }
 
     /// The place of a key, whether or not it is there.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn entry(&mut self, key: &K) -> Entry<'_, (K, V)> {
-        self.0.entry(content_hash(key), |(own, _)| own == key, |(own, _)| content_hash(own))
+        // Mostly it is there. A search that need not remember free places is much shorter.
+        match self.0.find_entry(content_hash(key), |(own, _)| own == key) {
+            Ok(known) => Entry::Occupied(known),
+            Err(absent) => Self::vacancy(absent.into_table(), content_hash(key)),
+        }
+    }
+
+    #[inline(never)]
+    fn vacancy(table: &mut HashTable<(K, V)>, hash: u64) -> Entry<'_, (K, V)> {
+        table.entry(hash, |_| false, |(own, _)| content_hash(own))
     }
 
     #[inline]

@@ -104,8 +104,8 @@ impl Process for Ring {
         match &mut self.member {
             Some(member) => member.on_request(id, op, io),
             None => {
-                let members: Vec<NodeId> = io.group(1).collect();
-                let to = members[io.choose(members.len() as u64) as usize];
+                let members = &io.layout().groups()[1].members;
+                let to = NodeId(members.start + io.choose(members.len() as u64) as u32);
                 io.reply(id, Reply::Redirect(to));
             }
         }

@@ -209,7 +209,7 @@ impl Registry {
                 .map(owned)
                 .collect(),
             Action::Get(key) | Action::Delete(key) | Action::Add(key, _) | Action::Put(key, ..) => {
-                self.items.get_key_value(key).map(owned).into_iter().collect()
+                self.items.get_key_value(key).map_or_else(Vec::new, |found| vec![owned(found)])
             }
         }
     }
@@ -286,6 +286,9 @@ impl Registry {
 
 /// The first key that one of these actions writes, and that another one writes or deletes.
 fn duplicate_key(actions: &[Action]) -> Option<&Name> {
+    if actions.len() < 2 {
+        return None;
+    }
     let mut written = actions.iter().filter_map(|action| match action {
         Action::Put(key, ..) | Action::Add(key, _) => Some(key),
         _ => None,

@@ -140,6 +140,6 @@ impl Session {
 }
 
 pub(super) fn random_server<P: Process>(io: &mut Io<'_, P>) -> NodeId {
-    let servers: Vec<NodeId> = io.group(0).collect();
-    servers[io.choose(servers.len() as u64) as usize]
+    let servers = &io.layout().groups()[0].members;
+    NodeId(servers.start + io.choose(servers.len() as u64) as u32)
 }

@@ -8,11 +8,6 @@ use super::{Action, Answer, Compare, Coordination, Field, LeaseId, Name, Op, Rel
 use seedstorm_base::ids::OpId;
 use seedstorm_model::process::Io;
 
-/// The key of the lock.
-fn lock() -> Name {
-    "lock".into()
-}
-
 /// A worker's memory.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Worker {
@@ -21,6 +16,8 @@ pub(super) struct Worker {
     /// Number of its present job.
     job: u64,
     stage: Stage,
+    /// What all its attempts to lock share: the key, the revision of a key that does not exist, and its own name.
+    texts: [Name; 3],
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -41,7 +38,8 @@ enum Stage {
 impl Worker {
     pub(super) fn boot(boots: u32, io: &mut Io<'_, Coordination>) -> Self {
         let sessions = [0, 1].map(|number| Session::new(number, boots, io));
-        let mut worker = Self { sessions, job: 0, stage: Stage::Resting };
+        let texts = ["lock", "0", &io.me().to_string()].map(Name::from);
+        let mut worker = Self { sessions, job: 0, stage: Stage::Resting, texts };
         worker.rest(io);
         worker
     }
@@ -102,18 +100,19 @@ impl Worker {
 
     /// Creates the key of the lock under its lease, unless it exists.
     fn try_lock(&mut self, io: &mut Io<'_, Coordination>) {
-        let (key, lease) = (lock(), self.lease());
-        let is_free = Compare { key: key.clone(), field: Field::Created, relation: Relation::Equal, with: "0".into() };
-        let take = Action::Put(key.clone(), io.me().to_string().into(), Some(lease));
+        let ([key, never, me], lease) = (self.texts.clone(), self.lease());
+        let is_free = Compare { key: key.clone(), field: Field::Created, relation: Relation::Equal, with: never };
+        let take = Action::Put(key.clone(), me, Some(lease));
         let txn = Txn { compare: vec![is_free], then: vec![take], otherwise: vec![Action::Get(key)] };
         self.sessions[0].ask(Op::Txn(txn), io);
     }
 
     pub(super) fn on_answer(&mut self, id: OpId, reply: Reply, io: &mut Io<'_, Coordination>) {
         let [locks, renewals] = &mut self.sessions;
-        if let Some(answer) = renewals.on_reply(id, reply.clone(), io) {
+        if renewals.awaits(id) {
+            let answer = renewals.on_reply(id, reply, io);
             // Without its lease, it has no lock, and gives up.
-            if matches!(answer, Answer::NoLease(lease) if lease == self.lease()) && self.stage != Stage::Resting {
+            if matches!(answer, Some(Answer::NoLease(lease)) if lease == self.lease()) && self.stage != Stage::Resting {
                 self.rest(io);
             }
             return;

@@ -18,6 +18,9 @@ use crate::replicated::{InFlightCommands, Replicated};
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::{Io, MonotonicTime, text_size};
 
+/// Something for each copy, usually without an allocation.
+type Few<T> = smallvec::SmallVec<[T; 4]>;
+
 /// What only a primary knows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Primary {
@@ -129,7 +132,7 @@ impl Server {
         io.config().params.sync.store(Write::Entries(last, vec![entry]), io);
         let Role::Primary(primary) = &self.role else { return };
         let ready = primary.followers.iter().filter(|(_, follower)| follower.next == last);
-        let ready: Vec<NodeId> = ready.map(|(&server, _)| server).collect();
+        let ready: Few<NodeId> = ready.map(|(&server, _)| server).collect();
         ready.into_iter().for_each(|server| self.send_next(server, io));
         self.advance(io);
     }
@@ -183,7 +186,7 @@ impl Server {
                 .filter(|other| other.copy == Some(*copy))
                 .map_or(0, |other| other.matched)
         };
-        let mut matched: Vec<Index> = copies.iter().filter(|&&copy| copy != self.copy).map(matched).collect();
+        let mut matched: Few<Index> = copies.iter().filter(|&&copy| copy != self.copy).map(matched).collect();
         matched.sort_unstable_by(|one, other| other.cmp(one));
         match needed(matched.len(), io) {
             0 => self.log.last().index,
@@ -222,14 +225,14 @@ impl Server {
             // What was sent and not stored may have been lost.
             follower.next = follower.next.min(follower.matched + 1);
         }
-        let spares: Vec<NodeId> = io.group(1).filter(|server| !is_copy(server)).collect();
+        let spares: Few<NodeId> = io.group(1).filter(|server| !is_copy(server)).collect();
         let is_hybrid = io.config().params.recovery == Recovery::Hybrid;
         if !has_spare && !spares.is_empty() && (is_hybrid || self.view.copies.len() < io.config().copies) {
             let chosen = io.choose(spares.len() as u64) as usize;
             self.recruit(spares[chosen], io);
         }
         let Role::Primary(primary) = &self.role else { return };
-        let followers: Vec<NodeId> = primary.followers.keys().copied().collect();
+        let followers: Few<NodeId> = primary.followers.keys().copied().collect();
         followers.into_iter().for_each(|server| self.send_next(server, io));
     }
 

@@ -308,7 +308,7 @@ impl<E: LogEntry> Log<E> {
 
     #[inline]
     fn offset(&self, index: Index) -> Option<usize> {
-        index.checked_sub(self.start.index + 1).map(|offset| offset as usize)
+        (index > self.start.index).then(|| (index - self.start.index - 1) as usize)
     }
 }
 

@@ -75,7 +75,17 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
+    #[inline]
     pub(super) fn replicate_to(&mut self, to: NodeId, batch: &mut CachedBatch<M::Op>, io: &mut Io<'_, Self>) {
+        let Role::Leader(leadership) = &self.role else { return };
+        let progress = &leadership.progress[to.index()];
+        if progress.may_send() && progress.next <= self.log.last().index {
+            self.send_entries(to, batch, io);
+        }
+    }
+
+    #[inline(never)]
+    fn send_entries(&mut self, to: NodeId, batch: &mut CachedBatch<M::Op>, io: &mut Io<'_, Self>) {
         let Role::Leader(leadership) = &mut self.role else { return };
         let params = &io.config().params;
         let progress = &mut leadership.progress[to.index()];

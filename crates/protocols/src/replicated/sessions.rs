@@ -77,7 +77,14 @@ impl<M: StateMachine> Replicated<M> {
     pub(crate) fn execute_once(&mut self, id: OpId, execute: impl FnOnce(&mut M) -> M::Answer) -> Option<&M::Answer> {
         let (_, session) = match self.sessions.entry(&id.client) {
             Entry::Occupied(known) if known.get().1.n >= id.n => known.into_mut(),
-            place => place.insert((id.client, Session { n: id.n, answer: execute(&mut self.machine) })).into_mut(),
+            Entry::Occupied(known) => {
+                let (_, session) = known.into_mut();
+                *session = Session { n: id.n, answer: execute(&mut self.machine) };
+                return Some(&session.answer);
+            }
+            Entry::Vacant(place) => {
+                place.insert((id.client, Session { n: id.n, answer: execute(&mut self.machine) })).into_mut()
+            }
         };
         (session.n == id.n).then_some(&session.answer)
     }

@@ -7,7 +7,7 @@ use super::config::RingConfig;
 use crate::kv::Value;
 use crate::primary_backup::CopyId;
 use seedstorm_base::ids::{ClientId, OpId};
-use seedstorm_model::process::WallTime;
+use seedstorm_model::process::{Shared, WallTime};
 
 /// The number of a write: the copy that took it, and how many it had taken of this key.
 pub type Dot = (CopyId, u64);
@@ -46,6 +46,12 @@ fn raise<K: Copy + Ord>(own: &mut BTreeMap<K, u64>, other: &BTreeMap<K, u64>) {
         let own = own.entry(of).or_default();
         *own = number.max(*own);
     }
+}
+
+/// Whether `own` has each key of `other`, with a value that is `at_least` as high.
+fn covers<K: Ord, V>(own: &BTreeMap<K, V>, other: &BTreeMap<K, V>, at_least: impl Fn(&V, &V) -> bool) -> bool {
+    let mut own = own.iter();
+    other.iter().all(|(key, theirs)| own.find(|(own, _)| *own == key).is_some_and(|(_, own)| at_least(own, theirs)))
 }
 
 impl Entry {
@@ -126,6 +132,31 @@ impl Entry {
         }
     }
 
+    /// As [`merge`](Self::merge). Mostly the result is one of the two, and nothing needs to be copied.
+    pub(super) fn merged(own: &Shared<Self>, other: &Shared<Self>, config: &RingConfig) -> Shared<Self> {
+        if own == other || other.replaces(own, config) {
+            return other.clone();
+        }
+        let mut merged = (**own).clone();
+        merged.merge(other, config);
+        merged.into()
+    }
+
+    /// Whether it is sure that an older entry becomes this one if it is merged with it.
+    fn replaces(&self, older: &Self, config: &RingConfig) -> bool {
+        let has_values = if config.is_by_clock() {
+            self.versions.last() >= older.versions.last()
+        } else {
+            older.versions.iter().all(|version| self.has_seen(version.dot))
+                && self.versions.iter().all(|version| older.has_seen(version.dot) == older.versions.contains(version))
+        };
+        has_values
+            && !config.injected_bug.is(Bug::AddingMerge)
+            && covers(&self.seen, &older.seen, u64::ge)
+            && covers(&self.done, &older.done, u64::ge)
+            && covers(&self.counts, &older.counts, |own, theirs| own[0] >= theirs[0] && own[1] >= theirs[1])
+    }
+
     /// What was added, less what was subtracted.
     #[must_use]
     pub fn count(&self) -> i64 {
@@ -169,7 +200,11 @@ mod tests {
                 let heard = copies[other as usize].clone();
                 let own = &mut copies[one as usize];
                 match rng.below(3) {
-                    0 => own.merge(&heard, &config),
+                    0 => {
+                        let shared = Entry::merged(&own.clone().into(), &heard.clone().into(), &config);
+                        own.merge(&heard, &config);
+                        assert_eq!(*shared, *own);
+                    }
                     1 => own.counts.entry(copy(one)).or_default()[rng.below(2) as usize] += 1,
                     _ => {
                         let read = own.clone();

@@ -6,7 +6,7 @@ use super::Ring;
 use super::bugs::Bug;
 use super::entry::Entry;
 use super::message::{Disk, Entries, Fact, Message, Timer, Write};
-use super::placement::{Place, Placement};
+use super::placement::{Owners, Place, Placement};
 use super::requests::Request;
 use super::tombstones::has_expired;
 use super::view::{Members, View};
@@ -155,18 +155,18 @@ impl Member {
     }
 
     /// The copies of a key before and after the change of members.
-    pub(super) fn copies(&self, place: Place, io: &Io<'_, Ring>) -> [Vec<NodeId>; 2] {
+    pub(super) fn copies(&self, place: Place, io: &Io<'_, Ring>) -> [Owners; 2] {
         let count = io.config().params.copies as usize;
         let [before, after] = &self.placements;
-        let owners = before.owners(place, count, io.config());
+        let owners = before.find_owners(place, count, io.config());
         if before == after {
-            return [owners.clone(), owners];
+            return [Owners::from_slice(&owners), owners];
         }
-        [owners, after.owners(place, count, io.config())]
+        [owners, after.find_owners(place, count, io.config())]
     }
 
     /// The copies that are read.
-    pub(super) fn readable(&self, place: Place, io: &Io<'_, Ring>) -> Vec<NodeId> {
+    pub(super) fn readable(&self, place: Place, io: &Io<'_, Ring>) -> Owners {
         let [before, after] = self.copies(place, io);
         if self.view.has_moved || io.config().injected_bug.is(Bug::EarlyRange) { after } else { before }
     }
@@ -199,7 +199,7 @@ impl Member {
                     let hash = entry.content_hash();
                     match meant_for {
                         Some(node) if node != io.me() => self.keep_for(node, place, entry, io),
-                        _ => drop(self.absorb(vec![(place, entry)], io)),
+                        _ => drop(self.absorb([(place, entry)], io)),
                     }
                     if id.is_some() || meant_for.is_some() {
                         let meant_for = meant_for.filter(|&node| node != io.me());
@@ -235,18 +235,21 @@ impl Member {
     }
 
     /// Merges these entries with its own. Returns the number of those that have changed.
-    pub(super) fn absorb(&mut self, entries: Entries, io: &mut Io<'_, Ring>) -> u64 {
+    pub(super) fn absorb(
+        &mut self,
+        entries: impl IntoIterator<Item = (Place, Shared<Entry>)>,
+        io: &mut Io<'_, Ring>,
+    ) -> u64 {
         let mut changed: Entries = Vec::new();
         for (place, entry) in entries {
             let merged = match self.entries.get(&place) {
                 Some(own) if *own == entry => continue,
                 Some(own) => {
-                    let mut merged = (**own).clone();
-                    merged.merge(&entry, io.config());
-                    if merged == **own {
+                    let merged = Entry::merged(own, &entry, io.config());
+                    if merged == *own {
                         continue;
                     }
-                    merged.into()
+                    merged
                 }
                 None => entry,
             };
@@ -270,9 +273,7 @@ impl Member {
     /// Stores an entry for another node.
     pub(super) fn keep_for(&mut self, node: NodeId, place: Place, mut entry: Shared<Entry>, io: &mut Io<'_, Ring>) {
         if let Some(earlier) = self.hints.get(&(node, place)) {
-            let mut merged = (**earlier).clone();
-            merged.merge(&entry, io.config());
-            entry = merged.into();
+            entry = Entry::merged(earlier, &entry, io.config());
         }
         self.hints.insert((node, place), entry.clone());
         io.persist(Write::Hint(node, place, Some(entry)));

@@ -142,8 +142,8 @@ impl Member {
             let [mut before, after] = self.copies(place, io);
             let has_it = self.is_complete && (before.contains(&me) || self.view.has_moved);
             if !has_it && (before.contains(&me) || after.contains(&me)) {
-                before.retain(|&node| node != me);
-                self.sources.insert(before);
+                before.retain(|node| *node != me);
+                self.sources.insert(before.into_vec());
             }
         }
         self.sources.remove(&Vec::new());

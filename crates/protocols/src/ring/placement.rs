@@ -4,6 +4,8 @@
 //! at many points, so that its share is close to those of others, and so that many nodes take over from it (Karger and
 //! others, "Consistent hashing and random trees", 1997).
 
+use smallvec::SmallVec;
+
 use super::bugs::Bug;
 use super::config::{PlacementKind, RingConfig};
 use crate::kv::Key;
@@ -11,6 +13,9 @@ use seedstorm_base::ids::NodeId;
 
 /// A place on the ring.
 pub type Place = u64;
+
+/// The nodes with copies of a key. They are looked up for nearly every message.
+pub(super) type Owners = SmallVec<[NodeId; 6]>;
 
 /// The place of a key. Different keys have different places.
 #[must_use]
@@ -73,6 +78,10 @@ impl Placement {
     /// The first `count` nodes for a place: on distinct machines, and in distinct zones as far as there are enough.
     #[must_use]
     pub fn owners(&self, place: Place, count: usize, config: &RingConfig) -> Vec<NodeId> {
+        self.find_owners(place, count, config).into_vec()
+    }
+
+    pub(super) fn find_owners(&self, place: Place, count: usize, config: &RingConfig) -> Owners {
         if config.params.placement == PlacementKind::Modulo {
             let size = self.nodes.len();
             let first = (place % size.max(1) as u64) as usize;
@@ -85,7 +94,7 @@ impl Placement {
         }
         // Otherwise it would walk around the whole ring in search of more.
         let count = count.min(self.nodes.len());
-        let mut owners: Vec<NodeId> = Vec::with_capacity(count);
+        let mut owners = Owners::new();
         for needs_zone in [true, false] {
             for node in walk() {
                 if owners.len() == count {

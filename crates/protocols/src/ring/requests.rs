@@ -5,7 +5,7 @@ use super::Ring;
 use super::entry::Entry;
 use super::member::Member;
 use super::message::{Fact, Message, Timer, Write};
-use super::placement::{Place, place};
+use super::placement::{Owners, Place, place};
 use super::tombstones::tombstone;
 use super::workload::{Answer, Op, Reply};
 use seedstorm_base::ids::{NodeId, OpId};
@@ -17,7 +17,7 @@ pub(super) struct Request {
     op: Op,
     place: Place,
     /// What was read so far, or what is written.
-    entry: Entry,
+    entry: Shared<Entry>,
     is_writing: bool,
     /// The copies that have answered a read.
     answers: Vec<(NodeId, Shared<Entry>)>,
@@ -57,7 +57,7 @@ impl Member {
         let request = Request {
             op,
             place,
-            entry: Entry::default(),
+            entry: Shared::default(),
             is_writing: false,
             answers: Vec::new(),
             stored: Vec::new(),
@@ -81,7 +81,7 @@ impl Member {
             }
             return;
         }
-        let entry = Shared::from(request.entry.clone());
+        let entry = &request.entry;
         for copy in self.missing(request, io) {
             io.send(copy, Message::Put { id: Some(id), epoch, place, entry: entry.clone(), meant_for: None });
         }
@@ -97,9 +97,11 @@ impl Member {
     }
 
     /// The copies that have not stored a write.
-    fn missing(&self, request: &Request, io: &Io<'_, Ring>) -> Vec<NodeId> {
+    fn missing(&self, request: &Request, io: &Io<'_, Ring>) -> Owners {
         let [mut copies, after] = self.copies(request.place, io);
-        copies.extend(after);
+        if copies != after {
+            copies.extend(after);
+        }
         copies.sort_unstable();
         copies.dedup();
         copies.retain(|copy| !request.stored.contains(copy));
@@ -111,7 +113,7 @@ impl Member {
         if request.answers.iter().any(|(node, _)| *node == from) {
             return;
         }
-        request.entry.merge(&entry, io.config());
+        request.entry = Entry::merged(&request.entry, &entry, io.config());
         request.answers.push((from, entry));
         let answers = request.answers.len();
         if answers == io.config().params.read as usize && !request.is_answered {
@@ -134,7 +136,7 @@ impl Member {
         if !io.config().params.read_repair {
             return;
         }
-        let entry = Shared::from(request.entry);
+        let entry = request.entry;
         for (node, _) in request.answers.iter().filter(|(_, had)| *had != entry) {
             let (place, epoch) = (request.place, self.view.epoch);
             io.send(*node, Message::Put { id: None, epoch, place, entry: entry.clone(), meant_for: None });
@@ -153,7 +155,7 @@ impl Member {
             op => (request.entry.number() + op.amount()).to_string().into(),
         };
         if !io.config().needs_copy(&request.op) {
-            request.entry = Entry::stamped((io.wall(), id), value);
+            request.entry = Entry::stamped((io.wall(), id), value).into();
             return self.ask(id, io);
         }
         // Its own copy has the write before any other copy hears of it. If the members have changed, the client asks
@@ -171,8 +173,9 @@ impl Member {
         } else {
             own.add(self.name, id, request.op.amount());
         }
+        let own = Shared::from(own);
         request.entry = own.clone();
-        self.store(vec![(place, own.into())], io);
+        self.store(vec![(place, own)], io);
         self.ask(id, io);
     }
 
@@ -184,10 +187,10 @@ impl Member {
         }
         let request = &self.requests[&id];
         let copies = self.copies(request.place, io);
-        let stored = |copies: &Vec<NodeId>| copies.iter().filter(|copy| request.stored.contains(copy)).count();
+        let stored = |copies: &Owners| copies.iter().filter(|copy| request.stored.contains(copy)).count();
         let is_everywhere = copies.iter().all(|copies| stored(copies) == copies.len());
         if !request.is_answered && copies.iter().all(|copies| stored(copies) >= io.config().params.write as usize) {
-            let (place, entry, by) = (request.place, request.entry.clone().into(), request.stored.clone());
+            let (place, entry, by) = (request.place, request.entry.clone(), request.stored.clone());
             io.fact(Fact::Written { place, entry, by });
             self.answer(id, Answer::Done, io);
         }
@@ -226,7 +229,7 @@ impl Member {
         let all = before.len() + after.len() + missing.len();
         let next = self.placements[1].owners(request.place, all, io.config()).into_iter();
         let is_free = |node: &NodeId| !before.contains(node) && !after.contains(node);
-        let (place, epoch, entry) = (request.place, self.view.epoch, Shared::from(request.entry.clone()));
+        let (place, epoch, entry) = (request.place, self.view.epoch, &request.entry);
         for (node, copy) in next.filter(is_free).zip(missing) {
             let put = Message::Put { id: Some(id), epoch, place, entry: entry.clone(), meant_for: Some(copy) };
             io.send(node, put);

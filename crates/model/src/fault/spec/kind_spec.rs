@@ -78,21 +78,44 @@ macro_rules! kind_spec {
 impl Faults {
     /// The kinds that are drawn, in the order of [`FaultKind::ALL`].
     pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
-        self.kind_specs().into_iter().map(|kind_spec| kind_spec.kind)
+        FaultKind::ALL.iter().copied().filter(|&kind| self.draws(kind))
+    }
+
+    fn draws(&self, kind: FaultKind) -> bool {
+        match kind {
+            FaultKind::Crash => self.crash.is_some(),
+            FaultKind::Kill => self.kill.is_some(),
+            FaultKind::Power => self.power.is_some(),
+            FaultKind::Wipe => self.wipe.is_some(),
+            FaultKind::Damage => self.damage.is_some(),
+            FaultKind::Pause => self.pause.is_some(),
+            FaultKind::Slow => self.slow.is_some(),
+            FaultKind::Partition => self.partition.is_some(),
+            FaultKind::Clog => self.clog.is_some(),
+            FaultKind::Loss => self.loss.is_some(),
+            FaultKind::Delay => self.delay.is_some(),
+            FaultKind::Duplicate => self.duplicate.is_some(),
+            FaultKind::SyncFail => self.sync_fail.is_some(),
+            FaultKind::DiskFull => self.disk_full.is_some(),
+            FaultKind::Drift => self.drift.is_some(),
+            FaultKind::Jump => self.jump.is_some(),
+            FaultKind::Start => self.start.is_some(),
+            FaultKind::Retire => self.retire.is_some(),
+            FaultKind::Upgrade => self.upgrade.is_some(),
+        }
     }
 
     /// Whether the scenario has faults of this kind, drawn or by hand.
     #[must_use]
     pub fn includes(&self, kind: FaultKind) -> bool {
-        self.kinds().any(|drawn| drawn == kind) || self.timeline.iter().any(|entry| entry.kind.kind() == kind)
+        self.draws(kind) || self.timeline.iter().any(|entry| entry.kind.kind() == kind)
     }
 
     /// The drawn kinds in their common form, in the order of [`FaultKind::ALL`].
     pub(in crate::fault) fn kind_specs(&self) -> Vec<KindSpec> {
         let kinds: [&mut [_]; 3] =
             [&mut self.node_kind_specs(), &mut self.link_kind_specs(), &mut self.cluster_kind_specs()];
-        let mut specs: Vec<KindSpec> =
-            kinds.into_iter().flatten().filter(|spec| spec.is_some()).filter_map(Option::take).collect();
+        let mut specs: Vec<KindSpec> = kinds.into_iter().flatten().filter_map(Option::take).collect();
         specs.sort_by_key(|kind_spec| kind_spec.kind);
         specs
     }

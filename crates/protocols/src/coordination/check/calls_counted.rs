@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::coordination::caller::calls;
-use crate::coordination::{Coordination, CoordinationConfig, Fact, Op, Reply, Revision, UserFact};
+use crate::coordination::{Coordination, CoordinationConfig, Fact, Name, Op, Reply, Revision, UserFact};
 use crate::raft::Request;
 use crate::replicated::Replica;
 use seedstorm_history::operations::History;
@@ -21,6 +21,7 @@ pub struct CallsCounted {
     /// The latest counter that any node had, and the revision of that node's store.
     counter: u64,
     revision: Revision,
+    key: Name,
 }
 
 impl Property<Coordination> for CallsCounted {
@@ -34,7 +35,7 @@ impl Property<Coordination> for CallsCounted {
     }
 
     fn new(_config: &CoordinationConfig, _layout: &ClusterLayout) -> Self {
-        Self { calls: 0, counted: BTreeSet::new(), counter: 0, revision: 0 }
+        Self { calls: 0, counted: BTreeSet::new(), counter: 0, revision: 0, key: calls() }
     }
 
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
@@ -52,7 +53,7 @@ impl Property<Coordination> for CallsCounted {
             return Evaluation::Skip;
         }
         self.revision = registry.revision();
-        self.counter = registry.value(&calls()).parse().unwrap_or(0);
+        self.counter = registry.value(&self.key).parse().unwrap_or(0);
         if self.counter > self.calls {
             let evidence = Evidence::new("a call was counted twice").node(at.node);
             return evidence.value("calls", self.calls).value("counter", self.counter).into();

@@ -113,7 +113,7 @@ impl Past {
             }
         }
         let revision = self.revision + 1;
-        let mut results = Vec::new();
+        let mut results = Vec::with_capacity(actions.len());
         for action in actions {
             let before = |past: &Self, name| past.item(name).is_some();
             results.push(match action {

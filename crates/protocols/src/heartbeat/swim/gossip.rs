@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use smallvec::SmallVec;
+
 use seedstorm_model::process::NodeId;
 
 /// Marks an update that need not be spread any more.
@@ -36,24 +38,25 @@ impl Gossip {
 
     /// Takes the members whose updates go into a message with room for `room` updates.
     pub(super) fn take(&mut self, room: usize) -> Vec<NodeId> {
-        let mut taken: Vec<NodeId> = Vec::new();
-        for times in 0..self.limit {
-            while taken.len() < room {
-                let Some(of) = self.waiting[usize::from(times)].pop_front() else { break };
-                if self.sent[of.index()] == times && !taken.contains(&of) {
-                    taken.push(of);
+        let mut taken: SmallVec<[(NodeId, u8); 32]> = SmallVec::new();
+        for (times, waiting) in (0..self.limit).zip(&mut self.waiting) {
+            while taken.len() < room
+                && let Some(of) = waiting.pop_front()
+            {
+                if self.sent[of.index()] == times {
+                    // For now, so that it is not taken twice.
+                    self.sent[of.index()] = FULLY_SPREAD;
+                    taken.push((of, times + 1));
                 }
             }
         }
-        for &of in &taken {
-            let sent = &mut self.sent[of.index()];
-            *sent += 1;
-            match self.waiting.get_mut(usize::from(*sent)) {
-                Some(waiting) => waiting.push_back(of),
-                None => *sent = FULLY_SPREAD,
+        for &(of, times) in &taken {
+            if let Some(waiting) = self.waiting.get_mut(usize::from(times)) {
+                self.sent[of.index()] = times;
+                waiting.push_back(of);
             }
         }
-        taken
+        taken.iter().map(|&(of, _)| of).collect()
     }
 }
 
