@@ -103,6 +103,7 @@ impl Profile {
 
     /// Asserts that each listed seed fails with its bug and passes without it.
     fn check_failing_seeds(&self) {
+        let mut passed = std::collections::BTreeSet::new();
         for (n, &(bug, seed, first)) in self.seeds.iter().enumerate() {
             // Debug builds are slow, so they run one seed of each bug. `.ci/run all` runs every seed.
             let is_known = self.seeds[..n].iter().any(|&(known, ..)| known == bug);
@@ -111,7 +112,7 @@ impl Profile {
             }
             let injected = self.check(self.scenario, Some(bug)).from(seed).tally(1);
             assert_eq!(violated_properties(&injected), [first], "{bug} under seed {seed}");
-            if cfg!(not(debug_assertions)) {
+            if passed.insert(seed) {
                 let correct = self.check(self.scenario, None).from(seed).tally(1);
                 assert!(correct.findings.is_empty(), "the correct code under seed {seed}: {:?}", correct.findings);
             }
