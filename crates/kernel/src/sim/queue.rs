@@ -265,7 +265,7 @@ impl<E> Queue<E> {
         let start = if is_due { len.saturating_sub(UPCOMING) } else { len };
         self.not_shown = self.not_shown.min(start);
         let slab = &self.slab;
-        self.run[start..].iter().rev().filter_map(|key| slab.event(key.slot()))
+        self.run[start..].iter().rev().filter_map(|key| slab.upcoming(key.slot()))
     }
 
     #[inline(always)]

@@ -117,7 +117,9 @@ impl<E> Slab<E> {
         self.slots[number as usize].key
     }
 
-    pub(super) fn event(&self, number: u32) -> Option<&E> {
+    /// An event that will be taken soon.
+    pub(super) fn upcoming(&self, number: u32) -> Option<&E> {
+        self.vacant.prefetch(number);
         self.slots[number as usize].event.as_ref()
     }
 }

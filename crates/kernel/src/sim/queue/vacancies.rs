@@ -31,6 +31,12 @@ impl Vacancies {
         Some((place + 1) << 6 | bit)
     }
 
+    /// Loads the word of a slot into the cache.
+    #[inline]
+    pub(super) fn prefetch(&self, slot: u32) {
+        std::hint::black_box(self.others.get((slot as usize / 64).wrapping_sub(1)).copied());
+    }
+
     /// Makes room for a new slot, which is in use.
     pub(super) fn extend_to(&mut self, slot: u32) {
         self.others.resize(slot as usize / 64, 0);
