@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Compares two builds of seedstorm on the gate over all built-in protocols: processor time, memory, and results.
+"""Compares builds of seedstorm on the gate over all built-in protocols: processor time, memory, and results.
 
-    benches/gate.py BEFORE AFTER [SEEDS]
+    benches/gate.py BEFORE AFTER... [SEEDS]
 
-Both run at once, each with one job, so that other load affects both. Then each injected bug runs in its protocol's
+All run at once on one core, since the cores of a shared machine differ. Then each injected bug runs in its protocol's
 default scenario, and each scenario once for its digest. The exit code is 1 if any result differs, down to how often
-each property was evaluated. It needs GNU time.
+each property was evaluated. It needs Linux and GNU time.
 """
 
 import json
@@ -44,7 +44,7 @@ def digests(program: str, files: list[Path]) -> list[str]:
         return [re.findall(r"\b[0-9a-f]{32}\b", run.stdout.decode())[0] for run in runs]
 
 
-def both(programs: list[str], *arguments: str) -> list[Gate]:
+def gates(programs: list[str], *arguments: str) -> list[Gate]:
     with ThreadPoolExecutor() as pool:
         return list(pool.map(lambda program: gate(program, list(arguments)), programs))
 
@@ -54,33 +54,42 @@ def bugs(program: str, protocol: str) -> list[str]:
     return [bug["name"] for known in listed if known["name"] == protocol for bug in known["bugs"]]
 
 
+def times(seconds: list[float]) -> str:
+    return " ".join(f"{own:7.1f} s {own / seconds[0]:5.2f}x" for own in seconds)
+
+
+def differ(runs: list[Gate]) -> bool:
+    return any(run.results != runs[0].results for run in runs)
+
+
 def main() -> None:
-    if len(sys.argv) not in (3, 4):
+    seeds = sys.argv.pop() if sys.argv[-1].isdigit() else "200"
+    programs = [os.path.abspath(program) for program in sys.argv[1:]]
+    if len(programs) < 2:
         sys.exit(__doc__)
-    programs, seeds = [os.path.abspath(program) for program in sys.argv[1:3]], (*sys.argv, "200")[3]
+    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
     folders = sorted(folder for folder in SCENARIOS.iterdir() if folder.name not in NOT_BUILT_IN)
-    differing, total_before, total_after, tried = [], 0.0, 0.0, 0
+    differing, totals, tried = [], [0.0] * len(programs), 0
     for folder in folders:
-        before, after = both(programs, str(folder), "--seeds", seeds)
-        if not (before.results and after.results):
+        runs = gates(programs, str(folder), "--seeds", seeds)
+        if not all(run.results for run in runs):
             sys.exit(f"the gate over {folder} gave no results")
-        total_before, total_after = total_before + before.seconds, total_after + after.seconds
-        times = f"{before.seconds:7.1f} s {after.seconds:7.1f} s {after.seconds / before.seconds:5.2f}x"
-        print(f"{folder.name:15} {times} {before.mebibytes:5} MiB {after.mebibytes:5} MiB", flush=True)
-        if before.results != after.results:
+        totals = [total + run.seconds for total, run in zip(totals, runs)]
+        memory = " ".join(f"{run.mebibytes:5} MiB" for run in runs)
+        print(f"{folder.name:15} {times([run.seconds for run in runs])} {memory}", flush=True)
+        if differ(runs):
             differing.append(folder.name)
-    print(f"{'all':15} {total_before:7.1f} s {total_after:7.1f} s {total_after / total_before:5.2f}x", flush=True)
+    print(f"{'all':15} {times(totals)}", flush=True)
     for folder in folders:
         for bug in bugs(programs[0], folder.name):
             options = ["--bug", bug, "--seeds", "10", "--no-shrink", "--no-reports", "--recheck-every", "0"]
-            before, after = both(programs, str(folder / "default.json"), *options)
-            tried += bool(before.results)  # Some bugs are refused without their settings.
-            if before.results != after.results:
+            runs = gates(programs, str(folder / "default.json"), *options)
+            tried += bool(runs[0].results)  # Some bugs are refused without their settings.
+            if differ(runs):
                 differing.append(f"{folder.name} with {bug}")
     files = [file for folder in folders for file in sorted(folder.glob("*.json"))]
-    with ThreadPoolExecutor() as pool:
-        old, new = pool.map(lambda program: digests(program, files), programs)
-    differing += [f"digest of {file}" for file, one, other in zip(files, old, new) if one != other]
+    by_file = zip(*(digests(program, files) for program in programs))
+    differing += [f"digest of {file}" for file, found in zip(files, by_file) if len(set(found)) > 1]
     if differing:
         sys.exit(f"results differ: {', '.join(differing)}")
     print(f"results are equal, also with {tried} injected bugs, and so are {len(files)} digests")
