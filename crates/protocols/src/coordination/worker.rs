@@ -16,8 +16,9 @@ pub(super) struct Worker {
     /// Number of its present job.
     job: u64,
     stage: Stage,
-    /// What all its attempts to lock share: the key, the revision of a key that does not exist, and its own name.
-    texts: [Name; 3],
+    /// The condition and the value that all its attempts to lock share.
+    is_free: Compare,
+    name: Name,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -38,8 +39,10 @@ enum Stage {
 impl Worker {
     pub(super) fn boot(boots: u32, io: &mut Io<'_, Coordination>) -> Self {
         let sessions = [0, 1].map(|number| Session::new(number, boots, io));
-        let texts = ["lock", "0", &io.me().to_string()].map(Name::from);
-        let mut worker = Self { sessions, job: 0, stage: Stage::Resting, texts };
+        let is_free =
+            Compare { key: "lock".into(), field: Field::Created, relation: Relation::Equal, with: "0".into() };
+        let name = io.me().to_string().into();
+        let mut worker = Self { sessions, job: 0, stage: Stage::Resting, is_free, name };
         worker.rest(io);
         worker
     }
@@ -100,9 +103,8 @@ impl Worker {
 
     /// Creates the key of the lock under its lease, unless it exists.
     fn try_lock(&mut self, io: &mut Io<'_, Coordination>) {
-        let ([key, never, me], lease) = (self.texts.clone(), self.lease());
-        let is_free = Compare { key: key.clone(), field: Field::Created, relation: Relation::Equal, with: never };
-        let take = Action::Put(key.clone(), me, Some(lease));
+        let (key, is_free) = (self.is_free.key.clone(), self.is_free.clone());
+        let take = Action::Put(key.clone(), self.name.clone(), Some(self.lease()));
         let txn = Txn { compare: vec![is_free], then: vec![take], otherwise: vec![Action::Get(key)] };
         self.sessions[0].ask(Op::Txn(txn), io);
     }

@@ -132,7 +132,7 @@ impl Entry {
         }
     }
 
-    /// As [`merge`](Self::merge). Mostly the result is one of the two, and nothing needs to be copied.
+    /// As [`merge`](Self::merge). Mostly the result is the other entry, and nothing needs to be copied.
     pub(super) fn merged(own: &Shared<Self>, other: &Shared<Self>, config: &RingConfig) -> Shared<Self> {
         if own == other || other.replaces(own, config) {
             return other.clone();
@@ -174,7 +174,7 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ring::config::RingParams;
+    use crate::ring::config::{RingParams, Versions};
     use seedstorm_base::ids::NodeId;
     use seedstorm_base::rng::{RandomSource, RngKey, Seed};
     use seedstorm_model::process::ClusterLayout;
@@ -185,6 +185,26 @@ mod tests {
         let mut all = Entry::default();
         order.into_iter().for_each(|n| all.merge(&entries[n], config));
         all
+    }
+
+    #[test]
+    fn sharing_an_entry_gives_what_merging_does_by_clock_too() {
+        let layout = ClusterLayout::new(&[("monitor", 1, 0), ("member", 3, 0)]);
+        let params = RingParams { versions: Versions::Clock, ..RingParams::default() };
+        let entry = |n: u64| Entry {
+            counts: [(CopyId::default(), [n % 2, n % 3])].into(),
+            ..Entry::stamped((WallTime(0), OpId { client: ClientId(0), n: n / 6 }), "v".into())
+        };
+        let entries: Vec<Shared<Entry>> = (0..18).map(entry).chain([Entry::default()]).map(Shared::from).collect();
+        for bug in [None, Some("adding-merge")] {
+            let config = RingConfig::new(&Setup { params: &params, bug, layout: &layout }).unwrap();
+            assert_eq!(config.injected_bug.is(Bug::AddingMerge), bug.is_some());
+            for (own, other) in entries.iter().flat_map(|own| entries.iter().map(move |other| (own, other))) {
+                let mut plain = (**own).clone();
+                plain.merge(other, &config);
+                assert_eq!(*Entry::merged(own, other, &config), plain);
+            }
+        }
     }
 
     #[test]

@@ -397,3 +397,12 @@ fn faults_are_drawn_after_a_shared_boot() {
     let plan = draw_after(Some(boot), seeds(1), &faults, &setting.context());
     assert!(plan.timeline.len() > 5 && plan.timeline.iter().all(|entry| entry.at > Some(boot.until)), "{plan:?}");
 }
+
+#[test]
+fn the_listed_kinds_are_those_that_are_drawn() {
+    let all = everything();
+    let alone = all.as_object().unwrap().iter().map(|(name, spec)| serde_json::json!({ name: spec }));
+    for section in alone.chain([all.clone()]).map(faults) {
+        assert!(section.kinds().eq(section.kind_specs().iter().map(|spec| spec.kind)), "{section:?}");
+    }
+}
