@@ -21,7 +21,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.touched.replace(NodeSet::new()).unwrap_or_default()
     }
 
-    /// Enables these optional properties. Call it before the first step: some see nothing while they are disabled.
+    /// Enables these optional properties. One that does not apply to the settings may have seen nothing so far.
     pub fn enable_properties(&mut self, names: &[&str]) {
         for (n, info) in C::infos().iter().enumerate() {
             if names.contains(&info.name) {

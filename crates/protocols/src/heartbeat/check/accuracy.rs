@@ -167,10 +167,6 @@ impl Property<Heartbeat> for WeakAccuracy {
         Self { graph: config.watch_graph, outages: Outages::new(layout), suspected: BTreeSet::new() }
     }
 
-    fn runs_if_disabled(&self) -> bool {
-        false
-    }
-
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
         if let &Fact::Suspected(peer) = fact {
             self.suspected.insert(peer);

@@ -54,10 +54,6 @@ impl<const PROMISED: bool> Property<Ring> for CountersExact<PROMISED> {
         Self { lost: LostDisks::new(config) }
     }
 
-    fn runs_if_disabled(&self) -> bool {
-        false
-    }
-
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
         self.lost.on_world_event(now, event);
         Evaluation::Skip
