@@ -6,6 +6,8 @@
 /// A set of slot numbers, with a word for each 64 of them.
 #[derive(Default)]
 pub(super) struct Vacancies {
+    /// The slot vacated last. It is still in the cache, and most events cause another at once.
+    last: Option<u32>,
     /// Most runs need no other slots.
     first: u64,
     others: Vec<u64>,
@@ -17,6 +19,9 @@ impl Vacancies {
     /// Removes one, if there is any.
     #[inline(always)]
     pub(super) fn take(&mut self) -> Option<u32> {
+        if self.last.is_some() {
+            return self.last.take();
+        }
         if self.first == 0 { self.take_other() } else { Some(take_lowest(&mut self.first)) }
     }
 
@@ -44,6 +49,7 @@ impl Vacancies {
 
     #[inline(always)]
     pub(super) fn insert(&mut self, slot: u32) {
+        let Some(slot) = self.last.replace(slot) else { return };
         let Some(place) = (slot / 64).checked_sub(1) else { return self.first |= 1 << slot };
         let word = &mut self.others[place as usize];
         if *word == 0 {
@@ -67,8 +73,10 @@ mod tests {
     #[test]
     fn each_slot_is_reused_once_and_beside_its_neighbours() {
         let mut vacancies = Vacancies::default();
-        vacancies.extend_to(639);
+        vacancies.extend_to(640);
         (0..640).for_each(|n| vacancies.insert(n * 77 % 640));
+        vacancies.insert(640);
+        assert_eq!(vacancies.take(), Some(640));
         let mut taken: Vec<u32> = std::iter::from_fn(|| vacancies.take()).collect();
         assert!(taken.chunks(64).all(|word| word.iter().copied().eq(word[0]..word[0] + 64)));
         taken.sort_unstable();
