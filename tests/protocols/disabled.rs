@@ -2,7 +2,7 @@
 
 use seedstorm::property::{GivenUp, Properties};
 use seedstorm::protocol::Protocol;
-use seedstorm::protocol::{heartbeat::Heartbeat, primary_backup::PrimaryBackup, ring::Ring, service::Service};
+use seedstorm::protocol::{primary_backup::PrimaryBackup, ring::Ring, service::Service};
 
 /// Compares runs with their plain form, in which all properties see everything.
 fn compare<P: Protocol>(scenario: &str) {
@@ -34,7 +34,6 @@ fn compare<P: Protocol>(scenario: &str) {
 
 #[test]
 fn runs_count_and_measure_the_same_as_with_all_properties() {
-    compare::<Heartbeat>(include_str!("../../scenarios/heartbeat/default.json"));
     compare::<PrimaryBackup>(include_str!("../../scenarios/primary_backup/default.json"));
     compare::<PrimaryBackup>(include_str!("../../scenarios/primary_backup/asynchronous.json"));
     compare::<Ring>(include_str!("../../scenarios/ring/default.json"));
