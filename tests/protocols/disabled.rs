@@ -29,6 +29,7 @@ fn compare<P: Protocol>(scenario: &str) {
         assert!(usual.properties.len() < plain.properties.len(), "nothing is disabled");
         assert!(usual.properties.iter().all(|counts| plain.properties.contains(counts)), "seed {seed}");
         assert_eq!((usual.digest, usual.measures), (plain.digest, plain.measures));
+        assert_eq!((usual.report, usual.course.series), (plain.report, plain.course.series));
     }
 }
 

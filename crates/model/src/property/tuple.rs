@@ -57,6 +57,12 @@ pub trait Forkable<P: Process> {
     fn into_forks(self) -> Vec<Box<dyn Fork<P>>>;
 }
 
+/// Whether the property at this position is shown facts, turns, checkpoints and the history.
+#[inline(always)]
+fn runs<P: Process>(property: &impl Property<P>, position: usize, results: &PropertyResults) -> bool {
+    property.runs_if_disabled() || results.is_enabled(position)
+}
+
 macro_rules! impl_properties {
     ($(#[$lint:meta])? $($property:ident $n:tt),*) => {
         impl<P: Process, $($property: Property<P> + Clone + Hash + 'static),*> Forkable<P> for ($($property,)*) {
@@ -92,13 +98,13 @@ macro_rules! impl_properties {
 
             #[inline]
             fn on_fact(&mut self, _at: EventContext, _fact: &P::Fact, _results: &mut PropertyResults) {
-                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                $(if runs(&self.$n, $n, _results) {
                     _results.record($n, $property::NAME, self.$n.on_fact(_at, _fact));
                 })*
             }
             #[inline(always)]
             fn on_turn(&mut self, _at: EventContext, _view: NodeView<'_, P>, _results: &mut PropertyResults) {
-                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                $(if runs(&self.$n, $n, _results) {
                     _results.record($n, $property::NAME, self.$n.on_turn(_at, _view));
                 })*
             }
@@ -106,12 +112,12 @@ macro_rules! impl_properties {
                 $(_results.record($n, $property::NAME, self.$n.on_world_event(_now, _event));)*
             }
             fn on_checkpoint(&mut self, _now: Time, _nodes: ClusterView<'_, P>, _results: &mut PropertyResults) {
-                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                $(if runs(&self.$n, $n, _results) {
                     _results.record($n, $property::NAME, self.$n.on_checkpoint(_now, _nodes));
                 })*
             }
             fn on_history(&mut self, _now: Time, _history: &History<P::Op, P::Reply>, _results: &mut PropertyResults) {
-                $(if Property::<P>::runs_if_disabled(&self.$n) || _results.is_enabled($n) {
+                $(if runs(&self.$n, $n, _results) {
                     let (at, evaluation) = self.$n.on_history(_now, _history);
                     _results.set_now(at);
                     _results.record($n, $property::NAME, evaluation);
