@@ -1,48 +1,76 @@
 #!/usr/bin/env bash
-# Prints how long a person waits for the compiler, on two cores, as wall time and as processor time:
+# Measures build times on two cores, and prints each as a ratio to a baseline commit.
 #
-#   first     the README's first command, from an empty target folder to its verdict
-#   tests     `cargo test`, from an empty target folder
-#   again     `cargo test --no-run` after the first command: it must compile no dependency again
-#   protocol  an edit of one protocol, until its own unit tests have run
-#   history   the same, for what judges histories
-#   kernel    the same, for the scheduler
-#   own       a protocol in a crate of its own, rebuilt after an edit
-#   docs      `cargo test --no-run` after a commit that changes only docs: only the program reads the revision
-#   ci        `.ci/run` from an empty target folder; only if it is asked for
+#     benches/build.sh [--baseline COMMIT] [--baseline-only] [ROW]...
 #
-# `benches/build.sh` measures all but the last, `benches/build.sh own docs` only these two. It works in a clone of the
-# checkout with its uncommitted changes, so that the checkout and its target folder stay unchanged. Dependencies are
-# downloaded before the clock starts.
+#   first       the README's first command, from an empty target directory to its verdict
+#   install     `cargo install`
+#   supervisor  an edit in the supervisor, until an optimised build has run Redis
+#   tests       `cargo test`, from an empty target directory
+#   gates       the instructions that the installed program executes in `gate`, for raft, paxos and ring
+#   report      the processor time that the installed program needs for a run and its HTML report
+#
+# These are measured by default. They have limits, and the script exits with 1 if a ratio exceeds its limit. The other
+# rows have none:
+#
+#   again       `cargo test --no-run` after the first command; it also lists dependencies that were compiled twice
+#   protocol    an edit of one protocol, until its unit tests have run
+#   history     the same for the history checkers
+#   kernel      the same for the scheduler
+#   own         a protocol in a crate of its own, rebuilt after an edit
+#   docs        `cargo test --no-run` after a commit that changes only documentation
+#   ci          the wall time of `.ci/run`; it has no baseline, and a limit of 30 minutes
+#
+# Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
+# directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
+# ~/.cache/seedstorm, and --baseline-only measures nothing else.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
+baseline=7d0cfa1d sides=(baseline current) rows=()
+while [ $# -gt 0 ]; do
+  case $1 in
+    --baseline) baseline=${2:?--baseline needs a commit} && shift ;;
+    --baseline-only) sides=(baseline) ;;
+    first | install | supervisor | tests | gates | report | again | protocol | history | kernel | own | docs | ci) rows+=("$1") ;;
+    *) echo "$1 is not a row; the top of benches/build.sh lists them" >&2 && exit 2 ;;
+  esac
+  shift
+done
+[ ${#rows[@]} -gt 0 ] || rows=(first install supervisor tests gates report)
+declare -A limits=([first]=0.85 [install]=0.65 [supervisor]=0.35 [tests]=0.6 [gates]=1.05 [report]=1.05)
+
+baseline=$(git -C "$root" rev-parse --verify "$baseline^{commit}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-git clone --quiet "$root" "$work/main"
-(cd "$root" && git ls-files -z --cached --others --exclude-standard) \
-  | tar --null --ignore-failed-read -C "$root" -T - -cf - 2>/dev/null \
-  | tar -xf - -C "$work/main"
-# Tests that read recorded histories look for them beside the checkout.
-if [ -d "$root/../shared" ]; then ln -s "$(cd "$root/../shared" && pwd)" "$work/shared"; fi
-cd "$work/main"
+declare -A results=([current]=$work/results [baseline]=${XDG_CACHE_HOME:-$HOME/.cache}/seedstorm/build-$baseline-$(date +%F))
+mkdir -p "${results[@]}"
 export CARGO_BUILD_JOBS=2 RUST_TEST_THREADS=2
 unset CARGO_TARGET_DIR
-cargo fetch --locked --quiet
 
-# measure NAME SECONDS wall|cpu COMMAND...: prints the command's times next to its limit.
-measure() {
-  local name=$1 limit=$2 of=$3 times
-  shift 3
-  local TIMEFORMAT='%R %U %S'
-  if ! times=$({ time "$@" >"$work/log" 2>&1; } 2>&1); then
-    tail -n 40 "$work/log" >&2
-    echo "$name: failed: $*" >&2
+git clone --quiet --no-checkout "$root" "$work/baseline"
+git -C "$work/baseline" checkout --quiet "$baseline"
+git clone --quiet --no-checkout "$root" "$work/current"
+(cd "$root" && git ls-files -z --cached --others --exclude-standard) |
+  tar --null --ignore-failed-read -C "$root" -T - -cf - 2>/dev/null | tar -xf - -C "$work/current"
+# Tests that read recorded histories look for them beside the checkout.
+if [ -d "$root/../shared" ]; then ln -s "$(cd "$root/../shared" && pwd)" "$work/shared"; fi
+for side in "${sides[@]}"; do cargo fetch --locked --quiet --manifest-path "$work/$side/Cargo.toml"; done
+
+# quietly COMMAND...: keeps the output in $log, and shows its end only if the command fails.
+quietly() {
+  if ! "$@" >"$log" 2>&1 </dev/null; then
+    tail -n 40 "$log" >&4
+    echo "$row, $side: failed: $*" >&4
     exit 1
   fi
-  awk -v name="$name" -v limit="$limit" -v of="$of" -v command="$*" \
-    '{ printf "%-8s %6.1f s, processor time %6.1f s; limit %4d s (%s)  %s\n", name, $1, $2 + $3, limit, of, command }' \
-    <<<"$times"
+}
+exec 4>&2
+
+# seconds COMMAND...: prints the command's processor time.
+seconds() {
+  local TIMEFORMAT='%U %S'
+  { time quietly "$@"; } 2>&1 | awk -v name="$row" '{ print name, $1 + $2, "s" }'
 }
 
 # edit FILE: changes the first method of a file.
@@ -56,81 +84,130 @@ edit() {
   mv "$1.new" "$1"
 }
 
-# own_tests NAME SECONDS CRATE FILE TESTS: edits a file of a crate, and runs these of its unit tests.
-own_tests() {
-  cargo test --locked --quiet --package "seedstorm-$3" --lib "$5" >/dev/null
-  edit "crates/$3/src/$4"
-  measure "$1" "$2" wall cargo test --locked --package "seedstorm-$3" --lib "$5"
+# unit_tests CRATE FILE TESTS: edits a file of a crate, and runs these of its unit tests.
+unit_tests() {
+  quietly cargo test --locked --package "seedstorm-$1" --lib "$3"
+  edit "crates/$1/src/$2"
+  seconds cargo test --locked --package "seedstorm-$1" --lib "$3"
 }
 
 first_command() {
   sed -n '/^## /,$ { /^cargo run/ { p; q } }' README.md
 }
 
-# compiled: the crates that the last measured command compiled.
-compiled() {
-  grep -oE 'Compiling [^ ]+' "$work/log" | sort -u | cut -d' ' -f2 | paste -sd' '
-}
-
 # dependencies: those that the last command compiled, with their versions.
 dependencies() {
-  grep -oE 'Compiling [^ ]+ v[^ ]+' "$work/log" | grep -v seedstorm | sort -u
+  grep -oE 'Compiling [^ ]+ v[^ ]+' "$log" | grep -v seedstorm | sort -u
 }
 
-for part in "${@:-first again protocol history kernel docs own tests}"; do for part in $part; do
-  case $part in
-    first)
-      rm -rf target
-      # shellcheck disable=SC2046 # The command's words are meant.
-      measure first 80 wall $(first_command)
-      ;;
-    tests)
-      rm -rf target
-      measure tests 500 cpu cargo test --locked
-      ;;
-    again)
-      rm -rf target
-      # shellcheck disable=SC2046 # The command's words are meant.
-      $(first_command) >"$work/log" 2>&1
-      dependencies >"$work/first"
-      measure again 120 wall cargo test --locked --no-run
-      echo "again: dependencies compiled again: $(dependencies | comm -12 "$work/first" - | paste -sd' ')"
-      ;;
-    protocol) own_tests protocol 10 protocols raft/election.rs raft ;;
-    history) own_tests history 15 history linearizability/search.rs linearizability ;;
-    kernel) own_tests kernel 6 kernel sim/network.rs sim ;;
-    docs)
-      export SEEDSTORM_REVISION=before
-      cargo test --locked --quiet --no-run
-      SEEDSTORM_REVISION=after measure docs 20 wall cargo test --locked --no-run
-      echo "docs: compiled: $(compiled)"
-      unset SEEDSTORM_REVISION
-      ;;
-    own)
-      mkdir -p "$work/own/src"
-      cp examples/token_ring/*.rs "$work/own/src/"
-      cat >"$work/own/Cargo.toml" <<END
+install() {
+  cargo install --locked --force --path . --root "${results[$side]}"
+}
+
+# installed: sets $program to this side's release build.
+installed() {
+  program=${results[$side]}/bin/seedstorm
+  [ -x "$program" ] || quietly install
+}
+
+# The scenarios are the baseline's, so that both sides do the same work.
+gates() {
+  local protocol
+  for protocol in raft/flapping paxos/duel ring/partitions; do
+    quietly valgrind --tool=callgrind --callgrind-out-file=/dev/null "$program" gate \
+      "$work/baseline/scenarios/$protocol.json" --seeds 100 --jobs 1 --no-reports
+    awk -v name="gate-${protocol%/*}" '/Collected/ { print name, $NF / 1e6, "million" }' "$log"
+  done
+}
+
+reports() {
+  local seed
+  for seed in $(seq 30); do
+    "$program" run "$work/baseline/scenarios/raft/flapping.json" --seed "$seed" --report "$work/report.html" || return
+  done
+}
+
+own() {
+  mkdir -p "$work/own-$side/src"
+  cp examples/token_ring/*.rs "$work/own-$side/src/"
+  cp Cargo.lock "$work/own-$side/"
+  cd "$work/own-$side"
+  cat >Cargo.toml <<END
 [package]
 name = "token-ring"
 version = "0.1.0"
 edition = "2024"
 
 [dependencies]
-seedstorm = { path = "../main", default-features = false }
+seedstorm = { path = "../$side", default-features = false }
 serde = { version = "1", features = ["derive"] }
 END
-      cp Cargo.lock "$work/own/"
-      (cd "$work/own" && cargo build --quiet)
-      edit "$work/own/src/protocol.rs"
-      measure own 5 wall cargo build --manifest-path "$work/own/Cargo.toml"
+  quietly cargo build
+  edit src/protocol.rs
+  seconds cargo build
+}
+
+# measure: prints a name, a number and a unit for each measurement of $row.
+# shellcheck disable=SC2046 # The words of the README's command are meant to be split.
+measure() {
+  cd "$work/$side"
+  case $row in
+    first) rm -rf target/debug && seconds $(first_command) ;;
+    install) rm -rf target/release && seconds install ;;
+    tests) rm -rf target/debug && seconds cargo test --locked ;;
+    supervisor)
+      # The profile that the tests of installed servers use.
+      local profile=release
+      if grep -q '^\[profile\.quick\]' Cargo.toml; then profile=quick; fi
+      quietly cargo build --locked --profile $profile
+      edit crates/supervisor/src/calls/paths.rs
+      seconds cargo run --locked --profile $profile -- run program/redis --seed 1
       ;;
-    ci)
-      rm -rf target
-      measure ci 1200 wall bash .ci/run
+    gates) installed && gates ;;
+    report) installed && for _ in 1 2 3 4 5; do seconds reports; done | sort -k2n | sed -n 1p ;;
+    again)
+      rm -rf target/debug
+      quietly $(first_command)
+      dependencies >"$work/first"
+      seconds cargo test --locked --no-run
+      echo "again, $side: compiled twice: $(dependencies | comm -12 "$work/first" - | paste -sd' ')" >&2
       ;;
-    *)
-      echo "usage: benches/build.sh [first|tests|again|protocol|history|kernel|docs|own|ci]..." >&2
-      exit 2
+    protocol) unit_tests protocols raft/election.rs raft ;;
+    history) unit_tests history linearizability/search.rs linearizability ;;
+    kernel) unit_tests kernel sim/network.rs sim ;;
+    own) own ;;
+    docs)
+      SEEDSTORM_REVISION=before quietly cargo test --locked --no-run
+      SEEDSTORM_REVISION=after seconds cargo test --locked --no-run
       ;;
   esac
-done; done
+}
+
+status=0
+for row in "${rows[@]}"; do
+  if [ "$row" = ci ]; then
+    side=current log=$work/ci.log start=$SECONDS
+    (cd "$work/current" && rm -rf target && quietly bash .ci/run)
+    printf '%-12s %d s of wall time, at most 1800 s\n' ci $((SECONDS - start))
+    [ $((SECONDS - start)) -le 1800 ] || status=1
+    continue
+  fi
+  for side in "${sides[@]}"; do
+    result=${results[$side]}/$row log=${results[$side]}/$row.log
+    if [ ! -s "$result" ]; then
+      (measure) >"$result.new"
+      mv "$result.new" "$result"
+    fi
+  done
+  if [ ${#sides[@]} -eq 1 ]; then
+    cat "${results[baseline]}/$row"
+    continue
+  fi
+  paste "${results[baseline]}/$row" "${results[current]}/$row" | awk -v limit="${limits[$row]:-}" '{
+    over = limit != "" && $5 / $2 > limit
+    printf "%-12s %8.1f to %8.1f %-7s  ratio %.2f%s%s\n", $1, $2, $5, $3, $5 / $2,
+      limit == "" ? "" : ", at most " limit, over ? "  EXCEEDED" : ""
+    failed += over
+  } END { exit failed > 0 }' || status=1
+done
+exit $status

@@ -1,39 +1,8 @@
-//! Runs many seeds of many scenarios on all cores, as CI does.
-//!
-//! A campaign without failures is only worth something if it shows what was tested. Besides the failures
-//! ([`Finding`]s: failing runs with the same signature form one finding) it records coverage ([`Tally`]), and compares
-//! it with what is required and with what is usual ([`Coverage`], [`Frequencies`]). It re-runs a sample of the seeds to
-//! check determinism ([`DeterminismCheck`]). The [`Results`] are plain data and do not depend on the number of cores.
-//! The results of all shards merge into those of the whole campaign.
+//! Runs many seeds of many scenarios on all cores, as `gate` does. [`check`] does so in a test.
 
-mod check;
-mod corpus;
-mod coverage;
-mod determinism;
-mod engine;
-mod explored;
-mod finding;
-mod frequencies;
-pub mod kill;
-mod pairs;
-mod results;
-mod run;
-mod seen;
-pub mod stats;
-mod tally;
-mod verdict;
-
-pub use check::{Check, check};
-pub use corpus::{CorpusCase, CorpusStatus};
-pub use coverage::{Coverage, CoverageGap, TooFewRuns};
-pub use determinism::{DeterminismCheck, Nondeterminism, RecheckSample};
-pub use engine::{CampaignOptions, CampaignOutcome, ProgressListener, StopReason, run};
-pub use explored::Explored;
-pub use finding::{Artifacts, FailingRun, FailureSignature, Finding};
-pub use frequencies::{FREQUENCIES_FILE, Frequencies, Share};
-pub use pairs::{MissingPair, Together};
-pub use results::{Results, ScenarioResults, Shard};
-pub use run::{Job, SeedResult, SeedVerdict};
-pub use stats::interval;
-pub use tally::{Slowest, Tally};
-pub use verdict::{CampaignVerdict, UnusableFile};
+#[doc(inline)]
+pub use seedstorm_campaign::campaign::*;
+#[doc(inline)]
+pub use seedstorm_cli::check::{Check, check};
+#[doc(inline)]
+pub use seedstorm_cli::kill;

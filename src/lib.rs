@@ -17,18 +17,16 @@
 //! The guide in `docs` has tutorials. `mdbook build docs --open` shows it.
 
 pub mod campaign;
-pub mod cli;
 pub mod protocol;
-pub mod report;
-mod revision;
 pub mod runner;
-mod shipped;
-pub mod shrink;
-pub mod sweep;
 
 pub use campaign::check;
 #[doc(inline)]
 pub use seedstorm_base::{distribution, ids, json, rng, time};
+#[doc(inline)]
+pub use seedstorm_campaign::shrink;
+#[doc(inline)]
+pub use seedstorm_cli::{cli, report, sweep};
 #[doc(inline)]
 pub use seedstorm_explore as explore;
 #[doc(inline)]

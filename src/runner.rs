@@ -1,7 +1,8 @@
 //! Runs any protocol through one interface, and the built-in protocols in that form.
 
+#[doc(inline)]
+pub use seedstorm_campaign::runner::runner_for;
 pub use seedstorm_kernel::runner::*;
-use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 #[cfg(feature = "protocols")]
 #[doc(inline)]
@@ -10,23 +11,6 @@ pub use seedstorm_built_in::BUILT_IN;
 /// The protocols that come with seedstorm; none without the feature `protocols`.
 #[cfg(not(feature = "protocols"))]
 pub static BUILT_IN: &[&dyn Runner] = &[];
-
-/// What the error of an unknown protocol adds if this program was built without the built-in ones.
-pub(crate) const MISSING_PROTOCOLS: &str =
-    if cfg!(feature = "protocols") { "" } else { "; the built-in protocols need seedstorm's feature \"protocols\"" };
-
-/// Checks a whole scenario file, and returns its protocol.
-///
-/// # Errors
-/// The file is invalid.
-pub fn runner_for<'e>(runners: &[&'e dyn Runner], document: &Document) -> Result<&'e dyn Runner, ScenarioError> {
-    seedstorm_kernel::runner::runner_for(runners, document).map_err(|mut error| {
-        if error.path == "protocol" {
-            error.message.push_str(MISSING_PROTOCOLS);
-        }
-        error
-    })
-}
 
 #[cfg(all(test, feature = "protocols", feature = "schema"))]
 mod tests {

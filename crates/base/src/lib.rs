@@ -2,6 +2,7 @@
 
 pub mod atomic_file;
 pub mod ddmin;
+pub mod digits;
 pub mod distribution;
 pub mod ids;
 pub mod intern;

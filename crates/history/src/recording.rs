@@ -102,7 +102,12 @@ impl Transcript {
     ///
     /// # Errors
     /// If the text is no history, or if it is too large.
-    pub fn read(reader: impl BufRead, format: Option<Format>, most_bytes: usize) -> Result<Self, ReadError> {
+    pub fn read(mut reader: impl BufRead, format: Option<Format>, most_bytes: usize) -> Result<Self, ReadError> {
+        Self::read_dyn(&mut reader, format, most_bytes)
+    }
+
+    /// It has no type parameter, so the parsers are compiled with this crate's optimisation, not with the caller's.
+    fn read_dyn(reader: &mut dyn BufRead, format: Option<Format>, most_bytes: usize) -> Result<Self, ReadError> {
         let mut events = events(reader, format);
         let mut transcript =
             Self { entries: Vec::new(), format: format.unwrap_or(Format::Edn), bytes: 0, continued: None };

@@ -21,7 +21,9 @@ use crate::workload::{RECOVERY, Requests};
 const MOST_NODES: u32 = 200;
 
 /// Maelstrom's nodes, for seedstorm's commands.
-pub const RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<Maelstrom>::NEW, programs);
+///
+/// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
+pub static RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<Maelstrom>::NEW, programs);
 
 fn programs(scenario: &Scenario) -> Vec<Program> {
     all_settings(scenario).filter_map(|settings: Settings| settings.program(None).ok()).collect()

@@ -3,7 +3,7 @@
 use seedstorm_base::intern::intern;
 use seedstorm_base::json;
 use seedstorm_history::HistoryOp;
-use seedstorm_protocols::kv::{Answer, Kv, Op, Reply};
+use seedstorm_kv::kv::{Answer, Kv, Op, Reply};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

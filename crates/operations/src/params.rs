@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_kv::kv::{self, Kind, KvParams};
 use seedstorm_model::workload::NoParams;
-use seedstorm_protocols::kv::{self, Kind, KvParams};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -9,10 +9,10 @@ use seedstorm_history::operations::{Answer, History};
 use seedstorm_history::recording::{Options, Question};
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kv::kv::{Op, Reply, check};
 use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{Evaluation, Property, Report};
 use seedstorm_model::protocol::ParamError;
-use seedstorm_protocols::kv::{Op, Reply, check};
 
 use crate::call::{Call, history_op};
 use crate::checker::Checker;

@@ -5,9 +5,9 @@ use seedstorm_base::json;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_history::HistoryOp;
+use seedstorm_kv::kv::{Kv, Op, Reply};
 use seedstorm_model::process::Process;
 use seedstorm_model::workload::{Outcome, Workload};
-use seedstorm_protocols::kv::{Kv, Op, Reply};
 
 use crate::call::{Call, history_op};
 use crate::params::{Definition, Params};

@@ -19,8 +19,8 @@ use std::task::{Context, Poll, Waker};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kv::kv::{Answer, Op, Reply};
 use seedstorm_machine::net::{Segment, Sockets};
-use seedstorm_protocols::kv::{Answer, Op, Reply};
 use serde::{Deserialize, Serialize};
 
 pub use http::Requests as HttpRequests;
@@ -188,7 +188,7 @@ fn request_for(op: &Op, [get, put, append, cas]: [&str; 4], quote: impl Fn(&str)
 
 #[cfg(test)]
 mod tests {
-    use seedstorm_protocols::kv::Key;
+    use seedstorm_kv::kv::Key;
 
     use super::*;
 

@@ -6,9 +6,9 @@ use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::json;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::net::address_of;
 use seedstorm_operations::{Call, Completion, excerpt};
-use seedstorm_protocols::kv::{Op, Reply};
 use serde_json::Value;
 
 use crate::fact::{CLIENT_ENDED, Fact};

@@ -7,6 +7,7 @@ use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::content_hash;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::hosts::Hosts;
@@ -14,7 +15,6 @@ use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
-use seedstorm_protocols::kv::{Op, Reply};
 
 use crate::client::{Clients, Manner};
 use crate::client_programs::ClientPrograms;

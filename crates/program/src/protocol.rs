@@ -23,7 +23,9 @@ use crate::settings::{Settings, servers};
 const RECOVERY: Span = Span::secs(30);
 
 /// Programs as they are installed, for seedstorm's commands.
-pub const RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs);
+///
+/// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
+pub static RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs);
 
 /// Clusters of any program.
 struct AnyProgram;

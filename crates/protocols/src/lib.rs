@@ -15,8 +15,6 @@ pub mod coordination;
 pub mod heartbeat;
 #[cfg(feature = "kv")]
 pub mod kv;
-#[cfg(feature = "kv")]
-mod lookup;
 #[cfg(feature = "raft")]
 mod losses;
 #[cfg(feature = "all")]

@@ -16,13 +16,11 @@
 
 pub mod check;
 mod in_flight;
-mod machine;
 mod replica;
-mod service;
-mod sessions;
 
 pub use in_flight::{InFlightCommands, RequestStatus};
-pub use machine::{AnswerOf, OpOf, Reply, StateMachine};
-pub use replica::{CommandKind, Extent, Replica, ServiceRequest};
-pub use service::{Clients, DrawOp, Service};
-pub use sessions::{Replicated, SessionStatus};
+pub use replica::{AnswerOf, CommandKind, Extent, OpOf, Replica};
+#[doc(inline)]
+pub use seedstorm_kv::replicated::{
+    Clients, DrawOp, Replicated, Reply, Service, ServiceRequest, SessionStatus, StateMachine,
+};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use seedstorm_protocols::kv::{Answer, Op, Value};
+use seedstorm_kv::kv::{Answer, Op, Value};
 use serde_json::{Value as Json, json};
 
 use super::line::Line;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_protocols::kv::{Answer, Op};
+use seedstorm_kv::kv::{Answer, Op};
 use serde::{Deserialize, Serialize};
 
 use super::line::{Line, Parsed};

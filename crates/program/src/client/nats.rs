@@ -2,7 +2,7 @@
 //! number of its last message.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use seedstorm_protocols::kv::{Answer, Key, Op};
+use seedstorm_kv::kv::{Answer, Key, Op};
 use serde_json::{Value as Json, json};
 
 use super::Failed;

@@ -1,6 +1,6 @@
 //! Redis' protocol, also through sentinels.
 
-use seedstorm_protocols::kv::{Answer, Op};
+use seedstorm_kv::kv::{Answer, Op};
 
 use super::Failed;
 use super::line::{Line, Parsed, split_line};

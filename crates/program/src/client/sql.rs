@@ -1,6 +1,6 @@
 //! Operations as statements of SQL, for any database.
 
-use seedstorm_protocols::kv::{Answer, Op, Value};
+use seedstorm_kv::kv::{Answer, Op, Value};
 use serde::{Deserialize, Serialize};
 
 use super::{Failed, request_for};

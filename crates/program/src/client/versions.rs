@@ -3,7 +3,7 @@
 //! Each operation reads, and writes its result unless the version has changed. So does a `get`: its write shows that
 //! what it has read was the latest.
 
-use seedstorm_protocols::kv::{Answer, Key, Op, Value};
+use seedstorm_kv::kv::{Answer, Key, Op, Value};
 
 use super::Failed;
 

@@ -1,6 +1,6 @@
 //! ZooKeeper's protocol. A key is a node below the root, and a connection has a session of its own.
 
-use seedstorm_protocols::kv::{Answer, Key, Op};
+use seedstorm_kv::kv::{Answer, Key, Op};
 
 use super::Failed;
 use super::line::Line;

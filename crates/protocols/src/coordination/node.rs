@@ -14,12 +14,12 @@ use super::store::Stored;
 use super::watch::Watches;
 use super::worker::Worker;
 use super::{Answer, Load, Op, Registry, Reply, Revision, Server, check};
-use crate::lookup::Lookup;
 use crate::raft::{self, Raft, RaftConfig, RaftDisk, RaftNode, RaftReplica, RaftView, Request};
 use crate::replicated::Replicated;
 use seedstorm_base::ids::{ClientId, NodeId, OpId, Voters};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::process::{Embed, Io, Names, NodeStatus, Process, Shared, WriteId, WriteOf};
 use seedstorm_model::protocol::{BugInfo, Bugs, GivenUp, HealedTiming, ParamError, Protocol, Setup};
 

@@ -3,9 +3,7 @@
 mod agreement;
 mod applied;
 mod exactly_once;
-mod linearizable;
 mod log_order;
-mod model;
 mod replicas_equal;
 
 pub use agreement::Agreement;
@@ -13,7 +11,7 @@ pub use agreement::Agreement;
 pub(crate) use agreement::FirstApplied;
 pub use applied::{Applied, AppliedLog};
 pub use exactly_once::ExactlyOnce;
-pub use linearizable::Linearizable;
 pub use log_order::LogOrder;
-pub use model::{Blur, Itself, Model, ModelAnswer, ModelOp};
 pub use replicas_equal::ReplicasEqual;
+#[doc(inline)]
+pub use seedstorm_kv::replicated::check::*;

@@ -1,8 +1,8 @@
 //! How a leader handles clients' commands, independently of the protocol.
 
 use super::{Replicated, SessionStatus, StateMachine};
-use crate::lookup::Lookup;
 use seedstorm_base::ids::{ClientId, OpId};
+use seedstorm_kv::lookup::Lookup;
 
 /// Each client's last command that the leader has added to its log. A command is answered once, when it is applied. If
 /// each retry were added to the log again, clients that wait for a slow log would slow it down further.

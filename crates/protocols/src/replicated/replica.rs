@@ -2,22 +2,16 @@
 
 use std::fmt::Debug;
 
-use super::{AnswerOf, OpOf, Replicated, Reply, StateMachine};
+use super::{Replicated, Reply, ServiceRequest, StateMachine};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::Process;
 
-/// A request to a cluster that replicates a machine with these operations.
-pub trait ServiceRequest<O> {
-    /// The operation on the machine, if it is one.
-    fn operation(&self) -> Option<&O>;
-}
+/// The operations of a machine, by the type of a replica that has one.
+pub type OpOf<P> = <<P as Replica>::Machine as StateMachine>::Op;
 
-impl<O> ServiceRequest<O> for O {
-    fn operation(&self) -> Option<&O> {
-        Some(self)
-    }
-}
+/// The answers of a machine, by the type of a replica that has one.
+pub type AnswerOf<P> = <<P as Replica>::Machine as StateMachine>::Answer;
 
 /// A node that applies a log of commands, in order, to a [`StateMachine`]. Log indices start at 1. Once an index is
 /// applied, its command is the same on all replicas.

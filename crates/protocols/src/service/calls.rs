@@ -12,10 +12,10 @@ use super::config::LayerParams;
 use super::message::{Fact, Message, Timer, Verdict, Why};
 use super::queue::Job;
 use super::{Io, Service};
-use crate::lookup::Lookup;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::process::MonotonicTime;
 
 /// Number of retries that a caller may send before its requests have earned any.

@@ -7,11 +7,11 @@
 //! the nodes: the bound for convergence allows for these.
 
 use crate::coordination::{Coordination, CoordinationConfig, LeaseId, Op};
-use crate::lookup::Lookup;
 use crate::raft::{RaftNode, RaftView, Term};
 use crate::replicated::Replica;
 use crate::replicated::check::{Applied, AppliedLog};
 use seedstorm_base::time::Span;
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeSet, NodeView, Phase, Property,
     Time, WorldEvent,

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use crate::coordination::Revision;
-use crate::lookup::Lookup;
 use crate::losses::Losses;
 use crate::primary_backup::{Fact, PrimaryBackup, PrimaryBackupConfig, Server};
 use crate::raft::{Index, LogEntry};
 use seedstorm_base::ids::OpId;
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Evaluation, EventContext, Evidence, NodeView, Property, Time, WorldEvent,

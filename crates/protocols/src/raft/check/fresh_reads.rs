@@ -16,9 +16,9 @@
 //! sufficient. One operation per client is stored: a client waits for one operation at a time, and answers to earlier
 //! ones have no effect.
 
-use crate::lookup::Lookup;
 use crate::raft::{AsRaftFact, Fact, Position, RaftNode};
 use seedstorm_base::ids::ClientId;
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Property, Time, WorldEvent,
 };

@@ -1,9 +1,9 @@
 //! The applied commands, read from whichever replica applies them first.
 
-use crate::lookup::Lookup;
 use crate::replicated::{CommandKind, OpOf, Replica};
 use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_kv::lookup::Lookup;
 
 /// Reads each applied entry once, in order.
 #[derive(Clone, Debug, Default, Hash)]

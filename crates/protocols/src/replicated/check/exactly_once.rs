@@ -9,10 +9,10 @@
 
 use std::collections::BTreeMap;
 
-use super::model::{Model, ModelAnswer, ModelOp};
-use crate::lookup::Lookup;
+use super::{Model, ModelAnswer, ModelOp};
 use crate::replicated::{CommandKind, Replica, SessionStatus, StateMachine};
 use seedstorm_base::ids::ClientId;
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property};
 
 /// See the module documentation.

@@ -9,11 +9,11 @@
 use std::collections::VecDeque;
 
 use super::applied::{Applied, AppliedLog};
-use super::model::{Model, ModelAnswer, ModelOp};
-use crate::lookup::Lookup;
+use super::{Model, ModelAnswer, ModelOp};
 use crate::replicated::{Replica, Reply, ServiceRequest};
 use seedstorm_base::time::Span;
 use seedstorm_history::operations::{Answer as Ended, History, Moment, Operation};
+use seedstorm_kv::lookup::Lookup;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property, Time};
 
 /// See the module documentation.

@@ -1,0 +1,365 @@
+//! Finds out what a campaign did not test, or tested much less than usual. Without that, a campaign without failures
+//! says little.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::frequencies::{Frequencies, Share};
+use super::run::Job;
+use super::seen;
+use super::tally::Tally;
+use seedstorm_base::json;
+use seedstorm_base::rng::Ratio;
+use seedstorm_kernel::scenario::{Document, Expect};
+use seedstorm_model::fault::FaultKind;
+use seedstorm_model::property::PropertyInfo;
+
+/// A required fault, event or check that happened in no run of a campaign, or much less often than usual.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", tag = "missing")]
+pub enum CoverageGap {
+    /// A kind of fault that the scenario configures never took effect.
+    Fault {
+        /// The kind of fault.
+        kind: FaultKind,
+        /// Number of planned faults.
+        planned: u64,
+        /// Number of faults whose time came.
+        attempted: u64,
+        /// Number of faults that a budget suppressed.
+        suppressed: u64,
+    },
+    /// A fault point to which the scenario gives odds was never hit.
+    Point {
+        /// The name of the point.
+        name: String,
+        /// How often it was reached.
+        reached: u64,
+    },
+    /// A property was only checked vacuously.
+    Property {
+        /// The property.
+        name: String,
+        /// The kind of fact that the property needs, if any.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        after: String,
+    },
+    /// A kind of fact that is required in some run was never reported.
+    Situation {
+        /// The kind of fact.
+        fact: String,
+    },
+    /// The scenario expects a violation that never happened.
+    Violation {
+        /// The property that should be violated.
+        property: String,
+    },
+    /// Some of the requested seeds were not run by any shard.
+    Seeds {
+        /// The first of these seeds.
+        from: u64,
+        /// The seed after the last of them.
+        to: u64,
+    },
+    /// Most runs tested nothing: they were empty, or no healed core could be chosen, so liveness was not checked.
+    Runs {
+        /// Number of runs.
+        runs: u64,
+        /// Number of runs without progress before the heal.
+        empty: u64,
+        /// Number of runs without a healed core.
+        excused: u64,
+    },
+    /// Something happened in far more or far fewer runs than usual.
+    Unusual {
+        /// What happened, as [`Tally::seen`] names it.
+        what: String,
+        /// In how many of these runs.
+        now: Share,
+        /// In how many runs when the frequencies were measured.
+        usual: Share,
+    },
+}
+
+/// Something that usually happens and did not, in too few runs to tell whether that means anything.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TooFewRuns {
+    /// What did not happen, as [`Tally::seen`] names it.
+    pub what: String,
+    /// In how many runs it usually happens, if that was measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub usual: Option<Share>,
+    /// The number of runs that would tell, if any reasonable number would.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needed: Option<u64>,
+}
+
+impl fmt::Display for TooFewRuns {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: never", seen::phrase(&self.what))?;
+        match (self.usual, self.needed) {
+            (Some(usual), Some(needed)) => write!(f, ", usually {usual}; run at least {needed} seeds to be sure"),
+            (Some(usual), None) => write!(f, ", usually {usual}, which is too rare to tell"),
+            (None, needed) => {
+                let needed = needed.unwrap_or_default();
+                write!(f, "; run at least {needed} seeds to see what happens in one run of ten")
+            }
+        }
+    }
+}
+
+/// What the runs of a scenario did not test.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// What should have happened and did not.
+    pub missing: Vec<CoverageGap>,
+    /// What did not happen, and is usually too rare for this number of runs.
+    pub too_few: Vec<TooFewRuns>,
+}
+
+impl fmt::Display for CoverageGap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Fault { kind, planned: 0, .. } => write!(f, "{kind} is configured, but no seed planned one"),
+            Self::Fault { kind, planned, attempted, suppressed } => write!(
+                f,
+                "{kind} is configured and never took effect: {planned} planned, {attempted} attempted, \
+                 {suppressed} suppressed by a budget"
+            ),
+            Self::Point { name, reached: 0 } => {
+                write!(f, "the fault point {name:?} was never reached; does the code have one of this name?")
+            }
+            Self::Point { name, .. } => write!(f, "the fault point {name:?} was reached, but never hit"),
+            Self::Property { name, after } if after.is_empty() => write!(f, "{name} was only checked vacuously"),
+            Self::Property { name, after } => {
+                write!(f, "{name} was only checked vacuously, although {after} was reported")
+            }
+            Self::Situation { fact } => write!(
+                f,
+                "{fact} was never reported, but should be in some run; if that is intended, \
+                 list the facts to expect in the scenario: \"sometimes\": […]"
+            ),
+            Self::Violation { property } => write!(f, "{property} should be violated in some run, but never was"),
+            Self::Seeds { from, to } => write!(
+                f,
+                "seeds {from} to {} were requested but not run: a shard's results are missing, or it stopped early",
+                to - 1
+            ),
+            Self::Runs { runs: 0, .. } => write!(f, "no seed was run"),
+            Self::Runs { runs, empty, excused } => {
+                let advice = if empty == runs {
+                    "let clients ask for something (\"workload\": {\"clients\": 3, \"ops\": 100}), or if they do, \
+                     configure fewer faults"
+                } else {
+                    "configure fewer faults"
+                };
+                write!(
+                    f,
+                    "more than half of the {runs} runs tested nothing: {empty} without progress before the heal, \
+                     {excused} with too few healthy nodes left for a quorum; {advice}"
+                )
+            }
+            Self::Unusual { what, now, usual } => write!(
+                f,
+                "{}: {now}, usually {usual}; if that is intended, measure again: gate … --save-frequencies",
+                seen::phrase(what)
+            ),
+        }
+    }
+}
+
+impl CoverageGap {
+    /// Returns the required faults, events and checks that happened in no run of a scenario.
+    fn all(job: &Job<'_>, tally: &Tally) -> Vec<Self> {
+        let Tally { runs, empty, excused, .. } = *tally;
+        if runs == 0 {
+            return vec![Self::Runs { runs, empty, excused }];
+        }
+        let mut missing = Vec::new();
+        if (empty + excused) * 2 > runs {
+            missing.push(Self::Runs { runs, empty, excused });
+        }
+        let idle = tally.ledger.used().filter(|line| line.took_effect == 0);
+        missing.extend(idle.map(|line| Self::Fault {
+            kind: line.kind,
+            planned: line.planned,
+            attempted: line.attempted,
+            suppressed: line.suppressed,
+        }));
+        missing.extend(idle_points(job, tally));
+        let expected = expected_violation(&job.document);
+        // A run that ends with the expected violation need not get as far as the other checks.
+        if expected.is_none() {
+            missing.extend(vacuous_properties(job, tally));
+        }
+        let unseen = required_facts(job).into_iter().filter(|fact| !tally.facts.contains_key(fact));
+        missing.extend(unseen.map(|fact| Self::Situation { fact }));
+        if let Some(property) = expected.filter(|_| tally.expected.is_none()) {
+            missing.push(Self::Violation { property });
+        }
+        missing
+    }
+
+    /// The name under which [`Tally::seen`] counts the runs in which this happens.
+    fn seen_as(&self) -> Option<String> {
+        match self {
+            Self::Fault { kind, .. } => Some(seen::fault(*kind)),
+            Self::Point { name, .. } => Some(seen::point(name)),
+            Self::Property { name, .. } => Some(seen::check(name)),
+            Self::Situation { fact } => Some(seen::fact(fact)),
+            Self::Violation { .. } => Some(seen::VIOLATED.to_owned()),
+            Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } => None,
+        }
+    }
+}
+
+impl Coverage {
+    /// Compares what happened in the runs of a scenario with what is required and, if that was measured, with what is
+    /// usual.
+    #[must_use]
+    pub fn of(job: &Job<'_>, tally: &Tally, usual: Option<&Frequencies>) -> Self {
+        let mut coverage = Self { missing: CoverageGap::all(job, tally), too_few: Vec::new() };
+        let now = |what: &str| Share { seen: tally.seen.get(what).copied().unwrap_or(0), runs: tally.runs };
+        // No campaign of this scenario has more runs, so they are not too few.
+        let is_whole = job.max_seeds().is_some_and(|most| tally.runs >= most);
+        coverage.missing.retain(|gap| match (gap.seen_as(), usual) {
+            (None, None) => true,
+            // More than half of few runs can be chance. Whether there are more than usual is checked below.
+            (None, Some(usual)) => usual.tests_nothing() || tally.runs == 0,
+            // The scenario expects this violation, however few seeds are run.
+            (Some(_), None) if matches!(gap, CoverageGap::Violation { .. }) => true,
+            (Some(what), usual) => {
+                let share = usual.map(|usual| usual.share(&what));
+                let expected = share.unwrap_or(Share::ASSUMED);
+                let is_certain = is_whole && share.is_none_or(|share| share.seen == share.runs);
+                if expected.seen == 0 || is_certain || now(&what).is_rarer_than(expected) {
+                    return true;
+                }
+                coverage.too_few.push(TooFewRuns { what, usual: share, needed: expected.runs_to_miss_it() });
+                false
+            }
+        });
+        // Results of earlier versions do not count what happened in how many runs.
+        let Some(usual) = usual.filter(|_| !tally.seen.is_empty()) else { return coverage };
+        // A failing run ends early, so a campaign with failures reaches less than usual.
+        if tally.failures() == 0 {
+            let mut known: Vec<String> = coverage.missing.iter().filter_map(CoverageGap::seen_as).collect();
+            for what in usual.seen.keys() {
+                let (now, usual) = (now(what), usual.share(what));
+                let number = seen::number(what);
+                let is_rarer = || !seen::TESTED_NOTHING.contains(&what.as_str()) && now.is_rarer_than(usual);
+                let is_more_frequent = || {
+                    (number.is_some() || seen::TESTED_NOTHING.contains(&what.as_str()))
+                        && now.is_more_frequent_than(usual)
+                };
+                let name = number.unwrap_or(what);
+                if !known.iter().any(|known| known == name) && (is_rarer() || is_more_frequent()) {
+                    // One level of a number says enough.
+                    known.push(name.to_owned());
+                    coverage.missing.push(CoverageGap::Unusual { what: what.clone(), now, usual });
+                }
+            }
+        }
+        coverage
+    }
+}
+
+/// Returns the facts that some run must report: those that the scenario names, otherwise those of the protocol that the
+/// scenario does not forbid.
+fn required_facts(job: &Job<'_>) -> Vec<String> {
+    let named = |field: &str| -> Option<Vec<String>> {
+        let list = job.document.value().get(field)?.as_array()?;
+        Some(list.iter().filter_map(|fact| Some(fact.as_str()?.to_owned())).collect())
+    };
+    named("sometimes").unwrap_or_else(|| {
+        let forbidden = named("never").unwrap_or_default();
+        job.runner.sometimes().iter().map(ToString::to_string).filter(|fact| !forbidden.contains(fact)).collect()
+    })
+}
+
+/// Returns the fault points that the scenario switches on, and that no run has hit.
+fn idle_points(job: &Job<'_>, tally: &Tally) -> Vec<CoverageGap> {
+    let stated = &job.document.value()["faults"]["points"];
+    let is_on = |name: &str| stated.get(name).is_some_and(|odds| json::from_value(odds).ok() != Some(Ratio::NEVER));
+    let idle = tally.points.iter().filter(|(name, counts)| counts.hit == 0 && is_on(name));
+    idle.map(|(name, counts)| CoverageGap::Point { name: name.clone(), reached: counts.reached }).collect()
+}
+
+fn expected_violation(document: &Document) -> Option<String> {
+    let expect = document.value().get("expect")?;
+    match json::from_value(expect).ok()? {
+        Expect::Violates(property) => Some(property),
+        Expect::Holds => None,
+    }
+}
+
+/// Properties that judge what clients are answered. Without clients, they have nothing to judge.
+const ABOUT_ANSWERS: &[&str] = &["linearizable", "exactly_once", "session_order"];
+
+/// Returns the enabled properties that were only checked vacuously, although the faults that they need are configured
+/// and the facts that they need were reported. If the scenario names a property, the faults do not matter.
+fn vacuous_properties(job: &Job<'_>, tally: &Tally) -> Vec<CoverageGap> {
+    let configured = |kind: &FaultKind| tally.ledger.used().any(|line| line.kind == *kind);
+    let infos = job.runner.properties();
+    let unevaluated = infos.iter().filter(|info| tally.evaluated.get(info.name) == Some(&0));
+    let named = job.document.value().get("checks").and_then(serde_json::Value::as_array);
+    let asks = job.document.value().get("workload").is_some_and(|workload| {
+        // A number that the seed draws counts, too.
+        workload.get("clients").is_some_and(|clients| clients != 0) || workload.get("script").is_some()
+    });
+    let is_named = |name: &str| named.is_some_and(|named| named.iter().any(|check| check == name));
+    let is_relevant = |info: &&PropertyInfo| {
+        let needed = info.needs.is_empty() || info.needs.iter().any(configured);
+        let has_needed_fact = info.after.is_empty() || tally.facts.contains_key(info.after);
+        let can_judge = asks || !ABOUT_ANSWERS.contains(&info.name);
+        (needed && can_judge || is_named(info.name)) && has_needed_fact
+    };
+    unevaluated
+        .filter(is_relevant)
+        .map(|info| CoverageGap::Property { name: info.name.to_owned(), after: info.after.to_owned() })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedstorm_built_in::BUILT_IN;
+
+    /// A violation in the first instant leaves the other properties without anything to judge.
+    #[test]
+    fn a_scenario_that_expects_a_violation_requires_no_other_check() {
+        let missing = |expect: &str| {
+            let text = format!(
+                r#"{{ "seedstorm": 1, "protocol": "heartbeat", "nodes": 3, "run_for": "1s", "sometimes": [] {expect} }}"#
+            );
+            let job = Job::new(BUILT_IN, Document::parse(&text).unwrap()).unwrap();
+            let evaluated = job.runner.properties().iter().map(|info| (info.name.to_owned(), 0)).collect();
+            CoverageGap::all(&job, &Tally { runs: 9, evaluated, ..Tally::default() })
+        };
+        assert!(missing("").iter().any(|gap| matches!(gap, CoverageGap::Property { .. })));
+        let expecting = missing(r#", "expect": { "violates": "strong_accuracy" }"#);
+        assert!(matches!(expecting.as_slice(), [CoverageGap::Violation { .. }]), "{expecting:?}");
+    }
+
+    /// A gate of 200 seeds notices that 30 % of the runs are excused instead of 7 %, and nothing less than that.
+    #[test]
+    fn more_runs_that_test_nothing_than_usual_are_a_gap() {
+        let document = Document::parse(
+            r#"{ "seedstorm": 1, "protocol": "heartbeat", "nodes": 3, "run_for": "1s", "sometimes": [] }"#,
+        );
+        let job = Job::new(BUILT_IN, document.unwrap()).unwrap();
+        let tally = |runs, excused| Tally {
+            runs,
+            excused,
+            seen: [(seen::EXCUSED.to_owned(), excused)].into_iter().collect(),
+            ..Tally::default()
+        };
+        let usual = Frequencies::measured(&tally(1_000, 70));
+        let gaps = |excused| Coverage::of(&job, &tally(200, excused), Some(&usual)).missing;
+        assert_eq!(gaps(25), []);
+        assert_eq!(gaps(60).len(), 1);
+        assert!(gaps(60)[0].to_string().contains("60 of 200 runs, usually 70 of 1000 runs"), "{}", gaps(60)[0]);
+    }
+}

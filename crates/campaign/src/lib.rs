@@ -1,0 +1,10 @@
+//! What the commands do for each seed, event or trace record. Release builds optimise this crate, but not the command
+//! line that calls it.
+
+pub mod campaign;
+pub mod metrics;
+pub mod recording;
+pub mod revision;
+pub mod runner;
+pub mod shipped;
+pub mod shrink;

@@ -1,0 +1,266 @@
+//! What a sweep keeps of one run: the violated property and the measured values.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::course::RunCourse;
+use seedstorm_base::rng::Digest;
+use seedstorm_base::time::Span;
+use seedstorm_kernel::sim::{Availability, Liveness, Outcome};
+use seedstorm_model::property::measure::{Measure, Reading, Waits};
+
+/// One run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sample {
+    /// Its seed.
+    pub seed: u64,
+    /// Identifies everything that happened in the run.
+    pub digest: Digest,
+    /// The violated property, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub broke: Option<String>,
+    /// Whether properties were violated that the settings give up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub counted: bool,
+    /// The value of each metric, in whole numbers, so that saving it loses no precision.
+    pub seen: BTreeMap<String, Observation>,
+    /// What happened when, if the sweep has charts of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub course: Option<RunCourse>,
+}
+
+/// What a sweep keeps of its runs.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Wanted<'a> {
+    /// The names of the metrics, or of figures of them; empty for all of them.
+    pub metrics: &'a [String],
+    /// Whether to keep what happened when.
+    pub course: bool,
+}
+
+/// The value of a metric in one run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Observation {
+    /// A part, and the whole.
+    Share(u64, u64),
+    /// A number of events, and the time in which they were counted, in nanoseconds.
+    Rate(u64, u64),
+    /// A total time in nanoseconds, and the number of items that it is divided by.
+    TimeEach(u64, u64),
+    /// A total number, and the number of items that it is divided by.
+    CountEach(u64, u64),
+    /// A duration for each occurrence, in nanoseconds.
+    Times(Vec<u64>),
+    /// Durations of which some had not ended: those that had, and what was seen of the others.
+    Waits(Vec<u64>, Vec<u64>),
+    /// A part of the time, and the whole time, in nanoseconds.
+    TimeShare(u64, u64),
+    /// A number for each occurrence.
+    Counts(Vec<u64>),
+}
+
+/// A metric of a sweep.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Metric {
+    /// Its name.
+    pub name: String,
+    /// What it measures, in a phrase.
+    pub about: String,
+    /// Its unit.
+    pub unit: Unit,
+    /// Whether higher values are better.
+    pub more_is_better: bool,
+}
+
+/// The unit of a metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Unit {
+    /// A share of one.
+    Share,
+    /// Seconds.
+    Seconds,
+    /// Events per second.
+    PerSecond,
+    /// A number.
+    Number,
+}
+
+impl Unit {
+    /// Returns its name in tables.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Share => "share",
+            Self::Seconds => "s",
+            Self::PerSecond => "1/s",
+            Self::Number => "",
+        }
+    }
+}
+
+impl Observation {
+    /// Returns the statistics that are reported of a distribution. Empty if the metric is a single figure.
+    #[must_use]
+    pub fn parts(&self) -> &'static [&'static str] {
+        match self {
+            Self::Times(_) | Self::Waits(..) | Self::Counts(_) => &["mean", "p50", "p90", "p95", "p99", "p999"],
+            _ => &[],
+        }
+    }
+}
+
+impl From<&Reading> for Unit {
+    fn from(reading: &Reading) -> Self {
+        match reading {
+            Reading::Share { .. } | Reading::TimeShare { .. } => Self::Share,
+            Reading::Times(_) | Reading::Waits(_) | Reading::TimeEach { .. } => Self::Seconds,
+            Reading::Rate { .. } => Self::PerSecond,
+            Reading::Counts(_) | Reading::CountEach { .. } => Self::Number,
+        }
+    }
+}
+
+impl From<&Measure> for Metric {
+    fn from(measure: &Measure) -> Self {
+        let Measure { name, about, reading, more_is_better } = measure;
+        let (name, about) = ((*name).to_owned(), (*about).to_owned());
+        Self { name, about, unit: Unit::from(reading), more_is_better: *more_is_better }
+    }
+}
+
+impl From<Reading> for Observation {
+    fn from(reading: Reading) -> Self {
+        let whole = |n: u128| u64::try_from(n).unwrap_or(u64::MAX);
+        let nanos = |times: Vec<Span>| times.into_iter().map(|time| time.0).collect();
+        match reading {
+            Reading::Times(times) => Self::Times(nanos(times)),
+            Reading::Waits(Waits { ended, open }) => Self::Waits(nanos(ended), nanos(open)),
+            Reading::TimeShare { part, whole: of } => Self::TimeShare(whole(part), whole(of)),
+            Reading::Counts(counts) => Self::Counts(counts),
+            Reading::Share { part, whole: of } => Self::Share(whole(part), whole(of)),
+            Reading::Rate { count, over } => Self::Rate(count, whole(over)),
+            Reading::TimeEach { total, of } => Self::TimeEach(whole(total), of),
+            Reading::CountEach { total, of } => Self::CountEach(total, of),
+        }
+    }
+}
+
+/// The metric for the probability of any violation. For a single property, a dot and its name are appended.
+pub const VIOLATIONS: &str = "violations";
+
+/// Returns the name of the metric of a figure: `latency` for `latency.p99`.
+#[doc(hidden)]
+pub fn metric_of(figure: &str) -> &str {
+    figure.split('.').next().unwrap_or(figure)
+}
+
+/// Returns everything that was measured in a run: the results of clients, the costs, the recovery, and the measurements
+/// of the properties. Every run has all of these, even without data, so that their names are always known.
+#[must_use]
+pub fn measures(outcome: &Outcome) -> Vec<Measure> {
+    let each = |total| Reading::CountEach { total, of: outcome.operations };
+    let recovered = match outcome.liveness {
+        Liveness::Converged { after, .. } => vec![after],
+        _ => Vec::new(),
+    };
+    let mut measures = client_measures(&outcome.clients);
+    measures.extend([
+        downtime_per_year(&outcome.clients),
+        Measure::new(
+            "messages_per_operation",
+            "messages per operation, including those of clients",
+            each(outcome.counters.sent),
+        ),
+        Measure::new(
+            "forced_writes_per_operation",
+            "forced writes per operation: records whose sync a node waited for",
+            each(outcome.counters.forced),
+        ),
+        Measure::new(
+            "recovery",
+            "the time from the heal until the core converged, in runs in which it did",
+            Reading::Times(recovered),
+        ),
+    ]);
+    measures.extend(outcome.measures.iter().cloned());
+    measures
+}
+
+/// The time in which the system did not serve, as minutes of a year.
+fn downtime_per_year(clients: &Availability) -> Measure {
+    const MINUTES_OF_A_YEAR: u128 = 525_960;
+    // Milliseconds, so that the product has room.
+    const UNIT: u128 = 1_000_000;
+    let (served, whole) = clients.served_time.map_or((0, 0), |served| (served.part.0, served.whole.0));
+    let total = u128::from(whole.saturating_sub(served)) * MINUTES_OF_A_YEAR / UNIT;
+    let reading = Reading::CountEach { total: total as u64, of: (u128::from(whole) / UNIT) as u64 };
+    Measure::new(
+        "downtime_per_year",
+        "minutes without service in a year, if failures are as frequent as in the scenario",
+        reading,
+    )
+}
+
+fn client_measures(clients: &Availability) -> Vec<Measure> {
+    let in_time = Reading::Share { part: clients.in_time.into(), whole: clients.due.into() };
+    let gaps = if clients.due > 0 { vec![clients.longest_gap] } else { Vec::new() };
+    let served = clients.served_time.map_or((0, 0), |served| (served.part.0.into(), served.whole.0.into()));
+    vec![
+        Measure::new(
+            "served_time_share",
+            "uptime: the share of the time before the heal in which no failure kept requests waiting; the rest is \
+             downtime, except for a first election",
+            Reading::TimeShare { part: served.0, whole: served.1 },
+        )
+        .larger_is_better(),
+        Measure::new(
+            "outage",
+            "downtime: how long each failure that clients noticed kept their requests waiting (RTO)",
+            Reading::Waits(clients.outages.clone()),
+        ),
+        Measure::new(
+            "availability",
+            "the share of operations that were answered within their deadline, of all that were due before the heal, \
+             and after the first election if there is one",
+            in_time,
+        )
+        .larger_is_better(),
+        Measure::new(
+            "latency",
+            "the time from the instant at which an operation was due to its answer",
+            Reading::Waits(clients.latency.clone()),
+        ),
+        Measure::new(
+            "service_time",
+            "the time from the first attempt of an operation to its answer",
+            Reading::Waits(clients.service_time.clone()),
+        ),
+        Measure::new(
+            "longest_gap",
+            "the longest time in a run in which clients waited and none got an answer",
+            Reading::Times(gaps),
+        ),
+    ]
+}
+
+impl Sample {
+    /// Returns what a run measured of the `wanted` metrics.
+    #[must_use]
+    pub fn of(seed: u64, outcome: &Outcome, wanted: Wanted<'_>) -> (Self, Vec<Metric>) {
+        let is_wanted = |measure: &Measure| {
+            wanted.metrics.is_empty() || wanted.metrics.iter().any(|name| metric_of(name) == measure.name)
+        };
+        let measures: Vec<Measure> = measures(outcome).into_iter().filter(is_wanted).collect();
+        let metrics = measures.iter().map(Metric::from).collect();
+        let seen = measures.into_iter().map(|measure| (measure.name.to_owned(), Observation::from(measure.reading)));
+        let broke = outcome.failure().map(|failure| failure.property);
+        let course = wanted.course.then(|| RunCourse::from(&outcome.course));
+        let counted = outcome.allowed_violations().next().is_some();
+        (Self { seed, digest: outcome.digest, broke, counted, seen: seen.collect(), course }, metrics)
+    }
+}

@@ -1,0 +1,72 @@
+//! The scenarios and the guide that a program carries with it.
+//!
+//! Only a program can contain them. If the library did, each edit of the guide would compile the library anew.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::OnceLock;
+
+use seedstorm_base::suggest::closest_name;
+use seedstorm_kernel::scenario::{Document, ScenarioError};
+
+/// Texts by their paths, such as `scenarios/raft/default.json` and `guide/tutorials/ci.md`.
+static FILES: OnceLock<BTreeMap<String, &'static str>> = OnceLock::new();
+
+/// Records the files of this program. The first call counts.
+pub fn set(files: BTreeMap<String, &'static str>) {
+    let _ = FILES.set(files);
+}
+
+/// The text of the file with this path.
+pub fn text(path: &str) -> Option<&'static str> {
+    FILES.get()?.get(path).copied()
+}
+
+/// The files in a folder that have this ending, each with its name without both.
+fn named(folder: &'static str, ending: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let all = FILES.get().into_iter().flatten();
+    all.filter_map(move |(path, text)| Some((path.strip_prefix(folder)?.strip_suffix(ending)?, *text)))
+}
+
+/// The scenarios and sweeps, under names such as `raft/default`.
+pub fn scenarios() -> impl Iterator<Item = (&'static str, &'static str)> {
+    named("scenarios/", ".json")
+}
+
+/// The pages of the guide, under names such as `tutorials/ci`.
+pub fn pages() -> impl Iterator<Item = (&'static str, &'static str)> {
+    named("guide/", ".md")
+}
+
+/// The scenario that a path stands for, with its full name. A file of that name comes first, and `raft` is
+/// `raft/default`.
+pub fn scenario(path: &Path) -> Option<(&'static str, &'static str)> {
+    let word = path.to_str().filter(|_| path.is_dir() || path.symlink_metadata().is_err())?;
+    scenarios().find(|(name, _)| *name == word || name.strip_suffix("/default") == Some(word))
+}
+
+/// Loads a file, or else the built-in scenario of that name.
+pub fn load(path: &Path) -> Result<Document, ScenarioError> {
+    if let Some((name, text)) = scenario(path) {
+        return Document::named(name, text);
+    }
+    Document::load(path).map_err(|mut error| {
+        if let Some(word) = path.to_str().filter(|_| !path.exists()) {
+            error.message += &hint(word).unwrap_or_default();
+        }
+        error
+    })
+}
+
+/// Names the built-in scenario that a missing file probably stands for.
+fn hint(word: &str) -> Option<String> {
+    let names = || scenarios().map(|(name, _)| name.strip_suffix("/default").unwrap_or(name));
+    let near = match word.strip_suffix(".json") {
+        Some(file) => names().find(|name| {
+            let file = file.strip_prefix("scenarios/").unwrap_or(file);
+            *name == file.strip_suffix("/default").unwrap_or(file)
+        }),
+        None => closest_name(word, names()).or_else(|| names().find(|name| name.split('/').next() == Some(word))),
+    };
+    Some(format!("; {} is built in (see `list scenarios`)", near?))
+}

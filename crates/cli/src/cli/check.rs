@@ -1,0 +1,170 @@
+//! `seedstorm::check` in a test: `gate` for one scenario, with the test as its program.
+//!
+//! A test has no command line of its own. If the variable [`VARIABLE`] contains a command, the test runs that instead:
+//! `SEEDSTORM='replay FILE' cargo test NAME`. So the commands that a failing test prints work, whether or
+//! not the protocol has a program, and `gate` can run seeds once more in another process.
+
+use std::ffi::OsString;
+use std::io::Write;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use std::{env, io, thread};
+
+use super::error::CliError;
+use super::explore::ModelRun;
+use super::failure_files::FailureArgs;
+use super::gate::RECHECK_EVERY;
+use super::progress::Progress;
+use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores};
+use super::shell::quote;
+use super::{interrupt, run_command};
+use crate::check::Check;
+use crate::report::TextFormat;
+use crate::report::campaign::text::{scenario_details, scenario_summary};
+use crate::report::terminal::visible;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::{
+    CampaignOptions, CampaignVerdict, DeterminismCheck, Explored, Job, RecheckSample, ScenarioResults, Tally,
+};
+use seedstorm_explore as explore;
+use seedstorm_kernel::scenario::Document;
+
+/// The environment variable with a command for a test to run.
+pub(super) const VARIABLE: &str = "SEEDSTORM";
+
+/// Whether this process runs tests.
+static IS_TEST: AtomicBool = AtomicBool::new(false);
+
+pub(super) fn is_test() -> bool {
+    IS_TEST.load(Ordering::Relaxed)
+}
+
+/// The name of the test that runs on this thread, if this process runs tests.
+pub(super) fn running_test() -> Option<String> {
+    thread::current().name().filter(|&name| is_test() && name != "main").map(str::to_owned)
+}
+
+impl Check {
+    /// Runs this many seeds as `gate` does, and expects that it passes: no property is violated, two runs of a seed are
+    /// equal, and the pass is not vacuous. If the scenario expects a violation, some run must show it.
+    ///
+    /// Findings are printed at once, and then [shrunk](Self::shrink) for a few seconds. Reproducers, shrunk scenarios
+    /// and pages go to `seedstorm` in cargo's target directory.
+    ///
+    /// # Panics
+    /// If `gate` would fail. The message is its report, with a command that replays the failure.
+    #[track_caller]
+    pub fn seeds(&self, count: u64) -> Tally {
+        let seeds = self.first()..self.first().saturating_add(count);
+        self.expect_to_pass(|failures| Ok(run(self.job(), seeds, failures))).tally
+    }
+
+    /// Explores all runs of a small model as `explore` does, and expects that every property holds in all states. If
+    /// the scenario expects a violation, some run must show it. Files are saved as by [`seeds`](Self::seeds).
+    ///
+    /// # Panics
+    /// If a property is violated, if a limit is reached before all states are seen, or if too little happens. The
+    /// message is the report, with the steps to the violation.
+    #[track_caller]
+    pub fn all(&self) -> Explored {
+        let explore = |failures: &FailureArgs| {
+            let model = ModelRun { options: explore::Options::default(), bug: None, failures };
+            model.run(self.job(), &Progress::in_lines(), &|note| println!("note: {}", visible(note)))
+        };
+        self.expect_to_pass(explore).explored.expect("a model is explored")
+    }
+
+    #[track_caller]
+    fn expect_to_pass(&self, run: impl FnOnce(&FailureArgs) -> Result<Ended, CliError>) -> ScenarioResults {
+        IS_TEST.store(true, Ordering::Relaxed);
+        if let Ok(command) = env::var(VARIABLE) {
+            run_instead(&command, self.job());
+        }
+        let failures = FailureArgs::all_in(folder(), self.shrink_time());
+        let results = match failures.check().and_then(|()| run(&failures)).and_then(results_of) {
+            Ok(results) => results,
+            Err(error) => panic!("{}", error.message),
+        };
+        let doubts = self.job().doubts().into_iter().map(|doubt| format!("note: {}\n", visible(&doubt)));
+        let report = doubts.collect::<String>() + &scenario_details(&results, TextFormat::PLAIN);
+        if results.verdict() != CampaignVerdict::Holds {
+            panic!("the check of {} fails:\n{report}", results.file);
+        }
+        println!("{report}");
+        results
+    }
+}
+
+/// Runs these seeds as `gate` does by default.
+fn run(job: &Job<'_>, seeds: Range<u64>, failures: &FailureArgs) -> Ended {
+    let seeds = seeds.start..seeds.end.min(seeds.start.saturating_add(job.max_seeds().unwrap_or(u64::MAX)));
+    let campaign = ScenarioCampaign {
+        options: CampaignOptions {
+            seeds: seeds.clone(),
+            jobs: all_cores(),
+            fail_fast: false,
+            max_failures: None,
+            deadline: None,
+            sample: RecheckSample { one_in: RECHECK_EVERY, first: seeds.start },
+        },
+        asked: Some(seeds),
+        bug: None,
+        is_shard: false,
+        saves_frequencies: false,
+        failures,
+    };
+    campaign.run(job, &Progress::in_lines(), print_findings)
+}
+
+fn results_of(Ended { results, errors, interrupted }: Ended) -> Result<ScenarioResults, CliError> {
+    if interrupted {
+        return Err(CliError::input(format!("{} was interrupted", results.file)));
+    }
+    errors.into_iter().next_back().map_or(Ok(results), Err)
+}
+
+/// Shows findings before they are shrunk. The harness holds back what `eprintln!` prints until the test is over.
+fn print_findings(results: &ScenarioResults) {
+    if !results.tally.findings.is_empty() {
+        let _ = write!(io::stderr(), "\n{}", scenario_summary(results, TextFormat::PLAIN));
+    }
+}
+
+/// Runs a command of the program instead of the test, and ends the process with its exit code.
+fn run_instead(command: &str, job: &Job<'_>) -> ! {
+    let words = shlex::split(command).unwrap_or_else(|| panic!("{VARIABLE}: a quote is not closed in {command:?}"));
+    let words: Vec<OsString> = ["seedstorm".to_owned()].into_iter().chain(words).map(OsString::from).collect();
+    // The harness may have printed the beginning of a line. It captures what `println!` prints.
+    let _ = writeln!(io::stdout());
+    std::process::exit(run_command(&words, &[job.runner]).into())
+}
+
+/// `seedstorm` in cargo's target directory, relative to the current one if possible. Cargo marks its directory.
+fn folder() -> PathBuf {
+    let program = env::current_exe().unwrap_or_default();
+    let target = program.ancestors().find(|folder| folder.join("CACHEDIR.TAG").is_file());
+    let folder = target.unwrap_or(Path::new("target")).join("seedstorm");
+    let here = env::current_dir().unwrap_or_default();
+    folder.strip_prefix(here).map(Path::to_owned).unwrap_or(folder)
+}
+
+/// Runs the repeated seeds once more in another process, by running this test again. It reads the scenario from its
+/// file, so there is nothing to compare if the test has changed the scenario.
+pub(super) fn compare_with_subprocess(job: &Job<'_>, recheck: &mut DeterminismCheck) {
+    let (Some(test), Some(file)) = (running_test(), job.document.file()) else { return };
+    if !Document::load(Path::new(file)).is_ok_and(|saved| saved.value() == job.document.value()) {
+        return;
+    }
+    let digests_of = |seeds: &[Seed]| {
+        let seeds: Vec<String> = seeds.iter().map(Seed::to_string).collect();
+        let digests = format!("digests -- {} {}", quote(file), seeds.join(" "));
+        let mut command = Command::new(env::current_exe()?);
+        command.args([&test, "--exact", "--include-ignored", "--quiet"]).env(VARIABLE, digests);
+        Ok(command)
+    };
+    // An error means that the harness does not run tests by name. The runs in this process were compared in any case.
+    let _ = recheck.compare_with_subprocess(digests_of, interrupt::stop_flag());
+}

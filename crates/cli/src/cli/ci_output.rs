@@ -1,0 +1,115 @@
+//! The files that `gate` and `merge` write for CI: results of a shard, a JUnit report, and annotations for GitHub.
+
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use super::console::Console;
+use super::error::CliError;
+use super::run_output::check_overwrite;
+use crate::report::campaign::github;
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::atomic_file::write_atomically;
+use seedstorm_campaign::campaign::Results;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct CiOutput {
+    /// Write the results to this file, for `merge`
+    #[arg(long, value_name = "FILE")]
+    results: Option<PathBuf>,
+    /// Write a JUnit report to this file
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Overwrite existing files
+    #[arg(long)]
+    pub(super) force: bool,
+    /// Print the results as one JSON document instead of text
+    #[arg(long)]
+    pub(super) json: bool,
+}
+
+impl CiOutput {
+    /// Checks before the first run that the files can be written.
+    pub(super) fn check(&self) -> Result<(), CliError> {
+        for (option, path) in [("--results", &self.results), ("--junit", &self.junit)] {
+            let Some(path) = path else { continue };
+            let folder = parent_directory(path);
+            if !folder.is_dir() {
+                return Err(CliError::input(format!("{option}: directory {} does not exist", folder.display())));
+            }
+            check_overwrite(path, option, self.force)?;
+        }
+        if self.junit.is_some() && cfg!(not(feature = "junit")) {
+            return Err(CliError::needs_feature("--junit", "junit"));
+        }
+        if self.results.is_some() && self.results == self.junit {
+            return Err(CliError::input("--results and --junit name the same file; choose two different files"));
+        }
+        Ok(())
+    }
+
+    /// Rejects these options for sweeps, which write other files.
+    pub(super) fn refuse_for_sweeps(&self) -> Result<(), CliError> {
+        let given =
+            [("--results", &self.results), ("--junit", &self.junit)].into_iter().find(|(_, file)| file.is_some());
+        given.map_or(Ok(()), |(option, _)| {
+            Err(CliError::input(format!("{option} is only for campaigns; the results of a sweep go to --out")))
+        })
+    }
+
+    /// Writes the requested files, and on GitHub Actions also annotations and a step summary. If one file cannot be
+    /// written, the others still are.
+    pub(super) fn write(&self, results: &Results, console: &mut Console) -> Result<(), CliError> {
+        let saved = self
+            .results
+            .as_ref()
+            .map_or(Ok(()), |path| results.save(path).map_err(|error| CliError::unwritable(path, &error)));
+        let reported = self.junit.as_ref().map_or(Ok(()), |path| {
+            let xml = junit(results).map_err(|error| CliError::input(format!("{}: {error}", path.display())))?;
+            write_atomically(path, xml).map_err(|error| CliError::unwritable(path, &error))
+        });
+        if std::env::var_os("GITHUB_ACTIONS").is_some_and(|on| on == "true") {
+            let annotations = github::annotations_with(results, &in_repository);
+            // GitHub reads annotations from both streams.
+            if console.is_json() {
+                console.print_stderr(&annotations);
+            } else {
+                console.write_stdout(&annotations);
+            }
+        }
+        if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
+            append(&path, &github::summary(results), console);
+        }
+        saved.and(reported)
+    }
+}
+
+/// The path of a file from the root of its repository, where GitHub looks for it, whatever directory a step works in.
+fn in_repository(file: &str) -> String {
+    let relative = || {
+        let path = Path::new(file).canonicalize().ok()?;
+        let checkout = path.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_owned);
+        let root = checkout.or_else(|| Path::new(&std::env::var_os("GITHUB_WORKSPACE")?).canonicalize().ok())?;
+        Some(path.strip_prefix(root).ok()?.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"))
+    };
+    relative().unwrap_or_else(|| file.to_owned())
+}
+
+#[cfg(feature = "junit")]
+fn junit(results: &Results) -> Result<String, String> {
+    crate::report::campaign::junit::xml(results)
+}
+
+/// Never called: [`CiOutput::check`] rejects the option before anything runs.
+#[cfg(not(feature = "junit"))]
+fn junit(_results: &Results) -> Result<String, String> {
+    Err("JUnit's format needs seedstorm's feature \"junit\"".to_owned())
+}
+
+/// Appends a text, because other programs write to the same file. If that fails, it prints only a note.
+fn append(path: &Path, text: &str, console: &Console) {
+    let file = OpenOptions::new().append(true).create(true).open(path);
+    if let Err(error) = file.and_then(|mut file| file.write_all(text.as_bytes())) {
+        console.print_note(&format!("the step summary was not written ({}: {error})", path.display()));
+    }
+}

@@ -1,0 +1,126 @@
+//! The regression corpus: runs saved reproducers and shrunk scenarios again, and reports whether each still fails.
+
+use std::path::Path;
+
+use super::console::Console;
+use super::error::CliError;
+use super::interrupt;
+use super::replay;
+use super::scenario_files::collect_json_files;
+use crate::report::campaign::text;
+use crate::report::run::summary;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
+use seedstorm_campaign::runner::{RunOptions, Runner, prepare, runner_for};
+use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::scenario::{Document, Expect, Scenario};
+use seedstorm_kernel::sim::Failure;
+use seedstorm_model::fault::FaultPlan;
+
+/// Runs all cases in a directory, and prints the status of each.
+pub(super) fn run(folder: &Path, runners: &[&dyn Runner], console: &mut Console) -> Result<Vec<CorpusCase>, CliError> {
+    let refuse = |why: String| CliError::input(format!("--corpus: {}: {why}", folder.display()));
+    if !folder.is_dir() {
+        return Err(refuse("the directory does not exist".to_owned()));
+    }
+    let mut files = Vec::new();
+    collect_json_files(folder, &mut files).map_err(|error| refuse(error.to_string()))?;
+    if files.is_empty() {
+        return Err(refuse("the directory contains no reproducer (*.json)".to_owned()));
+    }
+    let cases: Vec<CorpusCase> = files.iter().map_while(|file| run_case(file, runners, console)).collect();
+    console.print(&text::corpus_table(&cases, console.format()));
+    Ok(cases)
+}
+
+/// Runs one case. Returns `None` if interrupted.
+fn run_case(file: &Path, runners: &[&dyn Runner], console: &Console) -> Option<CorpusCase> {
+    let name = file.display().to_string();
+    let result = catch_panic(|| SavedCase::load(file, runners, console)?.check(file, console));
+    match result.unwrap_or_else(|panic| Err(CliError::input(format!("before its first event it {}", panic.evidence()))))
+    {
+        Ok((was, now)) => now.map(|now| CorpusCase { file: name, now, was }),
+        Err(error) => Some(CorpusCase { file: name, was: None, now: CorpusStatus::Unusable { error: error.message } }),
+    }
+}
+
+/// A run that violated a property when it was saved.
+struct SavedCase<'a> {
+    runner: &'a dyn Runner,
+    scenario: Scenario,
+    plan: FaultPlan,
+    /// The property, if the file names one.
+    was: Option<String>,
+    /// The violation that the scenario expects, which is therefore no failure.
+    expected: Option<String>,
+}
+
+/// Maximum number of further runs of a case that holds, and of events in them.
+const TRIES: u64 = 200;
+const EVENTS: u64 = 20_000_000;
+
+impl<'a> SavedCase<'a> {
+    fn load(file: &Path, runners: &[&'a dyn Runner], console: &Console) -> Result<Self, CliError> {
+        let document = Document::load(file)?;
+        if document.value().get("plan").is_none() {
+            let runner = runner_for(runners, &document)?;
+            let (scenario, plan) = prepare(runner, &document, Seed(0))?;
+            let expected = match &scenario.expect {
+                Expect::Violates(property) => Some(property.clone()),
+                Expect::Holds => None,
+            };
+            return Ok(Self { runner, scenario, plan, was: None, expected });
+        }
+        let (reproducer, runner, notes) = replay::load_checked(file, runners)?;
+        notes.iter().for_each(|note| console.print_note(note));
+        let was = reproducer.verdict.map(|verdict| verdict.property);
+        // Other runs of the scenario may show the violation that it expects. That is a failure only if it is this case.
+        let expected = match &reproducer.scenario.expect {
+            Expect::Violates(property) if was.as_ref() != Some(property) => Some(property.clone()),
+            _ => None,
+        };
+        Ok(Self { runner, scenario: reproducer.scenario, plan: reproducer.plan, was, expected })
+    }
+
+    /// Runs the case as it was saved and, if it holds, with other random draws: after any change of the code the same
+    /// seeds can lead to another run, in which the bug does not show. Returns the property that it violated, and
+    /// `None` for the status if interrupted.
+    fn check(self, file: &Path, console: &Console) -> Result<(Option<String>, Option<CorpusStatus>), CliError> {
+        let (mut tries, mut events) = (0, 0);
+        while tries == 0 || (tries <= TRIES && events < EVENTS) {
+            let mut plan = self.plan.clone();
+            if tries > 0 {
+                (plan.seeds.network, plan.seeds.node) = (Seed(tries), Seed(tries));
+                if tries.is_multiple_of(2) {
+                    plan.seeds.workload = Seed(tries);
+                }
+            }
+            let options = RunOptions { stop: Some(interrupt::stop_flag()), ..RunOptions::default() };
+            let result = self.runner.run(&self.scenario, plan, options)?;
+            if result.interrupted {
+                return Ok((self.was, None));
+            }
+            if tries == 0 {
+                // Parts of the saved plan may no longer take effect.
+                let stale = summary::notes(&result.outcome);
+                stale.iter().for_each(|note| console.print_note(&format!("{}: {note}", file.display())));
+            }
+            let failure = result.outcome.failure();
+            if let Some(Failure { property, kind, .. }) =
+                failure.filter(|failure| self.expected.as_ref() != Some(&failure.property))
+            {
+                let is_same = self.was.as_ref().is_none_or(|was| *was == property);
+                let now = if is_same {
+                    CorpusStatus::Broken { property, kind }
+                } else {
+                    CorpusStatus::Other { property, kind }
+                };
+                return Ok((self.was, Some(now)));
+            }
+            tries += 1;
+            events += result.outcome.events;
+        }
+        let broke_in = self.scenario.broke_in;
+        Ok((self.was, Some(CorpusStatus::NotReproduced { tries: tries - 1, broke_in })))
+    }
+}

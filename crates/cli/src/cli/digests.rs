@@ -1,0 +1,38 @@
+//! `digests`: prints the digests of seeds. Hidden, because only `gate` uses it, to repeat runs in another process.
+
+use std::path::PathBuf;
+
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use super::interrupt;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
+
+/// Print the digest of each seed, one per line
+#[derive(Debug, clap::Args)]
+#[command(hide = true)]
+pub(super) struct Args {
+    /// Scenario file
+    #[arg(value_name = "SCENARIO")]
+    scenario: PathBuf,
+    /// Inject this bug
+    #[arg(long, value_name = "NAME")]
+    bug: Option<String>,
+    /// Seeds
+    #[arg(value_name = "SEED", required = true)]
+    seeds: Vec<Seed>,
+}
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let mut document = shipped::load(&args.scenario)?;
+    args.bug.iter().for_each(|bug| document.inject_bug(bug));
+    let job = Job::new(runners, document)?;
+    for &seed in &args.seeds {
+        let Some(run) = job.run(seed, interrupt::stop_flag())? else { return Ok(Exit::Interrupted) };
+        console.write_stdout(&format!("{}\n", run.digest));
+    }
+    Ok(Exit::Holds)
+}

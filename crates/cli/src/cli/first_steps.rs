@@ -1,0 +1,65 @@
+//! Help for those who do not know the commands yet: what to type first, and which command they meant.
+
+use std::ffi::OsString;
+use std::path::Path;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use super::shell::{command, quote};
+use seedstorm_base::suggest::closest_name;
+use seedstorm_campaign::shipped;
+
+const STEPS: &[(&str, &str)] = &[
+    ("run raft", "Run Raft under faults, once"),
+    ("gate raft --bug no-log-check --seeds 50 --open", "Put a bug in, find it, shrink it, and look at it in a browser"),
+    ("list scenarios", "See what else is built in; `list bugs` has the bugs"),
+    ("new raft > mine.json", "Write a scenario to edit"),
+    ("guide", "Read the guide"),
+    ("--help", "See all commands"),
+];
+
+/// What other tools call our commands.
+const OTHER_NAMES: &[(&str, &[&str])] = &[
+    ("run", &["simulate", "sim", "start", "exec"]),
+    ("gate", &["test", "check", "fuzz", "campaign", "ci", "verify"]),
+    ("replay", &["reproduce", "repro", "debug"]),
+    ("shrink", &["minimize", "minimise", "reduce"]),
+    ("sweep", &["plot", "chart", "bench"]),
+    ("history", &["analyze", "analyse"]),
+    ("list", &["ls", "scenarios", "protocols"]),
+    ("new", &["init", "create", "generate"]),
+    ("guide", &["doc", "docs", "man", "manual", "book", "tutorial"]),
+];
+
+/// What to type first, if this program has scenarios to begin with.
+pub(super) fn text() -> Option<String> {
+    shipped::text("scenarios/raft/default.json").filter(|_| cfg!(feature = "protocols"))?;
+    let steps = STEPS.iter().map(|(words, what)| format!("\n{what}:\n    {}\n", command(words)));
+    let about = "seedstorm runs distributed systems under faults. The same seed gives the same run.\n";
+    Some(about.to_owned() + &steps.collect::<String>())
+}
+
+/// Lets the error about an unknown command name the one that was probably meant.
+pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString]) -> clap::Error {
+    let Some(word) = words.get(1).and_then(|word| word.to_str()) else { return error };
+    if error.kind() == ErrorKind::InvalidSubcommand {
+        error.remove(ContextKind::SuggestedSubcommand);
+        let tip = meant(word).map_or_else(
+            || format!("`{}` lists the commands", command("--help")),
+            |meant| format!("did you mean `{}`?", command(&meant)),
+        );
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
+    error
+}
+
+fn meant(word: &str) -> Option<String> {
+    if word.ends_with(".json") || shipped::scenario(Path::new(word)).is_some() {
+        let command = if word.ends_with(".reproducer.json") { "replay" } else { "run" };
+        return Some(format!("{command} {}", quote(word)));
+    }
+    let all = super::command();
+    let names = all.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);
+    let other = OTHER_NAMES.iter().find(|(_, others)| others.contains(&word)).map(|(name, _)| *name);
+    other.or((word == "version").then_some("--version")).or_else(|| closest_name(word, names)).map(str::to_owned)
+}

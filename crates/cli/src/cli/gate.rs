@@ -1,0 +1,419 @@
+//! `gate`: runs many seeds of many scenarios, for CI.
+
+use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use super::browser;
+use super::ci_output::CiOutput;
+use super::console::Console;
+use super::corpus;
+use super::error::CliError;
+use super::exit::Exit;
+use super::explore::ModelRun;
+use super::failure_files::FailureArgs;
+use super::interrupt;
+use super::progress::Progress;
+use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
+use super::scenario_files::{check_is_scenario, files};
+use super::shard;
+use crate::report::campaign::{explored, text};
+use crate::report::terminal::{count, plural};
+use crate::sweep::is_sweep;
+use seedstorm_campaign::campaign::{
+    CampaignOptions, CampaignVerdict, Frequencies, Job, RecheckSample, Results, ScenarioResults, Shard, UnusableFile,
+};
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
+use seedstorm_explore as explore;
+
+use seedstorm_base::suggest::unknown_name;
+use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::absent_engine;
+use seedstorm_kernel::scenario::{Document, ScenarioError};
+
+/// Run many seeds of many scenarios; fail on violations and vacuous passes
+///
+/// Fails if a property is violated, if a run panics, or if two runs of one seed differ. Also fails if a pass is
+/// vacuous: a configured fault never took effect, a property was never evaluated, or a required event never happened.
+/// The result does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its runs are
+/// explored, by the first shard.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Scenario files, directories that contain them, or built-in scenarios such as raft (see `list scenarios`)
+    #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
+    paths: Vec<PathBuf>,
+    /// Number of seeds per scenario [default: 1000, or as many as --for allows]
+    #[arg(long, value_name = "N")]
+    seeds: Option<u64>,
+    /// First seed
+    #[arg(long, value_name = "SEED", default_value_t = 0)]
+    from: u64,
+    /// Start no more runs after this time, such as 5min, and report how many seeds were run
+    #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
+    time: Option<Duration>,
+    /// Stop a scenario at its first failing seed
+    #[arg(long)]
+    fail_fast: bool,
+    /// Stop a scenario after this many failing seeds; checked after 50, 100, 200, 400, … seeds
+    #[arg(long, value_name = "N")]
+    max_failures: Option<u64>,
+    /// Number of parallel runs [default: number of cores]
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+    /// Run only this part of the seeds, such as 2/4; `merge` combines the results of all parts
+    ///
+    /// `auto` takes the part from the variables of Slurm, Kubernetes, AWS Batch, GitLab or Buildkite, and `auto/4`
+    /// takes only the task from there.
+    #[arg(long, value_name = "I/N", value_parser = shard::parse)]
+    shard: Option<Shard>,
+    /// Re-run one in N runs to check determinism, in this process and in another; 0 disables
+    #[arg(long, alias = "twice", value_name = "N", default_value_t = RECHECK_EVERY)]
+    recheck_every: u64,
+    /// Record how often each situation is seen, in frequencies.jsonl beside the scenarios, as what later gates compare
+    /// with
+    ///
+    /// It needs at least 1,000 seeds, or the "max_seeds" of a scenario. Only scenarios that hold are recorded.
+    #[arg(long, conflicts_with_all = ["shard", "bug", "fail_fast", "max_failures", "time"])]
+    save_frequencies: bool,
+    /// Inject this bug, and run only scenarios whose protocol has it
+    #[arg(long, value_name = "NAME")]
+    bug: Option<String>,
+    /// Directory of saved reproducers and shrunk scenarios, which run first; reports which still fail
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
+    /// Open the page of the first finding in a browser
+    #[arg(long, conflicts_with = "no_reports")]
+    open: bool,
+    #[command(flatten)]
+    failure_args: FailureArgs,
+    #[command(flatten)]
+    pub(super) outputs: CiOutput,
+}
+
+/// Parses a wall time, which is written in the same way as a virtual time.
+pub(super) fn wall_time(text: &str) -> Result<Duration, String> {
+    let span: Span = text.parse().map_err(|error| format!("{error}"))?;
+    if span == Span::ZERO {
+        return Err("the time must be longer than zero".to_owned());
+    }
+    Ok(Duration::from_nanos(span.0))
+}
+
+const DEFAULT_SEEDS: u64 = 1_000;
+
+/// One in this many runs is repeated.
+pub(super) const RECHECK_EVERY: u64 = 100;
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    args.check(runners)?;
+    args.outputs.check()?;
+    args.failure_args.check()?;
+    args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
+    let (jobs, unusable, skipped) = args.jobs(runners);
+    skipped.iter().for_each(|skipped| console.print_note(skipped));
+    if jobs.is_empty() && unusable.len() == 1 && args.corpus.is_none() {
+        return Err(CliError::input(&unusable[0].error));
+    }
+    let has_none = jobs.is_empty() && unusable.is_empty() && skipped.is_empty();
+    if let Some(bug) = args.bug.as_ref().filter(|_| has_none) {
+        return Err(CliError::input(format!("--bug: none of these protocols has the bug {bug:?} (see `list bugs`)")));
+    }
+    for job in &jobs {
+        for note in job.doubts().into_iter().chain(job.given_up()) {
+            console.print_note(&format!("{}: {note}", scenario_path(job)));
+        }
+    }
+    let corpus = args.corpus.as_deref().map(|folder| corpus::run(folder, runners, console)).transpose()?;
+    let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
+    let mut campaign = Campaign { args, started: Instant::now(), scenarios: Vec::new(), unusable, interrupted };
+    campaign.run_all(&jobs, console);
+    let Campaign { scenarios, unusable, interrupted, .. } = campaign;
+    let mut results = Results::new(scenarios, unusable, interrupted);
+    results.corpus = corpus.unwrap_or_default();
+    let mut findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
+    match findings.find_map(|finding| finding.kept.as_ref()?.report.as_ref()) {
+        _ if !args.open => {}
+        Some(page) => browser::open(Path::new(page), console),
+        None => console.print_note("--open: no finding has a page; `run --open` shows any run"),
+    }
+    report(&args.outputs, results, console)
+}
+
+/// Prints the results of a campaign, and writes the requested files. Returns the exit code.
+pub(super) fn report(outputs: &CiOutput, mut results: Results, console: &mut Console) -> Result<Exit, CliError> {
+    let exit = if results.interrupted { Exit::Interrupted } else { Exit::from(results.verdict()) };
+    results.exit_code = exit.code();
+    let written = outputs.write(&results, console);
+    console.print(&text::campaign_table(&results, console.format()));
+    if console.is_json() {
+        console.print_json(&results);
+    }
+    written.map(|()| exit)
+}
+
+impl From<CampaignVerdict> for Exit {
+    fn from(verdict: CampaignVerdict) -> Self {
+        match verdict {
+            CampaignVerdict::Panicked => Self::Panicked,
+            CampaignVerdict::UnusableFile => Self::Input,
+            CampaignVerdict::Differed => Self::Nondeterministic,
+            CampaignVerdict::Safety => Self::Safety,
+            CampaignVerdict::Liveness => Self::Liveness,
+            CampaignVerdict::Vacuous => Self::Vacuous,
+            CampaignVerdict::Endless => Self::Unknown,
+            CampaignVerdict::Holds => Self::Holds,
+        }
+    }
+}
+
+impl Args {
+    /// Whether a scenario defines this bug itself.
+    fn defines(&self, bug: &str) -> bool {
+        self.documents().any(|document| document.value()["params"]["bugs"].get(bug).is_some())
+    }
+
+    /// The files that can be read.
+    fn documents(&self) -> impl Iterator<Item = Document> {
+        files(&self.paths, None).into_iter().flatten().flat_map(|file| shipped::load(&file))
+    }
+
+    /// Rejects invalid and contradictory options before anything runs.
+    fn check(&self, runners: &[&dyn Runner]) -> Result<(), CliError> {
+        if self.seeds == Some(0) {
+            return Err(CliError::input("--seeds must be at least 1"));
+        }
+        if self.save_frequencies && self.count() < DEFAULT_SEEDS {
+            return Err(CliError::input("--save-frequencies: fewer than 1,000 seeds do not show what is usual"));
+        }
+        if self.max_failures == Some(0) {
+            return Err(CliError::input("--max-failures must be at least 1"));
+        }
+        if self.fail_fast && self.max_failures.is_some() {
+            return Err(CliError::input("--fail-fast and --max-failures cannot be combined"));
+        }
+        if self.from.checked_add(self.count()).is_none() {
+            return Err(CliError::input(format!("--from: there are not enough seeds after {}", self.from)));
+        }
+        if let Some(shard) = self.shard.filter(|shard| shard.of > self.count()) {
+            return Err(CliError::input(format!(
+                "--shard: {} seeds are too few for {} shards",
+                self.count(),
+                shard.of
+            )));
+        }
+        let bugs = || runners.iter().flat_map(|runner| runner.bugs()).map(|bug| bug.name);
+        match &self.bug {
+            Some(bug) if !bugs().any(|known| known == bug) && !self.defines(bug) => {
+                let protocols: BTreeSet<String> =
+                    self.documents().filter_map(|it| it.protocol().map(str::to_owned)).collect();
+                let meant = runners.iter().filter(|runner| protocols.is_empty() || protocols.contains(runner.name()));
+                let known: BTreeSet<&str> = meant.flat_map(|runner| runner.bugs()).map(|bug| bug.name).collect();
+                Err(CliError::input(unknown_name(&format!("--bug: unknown bug {bug:?}"), bug, known)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn count(&self) -> u64 {
+        match (self.seeds, self.time) {
+            (Some(seeds), _) => seeds,
+            (None, None) => DEFAULT_SEEDS,
+            // More seeds than can ever run.
+            (None, Some(_)) => u64::MAX / 4,
+        }
+    }
+
+    /// The seeds of this scenario that all shards run together.
+    fn all_seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        self.from..self.from + self.count().min(job.max_seeds().unwrap_or(u64::MAX))
+    }
+
+    /// The seeds of this scenario that this shard runs.
+    fn seeds_of(&self, job: &Job<'_>) -> Range<u64> {
+        if job.is_model() {
+            return 0..0;
+        }
+        let all = self.all_seeds_of(job);
+        self.shard.map_or(all.clone(), |shard| shard.part_of(all))
+    }
+
+    /// The requested seeds, or `None` if only `--for` limits their number.
+    fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
+        (self.seeds.is_some() || self.time.is_none()).then(|| self.all_seeds_of(job))
+    }
+
+    /// All scenarios in the order of their paths, the files that cannot be used, and notes about those that this
+    /// machine can't run.
+    fn jobs<'e>(&self, runners: &[&'e dyn Runner]) -> (Vec<Job<'e>>, Vec<UnusableFile>, Vec<String>) {
+        let (mut jobs, mut unusable, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
+        for found in files(&self.paths, Some(self.failure_args.folder())) {
+            match found.and_then(|file| self.job(&file, runners)) {
+                Ok(Loaded::Job(job)) => jobs.push(*job),
+                Ok(Loaded::Skipped(why)) => skipped.push(why),
+                Ok(Loaded::NotMeant) => {}
+                Err(error) => unusable.push(error),
+            }
+        }
+        (jobs, unusable, skipped)
+    }
+
+    /// Loads a scenario.
+    fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner]) -> Result<Loaded<'e>, UnusableFile> {
+        let is_named = self.paths.iter().any(|path| path == file);
+        let load = || {
+            let mut document = shipped::load(file)?;
+            if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
+                return Ok(Loaded::NotMeant);
+            }
+            check_is_scenario(&document)?;
+            if self.save_frequencies && shipped::scenario(file).is_some() {
+                let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
+                return Err(document.add_place(ScenarioError::new("", message)));
+            }
+            let skipped = |why: &str| Ok(Loaded::Skipped(format!("skipped: {}: {why}", file.display())));
+            if let Some(why) = absent_engine(runners, &document).filter(|_| !is_named) {
+                return skipped(why);
+            }
+            if let Some(bug) = &self.bug {
+                let protocol = runners.iter().find(|runner| Some(runner.name()) == document.protocol());
+                let is_own = document.value()["params"]["bugs"].get(bug).is_some();
+                if !is_own && protocol.is_some_and(|protocol| protocol.bugs().iter().all(|known| known.name != bug)) {
+                    return Ok(Loaded::NotMeant);
+                }
+                document.inject_bug(bug);
+            }
+            let job = Job::new(runners, document)?;
+            if job.is_model() {
+                job.model()?;
+                if self.shard.is_some_and(|shard| shard.number > 1) {
+                    return skipped("the first shard explores it");
+                }
+            }
+            match job.missing() {
+                None => Ok(Loaded::Job(Box::new(job))),
+                Some(why) if is_named => Err(job.document.add_place(ScenarioError::new("params", why))),
+                Some(why) => skipped(&why),
+            }
+        };
+        load().map_err(|error| UnusableFile { file: file.display().to_string(), error: error.to_string() })
+    }
+}
+
+/// What a file in a campaign is.
+enum Loaded<'e> {
+    Job(Box<Job<'e>>),
+    /// This machine can't run it, for this reason.
+    Skipped(String),
+    /// A sweep in a directory, or a scenario whose protocol does not have the bug to inject.
+    NotMeant,
+}
+
+/// A running campaign.
+struct Campaign<'a> {
+    args: &'a Args,
+    started: Instant,
+    scenarios: Vec<ScenarioResults>,
+    unusable: Vec<UnusableFile>,
+    interrupted: bool,
+}
+
+impl Campaign<'_> {
+    fn run_all(&mut self, jobs: &[Job<'_>], console: &mut Console) {
+        let each = jobs.iter().map(|job| self.args.seeds_of(job)).map(|seeds| seeds.end - seeds.start);
+        let progress = Progress::over(self.args.time.is_none().then(|| each.sum()));
+        for (n, job) in jobs.iter().enumerate() {
+            if self.interrupted {
+                break;
+            }
+            let Some(results) = self.run_scenario(job, jobs.len() - n, &progress, console) else { continue };
+            let seeds = self.args.seeds_of(job);
+            progress.with_bar_hidden(|| {
+                self.print_progress(&results, &seeds, jobs.len() == 1, console);
+                self.print_baseline(job, &results, console);
+            });
+            self.scenarios.push(results);
+        }
+        progress.finish();
+    }
+
+    fn run_scenario(
+        &mut self,
+        job: &Job<'_>,
+        left: usize,
+        progress: &Progress,
+        console: &Console,
+    ) -> Option<ScenarioResults> {
+        let args = self.args;
+        // The remaining scenarios share the remaining time equally.
+        let time =
+            args.time.map(|time| time.saturating_sub(self.started.elapsed()) / u32::try_from(left).unwrap_or(u32::MAX));
+        let jobs = args.jobs.unwrap_or_else(all_cores);
+        let campaign = ScenarioCampaign {
+            options: CampaignOptions {
+                seeds: args.seeds_of(job),
+                jobs,
+                fail_fast: args.fail_fast,
+                max_failures: args.max_failures,
+                deadline: time.map(|time| Instant::now() + time),
+                sample: RecheckSample { one_in: args.recheck_every, first: args.from },
+            },
+            asked: args.requested_seeds(job),
+            bug: args.bug.as_deref(),
+            is_shard: args.shard.is_some(),
+            saves_frequencies: args.save_frequencies,
+            failures: &args.failure_args,
+        };
+        let ended = if job.is_model() {
+            let options = explore::Options { jobs, time, ..explore::Options::default() };
+            let note = |note: &str| {
+                progress.with_bar_hidden(|| console.print_note(&format!("{}: {note}", scenario_path(job))));
+            };
+            ModelRun { options, bug: campaign.bug, failures: campaign.failures }.run(job, progress, &note)
+        } else {
+            Ok(campaign.run(job, progress, |_| ()))
+        };
+        // Its results are kept, and the other scenarios still run.
+        let unusable = |CliError { message: error, .. }| UnusableFile { file: scenario_path(job), error };
+        let Ended { results, errors, interrupted } = ended.map_err(|error| self.unusable.push(unusable(error))).ok()?;
+        self.unusable.extend(errors.into_iter().map(unusable));
+        self.interrupted |= interrupted;
+        Some(results)
+    }
+
+    /// Says what became of the frequencies that are usual for a scenario.
+    fn print_baseline(&self, job: &Job<'_>, results: &ScenarioResults, console: &Console) {
+        if results.explored.is_some() {
+            return;
+        }
+        if self.args.save_frequencies {
+            let recorded = if results.verdict() == CampaignVerdict::Holds { "recorded" } else { "not recorded" };
+            console.print_note(&format!("{}: its frequencies were {recorded}", results.file));
+        } else if Frequencies::are_outdated(&job.document) {
+            let renew = "--seeds 1000 --save-frequencies";
+            console.print_note(&format!("{} has changed since its frequencies were measured ({renew})", results.file));
+        }
+    }
+
+    /// Prints the results of a finished scenario: in full if it is the only one, in one line if it passes.
+    fn print_progress(&self, results: &ScenarioResults, seeds: &Range<u64>, is_single: bool, console: &mut Console) {
+        if is_single {
+            console.print(&text::scenario_details(results, console.format()));
+        } else if results.verdict() != CampaignVerdict::Holds {
+            console.print(&text::scenario_summary(results, console.format()));
+        } else if let Some(model) = &results.explored {
+            console.print_note(&format!("{}: {}", results.file, explored::verdict(results, model)));
+        } else {
+            let runs = plural(results.tally.runs, "seed");
+            console.print_note(&format!("{}: {runs}, {} failed", results.file, count(results.tally.failures())));
+        }
+        let [runs, requested] = [results.tally.runs, seeds.end - seeds.start];
+        if runs < requested {
+            let of = if results.asked.is_some() { format!(" of {}", count(requested)) } else { String::new() };
+            console.print_note(&format!("{}: stopped after {}{of} seeds", results.file, count(runs)));
+        }
+    }
+}

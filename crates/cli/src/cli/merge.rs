@@ -1,0 +1,144 @@
+//! `merge`: combines the results of all shards.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::ci_output::CiOutput;
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use super::gate::report;
+use super::sweep_files::{SweepFiles, journal_error};
+use crate::report;
+use crate::report::campaign::text;
+use crate::report::terminal::plural;
+use crate::sweep;
+use crate::sweep::journal::Journal;
+use seedstorm_campaign::campaign::{Frequencies, Job, Results};
+use seedstorm_campaign::runner::Runner;
+
+/// Combine the results of all shards of a campaign or of a sweep
+///
+/// Campaign: only the combined results can show that a pass is vacuous. The scenario files must still be at the same
+/// paths. Sweep: give the cells.json of each shard, and a directory for the combined results with --out.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Results that each shard of a campaign wrote with --results, or the cells.json of each shard of a sweep; also the
+    /// directories that contain them
+    #[arg(value_name = "RESULTS", required = true)]
+    files: Vec<PathBuf>,
+    /// Directory for the combined results of a sweep
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) outputs: CiOutput,
+}
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    args.outputs.check()?;
+    let files = args.files.iter().map(|path| results_in(path)).collect::<Result<Vec<_>, _>>()?.concat();
+    if files.iter().any(|file| has_sweep_cells(file)) {
+        return merge_sweep(args, &files, runners, console);
+    }
+    if args.out.is_some() {
+        return Err(CliError::input("--out is only for sweeps; the results of a campaign go to --results"));
+    }
+    let mut all: Option<Results> = None;
+    for path in &files {
+        let results = Results::load(path).map_err(CliError::input)?;
+        match &mut all {
+            None => all = Some(results),
+            Some(all) => {
+                all.merge(results).map_err(|why| CliError::input(format!("{}: {why}", path.display())))?;
+            }
+        }
+    }
+    let mut results = all.ok_or_else(|| CliError::input("there is nothing to merge"))?;
+    for scenario in results.scenarios.iter_mut().filter(|scenario| scenario.explored.is_none()) {
+        // The name comes from a file, and may be that of a device without an end.
+        if Path::new(&scenario.file).metadata().is_ok_and(|about| !about.is_file()) {
+            return Err(CliError::input(format!("{}: this is not a regular file", scenario.file)));
+        }
+        let mut document = seedstorm_campaign::shipped::load(Path::new(&scenario.file))?;
+        scenario.bug.iter().for_each(|bug| document.inject_bug(bug));
+        let usual = Frequencies::load(&document).map_err(CliError::input)?;
+        scenario.find_coverage_gaps(&Job::new(runners, document)?, usual.as_ref());
+        scenario.find_missing_seeds();
+    }
+    let is_single = results.scenarios.len() == 1;
+    for scenario in &results.scenarios {
+        let format = console.format();
+        console.print(&if is_single {
+            text::scenario_details(scenario, format)
+        } else {
+            text::scenario_summary(scenario, format)
+        });
+    }
+    report(&args.outputs, results, console)
+}
+
+/// The file itself, or the results that tasks left in this directory.
+fn results_in(path: &Path) -> Result<Vec<PathBuf>, CliError> {
+    if !path.is_dir() {
+        return Ok(vec![path.to_owned()]);
+    }
+    if path.join("cells.json").is_file() {
+        return Ok(vec![path.join("cells.json")]);
+    }
+    let entries =
+        path.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>());
+    let mut files = entries.map_err(|error| CliError::input(format!("{}: {error}", path.display())))?;
+    files.retain(|file| file.is_file() && file.extension().is_some_and(|ending| ending == "json"));
+    files.sort();
+    if files.is_empty() {
+        return Err(CliError::input(format!("{}: there are no results (*.json) in this directory", path.display())));
+    }
+    Ok(files)
+}
+
+/// Whether a file contains cells of a sweep, even if it is otherwise invalid.
+fn has_sweep_cells(file: &Path) -> bool {
+    let text = std::fs::read_to_string(file).unwrap_or_default();
+    let value: Option<serde_json::Value> = serde_json::from_str(&text).ok();
+    value.is_some_and(|value| value.get("cells").is_some())
+}
+
+fn merge_sweep(
+    args: &Args,
+    files: &[PathBuf],
+    runners: &[&dyn Runner],
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let Some(folder) = &args.out else {
+        return Err(CliError::input(
+            "these are cells of a sweep; give a directory for the combined results with --out",
+        ));
+    };
+    let mut all: Option<sweep::Results> = None;
+    for path in files {
+        let results = sweep::Results::load(path).map_err(CliError::input)?;
+        match &mut all {
+            None => all = Some(results),
+            Some(all) => all.merge(results).map_err(|why| CliError::input(format!("{}: {why}", path.display())))?,
+        }
+    }
+    let mut results = all.ok_or_else(|| CliError::input("there is nothing to merge"))?;
+    results.header.shard = None;
+    if let Some((cell, missing)) = results.missing() {
+        let at = results.header.design.labels(cell).join(", ");
+        let missing = plural(missing as u64, "cell");
+        return Err(CliError::input(format!(
+            "{missing} of the grid are in none of these files, the first at {at}; give all shards"
+        )));
+    }
+    args.outputs.refuse_for_sweeps()?;
+    let unwritable = |error| CliError::unwritable(folder, &error);
+    let (journal, _) = Journal::open(folder, &results.header, args.outputs.force).map_err(journal_error)?;
+    let charts = SweepFiles { folder, runners }.write(&results)?;
+    journal.finish().map_err(unwritable)?;
+    console.print(&report::sweep::text::text(&results, &charts, &folder.display().to_string(), console.format()));
+    if console.is_json() {
+        console.print_json(&report::sweep::text::document(&results, &charts, None, Exit::Holds.code()));
+    }
+    Ok(Exit::Holds)
+}

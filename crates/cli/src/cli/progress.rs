@@ -1,0 +1,127 @@
+//! A progress bar for terminals. Elsewhere it is hidden, and each scenario prints one line when it is finished.
+
+use std::io::{IsTerminal, Write};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressState, ProgressStyle};
+
+use crate::report::terminal::plural;
+use crate::sweep::engine;
+use seedstorm_campaign::campaign::ProgressListener;
+use seedstorm_campaign::shrink;
+
+/// A bar over all runs of a campaign, with the number of failures.
+#[derive(Debug)]
+pub(super) struct Progress {
+    bar: ProgressBar,
+    failed: AtomicU64,
+    /// If shrinking is reported in lines of standard error: when the last one was printed.
+    last_line: Option<Mutex<Option<Instant>>>,
+}
+
+const BAR_TEMPLATE: &str = "{bar:30} {human_pos} of {human_len} runs, {rate}, {eta} left{msg}";
+const SPINNER_TEMPLATE: &str = "{spinner} {human_pos} runs, {rate}, {elapsed}{msg}";
+
+fn style(template: &str) -> ProgressStyle {
+    let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
+    style.with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
+        let _ = write!(out, "{:.0}/s", state.per_sec());
+    })
+}
+
+impl Progress {
+    /// Creates a bar over this number of runs, or a spinner if the number is unknown.
+    pub(super) fn over(runs: Option<u64>) -> Self {
+        let bar = match runs {
+            _ if !std::io::stderr().is_terminal() => ProgressBar::hidden(),
+            Some(runs) => ProgressBar::new(runs),
+            None => ProgressBar::new_spinner(),
+        };
+        bar.set_style(style(if runs.is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE }));
+        bar.enable_steady_tick(Duration::from_millis(100));
+        Self { bar, failed: AtomicU64::new(0), last_line: None }
+    }
+
+    /// No bar, but a line each second while a failure is shrunk: for tests, which share their terminal.
+    pub(super) fn in_lines() -> Self {
+        Self { bar: ProgressBar::hidden(), failed: AtomicU64::new(0), last_line: Some(Mutex::new(None)) }
+    }
+
+    /// Counts runs that are no longer needed as done.
+    pub(super) fn skip(&self, runs: u64) {
+        self.bar.inc(runs);
+    }
+
+    /// Whether there is a terminal that shows it.
+    pub(super) fn is_visible(&self) -> bool {
+        !self.bar.is_hidden()
+    }
+
+    /// Shows a text in place of the runs, or with `None` the runs again.
+    pub(super) fn show_text(&self, text: Option<String>) {
+        let of_runs = if self.bar.length().is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE };
+        self.bar.set_style(style(if text.is_some() { "{spinner} {wide_msg}" } else { of_runs }));
+        self.bar.set_message(text.unwrap_or_default());
+    }
+
+    /// Hides the bar while `print` runs.
+    pub(super) fn with_bar_hidden<T>(&self, print: impl FnOnce() -> T) -> T {
+        self.bar.suspend(print)
+    }
+
+    fn show_activity(&self, activity: &str) {
+        let failed = match self.failed.load(Ordering::Relaxed) {
+            0 => String::new(),
+            failed => format!(", {failed} failed"),
+        };
+        self.bar.set_message(failed + activity);
+    }
+
+    pub(super) fn finish(&self) {
+        self.bar.finish_and_clear();
+    }
+}
+
+impl ProgressListener for Progress {
+    fn run_finished(&self, failed: bool) {
+        self.bar.inc(1);
+        if failed {
+            self.failed.fetch_add(1, Ordering::Relaxed);
+            self.show_activity("");
+        }
+    }
+}
+
+impl engine::SweepListener for Progress {
+    fn run_finished(&self) {
+        self.bar.inc(1);
+    }
+
+    fn skipped(&self, runs: u64) {
+        // These runs took no time, so they must not affect the estimate of the remaining time.
+        self.bar.inc(runs);
+        self.bar.reset_eta();
+    }
+}
+
+impl shrink::ShrinkListener for Progress {
+    fn run_finished(&self, runs: u64) {
+        let Some(Ok(mut last)) = self.last_line.as_ref().map(Mutex::lock) else { return };
+        if last.is_none_or(|last| last.elapsed() >= Duration::from_secs(1)) {
+            *last = Some(Instant::now());
+            let left = self.bar.message();
+            let left = left.split_once("shrinking").map_or("", |(_, left)| left);
+            let _ = writeln!(std::io::stderr(), "  shrinking    {}{left}", plural(runs, "run"));
+        }
+    }
+
+    fn shrunk(&self, faults: usize, _runs: u64) {
+        self.show_activity(&format!("; shrinking, {} left", plural(faults as u64, "fault")));
+    }
+
+    fn over(&self) {
+        self.show_activity("");
+    }
+}

@@ -1,0 +1,279 @@
+//! `replay`: repeats a run, verifies it by its digest, and shows nodes at any instant.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use super::console::Console;
+use super::error::{CliError, ErrorLocation};
+use super::exit::Exit;
+use super::reproducer_file::INSTALLED;
+use super::run_output::RunOutput;
+use super::run_page::{self, ReplayCommands};
+use super::run_request::{RunRequest, nondeterminism_error};
+use super::shell::{command, quote};
+use crate::report::run::excerpt::{self, Excerpt};
+use crate::report::run::json::RunDocument;
+use crate::report::run::replay_diff::{self, ReplayDiff};
+use crate::report::run::setup::RunSetup;
+use crate::report::run::verdict::{self, RunVerdict, run_verdict};
+use crate::report::run::{brief, nodes, summary};
+use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::json;
+use seedstorm_base::time::Time;
+use seedstorm_kernel::scenario::{
+    Document, Expect, FORMAT, LoadedReproducer, Reproducer, ScenarioError, open_settings,
+};
+use seedstorm_kernel::sim::Ending;
+use seedstorm_model::fault::draw;
+use seedstorm_model::process::ClusterLayout;
+
+/// Replay a reproducer and verify that the run is identical
+///
+/// Exits like the original run: with 1 if a safety property is violated, with 3 for a liveness property, and with 0 if
+/// all properties hold. Exits with 4 if the run differs from the one recorded in the file.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Reproducer that a failing run wrote
+    #[arg(value_name = "REPRODUCER")]
+    file: PathBuf,
+    /// Stop at this virtual time, such as 4.31s
+    #[arg(long, value_name = "TIME")]
+    until: Option<Time>,
+    /// Show the state of this node at that time, or at the end; can be repeated
+    #[arg(long = "node", value_name = "NODE", value_parser = parse_node)]
+    nodes: Vec<NodeId>,
+    /// Ignore fields and settings that this program does not know, as is done for files of other versions, and with
+    /// --bisect
+    #[arg(long)]
+    ignore_unknown: bool,
+    #[command(flatten)]
+    pub(super) output: RunOutput,
+}
+
+/// Parses a node: `3` or `n3`.
+fn parse_node(text: &str) -> Result<NodeId, String> {
+    let number = text.strip_prefix('n').unwrap_or(text).parse();
+    number.map(NodeId).map_err(|_| format!("{text:?} is not a node: expected its number, such as 3 or n3"))
+}
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    if !args.ignore_unknown && !args.output.bisect {
+        refuse_unknown(&args.file, runners)?;
+    }
+    let (reproducer, runner, notes) = load_checked(&args.file, runners)?;
+    notes.iter().for_each(|note| console.print_note(note));
+    check_nodes(&args.nodes, &reproducer, runner)?;
+    let traces = args.output.open(None)?;
+    let options = RunOptions {
+        until: args.until,
+        nodes: args.nodes.clone(),
+        tracer: traces.tracer(),
+        traffic: true,
+        history: args.output.wants_history(),
+        ..RunOptions::default()
+    };
+    let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
+    let run_result = args.output.record(traces, || request.run_timed(options, console))?;
+    if let Some(until) = args.until.filter(|&until| run_result.outcome.ended_at < until) {
+        console.print_note(&format!("the run ends at {}, before {until}", run_result.outcome.ended_at));
+    }
+    report(args, &request, &reproducer, &run_result, notes, console)
+}
+
+/// In a file of this version, what is unknown is a mistake: a misspelt edit would have no effect.
+fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(), CliError> {
+    let checked =
+        Reproducer::load_exactly(file).map_err(CliError::from).and_then(|LoadedReproducer { reproducer, .. }| {
+            if reproducer.is_of_this_version() {
+                check_reproducer(runners, &reproducer, file).map(drop)
+            } else {
+                Ok(())
+            }
+        });
+    checked.map_err(|mut error| {
+        if load_checked(file, runners).is_ok() {
+            error.message += "; --ignore-unknown replays it without that";
+        }
+        error
+    })
+}
+
+/// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
+/// does not know are removed, each with a note.
+pub(super) fn load_checked<'e>(
+    file: &Path,
+    runners: &[&'e dyn Runner],
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
+    loop {
+        match check_reproducer(runners, &reproducer, file) {
+            Ok(runner) => {
+                let there = reproducer.scenario.params.get(INSTALLED).and_then(Value::as_str);
+                if let Some(there) = there
+                    && let Some(here) = runner.installed(&reproducer.scenario)
+                    && here != there
+                {
+                    let file = file.display();
+                    notes.push(format!("{file}: it ran {there}; installed is {here}, under which the run may differ"));
+                }
+                return Ok((reproducer, runner, notes));
+            }
+            Err(error) => {
+                let ErrorLocation::Scenario(cause) = &error.origin else { return Err(error) };
+                let Some(note) = reproducer.remove_unknown(cause) else { return Err(error) };
+                notes.push(format!("{}: {note}", file.display()));
+            }
+        }
+    }
+}
+
+/// Checks the scenario and the plan of a reproducer, because the file may have been edited. Returns its protocol.
+pub(super) fn check_reproducer<'e>(
+    runners: &[&'e dyn Runner],
+    reproducer: &Reproducer,
+    path: &Path,
+) -> Result<&'e dyn Runner, CliError> {
+    let place = |error: ScenarioError, section: &str| CliError::from(locate_error(path, error.under(section)));
+    let mut scenario = reproducer.scenario.clone();
+    scenario.seedstorm = FORMAT;
+    let value = json::to_value(&scenario);
+    if let Some(path) = open_settings(&value).pop_first() {
+        let message = "a reproducer states one value for each setting; nothing in it is drawn at random";
+        return Err(place(ScenarioError::new(path, message), "scenario"));
+    }
+    let text = json::to_string(&scenario);
+    let document = Document::parse(&text).map_err(|error| place(error, "scenario"))?;
+    let runner = runner_for(runners, &document).map_err(|error| place(error, "scenario"))?;
+    let layout = scenario.nodes.layout(runner.groups()).map_err(|error| place(error, "scenario"))?;
+    let checked = draw::validate(&reproducer.plan, &layout, &scenario.network.zones, scenario.run_for);
+    let (names, own) = (runner.names(), runner.own_facts(&scenario));
+    let facts: Vec<&str> = names.facts.iter().copied().chain(own.iter().map(|fact| fact.name.as_str())).collect();
+    let checked = checked.and_then(|()| draw::Names { facts: &facts, ..names }.check_plan(&reproducer.plan));
+    checked.map_err(|error| place(ScenarioError::from(error), "plan"))?;
+    Ok(runner)
+}
+
+/// An error with its place in the reproducer's own file.
+fn locate_error(path: &Path, error: ScenarioError) -> ScenarioError {
+    let error = ScenarioError { place: None, ..error };
+    match Document::load(path) {
+        Ok(document) => document.add_place(error),
+        Err(_) => ScenarioError { file: Some(path.display().to_string()), ..error },
+    }
+}
+
+fn check_nodes(nodes: &[NodeId], reproducer: &Reproducer, runner: &dyn Runner) -> Result<(), CliError> {
+    let layout: ClusterLayout = reproducer.scenario.nodes.layout(runner.groups())?;
+    match nodes.iter().find(|node| node.0 >= layout.len()) {
+        Some(node) => {
+            let last = NodeId(layout.len() - 1);
+            Err(CliError::input(format!("--node: there is no node {node}; nodes are {} to {last}", NodeId(0))))
+        }
+        None => Ok(()),
+    }
+}
+
+/// The result of a replay.
+struct ReplayResult<'a> {
+    reproducer: &'a Reproducer,
+    run_result: &'a RunResult,
+    verdict: RunVerdict,
+    /// `None` if the run was stopped before its end.
+    comparison: Option<ReplayDiff>,
+    excerpt: Excerpt,
+    notes: Vec<String>,
+    exit: Exit,
+}
+
+fn report(
+    args: &Args,
+    request: &RunRequest<'_>,
+    reproducer: &Reproducer,
+    run_result: &RunResult,
+    notes: Vec<String>,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let found = evaluate(args, request, reproducer, run_result, notes)?;
+    let source = args.file.display().to_string();
+    let run = run_setup(request, reproducer, &source);
+    let replay = command(&format!("replay {}", quote(&source)));
+    let commands = ReplayCommands { replay: &replay, before: None };
+    let rerun = |options: RunOptions<'_>| request.run(RunOptions { until: args.until, ..options });
+    let page = || run_page::page(&run, &run_result.outcome, &found.verdict, &commands, rerun);
+    args.output.save_page(&run, page, console)?;
+    if console.is_json() {
+        print_json(args, request, &found, console);
+    } else {
+        print_text(args, request, &found, console);
+    }
+    Ok(found.exit)
+}
+
+fn evaluate<'a>(
+    args: &Args,
+    request: &RunRequest<'_>,
+    reproducer: &'a Reproducer,
+    run_result: &'a RunResult,
+    mut notes: Vec<String>,
+) -> Result<ReplayResult<'a>, CliError> {
+    let outcome = &run_result.outcome;
+    let cut_short = outcome.ending == Ending::Completed && args.until.is_some_and(|until| outcome.ended_at >= until);
+    // A replay reports a violation even if the scenario expects it.
+    let verdict = if cut_short { RunVerdict::CutShort } else { run_verdict(&Expect::Holds, outcome) };
+    let comparison = (!cut_short).then(|| ReplayDiff::of(reproducer, outcome));
+    let differs = comparison.as_ref().is_some_and(|comparison| !comparison.differences.is_empty());
+    let exit = match (&reproducer.verdict, &outcome.violation) {
+        // Runs of different revisions differ anyway. A bisection asks only whether the same property is still violated.
+        (Some(was), Some(is)) if args.output.bisect && was.property != is.property => Exit::Nondeterministic,
+        _ if differs && !args.output.bisect => Exit::Nondeterministic,
+        _ => Exit::from(&verdict),
+    };
+    let excerpt = match outcome.violation {
+        // A run that exceeded its event budget has no excerpt, and would take long to trace.
+        Some(_) if !outcome.is_endless() => request.rerun_for_excerpt(outcome)?.ok_or_else(nondeterminism_error)?,
+        _ => Excerpt::default(),
+    };
+    notes.extend(summary::notes(outcome));
+    Ok(ReplayResult { reproducer, run_result, verdict, comparison, excerpt, notes, exit })
+}
+
+fn print_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let ReplayResult { reproducer, run_result, verdict, comparison, excerpt, .. } = found;
+    let outcome = &run_result.outcome;
+    let format = console.format();
+    console.print(&replay_diff::heading(&args.file.display().to_string(), reproducer, format));
+    if args.output.is_brief(outcome) {
+        console.print(&brief::text(&run_setup(request, reproducer, ""), outcome, format));
+    } else {
+        console.print(&summary::text(request.runner, request.scenario, outcome, format));
+    }
+    console.print(&nodes::text(&run_result.nodes, outcome.ended_at, format));
+    console.print(&verdict::text(request.runner, verdict, outcome, format));
+    if let Some(violation) = &outcome.violation {
+        console.print(&excerpt::text(excerpt, violation, format));
+    }
+    if let Some(comparison) = comparison {
+        console.print(&replay_diff::text(comparison, reproducer, outcome, format));
+    }
+}
+
+fn run_setup<'a>(request: &RunRequest<'a>, reproducer: &Reproducer, source: &'a str) -> RunSetup<'a> {
+    static NO_SETTINGS: BTreeSet<String> = BTreeSet::new();
+    let RunRequest { runner, scenario, plan } = *request;
+    RunSetup { runner, scenario, plan, seed: reproducer.seed, source, open: &NO_SETTINGS }
+}
+
+fn print_json(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let source = args.file.display().to_string();
+    let run = run_setup(request, found.reproducer, &source);
+    let mut document = RunDocument::new(&run, &found.verdict, found.exit.code(), &found.run_result.outcome);
+    document.story = &found.excerpt.lines;
+    document.nodes = &found.run_result.nodes;
+    document.notes = &found.notes;
+    document.comparison = found.comparison.as_ref();
+    console.print_json(&document);
+}

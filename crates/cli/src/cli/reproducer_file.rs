@@ -1,0 +1,150 @@
+//! Writes the reproducer of a run.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::console::Console;
+use super::error::CliError;
+use super::run_output::check_overwrite;
+use super::shell::{command, quote};
+use crate::report::TextFormat;
+use crate::report::files::{self, REPRODUCER_SUFFIX};
+use crate::report::terminal::TextStyle;
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::revision::revision;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_kernel::scenario::{FORMAT, Reproducer};
+use seedstorm_kernel::sim::Outcome;
+
+/// The directory for the files of failures, unless `--out` names another.
+pub(super) const FAILURES: &str = "failures";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ReproducerArgs {
+    /// File for the reproducer of a failing run, or an existing directory for it
+    ///
+    /// Default: failures/PROTOCOL-PROPERTY-SEED.reproducer.json, with a number appended if that file exists.
+    #[arg(long, value_name = "PATH")]
+    pub(super) out: Option<PathBuf>,
+    /// Write a reproducer even if the run passes
+    #[arg(long)]
+    keep: bool,
+}
+
+/// A reproducer that was written.
+#[derive(Debug)]
+pub(super) struct SavedReproducer {
+    pub(super) path: String,
+    /// The command that replays it.
+    pub(super) replay: String,
+}
+
+impl ReproducerArgs {
+    /// Checks before the run that the reproducer can be written.
+    pub(super) fn check(&self, force: bool) -> Result<(), CliError> {
+        let Some(out) = &self.out else { return Ok(()) };
+        let folder = if out.is_dir() { out.as_path() } else { parent_directory(out) };
+        if !folder.is_dir() {
+            return Err(CliError::input(format!("--out: directory {} does not exist", folder.display())));
+        }
+        if out.is_dir() { Ok(()) } else { check_overwrite(out, "--out", force) }
+    }
+
+    /// The file given with `--out`, or `None` if that is a directory.
+    pub(super) fn file(&self) -> Option<&Path> {
+        self.out.as_deref().filter(|out| !out.is_dir())
+    }
+
+    /// Whether to write a reproducer. A run that exceeded its event budget may be very long, so its reproducer is only
+    /// written with `--keep`.
+    pub(super) fn should_write(&self, outcome: &Outcome) -> bool {
+        self.keep || outcome.violation.is_some() && !outcome.is_endless()
+    }
+
+    /// Writes a reproducer. Without `--out`, a failure to write is only a note, so that the violation is still
+    /// reported.
+    pub(super) fn write(
+        &self,
+        reproducer: &Reproducer,
+        notes: &mut Vec<String>,
+        console: &Console,
+    ) -> Result<Option<SavedReproducer>, CliError> {
+        let path = self.place(reproducer);
+        match self.save(reproducer, &path) {
+            Ok(path) => Ok(Some(SavedReproducer::at(&path))),
+            Err(error) if self.out.is_some() => Err(CliError::unwritable(&path, &error)),
+            Err(error) => {
+                let note = format!("no reproducer was written ({}: {error}); use --out", path.display());
+                console.print_note(&note);
+                notes.push(note);
+                Ok(None)
+            }
+        }
+    }
+
+    fn place(&self, reproducer: &Reproducer) -> PathBuf {
+        match (self.file(), &self.out) {
+            (Some(file), _) => file.to_owned(),
+            (None, Some(folder)) => folder.join(file_name(reproducer)),
+            (None, None) => Path::new(FAILURES).join(file_name(reproducer)),
+        }
+    }
+
+    /// Overwrites only a file given with `--out`. Otherwise, it writes to an unused path.
+    fn save(&self, reproducer: &Reproducer, path: &Path) -> io::Result<PathBuf> {
+        if self.file().is_some() {
+            return reproducer.save(path).map(|()| path.to_owned());
+        }
+        std::fs::create_dir_all(parent_directory(path))?;
+        files::save_without_overwriting(reproducer, path)
+    }
+}
+
+pub(super) fn file_name(reproducer: &Reproducer) -> String {
+    let property = reproducer.verdict.as_ref().map_or("run", |failure| failure.property.as_str());
+    let seed = reproducer.seed.map_or_else(String::new, |seed| format!("-{seed}"));
+    format!("{}-{property}{seed}{REPRODUCER_SUFFIX}", reproducer.scenario.protocol)
+}
+
+impl SavedReproducer {
+    fn at(path: &Path) -> Self {
+        let path = path.display().to_string();
+        Self { replay: command(&format!("replay {}", quote(&path))), path }
+    }
+
+    /// The path and the replay command, as text.
+    pub(super) fn text(&self, format: TextFormat) -> String {
+        let label = |label: &str| format.paint(TextStyle::Aside, &format!("{label:<13}"));
+        let command = format.paint(TextStyle::Heading, &self.replay);
+        format!("\n  {}{}\n  {}{command}\n", label("reproducer"), self.path, label("replay it:"))
+    }
+}
+
+/// The setting that names the version of an installed program.
+pub(super) const INSTALLED: &str = "installed";
+
+/// The reproducer of a run.
+pub(super) fn create_reproducer(
+    runner: &dyn Runner,
+    seed: Seed,
+    scenario: &seedstorm_kernel::scenario::Scenario,
+    plan: &seedstorm_model::fault::FaultPlan,
+    outcome: &Outcome,
+) -> Reproducer {
+    let mut scenario = scenario.clone();
+    if let Some(version) = runner.installed(&scenario) {
+        scenario.params.insert(INSTALLED.to_owned(), version.into());
+    }
+    Reproducer {
+        seedstorm: FORMAT,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        revision: revision(),
+        seed: Some(seed),
+        scenario,
+        plan: plan.clone(),
+        verdict: outcome.failure(),
+        digest: Some(outcome.digest),
+        events: Some(outcome.events),
+    }
+}

@@ -1,0 +1,224 @@
+//! `run`: runs one seed of a scenario and reports the result.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
+use super::run_output::RunOutput;
+use super::run_page::{self, ReplayCommands};
+use super::run_request::{RunRequest, nondeterminism_error};
+use super::scenario_files::{check_is_scenario, load_or_read};
+use super::shell::{command, quote};
+use crate::report::files::REPRODUCER_SUFFIX;
+use crate::report::run::excerpt::{self, Excerpt};
+use crate::report::run::json::RunDocument;
+use crate::report::run::setup::{self, RunSetup, drawn_settings};
+use crate::report::run::verdict::{self, RunVerdict, run_verdict};
+use crate::report::run::{brief, summary};
+use seedstorm_campaign::runner::{self, RunOptions, RunResult, Runner, runner_for};
+
+use seedstorm_base::rng::Seed;
+use seedstorm_base::suggest::unknown_name;
+use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError, own_bugs};
+use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_model::fault::FaultPlan;
+
+/// Run one seed of a scenario and report the result
+///
+/// If a property is violated, writes a reproducer for `replay`.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Scenario file, a built-in scenario such as raft (see `list scenarios`), or "-" for standard input
+    #[arg(value_name = "SCENARIO")]
+    scenario: PathBuf,
+    /// Inject this bug, like "bug" in the scenario (see `list bugs`)
+    #[arg(long, value_name = "NAME")]
+    bug: Option<String>,
+    #[command(flatten)]
+    pub(super) options: Options,
+}
+
+/// Which run of a scenario to make, and what to write.
+#[derive(Debug, clap::Args)]
+pub(super) struct Options {
+    /// Seed, which decides every random choice of the run
+    #[arg(long, value_name = "SEED", default_value = "0")]
+    pub(super) seed: Seed,
+    #[command(flatten)]
+    reproducer_args: ReproducerArgs,
+    #[command(flatten)]
+    pub(super) output: RunOutput,
+}
+
+impl Options {
+    /// Those that `gate` has, too.
+    pub(super) fn for_gate(&self) -> Vec<OsString> {
+        let flags = [("--json", self.output.json), ("--open", self.output.open)];
+        let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.into());
+        flags.chain(self.reproducer_args.out.iter().flat_map(|out| ["--out".into(), out.into()])).collect()
+    }
+}
+
+/// A checked scenario, with everything that the seed drew for it.
+struct Prepared<'e> {
+    runner: &'e dyn Runner,
+    scenario: Scenario,
+    plan: FaultPlan,
+    open: BTreeSet<String>,
+    source: String,
+    seed: Seed,
+    /// The command that makes this run, without its seed.
+    command: String,
+}
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let mut document = load_or_read(&args.scenario)?;
+    check_is_scenario(&document)?;
+    let runner = runner_for(runners, &document)?;
+    let source = quote(&args.scenario.display().to_string());
+    let mut words = format!("run {}", if source == "-" { "SCENARIO" } else { &source });
+    if let Some(bug) = &args.bug {
+        check_bug(bug, runner, &document)?;
+        document.inject_bug(bug);
+        words += &format!(" --bug {}", quote(bug));
+    }
+    run((runner, &document), words, &args.options, None, console)
+}
+
+/// Runs a scenario, which the command with these words does as well. `log` sees the trace.
+pub(super) fn run(
+    (runner, document): (&dyn Runner, &Document),
+    words: String,
+    args: &Options,
+    log: Option<Tracer>,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let prepared = prepare(runner, document, args.seed, words)?;
+    args.reproducer_args.check(args.output.force)?;
+    let traces = args.output.open(args.reproducer_args.file())?;
+    console.print(&setup::heading(&prepared.run_setup(), console.format()));
+    let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
+    let options = RunOptions { tracer, traffic: true, history, ..RunOptions::default() };
+    let result = args.output.record(traces, || prepared.request().run_timed(options, console))?;
+    report(args, &prepared, &result, console)
+}
+
+fn prepare<'e>(
+    runner: &'e dyn Runner,
+    document: &Document,
+    seed: Seed,
+    command: String,
+) -> Result<Prepared<'e>, CliError> {
+    let (scenario, plan) = runner::prepare(runner, document, seed)?;
+    if let Some(why) = runner.missing(&scenario) {
+        return Err(document.add_place(ScenarioError::new("params", why)).into());
+    }
+    let source = document.file().unwrap_or_default().to_owned();
+    Ok(Prepared { runner, scenario, plan, open: drawn_settings(document.value()), source, seed, command })
+}
+
+pub(super) fn check_bug(bug: &str, runner: &dyn Runner, document: &Document) -> Result<(), CliError> {
+    let params = document.value().get("params").and_then(serde_json::Value::as_object);
+    let known = runner.bugs().iter().map(|bug| bug.name).chain(params.into_iter().flat_map(own_bugs));
+    let known: Vec<&str> = known.collect();
+    if known.contains(&bug) {
+        return Ok(());
+    }
+    let message = format!("--bug: {} has no bug {bug:?} to inject", runner.name());
+    Err(CliError::input(unknown_name(&message, bug, known)))
+}
+
+impl Prepared<'_> {
+    fn run_setup(&self) -> RunSetup<'_> {
+        RunSetup {
+            runner: self.runner,
+            scenario: &self.scenario,
+            plan: &self.plan,
+            seed: Some(self.seed),
+            source: &self.source,
+            open: &self.open,
+        }
+    }
+
+    fn request(&self) -> RunRequest<'_> {
+        RunRequest { runner: self.runner, scenario: &self.scenario, plan: &self.plan }
+    }
+}
+
+impl Prepared<'_> {
+    /// Runs again to verify the digest. Returns the excerpt and the plan that reproduces the run: the plan with the
+    /// times and targets fixed as they were in the run, or the drawn plan if fixing them changes the run.
+    fn verify(&self, outcome: &Outcome) -> Result<(Excerpt, FaultPlan), CliError> {
+        for plan in [&outcome.plan, &self.plan] {
+            if let Some(excerpt) = (RunRequest { plan, ..self.request() }).rerun_for_excerpt(outcome)? {
+                return Ok((excerpt, plan.clone()));
+            }
+        }
+        Err(nondeterminism_error())
+    }
+
+    fn page(
+        &self,
+        outcome: &Outcome,
+        verdict: &RunVerdict,
+        saved: Option<&SavedReproducer>,
+    ) -> Result<String, CliError> {
+        let file = format!("{}-{}{REPRODUCER_SUFFIX}", self.scenario.protocol, self.seed);
+        let before = command(&format!("{} --seed {} --keep --out {file}", self.command, self.seed));
+        let replay = saved.map_or_else(|| command(&format!("replay {file}")), |saved| saved.replay.clone());
+        let commands = ReplayCommands { replay: &replay, before: saved.is_none().then_some(before.as_str()) };
+        let rerun = |options: RunOptions<'_>| self.request().run(options);
+        run_page::page(&self.run_setup(), outcome, verdict, &commands, rerun)
+    }
+}
+
+fn report(
+    args: &Options,
+    prepared: &Prepared<'_>,
+    result: &RunResult,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let Prepared { runner, scenario, .. } = prepared;
+    let outcome = &result.outcome;
+    let verdict = run_verdict(&scenario.expect, outcome);
+    let exit = Exit::from(&verdict);
+    let format = console.format();
+    if args.output.is_brief(outcome) {
+        console.print(&brief::text(&prepared.run_setup(), outcome, format));
+    } else {
+        console.print(&setup::configuration(&prepared.run_setup(), format));
+        console.print(&summary::text(*runner, scenario, outcome, format));
+    }
+    console.print(&verdict::text(*runner, &verdict, outcome, format));
+    let mut notes = summary::notes(outcome);
+    notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
+    let (excerpt, saved) = if args.reproducer_args.should_write(outcome) {
+        let (excerpt, plan) = prepared.verify(outcome)?;
+        if let Some(violation) = &outcome.violation {
+            console.print(&excerpt::text(&excerpt, violation, format));
+        }
+        let reproducer = create_reproducer(*runner, prepared.seed, scenario, &plan, outcome);
+        (excerpt, args.reproducer_args.write(&reproducer, &mut notes, console)?)
+    } else {
+        (Excerpt::default(), None)
+    };
+    let page = || prepared.page(outcome, &verdict, saved.as_ref());
+    args.output.save_page(&prepared.run_setup(), page, console)?;
+    if let Some(saved) = &saved {
+        console.print(&saved.text(format));
+    } else if outcome.is_endless() {
+        console.print_note("use --keep to write a reproducer, and --trace to see the events");
+    }
+    if console.is_json() {
+        let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);
+        document.story = &excerpt.lines;
+        document.notes = &notes;
+        (document.reproducer, document.replay) = saved.map(|saved| (saved.path, saved.replay)).unzip();
+        console.print_json(&document);
+    }
+    Ok(exit)
+}

@@ -1,0 +1,231 @@
+//! The output options of `run` and `replay`: JSON, an HTML page, traces in several formats, the clients' history, and
+//! exit codes for bisection.
+
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use super::browser;
+use super::console::Console;
+use super::error::CliError;
+use super::failure_files::save_text;
+use super::reproducer_file::FAILURES;
+use crate::report::files::{self, JsonLines, TraceFormat, TraceWriter};
+use crate::report::perfetto::Perfetto;
+use crate::report::run::setup::RunSetup;
+use crate::report::shiviz::ShiViz;
+use crate::report::terminal::visible;
+use seedstorm_base::atomic_file::{parent_directory, write_atomically};
+use seedstorm_campaign::runner::RunResult;
+use seedstorm_history::{Event, Format, Kind, Value};
+use seedstorm_kernel::logs::{self, Reader};
+use seedstorm_kernel::sim::{Outcome, Tracer};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct RunOutput {
+    /// Write an HTML page about the run to this file: a space-time diagram, and the state of each node at any time
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
+    /// Open that page in a browser; without --report, it is written to the directory "failures"
+    #[arg(long)]
+    pub(super) open: bool,
+    /// Show all settings and figures, also of a run in which everything holds
+    #[arg(long, short)]
+    verbose: bool,
+    /// Write every event to this file as JSON, one per line; "-" writes to standard output
+    #[arg(long, value_name = "FILE")]
+    trace: Option<PathBuf>,
+    /// Write every event with its vector clock to this file, for ShiViz
+    #[arg(long, value_name = "FILE.log")]
+    shiviz: Option<PathBuf>,
+    /// Write every event to this file in the Chrome trace event format, for Perfetto
+    #[arg(long, value_name = "FILE.json")]
+    perfetto: Option<PathBuf>,
+    /// Write the history of the clients' operations to this file, for `history` and Jepsen's tools: FILE.edn or
+    /// FILE.jsonl
+    #[arg(long, value_name = "FILE")]
+    history: Option<PathBuf>,
+    /// Print the logs of installed programs to standard error, each line with its time and node
+    #[arg(long)]
+    logs: bool,
+    /// Overwrite existing files
+    #[arg(long)]
+    pub(super) force: bool,
+    /// Print one JSON document instead of text
+    #[arg(long)]
+    pub(super) json: bool,
+    /// Exit with 1 if any property is violated and with 125 if the result is unknown, for `git bisect run`
+    #[arg(long)]
+    pub(super) bisect: bool,
+}
+
+/// Traces that are being written, each with its file.
+#[derive(Debug)]
+pub(super) struct Traces(Vec<(PathBuf, TraceWriter)>);
+
+impl Traces {
+    /// A tracer that writes to all of them, or `None` if there are none.
+    pub(super) fn tracer(&self) -> Option<Tracer> {
+        self.tracer_beside(None)
+    }
+
+    /// The same, with one more.
+    pub(super) fn tracer_beside(&self, other: Option<Tracer>) -> Option<Tracer> {
+        let mut tracers: Vec<Tracer> = self.0.iter().map(|(_, trace)| trace.tracer()).chain(other).collect();
+        (!tracers.is_empty())
+            .then(|| -> Tracer { Box::new(move |record| tracers.iter_mut().for_each(|tracer| tracer(record))) })
+    }
+}
+
+impl RunOutput {
+    /// The console of a command that may write a trace.
+    pub(super) fn console(&self) -> Console {
+        let console = Console::new(self.json);
+        if self.is_stdout() { console.with_text_on_stderr() } else { console }
+    }
+
+    fn is_stdout(&self) -> bool {
+        self.trace.as_deref() == Some(Path::new("-"))
+    }
+
+    /// The given files, each with its option.
+    fn files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+        let trace = self.trace.as_deref().filter(|_| !self.is_stdout());
+        let others = [
+            ("--history", self.history.as_deref()),
+            ("--shiviz", self.shiviz.as_deref()),
+            ("--perfetto", self.perfetto.as_deref()),
+            ("--report", self.report.as_deref()),
+        ];
+        [("--trace", trace)].into_iter().chain(others).filter_map(|(option, path)| Some((option, path?)))
+    }
+
+    /// Opens the requested traces, after checking that all files can be written. It is called before the run. `other`
+    /// is the file of `--out`, if there is one.
+    pub(super) fn open(&self, other: Option<&Path>) -> Result<Traces, CliError> {
+        self.check(other)?;
+        let mut traces = Vec::new();
+        if self.is_stdout() {
+            traces
+                .push((PathBuf::from("-"), TraceWriter::into_stream(Box::new(JsonLines), Box::new(std::io::stdout()))));
+        }
+        for (option, path) in self.files() {
+            let format: Box<dyn TraceFormat> = match option {
+                "--trace" => Box::new(JsonLines),
+                "--shiviz" => Box::new(ShiViz::default()),
+                "--perfetto" => Box::new(Perfetto::default()),
+                _ => continue,
+            };
+            let trace = TraceWriter::into_file(path, format).map_err(|error| CliError::unwritable(path, &error))?;
+            traces.push((path.to_owned(), trace));
+        }
+        Ok(Traces(traces))
+    }
+
+    fn check(&self, other: Option<&Path>) -> Result<(), CliError> {
+        if self.is_stdout() && self.json {
+            return Err(CliError::input(
+                "--trace - and --json cannot both use standard output; write the trace to a file",
+            ));
+        }
+        let mut named: Vec<(&str, &Path)> = other.map(|other| ("--out", other)).into_iter().collect();
+        for (option, path) in self.files() {
+            if option == "--history" && files::history_format(path).is_none() {
+                let message = format!("--history: {}: the name must end in .edn or .jsonl", path.display());
+                return Err(CliError::input(message));
+            }
+            if let Some((taken, _)) = named.iter().find(|(_, named)| files::is_same_file(path, named)) {
+                let message = format!("{option}: {} is already the file of {taken}; choose another", path.display());
+                return Err(CliError::input(message));
+            }
+            let folder = parent_directory(path);
+            if !folder.is_dir() {
+                return Err(CliError::input(format!("{option}: directory {} does not exist", folder.display())));
+            }
+            check_overwrite(path, option, self.force)?;
+            named.push((option, path));
+        }
+        Ok(())
+    }
+
+    /// Whether the clients' history is requested.
+    pub(super) fn wants_history(&self) -> bool {
+        self.history.is_some()
+    }
+
+    /// Whether one screen says enough about this run.
+    pub(super) fn is_brief(&self, outcome: &Outcome) -> bool {
+        !self.verbose && outcome.violation.is_none()
+    }
+
+    /// Writes the HTML page and opens it, as far as that is requested.
+    pub(super) fn save_page(
+        &self,
+        run: &RunSetup<'_>,
+        page: impl FnOnce() -> Result<String, CliError>,
+        console: &Console,
+    ) -> Result<(), CliError> {
+        let path = match &self.report {
+            Some(path) => write_atomically(path, page()?)
+                .map(|()| path.clone())
+                .map_err(|error| CliError::unwritable(path, &error))?,
+            None if self.open => {
+                let seed = run.seed.map_or_else(String::new, |seed| format!("-{seed}"));
+                let place = Path::new(FAILURES).join(format!("{}{seed}.report.html", run.scenario.protocol));
+                std::fs::create_dir_all(FAILURES).map_err(|error| CliError::unwritable(&place, &error))?;
+                save_text(&place, &page()?)?
+            }
+            None => return Ok(()),
+        };
+        if self.open {
+            browser::open(&path, console);
+        }
+        Ok(())
+    }
+
+    fn save_history(&self, events: &[Event]) -> Result<(), CliError> {
+        let Some(path) = self.history.as_deref() else { return Ok(()) };
+        let format = files::history_format(path).unwrap_or(Format::Jsonl);
+        // An empty file looks like a mistake.
+        let (process, value) = (Value::Keyword("nemesis".into()), "no client has invoked anything".into());
+        let none =
+            [Event { line: 1, process, kind: Kind::Info, f: "note".into(), key: None, value, error: None, time: None }];
+        files::save_history(if events.is_empty() { &none } else { events }, path, format)
+            .map_err(|error| CliError::unwritable(path, &error))
+    }
+
+    /// Makes the run, writes its history and completes its traces. An interrupted run leaves no files.
+    pub(super) fn record(
+        &self,
+        traces: Traces,
+        run: impl FnOnce() -> Result<RunResult, CliError>,
+    ) -> Result<RunResult, CliError> {
+        let print: Reader = |at, node, line| {
+            let line = format!("{at} {node} {}\n", visible(&line.replace('\t', "    ")));
+            // A closed pipe is not an error.
+            let _ = std::io::stderr().write_all(line.as_bytes());
+        };
+        let result = logs::read_during(self.logs.then_some(print), run)?;
+        self.save_history(&result.history)?;
+        for (path, trace) in traces.0 {
+            match trace.finish() {
+                Err(error) if error.kind() != ErrorKind::BrokenPipe => return Err(CliError::unwritable(&path, &error)),
+                _ => {}
+            }
+        }
+        Ok(result)
+    }
+}
+
+/// Checks that a path is free, or is a file that `--force` allows to overwrite.
+pub(super) fn check_overwrite(path: &Path, option: &str, force: bool) -> Result<(), CliError> {
+    if path.exists() && !path.is_file() {
+        return Err(CliError::input(format!("{option}: {} is not a regular file", path.display())));
+    }
+    if path.exists() && !force {
+        return Err(CliError::input(format!(
+            "{option}: {} already exists; use --force to overwrite it",
+            path.display()
+        )));
+    }
+    Ok(())
+}

@@ -1,0 +1,83 @@
+//! Runs that can be interrupted, and that show a spinner while they last.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use super::interrupt;
+use super::spinner::Spinner;
+use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
+use crate::report::terminal::count;
+use seedstorm_campaign::runner::{RunOptions, RunResult, Runner};
+use seedstorm_kernel::logs;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_model::fault::FaultPlan;
+
+/// The error of two runs of one seed that differ.
+pub(super) fn nondeterminism_error() -> CliError {
+    let message = "nondeterminism: two runs of one seed differ; the protocol depends on state outside the simulation";
+    CliError::new(Exit::Nondeterministic, message)
+}
+
+/// What to run.
+#[derive(Clone, Copy)]
+pub(super) struct RunRequest<'a> {
+    pub(super) runner: &'a dyn Runner,
+    pub(super) scenario: &'a Scenario,
+    pub(super) plan: &'a FaultPlan,
+}
+
+impl RunRequest<'_> {
+    /// Runs it. An interrupt is an error.
+    pub(super) fn run(&self, options: RunOptions<'_>) -> Result<RunResult, CliError> {
+        let options = RunOptions { stop: Some(interrupt::stop_flag()), ..options };
+        let spinner = logs::reader().is_none().then(|| Spinner::start(&format!("running {}", self.scenario.protocol)));
+        let result = self.runner.run(self.scenario, self.plan.clone(), options);
+        drop(spinner);
+        let result = result?;
+        if result.interrupted {
+            let outcome = &result.outcome;
+            let message = format!(
+                "interrupted at {} of virtual time, after {} events; nothing was written",
+                outcome.ended_at, outcome.events
+            );
+            return Err(CliError::new(Exit::Interrupted, message));
+        }
+        Ok(result)
+    }
+
+    /// Runs it for the first time: prints a panic, and prints the speed of the run as a note.
+    pub(super) fn run_timed(&self, options: RunOptions<'_>, console: &Console) -> Result<RunResult, CliError> {
+        let start = Instant::now();
+        let result = self.run(RunOptions { print_panics: true, ..options })?;
+        note_speed(console, &result.outcome, start.elapsed());
+        Ok(result)
+    }
+
+    /// Runs it again to select the trace records that lead to the violation in `outcome`. Returns `None` if the digest
+    /// differs.
+    pub(super) fn rerun_for_excerpt(&self, outcome: &Outcome) -> Result<Option<Excerpt>, CliError> {
+        let recorder = Rc::new(RefCell::new(ExcerptRecorder::new(
+            outcome.violation.as_ref(),
+            self.runner.sometimes(),
+            &self.plan.timeline,
+        )));
+        let traced = Rc::clone(&recorder);
+        let tracer: Tracer = Box::new(move |record| traced.borrow_mut().observe(record));
+        let result = self.run(RunOptions { tracer: Some(tracer), ..RunOptions::default() })?;
+        let excerpt = recorder.borrow().excerpt();
+        Ok((result.outcome.digest == outcome.digest).then_some(excerpt))
+    }
+}
+
+/// Prints the speed as a note on standard error. It is no part of the report, because it differs from run to run.
+fn note_speed(console: &Console, outcome: &Outcome, took: Duration) {
+    let seconds = took.as_secs_f64();
+    let rate = if seconds > 0.0 { outcome.events as f64 / seconds } else { 0.0 };
+    let [events, rate] = [outcome.events, rate as u64].map(count);
+    console.print_note(&format!("{events} events in {seconds:.3} s, {rate} a second"));
+}

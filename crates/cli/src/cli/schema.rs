@@ -1,0 +1,48 @@
+//! `schema`: prints the JSON schema of scenario files or of sweep files.
+
+use clap::ValueEnum;
+
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use seedstorm_campaign::runner::Runner;
+
+/// Print the JSON schema of scenario files or of sweep files
+///
+/// Editors use it to complete and check fields. Save it to a file, and name that file under "$schema" in a scenario.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Kind of file
+    #[arg(default_value = "scenarios")]
+    of: FileKind,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum FileKind {
+    /// Scenario files
+    Scenarios,
+    /// Sweep files, such as those in scenarios/sweeps
+    Sweeps,
+}
+
+#[cfg(not(feature = "schema"))]
+pub(super) fn execute(_: &Args, _: &[&dyn Runner], _: &mut Console) -> Result<Exit, CliError> {
+    Err(CliError::needs_feature("`schema`", "schema"))
+}
+
+#[cfg(feature = "schema")]
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    use crate::report::run::json;
+    use crate::sweep::schema_of_sweeps;
+    use seedstorm_kernel::scenario;
+
+    let schema = match args.of {
+        FileKind::Scenarios => {
+            let protocols: Vec<_> = runners.iter().map(|runner| runner.schema()).collect();
+            scenario::schema(&protocols)
+        }
+        FileKind::Sweeps => schema_of_sweeps(),
+    };
+    console.write_stdout(&json::text(&schema));
+    Ok(Exit::Holds)
+}

@@ -1,0 +1,219 @@
+//! `shrink`: finds the smallest scenario that still reproduces a failure.
+
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use indicatif::{ProgressBar, ProgressStyle};
+use serde::Serialize;
+
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use super::interrupt;
+use super::replay;
+use super::run_output::check_overwrite;
+use super::shell::{command, quote};
+use crate::report;
+use crate::report::files::{REPRODUCER_SUFFIX, is_same_file};
+use crate::report::terminal::{TextStyle, count, plural};
+use seedstorm_base::atomic_file::write_atomically;
+use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
+use seedstorm_base::rng::Seed;
+use seedstorm_base::time::Span;
+use seedstorm_campaign::runner::{RunOptions, Runner, prepare, runner_for};
+use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario};
+use seedstorm_kernel::scenario::{Document, FORMAT, Reproducer};
+use seedstorm_kernel::sim::Failure;
+
+/// Find the smallest scenario that still reproduces a failure
+///
+/// Removes faults, clients, operations, nodes and time as long as the same property is violated with the same kind of
+/// evidence. The result is a scenario with an explicit timeline, which can be read, edited and kept as a test. Exits
+/// with 0 if every remaining part was shown to be necessary, with 6 if there was no time to show that, and with 4 if
+/// the reproducer no longer fails as recorded.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Reproducer that a failing run wrote
+    #[arg(value_name = "REPRODUCER")]
+    file: PathBuf,
+    /// Maximum number of runs. The result depends on it, and not on the speed of the machine
+    #[arg(long, value_name = "RUNS", default_value = "20000", value_parser = parse_runs)]
+    budget: u64,
+    /// Stop after this time, such as 30s or 5min, with the best result so far
+    #[arg(long, value_name = "TIME")]
+    time: Option<Span>,
+    /// File for the scenario [default: NAME.shrunk.json, in the directory of the reproducer]
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// Overwrite an existing file
+    #[arg(long)]
+    force: bool,
+    /// Print one JSON document instead of text
+    #[arg(long)]
+    pub(super) json: bool,
+}
+
+/// The result, as one JSON document.
+#[derive(Serialize)]
+struct ShrinkDocument<'a> {
+    seedstorm: u32,
+    version: &'static str,
+    source: String,
+    exit_code: u8,
+    /// The file that was written.
+    file: String,
+    /// The command that runs it.
+    run: &'a str,
+    #[serde(flatten)]
+    shrunk: &'a ShrunkScenario,
+    notes: &'a [String],
+}
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let (reproducer, runner, notes) = replay::load_checked(&args.file, runners)?;
+    notes.iter().for_each(|note| console.print_note(note));
+    let out = args.out.clone().unwrap_or_else(|| default_output(&args.file));
+    args.check(&out)?;
+    let start = Instant::now();
+    let budget = ShrinkBudget {
+        deadline: args.time.and_then(|time| start.checked_add(Duration::from_nanos(time.0))),
+        runs: args.budget,
+        events: u64::MAX,
+        ..ShrinkBudget::default()
+    };
+    let progress = Progress::new();
+    let shrunk = shrink::shrink(runner, &reproducer, budget, interrupt::stop_flag(), &progress);
+    drop(progress);
+    let shrunk = shrunk.map_err(|why| shrink_error(&args.file, &reproducer, &why))?;
+    let took = start.elapsed().as_secs_f64();
+    console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
+    write_atomically(&out, shrink::text(&shrunk.scenario)).map_err(|error| CliError::unwritable(&out, &error))?;
+    verify_output(runner, &out, &shrunk)?;
+    let exit = if shrunk.is_certified { Exit::Holds } else { Exit::Unknown };
+    let file = out.display().to_string();
+    let run = command(&format!("run {}", quote(&file)));
+    if console.is_json() {
+        console.print_json(&ShrinkDocument {
+            seedstorm: FORMAT,
+            version: env!("CARGO_PKG_VERSION"),
+            source: args.file.display().to_string(),
+            exit_code: exit.code(),
+            file,
+            run: &run,
+            shrunk: &shrunk,
+            notes: &notes,
+        });
+        return Ok(exit);
+    }
+    let format = console.format();
+    console.print(&report::campaign::shrink::text(&shrunk, format));
+    let label = |label: &str| format.paint(TextStyle::Aside, &format!("{label:<11}"));
+    let command = format.paint(TextStyle::Heading, &run);
+    console.print(&format!("\n  {}{file}\n  {}{command}\n", label("scenario"), label("run it:")));
+    Ok(exit)
+}
+
+fn parse_runs(text: &str) -> Result<u64, String> {
+    match text.parse() {
+        Ok(0) => Err("a search needs at least one run".to_owned()),
+        Ok(runs) => Ok(runs),
+        Err(_) => Err("it is a number of runs, such as 20000; a limit of time is --time".to_owned()),
+    }
+}
+
+impl Args {
+    /// Checks before the search that the scenario can be written.
+    fn check(&self, out: &Path) -> Result<(), CliError> {
+        if self.time == Some(Span::ZERO) {
+            return Err(CliError::input("--time must be longer than zero, such as 30s"));
+        }
+        let folder = parent_directory(out);
+        if !folder.is_dir() {
+            return Err(CliError::input(format!("--out: directory {} does not exist", folder.display())));
+        }
+        if out.is_dir() {
+            return Err(CliError::input(format!("--out: {} is a directory; name a file in it", out.display())));
+        }
+        if is_same_file(out, &self.file) {
+            return Err(CliError::input("--out: this is the reproducer itself; choose another file"));
+        }
+        check_overwrite(out, "--out", self.force)?;
+        temporary_file_in(folder).map(drop).map_err(|error| CliError::unwritable(out, &error))
+    }
+}
+
+/// The default path of the shrunk scenario.
+pub(super) fn default_output(reproducer: &Path) -> PathBuf {
+    with_ending(reproducer, ".shrunk.json")
+}
+
+/// The path of a reproducer, with another suffix.
+pub(super) fn with_ending(reproducer: &Path, ending: &str) -> PathBuf {
+    let name = reproducer.file_name().and_then(|name| name.to_str()).unwrap_or("run.json");
+    let name = name.strip_suffix(REPRODUCER_SUFFIX).or_else(|| name.strip_suffix(".json")).unwrap_or(name);
+    reproducer.with_file_name(format!("{name}{ending}"))
+}
+
+fn shrink_error(file: &Path, reproducer: &Reproducer, error: &ShrinkError) -> CliError {
+    let file = file.display();
+    match error {
+        ShrinkError::NoFailure => {
+            CliError::input(format!("{file}: it records no violation (\"verdict\"); only a failing run can be shrunk"))
+        }
+        ShrinkError::Interrupted => CliError::new(
+            Exit::Interrupted,
+            format!("{file}: interrupted before anything was found; nothing was written"),
+        ),
+        ShrinkError::NotReproduced(now) => {
+            let was = reproducer.verdict.as_ref().map_or("", |failure| failure.property.as_str());
+            let other = |now: &Failure| format!("{} is violated: {}", now.property, now.evidence);
+            let now = now.as_ref().map_or_else(|| "no property is violated".to_owned(), other);
+            CliError::new(Exit::Nondeterministic, format!("{file}: {was} is no longer violated as recorded; now {now}"))
+        }
+    }
+}
+
+/// Runs the scenario from its file, as `run` does, and checks that it gives the run that the search found.
+fn verify_output(runner: &dyn Runner, out: &Path, shrunk: &ShrunkScenario) -> Result<(), CliError> {
+    let document = Document::load(out)?;
+    runner_for(&[runner], &document)?;
+    let (scenario, plan) = prepare(runner, &document, Seed(0))?;
+    let outcome = runner.run(&scenario, plan, RunOptions::default())?.outcome;
+    if outcome.failure().as_ref() == Some(&shrunk.failure) && outcome.digest == shrunk.digest {
+        return Ok(());
+    }
+    let message = format!("{}: it does not reproduce the run of the search; this is a bug in seedstorm", out.display());
+    Err(CliError::new(Exit::Nondeterministic, message))
+}
+
+/// The progress of the search, on a terminal.
+struct Progress(Option<ProgressBar>);
+
+impl Progress {
+    fn new() -> Self {
+        Self(std::io::stderr().is_terminal().then(|| {
+            let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
+            let spinner = ProgressBar::new_spinner().with_message("shrinking");
+            spinner.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
+            spinner.enable_steady_tick(Duration::from_millis(120));
+            spinner
+        }))
+    }
+}
+
+impl ShrinkListener for Progress {
+    fn shrunk(&self, faults: usize, runs: u64) {
+        if let Some(spinner) = &self.0 {
+            spinner.set_message(format!("{} left after {} runs", plural(faults as u64, "fault"), count(runs)));
+        }
+    }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        if let Some(spinner) = &self.0 {
+            spinner.finish_and_clear();
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! What a campaign has not looked at, although that does not fail it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::report::terminal::{TextReport, TextStyle, count, plural};
+use seedstorm_campaign::campaign::{MissingPair, ScenarioResults};
+
+/// Adds the fault points that no run of any scenario has hit, and what no run can show.
+pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
+    let points = scenarios.iter().flat_map(|scenario| &scenario.tally.points);
+    let hits = sums(points.map(|(name, counts)| (name, &counts.hit)));
+    let idle: Vec<String> = hits.iter().filter(|(_, hits)| **hits == 0).map(|(name, _)| format!("{name:?}")).collect();
+    if !idle.is_empty() {
+        out.row_in(TextStyle::Warning, "note", &format!("fault points that were never hit: {}", idle.join(", ")));
+    }
+    add_missing_pairs(out, scenarios);
+    for scenario in scenarios {
+        let file = if scenarios.len() > 1 { format!("{}: ", scenario.file) } else { String::new() };
+        let unseen: Vec<&str> = scenario
+            .patterns
+            .iter()
+            .map(String::as_str)
+            .filter(|fact| !scenario.tally.facts.contains_key(*fact))
+            .collect();
+        if !unseen.is_empty() && scenario.tally.runs > 0 {
+            out.row_in(
+                TextStyle::Warning,
+                "note",
+                &format!("{file}patterns that never matched: {}", unseen.join(", ")),
+            );
+        }
+        scenario.gives_up.iter().for_each(|text| out.row_in(TextStyle::Aside, "note", &format!("{file}{text}")));
+        scenario.slowdowns.iter().for_each(|why| out.row_in(TextStyle::Aside, "note", &format!("{file}{why}")));
+    }
+    let blind_spots: BTreeSet<&String> = scenarios.iter().flat_map(|scenario| &scenario.blind_spot).collect();
+    blind_spots.into_iter().for_each(|text| out.row_in(TextStyle::Aside, "note", text));
+}
+
+/// Names the first few pairs that no run had. Runs that fail end early, and say little about that.
+fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
+    const SHOWN: usize = 4;
+    let mut missing = MissingPair::all(scenarios);
+    if missing.is_empty() || scenarios.iter().any(|scenario| scenario.tally.failures() > 0) {
+        return;
+    }
+    missing.sort_by_key(MissingPair::is_with_fact);
+    let with_facts = missing.iter().filter(|pair| pair.is_with_fact()).count() as u64;
+    let of_settings = plural(missing.len() as u64 - with_facts, "pair");
+    let rest = if missing.len() > SHOWN { "; --json lists all" } else { "" };
+    let line = format!("{of_settings} of settings, and {} of a setting and a fact{rest}", count(with_facts));
+    out.row_in(TextStyle::Aside, "no run had", &line);
+    for MissingPair { protocol, setting, with } in missing.iter().take(SHOWN) {
+        out.row_in(TextStyle::Aside, "", &format!("{protocol}: {setting} with {with}"));
+    }
+}
+
+/// What follows a verdict if checks have given up, or if violations were only counted; otherwise nothing.
+pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
+    let unknown = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
+    let sentence = |(name, times)| format!("; but {name} gave up {}, and says nothing there", plural(times, "time"));
+    let counted = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.counted));
+    let counted: Vec<String> =
+        counted.into_iter().map(|(name, runs)| format!("{name} in {}", plural(runs, "run"))).collect();
+    let counted = (!counted.is_empty()).then(|| format!("; violated, as the settings allow: {}", counted.join(", ")));
+    unknown.into_iter().map(sentence).chain(counted).collect()
+}
+
+/// Adds to a verdict how often checks have given up.
+pub(super) fn with_undecided((style, line): (TextStyle, String), scenarios: &[ScenarioResults]) -> (TextStyle, String) {
+    let caveat = undecided(scenarios);
+    (if style == TextStyle::Good && !caveat.is_empty() { TextStyle::Warning } else { style }, line + &caveat)
+}
+
+fn sums<'a>(counts: impl Iterator<Item = (&'a String, &'a u64)>) -> BTreeMap<&'a String, u64> {
+    let mut sums = BTreeMap::new();
+    counts.for_each(|(name, count)| *sums.entry(name).or_default() += count);
+    sums
+}

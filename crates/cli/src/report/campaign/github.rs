@@ -1,0 +1,170 @@
+//! The report of a campaign for GitHub Actions: annotations of the scenario files, and a step summary.
+
+use super::text::{how_often, proven};
+use seedstorm_campaign::campaign::CorpusCase;
+use seedstorm_campaign::campaign::Finding;
+use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
+use seedstorm_kernel::sim::FailureKind;
+
+/// GitHub shows no more errors of one step.
+const MAX_ANNOTATIONS: usize = 10;
+
+/// Returns workflow commands that annotate the scenario files, one per line.
+#[must_use]
+pub fn annotations(results: &Results) -> String {
+    annotations_with(results, &str::to_owned)
+}
+
+/// As [`annotations`], with a function that gives a file's path in the repository.
+pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -> String) -> String {
+    let command = |level: &str, file: &str, title: &str, text: &str| command(level, &in_repository(file), title, text);
+    let (mut lines, mut gaps) = (Vec::new(), Vec::new());
+    for scenario in &results.scenarios {
+        lines.extend(scenario.tally.findings.iter().map(|finding| {
+            let artifacts = finding.kept.as_ref();
+            let page = artifacts.and_then(|artifacts| artifacts.report.as_ref());
+            let page = page.map_or_else(String::new, |page| format!("\nreport: {page}"));
+            let replay =
+                artifacts.map_or_else(String::new, |artifacts| format!("\nreplay it: {}{page}", artifacts.replay));
+            let first = &finding.first;
+            let seed =
+                scenario.explored.as_ref().map_or_else(|| format!("; first seed {}", first.seed), |_| String::new());
+            let text = format!(
+                "{} in {}{seed}: {}{replay}",
+                finding.shape.kind,
+                how_often(finding.count, scenario),
+                first.evidence
+            );
+            command("error", &scenario.file, &finding_title(finding), &text)
+        }));
+        if scenario.explored.is_some()
+            && scenario.tally.findings.is_empty()
+            && scenario.verdict() != CampaignVerdict::Holds
+        {
+            gaps.push(command("error", &scenario.file, "not proven", &proven(scenario)));
+        }
+        lines.extend(scenario.recheck.differed.iter().take(1).map(|difference| {
+            command(
+                "error",
+                &scenario.file,
+                "not deterministic",
+                &format!("seed {}: {}", difference.seed, difference.what),
+            )
+        }));
+        gaps.extend(
+            scenario.missing.iter().map(|missing| command("error", &scenario.file, "vacuous", &missing.to_string())),
+        );
+    }
+    let failing = results.corpus.iter().filter(|case| case.is_bad());
+    lines.extend(failing.map(|case| command("error", &case.file, "corpus case fails", &case.to_string())));
+    lines.extend(results.unusable.iter().map(|unusable| command("error", &unusable.file, "unusable", &unusable.error)));
+    lines.extend(gaps);
+    if lines.len() > MAX_ANNOTATIONS {
+        let rest = lines.drain(MAX_ANNOTATIONS - 1..).count();
+        lines.push(format!("::error title=seedstorm::{rest} more are in the summary of this job\n"));
+    }
+    lines.concat()
+}
+
+fn finding_title(finding: &Finding) -> String {
+    match finding.shape.fault {
+        FailureKind::Safety | FailureKind::Liveness => format!("{} violated", finding.shape.property),
+        FailureKind::Panic => "a run panicked".to_owned(),
+        FailureKind::Endless => "a run did not end".to_owned(),
+    }
+}
+
+/// Formats a workflow command. Special characters are escaped as GitHub requires.
+fn command(level: &str, file: &str, title: &str, text: &str) -> String {
+    let data = |text: &str| text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
+    let property = |text: &str| data(text).replace(':', "%3A").replace(',', "%2C");
+    format!("::{level} file={},title={}::{}\n", property(file), property(title), data(text))
+}
+
+/// Formats the step summary in Markdown.
+#[must_use]
+pub fn summary(results: &Results) -> String {
+    let mut text = "## seedstorm\n\n| scenario | seeds | failed | verdict |\n|---|--:|--:|---|\n".to_owned();
+    for scenario in &results.scenarios {
+        let verdict = match scenario.verdict() {
+            CampaignVerdict::Holds => "holds",
+            CampaignVerdict::Vacuous => "**vacuous**",
+            CampaignVerdict::Endless => "**unknown**",
+            CampaignVerdict::Differed => "**not deterministic**",
+            CampaignVerdict::Panicked
+            | CampaignVerdict::UnusableFile
+            | CampaignVerdict::Safety
+            | CampaignVerdict::Liveness => "**fails**",
+        };
+        let caveat = escape_cell(&super::caveats::undecided(std::slice::from_ref(scenario)));
+        text += &format!(
+            "| {} | {} | {} | {verdict}{caveat} |\n",
+            escape_cell(&scenario_name(scenario)),
+            scenario
+                .explored
+                .as_ref()
+                .map_or(scenario.tally.runs.to_string(), |model| format!("{} states", model.states)),
+            scenario.tally.failures()
+        );
+    }
+    for scenario in results.scenarios.iter().filter(|scenario| scenario.verdict() != CampaignVerdict::Holds) {
+        text += &problems(scenario);
+    }
+    let failing: Vec<&CorpusCase> = results.corpus.iter().filter(|case| case.is_bad()).collect();
+    if !results.corpus.is_empty() {
+        text += &format!("\n{} of {} corpus cases failed\n", failing.len(), results.corpus.len());
+    }
+    for case in failing {
+        text += &format!("\n- {}: {}\n", escape_cell(&case.file), escape_cell(&case.to_string()));
+    }
+    for unusable in &results.unusable {
+        text += &format!("\n- {}\n", escape_cell(&unusable.error));
+    }
+    text
+}
+
+/// The section about a scenario that does not hold.
+fn problems(scenario: &ScenarioResults) -> String {
+    let mut text = format!("\n### {}\n\n{}\n", escape_cell(&scenario_name(scenario)), proven(scenario));
+    for finding in &scenario.tally.findings {
+        text += &format!(
+            "\n- **{}**: {}, first seed {}\n",
+            finding_title(finding),
+            escape_cell(&finding.shape.kind),
+            finding.first.seed
+        );
+        if let Some(artifacts) = &finding.kept {
+            text += &format!("\n  ```\n  {}\n  ```\n", artifacts.replay);
+            text += &artifacts
+                .report
+                .as_ref()
+                .map_or_else(String::new, |page| format!("\n  Report: {}\n", escape_cell(page)));
+        }
+    }
+    if let Some(difference) = scenario.recheck.differed.first() {
+        text += &format!("\n- **not deterministic**: seed {}: {}\n", difference.seed, escape_cell(&difference.what));
+    }
+    for missing in &scenario.missing {
+        text += &format!("\n- {}\n", escape_cell(&missing.to_string()));
+    }
+    text
+}
+
+fn scenario_name(scenario: &ScenarioResults) -> String {
+    scenario.bug.as_ref().map_or_else(|| scenario.file.clone(), |bug| format!("{} + {bug}", scenario.file))
+}
+
+fn escape_cell(text: &str) -> String {
+    text.replace('|', "\\|").replace('\n', " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn special_characters_are_escaped() {
+        let line = command("error", "a,b.json", "x: y", "100%\nmore");
+        assert_eq!(line, "::error file=a%2Cb.json,title=x%3A y::100%25%0Amore\n");
+    }
+}

@@ -1,0 +1,71 @@
+//! The result of shrinking as text.
+
+use crate::report::TextFormat;
+use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, short_duration};
+use seedstorm_campaign::shrink::{Element, RequiredPart, ShrunkScenario, Size};
+use seedstorm_kernel::sim::Failure;
+
+/// Formats the result of shrinking: the sizes before and after, the required parts, and the cause of the failure.
+#[must_use]
+pub fn text(shrunk: &ShrunkScenario, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.heading("Shrunk scenario");
+    out.table("", &size_table(&shrunk.before, &shrunk.after));
+    out.row("search", &format!("{}, {}", plural(shrunk.runs, "run"), plural(shrunk.events, "event")));
+    out.heading("Required parts");
+    for part in &shrunk.needed {
+        out.row(part.what.kind(), &required_part_text(part));
+    }
+    let has_single_runs = shrunk.needed.iter().any(|part| part.runs == 1);
+    let minimality = match (shrunk.is_certified, shrunk.interrupted) {
+        (true, _) if has_single_runs => {
+            "1-minimal: removing any remaining part makes the failure disappear (some parts were tested only with the \
+             seeds of the scenario)"
+        }
+        (true, _) => "1-minimal: removing any remaining part makes the failure disappear",
+        (false, true) => "not checked: the search was interrupted, and this is the best result so far",
+        (false, false) => "not checked: the budget was too small to remove each part once more; increase --budget",
+    };
+    let style = if shrunk.is_certified { TextStyle::Good } else { TextStyle::Warning };
+    out.row_in(style, "minimality", minimality);
+    out.heading("Failure");
+    let Failure { property, at, evidence, .. } = &shrunk.failure;
+    out.row("failure", &format!("{property} at {at}: {}", evidence.kind));
+    out.row("cause", &shrunk.why);
+    out.into_text()
+}
+
+fn size_table(before: &Size, after: &Size) -> Table {
+    let mut table = Table::new(&["<", "before", "after"]);
+    let mut row = |name: &str, before: String, after: String| {
+        table.row(TextStyle::Plain, vec![name.to_owned(), before, after]);
+    };
+    let numbers = |size: &Size| {
+        [size.faults as u64, size.messages as u64, size.operations, size.clients.into(), size.nodes.into()]
+    };
+    let names = ["faults", "fixed messages", "operations", "clients", "nodes"];
+    for ((name, before), after) in names.into_iter().zip(numbers(before)).zip(numbers(after)) {
+        // Most scenarios fix the fate of no message.
+        if name != "fixed messages" || before + after > 0 {
+            row(name, count(before), count(after));
+        }
+    }
+    row("length", short_duration(before.length), short_duration(after.length));
+    table
+}
+
+fn required_part_text(part: &RequiredPart) -> String {
+    let without = match part.runs {
+        1 => "without it the run passes".to_owned(),
+        runs => format!("without it {runs} runs pass"),
+    };
+    let when = match &part.what {
+        Element::Fault(entry) => {
+            let at = entry.at.map_or_else(String::new, |at| format!(" at {at}"));
+            let lasts = entry.lasts.map_or_else(String::new, |lasts| format!(" for {lasts}"));
+            format!("{at}{lasts}")
+        }
+        _ => String::new(),
+    };
+    format!("{}{when}; {without}", part.what)
+}

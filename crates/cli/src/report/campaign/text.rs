@@ -1,0 +1,407 @@
+//! The report of a campaign as text.
+
+use std::slice::from_ref;
+
+use super::{caveats, explored};
+use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
+use crate::report::{TextFormat, ledger};
+use seedstorm_campaign::campaign::stats::interval;
+use seedstorm_campaign::campaign::{Artifacts, Finding};
+use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
+use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
+use seedstorm_kernel::sim::FailureKind;
+
+/// Formats the results of one scenario in full: faults, checks, determinism, coverage gaps and findings.
+#[must_use]
+pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> String {
+    if let Some(model) = &scenario.explored {
+        return explored::details(scenario, model, format);
+    }
+    let mut out = TextReport::new(format);
+    out.heading(&scenario_title(scenario));
+    add_runs(&mut out, scenario);
+    ledger::add_faults(&mut out, scenario.tally.ledger.used());
+    ledger::add_points(&mut out, &scenario.tally.points);
+    add_checks(&mut out, scenario);
+    add_determinism(&mut out, scenario);
+    scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
+    scenario.too_few.iter().for_each(|few| out.row_in(TextStyle::Aside, "too few seeds", &few.to_string()));
+    caveats::add_notes(&mut out, from_ref(scenario));
+    add_findings(&mut out, scenario);
+    let (style, line) = scenario_verdict(scenario);
+    out.raw("");
+    out.line(style, &line);
+    out.into_text()
+}
+
+/// Formats only the problems of a scenario: nondeterminism, coverage gaps and findings.
+#[must_use]
+pub fn scenario_summary(scenario: &ScenarioResults, format: TextFormat) -> String {
+    if let Some(model) = &scenario.explored {
+        return explored::details(scenario, model, format);
+    }
+    let mut out = TextReport::new(format);
+    out.heading(&scenario_title(scenario));
+    for difference in &scenario.recheck.differed {
+        add_difference(&mut out, difference);
+    }
+    scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
+    add_findings(&mut out, scenario);
+    out.into_text()
+}
+
+/// Formats a campaign as a table of its scenarios and the overall verdict.
+#[must_use]
+pub fn campaign_table(results: &Results, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    if results.scenarios.len() > 1 {
+        let folder = common_folder(&results.scenarios);
+        out.heading(&if folder.is_empty() { "All scenarios".to_owned() } else { format!("All scenarios in {folder}") });
+        let mut table = Table::new(&["<scenario", "seeds", "failed", "empty", "rate below", "<verdict"]);
+        for scenario in &results.scenarios {
+            let tally = &scenario.tally;
+            let [_, high] = interval(tally.failures(), tally.runs);
+            let (style, word) = verdict_word(scenario.verdict());
+            let word = if scenario.tally.expected.is_some() && scenario.verdict() == CampaignVerdict::Holds {
+                "expected"
+            } else {
+                word
+            };
+            let name = scenario_name(scenario)[folder.len()..].to_owned();
+            let cells = match &scenario.explored {
+                Some(model) => {
+                    [name, plural(model.states, "state"), count(tally.failures()), String::new(), String::new()]
+                }
+                None => [name, count(tally.runs), count(tally.failures()), count(tally.empty), per_cent(high)],
+            };
+            table.row(style, cells.into_iter().chain([word.to_owned()]).collect());
+        }
+        out.table("", &table);
+        out.row_in(TextStyle::Aside, "rate below", "upper bound on the failure rate, at 95% confidence");
+        add_too_few(&mut out, results);
+        caveats::add_notes(&mut out, &results.scenarios);
+    }
+    for unusable in &results.unusable {
+        out.row_in(TextStyle::Bad, "unusable", &unusable.error);
+    }
+    // The full report of a single scenario already ends with its verdict.
+    let has_verdict = results.scenarios.len() == 1 && results.unusable.is_empty() && results.corpus.is_empty();
+    if !has_verdict || results.interrupted {
+        out.raw("");
+        let (style, line) = campaign_verdict(results);
+        out.line(style, &line);
+    }
+    let findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
+    let saved = findings.filter_map(|finding| finding.kept.as_ref()?.reproducer.rsplit_once('/'));
+    if let Some((folder, _)) = saved.min() {
+        out.row_to_copy("saved in", &format!("{folder}/"));
+    }
+    out.into_text()
+}
+
+/// Says in one line how many rare situations were not seen, and how many seeds would be enough for all of them.
+fn add_too_few(out: &mut TextReport, results: &Results) {
+    let unseen = || results.scenarios.iter().flat_map(|scenario| &scenario.too_few);
+    let Some(most) = unseen().map(|few| few.needed).max() else { return };
+    let line = format!("{} did not happen, which is usual for so few", plural(unseen().count() as u64, "situation"));
+    let needed = most.map_or_else(String::new, |seeds| {
+        format!("; run at least {} of each scenario to be sure", plural(seeds, "seed"))
+    });
+    out.row_in(TextStyle::Aside, "too few seeds", &(line + &needed));
+}
+
+/// Formats the current status of each case in the regression corpus.
+#[must_use]
+pub fn corpus_table(cases: &[CorpusCase], format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.heading("Regression corpus");
+    let mut table = Table::new(&["<file", "<status", "<"]);
+    for case in cases {
+        let (style, word) = match &case.now {
+            CorpusStatus::NotReproduced { .. } => (TextStyle::Good, "not reproduced"),
+            CorpusStatus::Broken { kind, .. } | CorpusStatus::Other { kind, .. } => {
+                (TextStyle::Bad, status_text(*kind))
+            }
+            CorpusStatus::Unusable { .. } => (TextStyle::Bad, "unusable"),
+        };
+        table.row(style, vec![case.file.clone(), word.to_owned(), clipped(&case.to_string(), 200)]);
+    }
+    out.table("", &table);
+    out.into_text()
+}
+
+fn status_text(kind: FailureKind) -> &'static str {
+    match kind {
+        FailureKind::Panic => "panics",
+        FailureKind::Safety | FailureKind::Liveness => "fails",
+        FailureKind::Endless => "unknown",
+    }
+}
+
+pub(super) fn scenario_title(scenario: &ScenarioResults) -> String {
+    let bug = scenario.bug.as_ref().map_or_else(String::new, |bug| format!(", with injected bug {bug}"));
+    format!("{} ({}{bug})", scenario.file, scenario.protocol)
+}
+
+/// The directory that contains all of them, with a slash at its end; empty if there is none.
+fn common_folder(scenarios: &[ScenarioResults]) -> &str {
+    let Some((first, others)) = scenarios.split_first() else { return "" };
+    let folders = first.file.match_indices('/').map(|(at, _)| &first.file[..=at]).rev();
+    let mut folders = folders.filter(|folder| others.iter().all(|other| other.file.starts_with(*folder)));
+    folders.next().unwrap_or_default()
+}
+
+fn scenario_name(scenario: &ScenarioResults) -> String {
+    match &scenario.bug {
+        Some(bug) => format!("{} + {bug}", scenario.file),
+        None => scenario.file.clone(),
+    }
+}
+
+fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
+    let tally = &scenario.tally;
+    let ranges: Vec<String> = scenario.seeds.iter().map(|&[from, to]| seed_range(from, to)).collect();
+    let seeds = if ranges.is_empty() { String::new() } else { format!(": {}", ranges.join(", ")) };
+    out.row("seeds", &format!("{}{seeds}", count(tally.runs)));
+    let length = format!("{} of virtual time, {}", short_duration(tally.lasted), plural(tally.events, "event"));
+    out.row("simulated", &length);
+    let vacuous = [
+        (tally.empty, "empty: no progress before the heal"),
+        (tally.excused, "without a liveness check: too few healthy nodes left for a quorum"),
+    ];
+    for (runs, why) in vacuous.into_iter().filter(|(runs, _)| *runs > 0) {
+        out.row("", &format!("{} {why}", plural(runs, "run")));
+    }
+    if let Some(slowest) = tally.slowest {
+        out.row(
+            "slowest core",
+            &format!("converged {} after the heal, seed {}", short_duration(slowest.after), slowest.seed),
+        );
+    }
+}
+
+fn seed_range(from: u64, to: u64) -> String {
+    if to == from + 1 { from.to_string() } else { format!("{from} to {}", to - 1) }
+}
+
+fn add_checks(out: &mut TextReport, scenario: &ScenarioResults) {
+    let mut table = Table::new(&["<", "evaluated", "<"]);
+    for (name, &evaluated) in &scenario.tally.evaluated {
+        let unknown = scenario.tally.unknown.get(name).copied().unwrap_or(0);
+        let style = if evaluated == 0 || unknown > 0 { TextStyle::Warning } else { TextStyle::Plain };
+        table.row(style, vec![name.clone(), count(evaluated), unknown_note(unknown)]);
+    }
+    if !table.is_empty() {
+        out.table("invariants", &table);
+    }
+    let facts: Vec<String> = scenario.tally.facts.iter().map(|(fact, n)| format!("{fact} {}", count(*n))).collect();
+    out.row("facts", &facts.join(", "));
+}
+
+fn add_determinism(out: &mut TextReport, scenario: &ScenarioResults) {
+    let recheck = &scenario.recheck;
+    if recheck.twice > 0 && recheck.differed.is_empty() {
+        let elsewhere = match recheck.elsewhere {
+            0 => String::new(),
+            n => format!(", and {} in another process", count(n)),
+        };
+        out.row("determinism", &format!("{} re-run{elsewhere}: identical", plural(recheck.twice, "seed")));
+    }
+    recheck.differed.iter().for_each(|difference| add_difference(out, difference));
+    recheck.likely_cause().into_iter().for_each(|cause| out.row("likely cause", cause));
+}
+
+fn add_difference(out: &mut TextReport, difference: &seedstorm_campaign::campaign::Nondeterminism) {
+    out.row_in(TextStyle::Bad, "differs", &format!("seed {}: {}", difference.seed, difference.what));
+    if let Some(first) = &difference.parting {
+        out.row("", &format!("at event {}, {}:", count(first.event), first.at));
+        for (which, happened) in ["one", "the other"].into_iter().zip(&first.happened) {
+            out.row("", &format!("{which}: {}", clipped(happened, 200)));
+        }
+    }
+}
+
+fn add_findings(out: &mut TextReport, scenario: &ScenarioResults) {
+    for finding in &scenario.tally.findings {
+        add_finding(out, finding, scenario.tally.runs);
+        finding.kept.iter().for_each(|artifacts| add_artifacts(out, artifacts));
+    }
+}
+
+fn add_finding(out: &mut TextReport, finding: &Finding, runs: u64) {
+    let what = match finding.shape.fault {
+        FailureKind::Panic => "PANIC".to_owned(),
+        FailureKind::Endless => "UNKNOWN".to_owned(),
+        FailureKind::Safety | FailureKind::Liveness => format!("VIOLATED: {}", finding.shape.property),
+    };
+    let often = format!("{} of {} seeds", count(finding.count), count(runs));
+    out.raw("");
+    out.row_in(TextStyle::Bad, "found", &format!("{what}, in {often}"));
+    out.row("", &finding.shape.kind);
+    let (first, cheapest) = (&finding.first, &finding.cheapest);
+    out.row("first", &format!("seed {}, at {}", first.seed, first.at));
+    for (name, value) in &first.evidence.values {
+        out.row("", &format!("{name} {}", clipped(value, 200)));
+    }
+    if cheapest.seed != first.seed {
+        out.row(
+            "shortest",
+            &format!("seed {}, at {}, {}", cheapest.seed, cheapest.at, plural(cheapest.events, "event")),
+        );
+    }
+}
+
+pub(super) fn add_artifacts(out: &mut TextReport, artifacts: &Artifacts) {
+    out.row_to_copy("reproducer", &artifacts.reproducer);
+    out.row_to_copy("replay it:", &artifacts.replay);
+    if let Some(report) = &artifacts.report {
+        out.row("report", report);
+    }
+    if let Some(shrunk) = &artifacts.shrunk {
+        out.row("shrunk", shrunk);
+    }
+    if let Some(why) = &artifacts.why {
+        out.row("why", why);
+    }
+}
+
+fn verdict_word(verdict: CampaignVerdict) -> (TextStyle, &'static str) {
+    match verdict {
+        CampaignVerdict::Panicked => (TextStyle::Bad, "PANICS"),
+        CampaignVerdict::UnusableFile => (TextStyle::Bad, "UNUSABLE"),
+        CampaignVerdict::Differed => (TextStyle::Bad, "NOT DETERMINISTIC"),
+        CampaignVerdict::Safety => (TextStyle::Bad, "FAILS (safety)"),
+        CampaignVerdict::Liveness => (TextStyle::Bad, "FAILS (liveness)"),
+        CampaignVerdict::Vacuous => (TextStyle::Warning, "VACUOUS"),
+        CampaignVerdict::Endless => (TextStyle::Warning, "UNKNOWN"),
+        CampaignVerdict::Holds => (TextStyle::Plain, "holds"),
+    }
+}
+
+/// Returns the verdict on one scenario with its confidence, and its style.
+fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
+    let tally = &scenario.tally;
+    let (style, word) = verdict_word(scenario.verdict());
+    let style = if style == TextStyle::Plain { TextStyle::Good } else { style };
+    let line = match (scenario.verdict(), &tally.expected) {
+        (CampaignVerdict::Holds, _) if tally.runs == 0 => {
+            return (TextStyle::Warning, format!("NO RESULT: {}", confidence_text(0, 0)));
+        }
+        (CampaignVerdict::Holds, Some(expected)) => {
+            let often = format!("{} of {} seeds", count(expected.count), count(tally.runs));
+            return (
+                TextStyle::Good,
+                format!("VIOLATED AS EXPECTED: {} in {often}, and no other failure", expected.shape.property),
+            );
+        }
+        (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
+        _ => format!("{word}: {}", confidence_text(tally.failures(), tally.runs)),
+    };
+    caveats::with_undecided((style, line), from_ref(scenario))
+}
+
+/// What the results of a scenario prove, in one sentence.
+pub(super) fn proven(scenario: &ScenarioResults) -> String {
+    match &scenario.explored {
+        Some(model) => explored::verdict(scenario, model),
+        None => confidence_text(scenario.tally.failures(), scenario.tally.runs),
+    }
+}
+
+/// In how many runs something was found, such as "3 of 100 seeds".
+pub(super) fn how_often(found: u64, scenario: &ScenarioResults) -> String {
+    match &scenario.explored {
+        Some(model) => format!("a run of {}", plural(model.story.len() as u64, "step")),
+        None => format!("{found} of {} seeds", scenario.tally.runs),
+    }
+}
+
+/// States the confidence interval of the failure rate in one sentence.
+#[must_use]
+pub fn confidence_text(failures: u64, runs: u64) -> String {
+    let [low, high] = interval(failures, runs);
+    match (failures, runs) {
+        (_, 0) => "no seed was run".to_owned(),
+        (0, _) => format!(
+            "no failure in {}, which means a failure rate below {} at 95% confidence",
+            plural(runs, "seed"),
+            per_cent(high)
+        ),
+        _ => format!(
+            "{} in {}, which means a failure rate from {} to {} at 95% confidence",
+            plural(failures, "failure"),
+            plural(runs, "seed"),
+            per_cent(low),
+            per_cent(high)
+        ),
+    }
+}
+
+/// Formats a rate in per cent with two significant digits.
+fn per_cent(rate: f64) -> String {
+    let rate = rate * 100.0;
+    let places = match rate {
+        10.0.. => 0,
+        1.0.. => 1,
+        0.1.. => 2,
+        0.01.. => 3,
+        0.001.. => 4,
+        _ => 5,
+    };
+    format!("{rate:.places$}%")
+}
+
+fn campaign_verdict(results: &Results) -> (TextStyle, String) {
+    let (style, word) = verdict_word(results.verdict());
+    let (style, word) = match results.verdict() {
+        CampaignVerdict::Holds if results.interrupted => (TextStyle::Warning, "INTERRUPTED"),
+        CampaignVerdict::Holds => (TextStyle::Good, "HOLDS"),
+        _ => (style, word),
+    };
+    let sum = |of: fn(&ScenarioResults) -> u64| results.scenarios.iter().map(of).sum::<u64>();
+    let failures = sum(|scenario| scenario.tally.failures());
+    let failing = results.corpus.iter().filter(|case| case.is_bad()).count() as u64;
+    let mut parts =
+        vec![plural(results.scenarios.len() as u64, "scenario"), plural(sum(|scenario| scenario.tally.runs), "run")];
+    let states = sum(|scenario| scenario.explored.as_ref().map_or(0, |model| model.states));
+    parts.extend((states > 0).then(|| plural(states, "state")));
+    if failures > 0 {
+        parts.push(plural(failures, "failure"));
+        parts.push(plural(sum(|scenario| scenario.tally.findings.len() as u64), "finding"));
+    }
+    if !results.corpus.is_empty() {
+        parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));
+    }
+    let mut line = format!("{word}: {}", parts.join(", "));
+    if results.verdict() == CampaignVerdict::Vacuous && failures == 0 {
+        line += "; no failures, but a required fault, event or check never happened";
+    }
+    if !results.unusable.is_empty() {
+        line += &format!("; {} could not be run", plural(results.unusable.len() as u64, "file"));
+    }
+    if results.interrupted {
+        line += "; interrupted";
+    }
+    caveats::with_undecided((style, line), &results.scenarios)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_confidence_interval_is_stated_in_a_sentence() {
+        assert_eq!(
+            confidence_text(0, 10_000),
+            "no failure in 10,000 seeds, which means a failure rate below 0.030% at 95% confidence"
+        );
+        assert_eq!(
+            confidence_text(0, 1),
+            "no failure in 1 seed, which means a failure rate below 95% at 95% confidence"
+        );
+        assert_eq!(
+            confidence_text(10, 100),
+            "10 failures in 100 seeds, which means a failure rate from 4.9% to 18% at 95% confidence"
+        );
+    }
+}

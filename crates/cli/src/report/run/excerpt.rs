@@ -1,0 +1,60 @@
+//! The events that led to a violation, as text.
+
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, wrapped};
+use seedstorm_base::time::Time;
+#[doc(inline)]
+pub use seedstorm_campaign::recording::excerpt::{Excerpt, ExcerptLine, ExcerptRecorder};
+use seedstorm_model::property::Violation;
+
+/// Formats an excerpt as text, followed by the violation that it leads to.
+#[must_use]
+pub fn text(excerpt: &Excerpt, violation: &Violation, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.raw("");
+    out.line(TextStyle::Heading, "Events leading to the violation");
+    for line in wrapped(&excerpt.summary(), format.width - 2) {
+        out.raw(&format.paint(TextStyle::Aside, &format!("  {line}")));
+    }
+    for line in &excerpt.lines {
+        let begins = |word: &&str| line.text.starts_with(*word);
+        let is_fault = ["fault ", "crashes", "refuses"].iter().any(begins) && !begins(&"fault ends: ");
+        let style = if is_fault { TextStyle::Warning } else { TextStyle::Plain };
+        add_record(&mut out, style, (line.at, &line.on), &line.text, format);
+    }
+    let nodes = &violation.evidence.nodes;
+    let node = if nodes.len() == 1 { nodes[0].to_string() } else { String::new() };
+    let last = format!("VIOLATED: {}", violation.property);
+    add_record(&mut out, TextStyle::Bad, (violation.at, &node), &last, format);
+    out.into_text()
+}
+
+/// Adds a record in a few lines. A very long one loses its middle: its first and last fields say most.
+fn add_record(out: &mut TextReport, style: TextStyle, (at, node): (Time, &str), text: &str, format: TextFormat) {
+    const MAX_LINES: usize = 5;
+    let start = format!("  {:>12}  {:<4}  ", format_instant(at), visible(node));
+    let indent = " ".repeat(start.chars().count() + 2);
+    let room = format.width.saturating_sub(indent.len()).max(16);
+    let mut lines = wrapped(text, room);
+    if lines.len() > MAX_LINES {
+        lines.splice(MAX_LINES - 2..lines.len() - 1, ["[...]".to_owned()]);
+    }
+    for (n, line) in lines.iter().enumerate() {
+        out.raw(&format.paint(style, &format!("{}{}", if n == 0 { &start } else { &indent }, clipped(line, room))));
+    }
+}
+
+/// Formats an instant in seconds with six decimals. It is truncated, not rounded: a replay up to the instant shown must
+/// stop before the record.
+fn format_instant(at: Time) -> String {
+    format!("{}.{:06}s", at.0 / 1_000_000_000, at.0 % 1_000_000_000 / 1_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_instant_is_truncated_and_not_rounded() {
+        assert_eq!(format_instant(Time(1_999_999_999)), "1.999999s");
+    }
+}

@@ -1,0 +1,165 @@
+//! The HTML page of a run: one self-contained file that shows what happened, when, and what caused it.
+//!
+//! The text is plain HTML: the verdict, the evidence, the events leading to a violation, and the complete text report.
+//! A script draws the rest from what [`Recorder`] recorded: a space-time diagram with a lane for each node and client,
+//! messages as arrows between lanes, faults as bands, terms as colours, and client operations as bars. It also shows
+//! the state of each node at any instant. The causal past of an event follows Lamport's happened-before relation
+//! (*Time, Clocks, and the Ordering of Events*, 1978): earlier events of the same node or client, the sending of
+//! messages that they received, and so on.
+
+use std::fmt::{self, Write};
+
+use super::excerpt::{Excerpt, ExcerptLine};
+use super::setup::{self, RunSetup};
+use super::summary;
+use super::verdict::{self, RunVerdict};
+use crate::report::html::Escaped;
+use crate::report::phrases;
+use crate::report::terminal::TextFormat;
+use seedstorm_campaign::recording::RecordedRun;
+#[doc(inline)]
+pub use seedstorm_campaign::recording::Recorder;
+use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::process::ClusterLayout;
+use seedstorm_model::property::Violation;
+
+/// Maximum size of a page, in bytes.
+const MAX_PAGE_BYTES: usize = 10 << 20;
+
+/// The content of a page.
+#[derive(Clone, Copy, Debug)]
+pub struct Page<'a> {
+    /// The configuration of the run.
+    pub run: &'a RunSetup<'a>,
+    /// The nodes.
+    pub layout: &'a ClusterLayout,
+    /// The results.
+    pub outcome: &'a Outcome,
+    /// The verdict.
+    pub verdict: &'a RunVerdict,
+    /// The events leading to a violation, and the number of records from which they were selected.
+    pub excerpt: &'a Excerpt,
+    /// The command that replays the run.
+    pub replay: &'a str,
+    /// The command that writes the reproducer which `replay` needs, if there is none yet.
+    pub save_command: Option<&'a str>,
+}
+
+impl Page<'_> {
+    /// Returns the HTML file. The oldest records are dropped if it would be too large.
+    #[must_use]
+    pub fn html(&self, recorder: &mut Recorder) -> String {
+        let Self { layout, outcome, replay, run, .. } = *self;
+        let recorded = RecordedRun { layout, outcome, leader: run.runner.leader(), replay };
+        recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed))
+    }
+
+    fn filled(&self, packed: &str) -> String {
+        let before = |command: &str| format!("Write the reproducer first: <code>{}</code>", Escaped(command));
+        let parts: [(&str, String); 10] = [
+            ("title", Escaped(self.title()).to_string()),
+            ("style", include_str!("page/page.css").to_owned()),
+            ("source", Escaped(self.source()).to_string()),
+            ("headline", self.headline()),
+            ("evidence", write_to_string(|page| self.write_evidence(page))),
+            ("excerpt", write_to_string(|page| self.write_excerpt(page))),
+            ("before", self.save_command.map(before).unwrap_or_default()),
+            ("text_report", Escaped(self.text_report()).to_string()),
+            ("run", packed.to_owned()),
+            ("script", SCRIPT.concat()),
+        ];
+        filled(include_str!("page/page.html"), &parts)
+    }
+
+    fn title(&self) -> String {
+        let seed = self.run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
+        let what = self.outcome.violation.as_ref().map_or("holds", |violation| &violation.property);
+        format!("{what}: {}{seed}", self.run.source)
+    }
+
+    fn source(&self) -> String {
+        let seed = self.run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
+        format!("{}{seed}", self.run.source)
+    }
+
+    fn headline(&self) -> String {
+        let (style, line) = verdict::headline(self.verdict, self.outcome);
+        format!("<h1 class=\"{}\">{}</h1>", format!("{style:?}").to_lowercase(), Escaped(line))
+    }
+
+    fn write_evidence(&self, page: &mut String) -> fmt::Result {
+        let Some(Violation { property, evidence, .. }) = &self.outcome.violation else { return Ok(()) };
+        let nodes = phrases::node_set(&evidence.nodes.iter().copied().collect());
+        let description = verdict::property_description(self.run.runner, property);
+        let known = [("property", property.as_str()), ("property says", description), ("violation", &evidence.kind)];
+        let known = known.into_iter().chain((!evidence.nodes.is_empty()).then_some(("nodes", nodes.as_str())));
+        let values = evidence.values.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        writeln!(page, "<dl id=\"evidence\">")?;
+        for (name, value) in known.chain(values) {
+            let class = if name == "violation" { " class=\"bad\"" } else { "" };
+            writeln!(page, "<dt>{}</dt><dd{class}>{}</dd>", Escaped(name), Escaped(value))?;
+        }
+        writeln!(page, "</dl>")
+    }
+
+    fn write_excerpt(&self, page: &mut String) -> fmt::Result {
+        let lines = &self.excerpt.lines;
+        let Some(violation) = self.outcome.violation.as_ref().filter(|_| !lines.is_empty()) else { return Ok(()) };
+        writeln!(page, "<h2>Events leading to the violation</h2>")?;
+        let summary = self.excerpt.summary();
+        writeln!(page, "<p class=\"dim\">{summary}. Each time links to that instant.</p>\n<table id=\"excerpt\">")?;
+        for ExcerptLine { line, at, on, text } in lines {
+            let (on, text, at) = (Escaped(on), Escaped(text), Escaped(at));
+            let lane = format!("{on}");
+            let to = if lane.is_empty() { format!("#t={at}") } else { format!("#t={at}&amp;n={lane}&amp;r={line}") };
+            writeln!(page, "<tr><td><a href=\"{to}\">{at}</a><td>{on}<td>{text}</tr>")?;
+        }
+        let at = violation.at;
+        writeln!(
+            page,
+            "<tr class=\"bad\"><td><a href=\"#t={at}\">{at}</a><td><td>VIOLATED: {}</tr>",
+            Escaped(&violation.property)
+        )?;
+        writeln!(page, "</table>")
+    }
+
+    /// Returns the text report, as `run` prints it.
+    fn text_report(&self) -> String {
+        let format = TextFormat { width: 100, ..TextFormat::PLAIN };
+        let RunSetup { runner, scenario, .. } = self.run;
+        let mut text = setup::text(self.run, format);
+        text += &summary::text(*runner, scenario, self.outcome, format);
+        text
+    }
+}
+
+/// The parts of the script, in order.
+const SCRIPT: [&str; 7] = [
+    include_str!("page/model.js"),
+    include_str!("page/labels.js"),
+    include_str!("page/messages.js"),
+    include_str!("page/diagram.js"),
+    include_str!("page/course.js"),
+    include_str!("page/panels.js"),
+    include_str!("page/main.js"),
+];
+
+fn write_to_string(write: impl FnOnce(&mut String) -> fmt::Result) -> String {
+    let mut text = String::new();
+    // Writing to a string does not fail.
+    let _ = write(&mut text);
+    text
+}
+
+/// Fills in the `{{parts}}` of a template. Their content is not searched for further parts.
+fn filled(template: &str, parts: &[(&str, String)]) -> String {
+    let mut page = String::new();
+    let mut rest = template;
+    while let Some((before, behind)) = rest.split_once("{{") {
+        let (name, after) = behind.split_once("}}").unwrap_or((behind, ""));
+        page.push_str(before);
+        page.extend(parts.iter().filter(|(known, _)| *known == name).map(|(_, text)| text.as_str()));
+        rest = after;
+    }
+    page + rest
+}

@@ -1,0 +1,351 @@
+//! The results of a run as text: faults, client operations, messages, and how often each invariant was checked.
+
+use crate::report::terminal::{
+    Table, TextFormat, TextReport, TextStyle, count, plural, share, short_duration, unknown_note,
+};
+use crate::report::{ledger, phrases};
+use seedstorm_campaign::runner::Runner;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::{
+    Availability, Counters, Ending, Liveness, MessageKindStats, MessageStats, Outcome, PropertyCounts, TimeShare,
+};
+use seedstorm_model::fault::FaultKind;
+use seedstorm_model::property::PropertyInfo;
+use seedstorm_model::property::measure::{
+    Measure, Reading, Summary, WaitSummary, each, fraction, per_second, summary, summary_of_times,
+};
+use seedstorm_model::workload::Load;
+
+/// Formats the results of a run.
+#[must_use]
+pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.raw("");
+    out.line(TextStyle::Heading, "Results");
+    ledger::add_faults(&mut out, outcome.ledger.used().filter(|line| line.planned > 0));
+    ledger::add_points(&mut out, &outcome.points);
+    add_facts(&mut out, runner, scenario, outcome);
+    add_clients(&mut out, outcome);
+    super::losses::add(&mut out, outcome);
+    add_messages(&mut out, &outcome.counters);
+    add_other_messages(&mut out, &outcome.counters);
+    add_traffic(&mut out, outcome.traffic.as_ref());
+    add_nodes(&mut out, &outcome.counters, outcome.traffic.as_ref());
+    add_measures(&mut out, &outcome.measures);
+    add_figures(&mut out, outcome);
+    add_invariants(&mut out, scenario, outcome);
+    add_ending(&mut out, runner, scenario, outcome);
+    out.into_text()
+}
+
+/// Adds how the run ended, and notes about it.
+pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
+    let (style, mut line) = liveness_text(outcome);
+    if let Liveness::Converged { core, .. } | Liveness::Failed { core } = &outcome.liveness
+        && (core.len() as u64) < scenario.nodes.total()
+    {
+        line += "; for this test, seedstorm had cut the others off";
+    }
+    out.row_in(style, "liveness", &line);
+    out.row("length", &format!("{} of virtual time, {}", outcome.ended_at, plural(outcome.events, "event")));
+    out.row("digest", &outcome.digest.to_string());
+    for note in notes(outcome).into_iter().chain(runner.doubts(scenario)).chain(scenario.warning().map(str::to_owned)) {
+        out.row_in(TextStyle::Warning, "note", &note);
+    }
+}
+
+/// Returns warnings about a run, such as reasons why a pass is weak evidence.
+#[must_use]
+pub fn notes(outcome: &Outcome) -> Vec<String> {
+    let mut notes = outcome.report.notes.clone();
+    if let Some(why) = &outcome.empty {
+        notes.push(format!("the run was empty: {why}"));
+    }
+    if outcome.liveness == Liveness::Excused {
+        notes.push("liveness was not checked: too few healthy nodes left for a quorum".to_owned());
+    }
+    // A run that ended early had no time for the rest of its plan.
+    let idle = outcome.ledger.used().filter(|line| line.planned > 0 && line.took_effect == 0);
+    if outcome.ending == Ending::Completed {
+        notes.extend(idle.map(|line| format!("{} was planned but never took effect", line.kind)));
+    }
+    if !outcome.unmatched.is_empty() {
+        let fates = plural(outcome.unmatched.len() as u64, "fixed message fate");
+        notes.push(format!("{fates} in the plan matched no message"));
+    }
+    let rest = [(outcome.undrawn.len(), "fixed random draw"), (outcome.unasked.len(), "omitted operation")];
+    for (count, what) in rest.into_iter().filter(|(count, _)| *count > 0) {
+        notes.push(format!("{} in the plan matched nothing in this run", plural(count as u64, what)));
+    }
+    notes
+}
+
+fn add_facts(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
+    let seen: Vec<String> = outcome.facts.iter().map(|(name, n)| format!("{name} {}", count(*n))).collect();
+    out.row("facts", &seen.join(", "));
+    let missing = |name: &&str| !outcome.facts.iter().any(|(seen, n)| seen == name && *n > 0);
+    let own = runner.expected_facts(scenario);
+    let missing: Vec<&str> =
+        runner.sometimes().iter().copied().chain(own.iter().map(String::as_str)).filter(missing).collect();
+    if !missing.is_empty() {
+        out.row_in(TextStyle::Aside, "", &format!("not in this run: {}", missing.join(", ")));
+    }
+}
+
+/// Adds what came of the clients' operations. Returns whether there were any.
+pub(super) fn add_operations(out: &mut TextReport, seen: &Availability) -> bool {
+    if seen.ok + seen.fail + seen.info == 0 {
+        return false;
+    }
+    let gap = short_duration(seen.longest_gap);
+    out.row(
+        "operations",
+        &format!("{} ok, {} fail, {} unknown outcome", count(seen.ok), count(seen.fail), count(seen.info)),
+    );
+    if let Some(TimeShare { part, whole }) = seen.served_time {
+        let start = if seen.start_up.0 == 0 {
+            String::new()
+        } else {
+            format!(" after a start of {}", short_duration(seen.start_up))
+        };
+        out.row("served", &format!("{} of the time{start}; longest gap {gap}", share(part.0, whole.0)));
+    }
+    true
+}
+
+fn add_clients(out: &mut TextReport, outcome: &Outcome) {
+    let seen = &outcome.clients;
+    if !add_operations(out, seen) {
+        return;
+    }
+    let deadline = short_duration(seen.deadline);
+    let closed = if seen.load == Load::Closed { "; closed loop: clients in an outage ask for little" } else { "" };
+    let late =
+        format!("{} of {} due were answered within {deadline}{closed}", share(seen.in_time, seen.due), count(seen.due));
+    out.row("availability", &late);
+    let of = match seen.load {
+        Load::Open => "since they were due",
+        Load::Closed => "closed loop: since they were sent",
+    };
+    for (name, times, of) in
+        [("latency", &seen.latency, of), ("service time", &seen.service_time, "since the first attempt")]
+    {
+        if let Some(WaitSummary { p50, p90, p99, max, .. }) = times.summary() {
+            let [p50, p90, p99, max] = [p50, p90, p99, max].map(|time| time.map(short_duration));
+            out.row(name, &format!("p50 {p50}, p90 {p90}, p99 {p99}, max {max}, {of}"));
+        }
+    }
+}
+
+/// Adds what became of the messages. The numbers after the colon add up to those before it.
+pub(super) fn add_messages(out: &mut TextReport, counters: &Counters) {
+    let copies =
+        if counters.doubled == 0 { String::new() } else { format!(" and {} duplicated", count(counters.doubled)) };
+    let parts = [
+        (counters.delivered, "delivered"),
+        (counters.lost, "lost"),
+        (counters.cut, "dropped by partitions"),
+        (counters.cut_off, "dropped to test liveness"),
+        (counters.under_way, "under way"),
+    ];
+    out.row("messages", &format!("{} sent{copies}: {}", count(counters.sent), list_counts(&parts)));
+}
+
+/// Adds what else there is to say about messages.
+fn add_other_messages(out: &mut TextReport, counters: &Counters) {
+    let parts = [
+        (counters.held, "delayed by clogs"),
+        (counters.dropped, "dropped at the receiver (node down or inbox full)"),
+        (counters.to_self, "more from nodes to themselves"),
+    ];
+    let parts: Vec<(u64, &str)> = parts.into_iter().filter(|(n, _)| *n > 0).collect();
+    out.row("", &list_counts(&parts));
+}
+
+/// Adds the messages between nodes, by kind and per operation.
+fn add_traffic(out: &mut TextReport, traffic: Option<&MessageStats>) {
+    let Some(traffic) = traffic.filter(|traffic| !traffic.kinds.is_empty()) else { return };
+    let mut table = Table::new(&["<kind", "sent", "per operation"]);
+    for MessageKindStats { kind, sent, per_hundred_operations } in &traffic.kinds {
+        table.row(TextStyle::Plain, vec![kind.clone(), count(*sent), format_hundredths(*per_hundred_operations)]);
+    }
+    let all: u64 = traffic.kinds.iter().map(|kind| kind.sent).sum();
+    let each = all.saturating_mul(100).checked_div(traffic.operations);
+    table.row(
+        TextStyle::Plain,
+        vec![
+            match traffic.operations {
+                0 => "all".to_owned(),
+                operations => format!("all, for {}", plural(operations, "operation")),
+            },
+            count(all),
+            format_hundredths(each),
+        ],
+    );
+    out.table("between nodes", &table);
+    if let Some(Summary { mean, min, max, .. }) = &traffic.per_node_second {
+        out.row("", &format!("{mean} messages/s per node on average (min {min}, max {max})"));
+    }
+}
+
+/// Formats hundredths as a number with two decimals; `-` if there is none.
+fn format_hundredths(hundredths: Option<u64>) -> String {
+    hundredths.map_or_else(|| "-".to_owned(), |n| format!("{}.{:02}", count(n / 100), n % 100))
+}
+
+fn add_nodes(out: &mut TextReport, counters: &Counters, traffic: Option<&MessageStats>) {
+    let each = traffic.and_then(|traffic| traffic.forced_per_hundred_operations);
+    let forced = match each {
+        Some(_) => format!("forced writes ({} per operation)", format_hundredths(each)),
+        None => "forced writes".to_owned(),
+    };
+    let parts = [
+        (counters.boots, "boots"),
+        (counters.crashes, "crashes"),
+        (counters.refused, "refusals to run"),
+        (counters.timers, "timers fired"),
+        (counters.syncs, "records written"),
+        (counters.forced, &forced),
+    ];
+    out.row("nodes", &list_counts(&parts));
+}
+
+/// Adds what the properties measured, if anything.
+fn add_measures(out: &mut TextReport, measures: &[Measure]) {
+    let mut distributions = Table::new(&["<", "count", "mean", "p50", "p90", "p99", "max"]);
+    let mut ratios = Table::new(&["<", "", "<"]);
+    for Measure { name, about, reading, .. } in measures {
+        let cells = match reading {
+            Reading::Times(times) => summary_of_times(times)
+                .map(|of| (count(of.count), [of.mean, of.p50, of.p90, of.p99, of.max].map(short_duration))),
+            Reading::Waits(waits) => waits.summary().map(|of| {
+                let mean = of.mean.map_or_else(|| "-".to_owned(), short_duration);
+                let [p50, p90, p99, max] = [of.p50, of.p90, of.p99, of.max].map(|q| q.map(short_duration).to_string());
+                let open = of.open.map_or_else(String::new, |open| format!(" ({} open)", count(open.get())));
+                (count(of.count) + &open, [mean, p50, p90, p99, max])
+            }),
+            Reading::Counts(counts) => {
+                summary(counts).map(|of| (count(of.count), [of.mean, of.p50, of.p90, of.p99, of.max].map(count)))
+            }
+            Reading::Share { part, whole } | Reading::TimeShare { part, whole } => {
+                let share = if *whole == 0 { "-".to_owned() } else { fraction(*part, *whole) };
+                let cells = vec![(*name).to_owned(), share, (*about).to_owned()];
+                ratios.row(TextStyle::Plain, cells);
+                continue;
+            }
+            Reading::Rate { count, over } => {
+                let rate = if *over == 0 { "-".to_owned() } else { format!("{}/s", per_second(*count, *over)) };
+                ratios.row(TextStyle::Plain, vec![(*name).to_owned(), rate, (*about).to_owned()]);
+                continue;
+            }
+            Reading::TimeEach { total, of } => {
+                let cells = vec![(*name).to_owned(), short_duration(each(*total, *of)), (*about).to_owned()];
+                ratios.row(TextStyle::Plain, cells);
+                continue;
+            }
+            Reading::CountEach { total, of } => {
+                let each = fraction((*total).into(), (*of).into());
+                ratios.row(TextStyle::Plain, vec![(*name).to_owned(), each, (*about).to_owned()]);
+                continue;
+            }
+        };
+        let (values, cells) = cells.unwrap_or_else(|| ("0".to_owned(), ["-"; 5].map(str::to_owned)));
+        let cells = [(*name).to_owned(), values].into_iter().chain(cells);
+        distributions.row(TextStyle::Plain, cells.collect());
+    }
+    for (label, table) in [("measured", &distributions), ("ratios", &ratios)] {
+        if !table.is_empty() {
+            out.table(label, table);
+        }
+    }
+}
+
+/// Adds the figures that the properties report.
+pub(super) fn add_figures(out: &mut TextReport, outcome: &Outcome) {
+    for (n, (group, numbers)) in outcome.report.figures.iter().enumerate() {
+        let numbers: Vec<String> = numbers.iter().map(|(name, number)| format!("{name} {number}")).collect();
+        let mut lines = vec![format!("{group}:")];
+        for (place, number) in numbers.iter().enumerate() {
+            if lines.last().is_some_and(|line| line.len() + number.len() + 2 > out.room()) {
+                lines.push(" ".to_owned());
+            }
+            let comma = if place + 1 < numbers.len() { "," } else { "" };
+            lines.last_mut().into_iter().for_each(|line| *line += &format!(" {number}{comma}"));
+        }
+        for (place, line) in lines.iter().enumerate() {
+            out.row_to_copy(if n + place == 0 { "figures" } else { "" }, line);
+        }
+    }
+}
+
+/// Lists the counts that are not zero, and always the first.
+fn list_counts(parts: &[(u64, &str)]) -> String {
+    let shown = parts.iter().enumerate().filter(|(place, (n, _))| *place == 0 || *n > 0);
+    shown.map(|(_, (n, what))| format!("{} {what}", count(*n))).collect::<Vec<String>>().join(", ")
+}
+
+fn add_invariants(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
+    let mut table = Table::new(&["<", "<", "evaluated", "<"]);
+    for line in &outcome.properties {
+        let broken = outcome.violation.as_ref().is_some_and(|violation| violation.property == line.info.name);
+        let (style, word) = match line.evaluated {
+            _ if broken => (TextStyle::Bad, "VIOLATED"),
+            _ if outcome.counted.iter().any(|counted| counted.first.property == line.info.name) => {
+                (TextStyle::Warning, "counted")
+            }
+            0 if line.unknown > 0 => (TextStyle::Warning, "unknown"),
+            0 => (TextStyle::Warning, "never evaluated"),
+            _ => (TextStyle::Plain, "held"),
+        };
+        let cells = vec![
+            line.info.name.to_owned(),
+            word.to_owned(),
+            count(line.evaluated),
+            reason_not_evaluated(scenario, line),
+        ];
+        table.row(style, cells);
+    }
+    if !table.is_empty() {
+        out.table("invariants", &table);
+    }
+}
+
+/// Says why a property was never evaluated; empty if it was, or if the reason is unknown.
+fn reason_not_evaluated(scenario: &Scenario, line: &PropertyCounts) -> String {
+    let PropertyInfo { needs, after, .. } = line.info;
+    if line.unknown > 0 {
+        return unknown_note(line.unknown);
+    }
+    if line.evaluated > 0 || (needs.is_empty() && after.is_empty()) {
+        return String::new();
+    }
+    if needs.is_empty() {
+        return format!("(no {after} fact was reported)");
+    }
+    let names = needs.iter().map(|kind| kind.name()).collect::<Vec<&str>>().join(" or ");
+    if needs.iter().any(|&kind: &FaultKind| scenario.faults.includes(kind)) {
+        format!("(needs {names}, which the scenario enables)")
+    } else {
+        format!("(needs {names}, which the scenario does not enable)")
+    }
+}
+
+fn liveness_text(outcome: &Outcome) -> (TextStyle, String) {
+    match &outcome.liveness {
+        Liveness::NotAsked => (TextStyle::Plain, "not checked".to_owned()),
+        Liveness::NotReached => (TextStyle::Plain, "not reached: the run ended before the heal".to_owned()),
+        Liveness::Excused => (TextStyle::Warning, "skipped: too few healthy nodes left for a quorum".to_owned()),
+        Liveness::Converged { core, after } => (
+            TextStyle::Plain,
+            format!("the core {} converged {} after the heal", phrases::node_set(core), short_duration(*after)),
+        ),
+        Liveness::Failed { core } if outcome.ending == Ending::Liveness => (
+            TextStyle::Bad,
+            format!("the core {} was healed but made no progress within the bound", phrases::node_set(core)),
+        ),
+        Liveness::Failed { core } => (
+            TextStyle::Plain,
+            format!("the core {} was healed; the run ended before the bound", phrases::node_set(core)),
+        ),
+    }
+}

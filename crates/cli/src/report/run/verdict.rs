@@ -1,0 +1,163 @@
+//! The verdict of a run: a value, a headline, and the evidence of a violation.
+
+use serde::Serialize;
+
+use crate::report::phrases;
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
+use seedstorm_base::time::Span;
+use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
+use seedstorm_kernel::scenario::Expect;
+use seedstorm_kernel::sim::{ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
+use seedstorm_model::property::{PropertyInfo, Violation};
+
+/// The verdict of a run, compared with what its scenario expects.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case", tag = "verdict")]
+pub enum RunVerdict {
+    /// Every property held.
+    Holds,
+    /// A property was violated unexpectedly, or the run panicked or exceeded its budget of events.
+    Broke {
+        /// The kind of failure.
+        kind: FailureKind,
+        /// The name of the property, or the name that stands for a panic or an endless run.
+        property: String,
+    },
+    /// The expected violation occurred.
+    AsExpected {
+        /// The name of the property.
+        property: String,
+    },
+    /// A violation was expected, but did not occur with this seed.
+    NotShown {
+        /// The name of the property.
+        property: String,
+    },
+    /// Only properties were violated that the settings give up, and the scenario counts violations.
+    Counted {
+        /// Their names.
+        properties: Vec<String>,
+    },
+    /// The run was stopped early on request, without a violation so far.
+    CutShort,
+}
+
+/// Compares the outcome of a run with what its scenario expects.
+#[must_use]
+pub fn run_verdict(expect: &Expect, outcome: &Outcome) -> RunVerdict {
+    match (expect, outcome.failure()) {
+        (Expect::Violates(expected), Some(Failure { property, .. })) if *expected == property => {
+            RunVerdict::AsExpected { property }
+        }
+        (_, Some(Failure { kind, property, .. })) => RunVerdict::Broke { kind, property },
+        (Expect::Violates(property), None) => RunVerdict::NotShown { property: property.clone() },
+        (Expect::Holds, None) if outcome.counted.is_empty() => RunVerdict::Holds,
+        (Expect::Holds, None) => {
+            RunVerdict::Counted { properties: outcome.allowed_violations().map(str::to_owned).collect() }
+        }
+    }
+}
+
+/// Returns the description of a property.
+#[must_use]
+pub fn property_description(runner: &dyn Runner, property: &str) -> &'static str {
+    match property {
+        PANIC => return "the protocol does not panic",
+        ENDLESS => return "a run ends by itself, within its budget of events (\"budget\")",
+        _ => {}
+    }
+    let own = runner.properties();
+    let infos = own.iter().chain(KERNEL_PROPERTIES);
+    infos.into_iter().find(|info: &&PropertyInfo| info.name == property).map_or("", |info| info.about)
+}
+
+/// Formats the headline, and the evidence if there was a violation.
+#[must_use]
+pub fn text(runner: &dyn Runner, verdict: &RunVerdict, outcome: &Outcome, format: TextFormat) -> String {
+    let mut out = TextReport::new(format);
+    out.raw("");
+    let (style, line) = headline(verdict, outcome);
+    out.line(style, &line);
+    if let Some(violation) = &outcome.violation {
+        add_evidence(&mut out, property_description(runner, &violation.property), violation);
+    }
+    out.into_text()
+}
+
+/// Events in a second of virtual time that are more than in most clusters.
+const BUSY: u64 = 2_000;
+
+/// Returns the verdict in one line, and its style.
+pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (TextStyle, String) {
+    let at = outcome.violation.as_ref().map_or(outcome.ended_at, |violation| violation.at);
+    match verdict {
+        RunVerdict::Holds if outcome.empty.is_some() => {
+            (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults were healed".to_owned())
+        }
+        RunVerdict::Holds => match outcome.properties.iter().find(|line| line.unknown > 0) {
+            Some(line) => {
+                (TextStyle::Warning, format!("HOLDS as far as it was checked: {} gave up its search", line.info.name))
+            }
+            None => (TextStyle::Good, format!("HOLDS: {}", success_text(outcome))),
+        },
+        RunVerdict::Broke { kind: FailureKind::Safety, property } => {
+            (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
+        }
+        RunVerdict::Broke { kind: FailureKind::Liveness, property } => {
+            (TextStyle::Bad, format!("VIOLATED: {property}, a liveness property, checked at {at}"))
+        }
+        RunVerdict::Broke { kind: FailureKind::Panic, .. } => (TextStyle::Bad, format!("PANICKED at {at}")),
+        RunVerdict::Broke { kind: FailureKind::Endless, .. } => {
+            let seconds = at.0 / Span::secs(1).0;
+            // Endless messages come as fast as the network carries them.
+            let cause = if outcome.events / seconds.max(1) > BUSY {
+                "a common cause is a message or a timer that triggers itself again"
+            } else {
+                "the run is very long; \"settle\" limits its last phase"
+            };
+            let events = count(outcome.events);
+            let line = format!(
+                "UNKNOWN: stopped at {at} after {events} events, more than the scenario should need (\"budget\" allows \
+                 more); {cause}"
+            );
+            (TextStyle::Warning, line)
+        }
+        RunVerdict::AsExpected { property } => (TextStyle::Good, format!("VIOLATED AS EXPECTED: {property}, at {at}")),
+        RunVerdict::NotShown { property } => {
+            let line =
+                format!("NOT REPRODUCED: {property} was expected to fail, but this seed passes; try other seeds");
+            (TextStyle::Warning, line)
+        }
+        RunVerdict::Counted { properties } => (
+            TextStyle::Warning,
+            format!("VIOLATED, AS THE SETTINGS ALLOW: {}; all other invariants held", properties.join(", ")),
+        ),
+        RunVerdict::CutShort if !outcome.counted.is_empty() => {
+            (TextStyle::Warning, format!("STOPPED at {at}, after violations that were counted"))
+        }
+        RunVerdict::CutShort => (TextStyle::Warning, format!("STOPPED at {at}: no violation so far")),
+    }
+}
+
+fn success_text(outcome: &Outcome) -> &'static str {
+    match outcome.liveness {
+        Liveness::Converged { .. } => "every invariant held, and the healed core converged",
+        Liveness::Excused => "every invariant held; liveness was not checked: too few healthy nodes left for a quorum",
+        _ => "every invariant held; liveness was not checked",
+    }
+}
+
+/// Maximum number of nodes that are listed one by one.
+const MAX_LISTED_NODES: usize = 24;
+
+fn add_evidence(out: &mut TextReport, description: &str, violation: &Violation) {
+    let evidence = &violation.evidence;
+    out.row("property says", description);
+    out.row_in(TextStyle::Bad, "violation", &evidence.kind);
+    let nodes: Vec<String> = evidence.nodes.iter().map(ToString::to_string).collect();
+    let few = nodes.len() <= MAX_LISTED_NODES;
+    out.row("nodes", &if few { nodes.join(" ") } else { phrases::node_set(&evidence.nodes.iter().copied().collect()) });
+    for (name, value) in &evidence.values {
+        out.row(name, value);
+    }
+}

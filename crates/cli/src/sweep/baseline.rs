@@ -1,0 +1,185 @@
+//! Compares results with a baseline. A figure is a regression if it got worse by more than the tolerance and the
+//! statistical noise together.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Serialize;
+
+use super::cell::{Cell, Figure};
+use super::design::Design;
+use super::precision::Width;
+use super::results::Results;
+use super::sample::{Metric, Unit};
+use seedstorm_campaign::campaign::stats::normal_quantile;
+
+/// How much worse figures may get.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Tolerance {
+    /// The tolerance for all other figures.
+    pub all: Option<Width>,
+    /// Tolerances for single figures or metrics, by name.
+    pub of: Vec<(String, Width)>,
+}
+
+impl Tolerance {
+    fn of(&self, figure: &str, value: f64, unit: Unit) -> f64 {
+        let whole = self.of.iter().find(|(name, _)| name == figure);
+        let own = whole.or_else(|| self.of.iter().find(|(name, _)| figure.split('.').next() == Some(name)));
+        own.map(|(_, width)| *width).or(self.all).map_or(0.0, |width| width.of(value, unit))
+    }
+}
+
+/// A figure that got worse.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Regression {
+    /// The cell.
+    pub cell: usize,
+    /// Its point on each axis.
+    pub at: Vec<String>,
+    /// The figure.
+    pub figure: String,
+    /// The unit of the figure.
+    pub unit: Unit,
+    /// The value in the baseline.
+    pub was: f64,
+    /// The new value, or `None` if there is none any more.
+    pub is: Option<f64>,
+    /// The largest allowed difference: the tolerance plus statistical noise.
+    pub allowed: f64,
+}
+
+/// The result of a comparison with a baseline.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct Comparison {
+    /// Number of compared figures.
+    pub compared: u64,
+    /// Number of figures that could not be compared, because there were too few values to bound one of them.
+    pub open: u64,
+    /// The figures that got worse, the worst first.
+    pub worse: Vec<Regression>,
+}
+
+/// Why a baseline cannot be used.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StaleBaseline(pub String);
+
+impl fmt::Display for StaleBaseline {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// What to do about an outdated baseline.
+pub const HOW_TO_RENEW: &str =
+    "make a new baseline: run the sweep without --baseline, and keep the cells.json that it writes";
+
+/// Checks that a baseline has the same grid and the same scenario.
+///
+/// # Errors
+/// The grid or the scenario differs.
+pub fn check(now: &Design, before: &Results) -> Result<(), StaleBaseline> {
+    let before = &before.header.design;
+    let outdated = |why: &str| Err(StaleBaseline(format!("it is outdated: {why}; {HOW_TO_RENEW}")));
+    if now.scenario != before.scenario {
+        return outdated("the scenario has changed since it was made");
+    }
+    if now.vary != before.vary {
+        return outdated("its grid differs");
+    }
+    Ok(())
+}
+
+/// Compares results with a baseline of the same grid. The seeds may differ.
+///
+/// A 95 % interval misses the true value once in twenty times, and a grid has hundreds of intervals. So all of them are
+/// widened until only one sweep in twenty reports a regression by chance (Bonferroni).
+///
+/// # Errors
+/// The grid or the scenario differs, or the baseline has no figure in common with the results.
+pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result<Comparison, StaleBaseline> {
+    check(&now.header.design, before)?;
+    let cells: BTreeMap<usize, &Cell> = now.cells.iter().map(|cell| (cell.cell, cell)).collect();
+    let (names, changed) = (before.figures(), measured_otherwise(now, before));
+    let mut pairs: Vec<(&Cell, &str, Metric, Option<Figure>, Figure)> = Vec::new();
+    for old in &before.cells {
+        let Some(&cell) = cells.get(&old.cell) else { continue };
+        for name in names.iter().filter(|name| is_comparable(name, cell, &changed)) {
+            if let (Some(metric), Some(was)) = (before.metric(name), old.figure(name)) {
+                pairs.push((cell, name, metric, cell.figure(name), was));
+            }
+        }
+    }
+    if pairs.is_empty() {
+        return Err(StaleBaseline("it has no figure in common with these results".to_owned()));
+    }
+    let widened = normal_quantile(1.0 - 0.05 / pairs.len() as f64) / normal_quantile(0.975);
+    let mut found = Comparison { compared: pairs.len() as u64, ..Comparison::default() };
+    for (cell, name, metric, is, was) in pairs {
+        let worse = |is: Option<f64>, allowed: f64| Regression {
+            cell: cell.cell,
+            at: cell.at.clone(),
+            figure: name.to_owned(),
+            unit: metric.unit,
+            was: was.value,
+            is,
+            allowed,
+        };
+        let Some(is) = is else {
+            // The figure has no value any more, for example because no leader is elected or no run recovers.
+            found.worse.push(worse(None, 0.0));
+            continue;
+        };
+        let lost = if metric.more_is_better { was.value - is.value } else { is.value - was.value };
+        // The uncertainty of each value on the side of the other. If it is unbounded, any difference may be noise.
+        let [own, other] = if metric.more_is_better { [up(&is), down(&was)] } else { [down(&is), up(&was)] };
+        let (Some(own), Some(other)) = (own, other) else {
+            found.open += 1;
+            continue;
+        };
+        // A perfect share says little about how runs vary, so that is taken from the other.
+        let is_perfect = metric.more_is_better && metric.unit == Unit::Share && was.value == 1.0;
+        let other = down(&is).filter(|_| is_perfect).map_or(other, |spread| spread.min(other));
+        let noise = (own * own + other * other).sqrt() * widened;
+        let allowed = tolerance.of(name, was.value, metric.unit) + noise;
+        // With equal seeds there may be no noise at all, and equal values are not worse.
+        if lost > allowed && lost > 0.0 {
+            found.worse.push(worse(Some(is.value), allowed));
+        }
+    }
+    let by = |worse: &Regression| {
+        worse.is.map_or(f64::INFINITY, |is| (is - worse.was).abs() / worse.allowed.max(f64::MIN_POSITIVE))
+    };
+    found.worse.sort_by(|a, b| by(b).total_cmp(&by(a)));
+    Ok(found)
+}
+
+/// The metrics of a baseline that its version measured otherwise: it left something out, or counted too much.
+pub(crate) fn measured_otherwise<'a>(now: &Results, before: &'a Results) -> Vec<&'a str> {
+    let is_changed = |old: &&Metric| {
+        let has_changed = ["response_time", "idle_traffic", "outage"].contains(&old.name.as_str());
+        has_changed && now.metrics.iter().any(|new| new.name == old.name && new.about != old.about)
+    };
+    before.metrics.iter().filter(is_changed).map(|old| old.name.as_str()).collect()
+}
+
+fn is_comparable(figure: &str, cell: &Cell, changed: &[&str]) -> bool {
+    let metric = figure.split('.').next().unwrap_or(figure);
+    let median = || cell.figure(&format!("{metric}.p50"));
+    match metric {
+        // Both versions agree if all requests were answered, or if a figure has a value in both.
+        "response_time" if changed.contains(&metric) => median().is_none_or(|median| median.open == 0),
+        "idle_traffic" if changed.contains(&metric) => cell.figure(figure).is_some(),
+        // No outage at all is not worse than any.
+        "outage" => !changed.contains(&metric) && median().is_some(),
+        _ => true,
+    }
+}
+
+fn up(figure: &Figure) -> Option<f64> {
+    figure.high.map(|high| high - figure.value)
+}
+
+fn down(figure: &Figure) -> Option<f64> {
+    figure.low.map(|low| figure.value - low)
+}

@@ -1,0 +1,469 @@
+//! The design of a sweep: a scenario, the settings that vary, the number of seeds, the metrics and the charts.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use super::axis::Axis;
+use super::chart_spec::{ChartSpec, Kind};
+use super::precision::PrecisionTarget;
+use super::sample::{VIOLATIONS, Wanted};
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::json;
+use seedstorm_base::suggest::closest_name;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_campaign::shipped;
+use seedstorm_kernel::scenario::setting::{get, set, without_indices};
+use seedstorm_kernel::scenario::{Document, FORMAT, ScenarioError, parse_settings};
+
+/// The design of a sweep. Sweeps whose designs differ only in their charts measure the same.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Design {
+    /// The purpose of the sweep, in a sentence. Empty if it has no file of its own.
+    pub about: String,
+    /// The scenario, before any setting varies.
+    pub scenario: Value,
+    /// The axes of the grid.
+    pub vary: Vec<Axis>,
+    /// The seeds of every cell: the first one, and the one after the last. All cells share them, so that curves differ
+    /// because of the settings and not by chance.
+    pub seeds: [u64; 2],
+    /// The precision at which a cell stops before its last seed.
+    #[serde(rename = "until", alias = "precision", default, skip_serializing_if = "Option::is_none")]
+    pub precision: Option<PrecisionTarget>,
+    /// The metrics to measure; all if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metrics: Vec<String>,
+    /// The charts to draw; a standard selection if empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub charts: Vec<ChartSpec>,
+}
+
+/// A sweep file, as under `scenarios/sweeps`.
+#[derive(Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+struct SweepFile {
+    /// The version of the file format.
+    #[serde(rename = "seedstorm")]
+    _version: u32,
+    /// The purpose of the sweep, in a sentence.
+    #[serde(default)]
+    about: String,
+    /// The path of the scenario, relative to this file; or the scenario itself.
+    scenario: Value,
+    /// The axes of the grid. The last one varies fastest.
+    vary: Vec<AxisSpec>,
+    /// Number of seeds per cell. Default: 200.
+    #[serde(default)]
+    seeds: Option<u64>,
+    /// Stop a cell once the confidence interval of this figure is narrow enough. This is checked after 50, 100, 200, …
+    /// seeds.
+    #[serde(default, alias = "until")]
+    precision: Option<PrecisionTarget>,
+    /// The metrics to measure. Default: all.
+    #[serde(default)]
+    metrics: Vec<String>,
+    /// The charts to draw. Default: a standard selection.
+    #[serde(default)]
+    charts: Vec<ChartSpec>,
+}
+
+/// An axis in a sweep file: a path and its values, or a name and the settings at each of its points.
+#[derive(Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+struct AxisSpec {
+    /// The setting that varies, such as `network.loss`.
+    #[serde(default)]
+    path: Option<String>,
+    /// Its values: a list, or a range such as `"0%..20%/2%"`.
+    #[serde(default)]
+    values: Option<Value>,
+    /// The name of an axis that changes several settings, or whose values need labels.
+    #[serde(default)]
+    name: Option<String>,
+    /// The points of an axis with a name.
+    #[serde(default)]
+    points: Vec<PointSpec>,
+}
+
+#[derive(Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+struct PointSpec {
+    /// The label of the point. If it is a number, a duration or a percentage, it is also the position.
+    at: String,
+    /// The settings at this point: paths and values. A name that begins with `$` is a variable and not a setting. Its
+    /// value replaces the name wherever that occurs as a value.
+    set: Map<String, Value>,
+}
+
+/// The published JSON schema of sweep files.
+#[cfg(feature = "schema")]
+#[must_use]
+pub fn schema_of_sweeps() -> Value {
+    let mut schema = json::schema_of::<SweepFile>();
+    schema["title"] = "seedstorm sweep".into();
+    // The former name, which files may still have.
+    schema["properties"]["until"] = schema["properties"]["precision"].clone();
+    schema
+}
+
+/// Settings of a sweep from the command line.
+#[derive(Clone, Debug, Default)]
+pub struct SweepOverrides {
+    /// Additional axes. They replace axes of the same name in the file.
+    pub vary: Vec<Axis>,
+    /// Number of seeds per cell.
+    pub seeds: Option<u64>,
+    /// The first seed.
+    pub from: u64,
+    /// The precision at which a cell stops early.
+    pub precision: Option<PrecisionTarget>,
+    /// The metrics to measure.
+    pub metrics: Vec<String>,
+    /// The bug to inject.
+    pub bug: Option<String>,
+}
+
+/// Default number of seeds per cell.
+const SEEDS: u64 = 200;
+
+/// Returns whether a file contains a sweep and not a scenario.
+#[must_use]
+pub fn is_sweep(document: &Document) -> bool {
+    document.value().get("vary").is_some()
+}
+
+impl Design {
+    /// Loads a sweep from a file with a sweep or a scenario, and applies the settings from the command line.
+    ///
+    /// # Errors
+    /// The file or a setting is invalid.
+    pub fn load(path: &Path, overrides: SweepOverrides) -> Result<Self, ScenarioError> {
+        let document = shipped::load(path)?;
+        let mut design = if is_sweep(&document) {
+            Self::read(&document, path)?
+        } else if document.value().get("plan").is_some() && document.protocol().is_none() {
+            let message = "this is a reproducer; a sweep needs a scenario";
+            return Err(document.add_place(ScenarioError::new("", message)));
+        } else {
+            Self::from_scenario(document.value())
+        };
+        let SweepOverrides { vary, seeds, from, precision, metrics, bug } = overrides;
+        for (n, axis) in vary.iter().enumerate() {
+            if vary[..n].iter().any(|other| other.name == axis.name) {
+                let message = format!("--vary {}: two axes change this setting; give all its values to one", axis.name);
+                return Err(ScenarioError::new("", message));
+            }
+        }
+        for axis in vary {
+            // An axis from the command line replaces the one in the file.
+            match design.vary.iter_mut().find(|known| known.name == axis.name) {
+                Some(known) => *known = axis,
+                None => design.vary.push(axis),
+            }
+        }
+        let count = seeds.unwrap_or(design.seeds[1]);
+        let end = from.checked_add(count).filter(|_| count > 0);
+        let end =
+            end.ok_or_else(|| ScenarioError::new("", format!("--seeds: {count} seeds from {from} are out of range")))?;
+        design.seeds = [from, end];
+        design.precision = precision.or(design.precision);
+        if !metrics.is_empty() {
+            design.metrics = metrics;
+        }
+        if let (Some(bug), Some(fields)) = (bug, design.scenario.as_object_mut()) {
+            fields.insert("bug".to_owned(), bug.into());
+        }
+        Ok(design)
+    }
+
+    fn from_scenario(scenario: &Value) -> Self {
+        Self {
+            about: String::new(),
+            scenario: scenario.clone(),
+            vary: Vec::new(),
+            seeds: [0, SEEDS],
+            precision: None,
+            metrics: Vec::new(),
+            charts: Vec::new(),
+        }
+    }
+
+    fn read(document: &Document, path: &Path) -> Result<Self, ScenarioError> {
+        let file: SweepFile = parse_settings(document.value(), "").map_err(|error| document.add_place(error))?;
+        let scenario = match &file.scenario {
+            Value::String(name) if shipped::scenario(path).is_some() => {
+                shipped::load(Path::new(name.trim_start_matches("../").trim_end_matches(".json")))?.value().clone()
+            }
+            Value::String(name) => {
+                let beside = parent_directory(path).join(name);
+                let is_built_in = !beside.is_file() && shipped::scenario(Path::new(name)).is_some();
+                shipped::load(if is_built_in { Path::new(name) } else { &beside })?.value().clone()
+            }
+            embedded => {
+                let mut scenario = embedded.clone();
+                if let Some(fields) = scenario.as_object_mut() {
+                    fields.entry("seedstorm").or_insert(FORMAT.into());
+                }
+                scenario
+            }
+        };
+        let axis = |(n, vary): (usize, AxisSpec)| {
+            vary.axis().map_err(|why| document.add_place(ScenarioError::new(format!("vary[{n}]"), why)))
+        };
+        let vary = file.vary.into_iter().enumerate().map(axis).collect::<Result<_, _>>()?;
+        Ok(Self {
+            about: file.about,
+            vary,
+            seeds: [0, file.seeds.unwrap_or(SEEDS)],
+            precision: file.precision,
+            metrics: file.metrics,
+            charts: file.charts,
+            ..Self::from_scenario(&scenario)
+        })
+    }
+
+    /// Returns the number of cells, or `None` if it is out of range.
+    #[must_use]
+    pub fn cells(&self) -> Option<usize> {
+        self.vary.iter().try_fold(1_usize, |cells, axis| cells.checked_mul(axis.points.len()))
+    }
+
+    /// Returns the index of a cell's point on each axis. The last axis varies fastest.
+    #[must_use]
+    pub fn coordinates(&self, cell: usize) -> Vec<usize> {
+        let mut rest = cell;
+        let mut place: Vec<usize> = Vec::with_capacity(self.vary.len());
+        for axis in self.vary.iter().rev() {
+            place.push(rest % axis.points.len());
+            rest /= axis.points.len();
+        }
+        place.reverse();
+        place
+    }
+
+    /// Returns the labels of a cell's points.
+    #[must_use]
+    pub fn labels(&self, cell: usize) -> Vec<String> {
+        let places = self.coordinates(cell);
+        self.vary.iter().zip(places).map(|(axis, place)| axis.points[place].label.clone()).collect()
+    }
+
+    /// Returns the scenario of a cell.
+    ///
+    /// # Errors
+    /// A setting does not fit into the scenario.
+    pub fn scenario(&self, cell: usize) -> Result<Document, ScenarioError> {
+        let places = self.coordinates(cell);
+        let points = self.vary.iter().zip(places).map(|(axis, place)| &axis.points[place].set);
+        self.with(points)
+    }
+
+    /// Returns the scenario with these settings.
+    ///
+    /// # Errors
+    /// A setting does not fit into the scenario.
+    pub fn with<'a>(&self, settings: impl Iterator<Item = &'a Map<String, Value>>) -> Result<Document, ScenarioError> {
+        let mut scenario = self.scenario.clone();
+        let (named, settings): (Vec<_>, Vec<_>) =
+            settings.flatten().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
+        for (path, value) in settings {
+            set(&mut scenario, path, value.clone()).map_err(|why| ScenarioError::new("", format!("--vary {why}")))?;
+        }
+        substitute_variables(&mut scenario, &named);
+        Document::parse(&json::to_string_pretty(&scenario))
+    }
+
+    /// Returns what the other sweep measures differently, or `None` if both measure the same.
+    #[must_use]
+    pub fn differs(&self, other: &Self) -> Option<&'static str> {
+        let curves = |design: &Self| design.curves();
+        [
+            (self.scenario != other.scenario, "the scenario"),
+            (self.vary != other.vary, "the grid"),
+            (self.seeds != other.seeds, "the range of seeds"),
+            (self.precision != other.precision, "the precision target"),
+            (self.metrics != other.metrics, "the list of metrics"),
+            (curves(self) != curves(other), "the list of distributions"),
+            (self.wanted().course != other.wanted().course, "whether the course of the runs is kept"),
+        ]
+        .into_iter()
+        .find_map(|(differs, what)| differs.then_some(what))
+    }
+
+    /// Returns the metrics whose whole distribution is drawn.
+    #[must_use]
+    pub fn curves(&self) -> Vec<String> {
+        let names: BTreeSet<&str> = self.charts.iter().filter_map(ChartSpec::distribution).collect();
+        names.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Returns what to keep of each run.
+    #[must_use]
+    pub fn wanted(&self) -> Wanted<'_> {
+        Wanted { metrics: &self.metrics, course: self.charts.iter().any(|chart| chart.kind == Kind::Course) }
+    }
+
+    /// Checks everything that can be checked before the first run: every varied setting must exist, and the scenarios
+    /// of the grid must be valid. In a large grid only the scenarios along its edges are checked.
+    ///
+    /// # Errors
+    /// The first problem that is found.
+    pub fn check(&self, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
+        const MANY: usize = 1_000;
+        self.check_paths(runners)?;
+        self.check_charts().map_err(|why| ScenarioError::new("", why))?;
+        let cells = self.cells().unwrap_or(usize::MAX);
+        if cells <= MANY {
+            return (0..cells).try_for_each(|cell| self.check_cell(runners, self.coordinates(cell)));
+        }
+        for (n, axis) in self.vary.iter().enumerate() {
+            // Check a sample of a long axis, and both of its ends.
+            let stride = axis.points.len().div_ceil(MANY).max(1);
+            let last = axis.points.len() - 1;
+            for point in (0..axis.points.len()).step_by(stride).chain([last]) {
+                let mut places = vec![0; self.vary.len()];
+                places[n] = point;
+                self.check_cell(runners, places)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a variable is used as a value.
+    fn uses_variable(&self, name: &str) -> bool {
+        fn holds(value: &Value, name: &str) -> bool {
+            match value {
+                Value::String(text) => text == name,
+                Value::Array(items) => items.iter().any(|item| holds(item, name)),
+                Value::Object(fields) => fields.values().any(|field| holds(field, name)),
+                _ => false,
+            }
+        }
+        let mut sets = self.vary.iter().flat_map(|axis| &axis.points).flat_map(|point| point.set.values());
+        holds(&self.scenario, name) || sets.any(|value| holds(value, name))
+    }
+
+    fn check_charts(&self) -> Result<(), String> {
+        let mut names = BTreeSet::new();
+        for chart in &self.charts {
+            chart.check(self)?;
+            for name in [Some(chart.name.clone()), chart.tail().map(|tail| tail.name)].into_iter().flatten() {
+                if let Some(name) = names.replace(name) {
+                    return Err(format!("the chart {name:?}: two charts have this name"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn check_cell(&self, runners: &[&dyn Runner], places: Vec<usize>) -> Result<(), ScenarioError> {
+        let points = || self.vary.iter().zip(&places).map(|(axis, &place)| &axis.points[place]);
+        let document = self.with(points().map(|point| &point.set))?;
+        Job::new(runners, document).map(drop).map_err(|error| {
+            let at: Vec<String> =
+                self.vary.iter().zip(points()).map(|(axis, point)| format!("{}={}", axis.name, point.label)).collect();
+            let at = if at.is_empty() { String::new() } else { format!("with {}: ", at.join(", ")) };
+            ScenarioError { place: None, message: format!("{at}{}", error.message), ..error }
+        })
+    }
+
+    fn check_path(&self, path: &str, known: Option<&BTreeSet<String>>) -> Result<(), String> {
+        if path.starts_with(VARIABLE_PREFIX) {
+            let is_meant = self.uses_variable(path);
+            return if is_meant {
+                Ok(())
+            } else {
+                Err("neither the scenario nor an axis uses this variable as a value".to_owned())
+            };
+        }
+        if known.is_none_or(|known| known.contains(&without_indices(path))) || get(&self.scenario, path).is_some() {
+            return Ok(());
+        }
+        let near = closest_name(path, known.into_iter().flatten().map(String::as_str));
+        let near = near.map_or_else(String::new, |near| format!("; did you mean {near}?"));
+        Err(format!("scenarios have no such setting{near} (`schema` shows them all)"))
+    }
+
+    fn check_paths(&self, runners: &[&dyn Runner]) -> Result<(), ScenarioError> {
+        let known = known_paths(runners);
+        let mut taken: BTreeSet<String> = BTreeSet::new();
+        for axis in &self.vary {
+            let paths: BTreeSet<&str> = axis.paths().collect();
+            for path in &paths {
+                self.check_path(path, known.as_ref())
+                    .map_err(|why| ScenarioError::new("", format!("--vary {path}: {why}")))?;
+                if let Some(other) = taken.iter().find(|other| is_part_of(path, other) || is_part_of(other, path)) {
+                    let message = format!("--vary {path}: another axis already changes {other}");
+                    return Err(ScenarioError::new("", message));
+                }
+            }
+            taken.extend(paths.into_iter().map(str::to_owned));
+        }
+        Ok(())
+    }
+}
+
+/// Returns the paths of all settings, according to the published schema. A program that was built without the schema
+/// returns `None`. It finds unknown settings when it checks the scenarios of the grid.
+#[cfg(feature = "schema")]
+fn known_paths(runners: &[&dyn Runner]) -> Option<BTreeSet<String>> {
+    let protocols: Vec<_> = runners.iter().map(|runner| runner.schema()).collect();
+    Some(seedstorm_kernel::scenario::setting::all_paths(&seedstorm_kernel::scenario::schema(&protocols)))
+}
+
+#[cfg(not(feature = "schema"))]
+fn known_paths(_runners: &[&dyn Runner]) -> Option<BTreeSet<String>> {
+    None
+}
+
+/// Prefix of a variable. It is not a setting, but stands for a value in other settings. So one axis can go through
+/// values that mean something else at each point of another axis.
+const VARIABLE_PREFIX: char = '$';
+
+/// Returns whether a setting is the same as another, or a part of it.
+fn is_part_of(path: &str, whole: &str) -> bool {
+    path.strip_prefix(whole).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+}
+
+fn substitute_variables(value: &mut Value, named: &[(&String, &Value)]) {
+    match value {
+        Value::String(name) if name.starts_with(VARIABLE_PREFIX) => {
+            if let Some((_, meant)) = named.iter().find(|(known, _)| *known == name) {
+                *value = (*meant).clone();
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| substitute_variables(item, named)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| substitute_variables(field, named)),
+        _ => {}
+    }
+}
+
+impl AxisSpec {
+    fn axis(self) -> Result<Axis, String> {
+        match self {
+            Self { path: Some(path), values: Some(values), name: None, points } if points.is_empty() => match values {
+                Value::String(range) => Axis::parse(&format!("{path}={range}")),
+                Value::Array(values) if !values.is_empty() => Ok(Axis::over(&path, values)),
+                _ => Err("\"values\" must be a list that is not empty, or a range such as \"0%..20%/2%\"".to_owned()),
+            },
+            Self { path: None, values: None, name: Some(name), points } if !points.is_empty() => {
+                Ok(Axis::new(&name, points.into_iter().map(|point| (point.at, point.set)).collect()))
+            }
+            _ => Err("an axis is {\"path\", \"values\"}, or {\"name\", \"points\": [{\"at\", \"set\"}]}".to_owned()),
+        }
+    }
+}
+
+/// Returns whether a figure is a probability of violations.
+#[must_use]
+pub fn is_violation(figure: &str) -> bool {
+    figure.strip_prefix(VIOLATIONS).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
