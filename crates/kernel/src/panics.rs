@@ -1,5 +1,6 @@
 //! Catches panics in protocols. A panic ends only its own run, and becomes that run's failure.
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
@@ -61,6 +62,15 @@ pub fn catch_and_print_panic<T>(act: impl FnOnce() -> T) -> Result<T, CaughtPani
 }
 
 fn in_mode<T>(mode: Mode, act: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
+    let outer = set_mode(mode);
+    // Unwind safety does not matter: after a panic the state of the run is only read, and the run does not continue.
+    let result = panic::catch_unwind(AssertUnwindSafe(act));
+    set_mode(outer);
+    result.map_err(caught)
+}
+
+/// Sets what happens when this thread panics, and returns the previous mode.
+fn set_mode(mode: Mode) -> Mode {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let before = panic::take_hook();
@@ -73,14 +83,14 @@ fn in_mode<T>(mode: Mode, act: impl FnOnce() -> T) -> Result<T, CaughtPanic> {
             }
         }));
     });
-    let outer = MODE.replace(mode);
-    // Unwind safety does not matter: after a panic the state of the run is only read, and the run does not continue.
-    let result = panic::catch_unwind(AssertUnwindSafe(act));
-    MODE.set(outer);
-    result.map_err(|payload| match payload.downcast::<ScenarioError>() {
+    MODE.replace(mode)
+}
+
+fn caught(payload: Box<dyn Any + Send>) -> CaughtPanic {
+    match payload.downcast::<ScenarioError>() {
         Ok(error) => CaughtPanic { given_up: Some(*error), ..CaughtPanic::default() },
         Err(_) => LAST_PANIC.with_borrow_mut(Option::take).unwrap_or_default(),
-    })
+    }
 }
 
 fn record_panic(info: &PanicHookInfo<'_>) {

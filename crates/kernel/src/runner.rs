@@ -4,6 +4,7 @@
 //! so dynamic dispatch costs one call per run and none per event. [`ProtocolRunner::NEW`] turns a [`Protocol`] into a
 //! [`Runner`], which all commands accept.
 
+mod any_sim;
 mod doubts;
 mod drive;
 mod find;
@@ -11,6 +12,7 @@ mod lockstep;
 mod node_params;
 mod observe;
 pub mod remote;
+mod settings;
 #[doc(hidden)]
 pub mod stepwise;
 mod typed;
@@ -372,6 +374,18 @@ pub fn prepare(runner: &dyn Runner, document: &Document, seed: Seed) -> Result<(
     DrawnRun::of(runner, document, seed).map(|drawn| (drawn.scenario, drawn.plan))
 }
 
+fn schema_of(runner: &dyn Runner, Schemas { params, workload }: Schemas) -> ProtocolSchema<'static> {
+    let ProtocolInfo { name, about, bugs, .. } = runner.info();
+    ProtocolSchema {
+        name,
+        about,
+        params,
+        workload,
+        bugs: bugs.iter().map(|bug| bug.name).collect(),
+        properties: runner.properties().iter().chain(KERNEL_PROPERTIES).map(|info| info.name).collect(),
+    }
+}
+
 impl<P: Protocol> Runner for ProtocolRunner<P> {
     fn info(&self) -> ProtocolInfo {
         self.info.unwrap_or_else(P::info)
@@ -382,16 +396,7 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
     }
 
     fn schema(&self) -> ProtocolSchema<'static> {
-        let Schemas { params, workload } = P::schemas();
-        let ProtocolInfo { name, about, bugs, .. } = self.info();
-        ProtocolSchema {
-            name,
-            about,
-            params,
-            workload,
-            bugs: bugs.iter().map(|bug| bug.name).collect(),
-            properties: self.properties().iter().chain(KERNEL_PROPERTIES).map(|info| info.name).collect(),
-        }
+        schema_of(self, P::schemas())
     }
 
     fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
@@ -442,11 +447,11 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
     }
 
     fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        Ok(ProtocolSetup::<P>::of(self.info(), scenario)?.plan(scenario, seeds))
+        ProtocolSetup::<P>::of(self.info(), scenario)?.plan(scenario, seeds)
     }
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-        run_to_end::<P>(typed::sim_of::<P>(self.info(), scenario, plan)?, options)
+        run_to_end(typed::any_sim::<P>(self.info(), scenario, plan)?, options)
     }
 
     fn run_lockstep(
@@ -454,6 +459,6 @@ impl<P: Protocol> Runner for ProtocolRunner<P> {
         scenario: &Scenario,
         plan: &FaultPlan,
     ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
-        lockstep::run_lockstep(|| typed::sim_of::<P>(self.info(), scenario, plan.clone()))
+        lockstep::run_lockstep(plan, &|plan| typed::any_sim::<P>(self.info(), scenario, plan))
     }
 }

@@ -35,6 +35,7 @@ mod event;
 
 mod faults;
 mod inspect;
+mod kinds;
 mod machine;
 mod measures;
 mod network;
@@ -61,6 +62,7 @@ pub use configs::Configs;
 use draws::InstantDraws;
 use event::Event;
 use faults::Faults;
+use kinds::Kinds;
 pub use measures::availability::{Availability, TimeShare};
 pub use measures::course::Course;
 use measures::leadership::LeadershipStats;
@@ -83,8 +85,8 @@ use seedstorm_model::process::{ClusterLayout, FaultPoints, Outbox, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, PropertyResults, Violation, WorldEvent};
 use seedstorm_model::workload::{ClientPolicy, Workload};
 pub use standstill::DIAGNOSIS;
+use trace::EventLog;
 pub(crate) use trace::message_kind;
-use trace::{EventLog, Kinds};
 pub use trace::{Record, RecordKind, Tracer, Verbatim, kind_of};
 use waits::Waits;
 

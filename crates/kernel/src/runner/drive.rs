@@ -2,46 +2,32 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::{NodeDump, RunOptions, RunResult, SimOf, observe};
+use super::any_sim::AnySim;
+use super::{NodeDump, NodeSnapshot, RunOptions, RunResult, observe};
 use crate::panics::{self, CaughtPanic, catch_panic};
 use crate::scenario::ScenarioError;
-use crate::sim::Sim;
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::time::{MonotonicTime, Span, Time};
-use seedstorm_model::process::Process;
-use seedstorm_model::property::Properties;
-use seedstorm_model::protocol::Protocol;
-use seedstorm_model::workload::Workload;
+use seedstorm_base::time::Time;
 
 /// Runs a simulation as the options say.
-pub(super) fn run_to_end<P: Protocol>(mut sim: SimOf<P>, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
+pub(super) fn run_to_end(mut sim: Box<dyn AnySim>, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
     let RunOptions { until, nodes, tracer, observer, traffic, fates, history, print_panics, stop, plain: _ } = options;
-    if let Some(tracer) = tracer {
-        sim.trace_to(tracer);
-    }
-    if traffic {
-        sim.count_messages();
-    }
-    if fates {
-        sim.record_fates();
-    }
+    let sim = &mut *sim;
+    sim.observe(tracer, traffic, fates);
     let drive = || match observer {
-        Some(watcher) => observe::run_observed(&mut sim, until, stop, watcher),
-        None => run_until_stopped(&mut sim, until, stop),
+        Some(watcher) => observe::run_observed(sim, until, stop, watcher),
+        None => run_until_stopped(sim, until, stop),
     };
     let driven = if print_panics { panics::catch_and_print_panic(drive) } else { catch_panic(drive) };
-    let interrupted = unless_panicked(&mut sim, driven)?;
-    let nodes = nodes.iter().filter(|node| node.index() < sim.nodes().count() as usize);
-    let nodes = nodes.map(|&node| dump_node(&sim, node)).collect();
+    let interrupted = unless_panicked(sim, driven)?;
+    let nodes = nodes.iter().filter(|node| node.0 < sim.node_count());
+    let nodes = nodes.map(|&node| dump_node(sim, node)).collect();
     let history = if history { sim.history_events() } else { Vec::new() };
     Ok(RunResult { outcome: sim.outcome(), nodes, fates: sim.fates().to_vec(), history, interrupted })
 }
 
 /// Notes a panic as the failure of its run, and returns `false`. One that gives up the run is an error.
-pub(super) fn unless_panicked<P: Process, C: Properties<P>, W: Workload<P>>(
-    sim: &mut Sim<P, C, W>,
-    result: Result<bool, CaughtPanic>,
-) -> Result<bool, ScenarioError> {
+pub(super) fn unless_panicked(sim: &mut dyn AnySim, result: Result<bool, CaughtPanic>) -> Result<bool, ScenarioError> {
     result.or_else(|panic| match panic.given_up {
         Some(why) => Err(why),
         None => {
@@ -52,37 +38,19 @@ pub(super) fn unless_panicked<P: Process, C: Properties<P>, W: Workload<P>>(
 }
 
 /// Runs to the end or to `until`. Returns whether `stop` ended the run earlier.
-fn run_until_stopped<P: Process, C: Properties<P>, W: Workload<P>>(
-    sim: &mut Sim<P, C, W>,
-    until: Option<Time>,
-    stop: Option<&AtomicBool>,
-) -> bool {
+fn run_until_stopped(sim: &mut dyn AnySim, until: Option<Time>, stop: Option<&AtomicBool>) -> bool {
     // Number of events between two checks of `stop`, high enough that the checks cost nothing.
     const STRIDE: u32 = 4_096;
-    let limit = until.unwrap_or(Time::MAX);
-    loop {
-        for _ in 0..STRIDE {
-            if !sim.step_until(limit) {
-                sim.run_until(until.unwrap_or(sim.now()));
-                return false;
-            }
-        }
+    while sim.advance(STRIDE, until.unwrap_or(Time::MAX)) {
         if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
             return true;
         }
     }
+    sim.run_until(until.unwrap_or(sim.now()));
+    false
 }
 
-fn dump_node<P: Process, C: Properties<P>, W: Workload<P>>(sim: &Sim<P, C, W>, node: NodeId) -> NodeDump {
-    let (clock, timers) = sim.timers(node);
-    let left = |deadline: MonotonicTime| deadline.since(clock);
-    NodeDump {
-        node,
-        condition: sim.condition(node),
-        life: sim.life(node),
-        clock: Span(clock.0),
-        timers: timers.into_iter().map(|(timer, deadline)| (format!("{timer:?}"), left(deadline))).collect(),
-        memory: sim.node(node).map(|state| format!("{state:#?}")),
-        disk: format!("{:#?}", sim.disk(node)),
-    }
+fn dump_node(sim: &dyn AnySim, node: NodeId) -> NodeDump {
+    let NodeSnapshot { memory, disk, .. } = sim.snapshot(node);
+    NodeDump { memory: memory.map(|state| format!("{state:#?}")), disk: format!("{disk:#?}"), ..sim.dump(node) }
 }

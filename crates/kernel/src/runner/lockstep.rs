@@ -6,14 +6,13 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 
 use crate::panics::catch_panic;
+use crate::runner::any_sim::AnySim;
 use crate::runner::drive::unless_panicked;
 use crate::scenario::ScenarioError;
-use crate::sim::{Record, Sim, Tracer};
+use crate::sim::{Record, Tracer};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Time;
-use seedstorm_model::process::Process;
-use seedstorm_model::property::Properties;
-use seedstorm_model::workload::Workload;
+use seedstorm_model::fault::FaultPlan;
 
 /// The first event in which two runs of one plan differ.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,17 +27,19 @@ pub struct FirstDifference {
 }
 
 /// Runs two equal simulations, event by event.
-pub(super) fn run_lockstep<P: Process, C: Properties<P>, W: Workload<P>>(
-    create: impl Fn() -> Result<Sim<P, C, W>, ScenarioError>,
+pub(super) fn run_lockstep(
+    plan: &FaultPlan,
+    create: &dyn Fn(FaultPlan) -> Result<Box<dyn AnySim>, ScenarioError>,
 ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
+    let create = &|| create(plan.clone());
     let mut twins = [create()?, create()?];
     loop {
         let continues = step_both(&mut twins)?;
-        let [digest, other] = twins.each_ref().map(Sim::digest);
+        let [digest, other] = twins.each_ref().map(|sim| sim.digest());
         if digest != other || continues[0] != continues[1] {
             let untraced =
                 FirstDifference { event: twins[0].events(), at: twins[0].now(), happened: Default::default() };
-            return Ok(Err(Box::new(trace_difference(&create)?.unwrap_or(untraced))));
+            return Ok(Err(Box::new(trace_difference(create)?.unwrap_or(untraced))));
         }
         if !continues[0] {
             return Ok(Ok(digest));
@@ -47,27 +48,25 @@ pub(super) fn run_lockstep<P: Process, C: Properties<P>, W: Workload<P>>(
 }
 
 /// Processes one event of each. Returns whether the runs continue. A panic ends its run, as any other.
-fn step_both<P: Process, C: Properties<P>, W: Workload<P>>(
-    twins: &mut [Sim<P, C, W>; 2],
-) -> Result<[bool; 2], ScenarioError> {
+fn step_both(twins: &mut [Box<dyn AnySim>; 2]) -> Result<[bool; 2], ScenarioError> {
     let [first, second] = twins.each_mut().map(|sim| {
-        let stepped = catch_panic(|| sim.step());
-        unless_panicked(sim, stepped)
+        let stepped = catch_panic(|| sim.advance(1, Time::MAX));
+        unless_panicked(&mut **sim, stepped)
     });
     Ok([first?, second?])
 }
 
 /// Runs both again with tracing, to describe the event in which they differ. That is slow, so it happens only after a
 /// difference was found. Returns `None` if the traces are equal.
-fn trace_difference<P: Process, C: Properties<P>, W: Workload<P>>(
-    create: impl Fn() -> Result<Sim<P, C, W>, ScenarioError>,
+fn trace_difference(
+    create: &dyn Fn() -> Result<Box<dyn AnySim>, ScenarioError>,
 ) -> Result<Option<FirstDifference>, ScenarioError> {
     let traces: [Rc<RefCell<Vec<Record>>>; 2] = Default::default();
     let mut twins = [create()?, create()?];
     for (sim, trace) in twins.iter_mut().zip(&traces) {
         let trace = Rc::clone(trace);
         let tracer: Tracer = Box::new(move |record| trace.borrow_mut().push(record.clone()));
-        sim.trace_to(tracer);
+        sim.observe(Some(tracer), false, false);
     }
     loop {
         let continues = step_both(&mut twins)?;

@@ -9,7 +9,7 @@ use seedstorm_base::intern::intern;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_model::fault::{Fault, FaultEntry};
 use seedstorm_model::process::ClusterLayout;
-use seedstorm_model::protocol::{self, BugInfo, ConfigOf, Protocol};
+use seedstorm_model::protocol::{self, BugInfo, ConfigOf, ParamError, Protocol};
 
 type Params = Map<String, Value>;
 
@@ -21,14 +21,34 @@ pub(super) fn configs<P: Protocol>(
     layout: &ClusterLayout,
     upgrades: &[(String, &Params)],
 ) -> Result<Configs<ConfigOf<P>>, ScenarioError> {
+    let mut all = Vec::new();
+    let places = for_each_config((bugs, P::SHARED_PARAMS), scenario, layout, upgrades, &mut |bug, params, path| {
+        let params: P::Params = parse_settings(params, path)?;
+        all.push(P::config(&protocol::Setup { params: &params, bug, layout }).map_err(|error| under(path, error))?);
+        Ok(())
+    })?;
+    Ok(places.filled(all))
+}
+
+/// Builds one configuration from the injected bug, the settings and their path.
+type Build<'a> = dyn FnMut(Option<&'static str>, &Value, &str) -> Result<(), ScenarioError> + 'a;
+
+/// Calls `build` for each configuration, in the order of [`Configs::all`]. Returns which nodes have which.
+fn for_each_config(
+    (bugs, shared): (&'static [BugInfo], &[&str]),
+    scenario: &Scenario,
+    layout: &ClusterLayout,
+    upgrades: &[(String, &Params)],
+    build: &mut Build<'_>,
+) -> Result<Configs<()>, ScenarioError> {
     let named = |name: &str| {
         let known = bugs.iter().map(|bug| bug.name).find(|&bug| bug == name);
         known.or_else(|| own_bugs(&scenario.params).find(|&bug| bug == name).map(intern))
     };
     let bug = scenario.bug.as_deref().and_then(named);
-    let build = |params: &Params, path: &str| config::<P>(layout, bug, params.clone(), path);
+    let mut build = |params: &Params, path: &str| build(bug, &Value::Object(params.clone()), path);
     for (path, params) in own_paths(scenario).chain(upgrades.iter().map(|(path, params)| (path.clone(), *params))) {
-        if let Some(name) = P::SHARED_PARAMS.iter().find(|&&name| params.contains_key(name)) {
+        if let Some(name) = shared.iter().find(|&&name| params.contains_key(name)) {
             let message = "all nodes must share this setting; set it in \"params\"";
             return Err(ScenarioError::new(format!("{path}.{name}"), message));
         }
@@ -38,9 +58,11 @@ pub(super) fn configs<P: Protocol>(
         let message = format!("{} groups and nodes with {} upgrades are too many", own.len(), upgrades.len());
         return Err(ScenarioError::new("params_of", message));
     }
-    let mut configs = Configs::new(build(&scenario.params, "params")?);
+    build(&scenario.params, "params")?;
+    let mut configs = Configs::new(());
     for (path, nodes, params) in &own {
-        configs.add_own(nodes.clone(), build(params, path)?);
+        build(params, path)?;
+        configs.add_own(nodes.clone(), ());
     }
     for (path, changed) in upgrades {
         let before = std::iter::once(&scenario.params).chain(own.iter().map(|(_, _, params)| params));
@@ -70,21 +92,14 @@ pub(super) fn upgrades<'a>(
     all
 }
 
-fn config<P: Protocol>(
-    layout: &ClusterLayout,
-    bug: Option<&'static str>,
-    params: Params,
-    path: &str,
-) -> Result<ConfigOf<P>, ScenarioError> {
-    let params: P::Params = parse_settings(&Value::Object(params), path)?;
-    P::config(&protocol::Setup { params: &params, bug, layout }).map_err(|error| {
-        let path = match error.field.as_str() {
-            "" => "nodes".to_owned(),
-            field if field.starts_with("nodes.") => field.to_owned(),
-            field => format!("{path}.{field}"),
-        };
-        ScenarioError::new(path, error.message)
-    })
+/// The error of the settings at this path.
+fn under(path: &str, error: ParamError) -> ScenarioError {
+    let path = match error.field.as_str() {
+        "" => "nodes".to_owned(),
+        field if field.starts_with("nodes.") => field.to_owned(),
+        field => format!("{path}.{field}"),
+    };
+    ScenarioError::new(path, error.message)
 }
 
 fn with(params: &Params, changed: &Params) -> Params {

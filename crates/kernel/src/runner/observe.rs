@@ -3,12 +3,10 @@
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::sim::Sim;
+use super::any_sim::AnySim;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
-use seedstorm_model::process::{NodeStatus, Process};
-use seedstorm_model::property::Properties;
-use seedstorm_model::workload::Workload;
+use seedstorm_model::process::NodeStatus;
 
 /// Receives the state of a node after each event that concerned it, and the state of all nodes at the end.
 pub type StateObserver = Box<dyn FnMut(&NodeSnapshot<'_>)>;
@@ -31,34 +29,22 @@ pub struct NodeSnapshot<'a> {
 }
 
 /// Runs to the end or to `until`, and calls `watcher` after each event. Returns whether `stop` ended the run earlier.
-pub(super) fn run_observed<P: Process, C: Properties<P>, W: Workload<P>>(
-    sim: &mut Sim<P, C, W>,
+pub(super) fn run_observed(
+    sim: &mut dyn AnySim,
     until: Option<Time>,
     stop: Option<&AtomicBool>,
     mut watcher: StateObserver,
 ) -> bool {
     let limit = until.unwrap_or(Time::MAX);
     sim.touched();
-    while sim.step_until(limit) {
+    while sim.advance(1, limit) {
         let touched = sim.touched();
-        touched.iter().for_each(|node| watcher(&snapshot(sim, node)));
+        touched.iter().for_each(|node| watcher(&sim.snapshot(node)));
         if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
             return true;
         }
     }
     sim.run_until(until.unwrap_or(sim.now()));
-    (0..sim.nodes().count()).for_each(|node| watcher(&snapshot(sim, NodeId(node))));
+    (0..sim.node_count()).for_each(|node| watcher(&sim.snapshot(NodeId(node))));
     false
-}
-
-fn snapshot<P: Process, C: Properties<P>, W: Workload<P>>(sim: &Sim<P, C, W>, node: NodeId) -> NodeSnapshot<'_> {
-    let memory = sim.node(node);
-    NodeSnapshot {
-        at: sim.now(),
-        node,
-        events: sim.events(),
-        status: memory.map(Process::status),
-        memory: memory.map(|memory| memory as &dyn Debug),
-        disk: sim.disk(node),
-    }
 }

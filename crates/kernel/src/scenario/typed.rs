@@ -24,8 +24,13 @@ pub fn parse_settings<T: DeserializeOwned>(value: &Value, path: &str) -> Result<
 /// # Errors
 /// A field is unknown to both, missing or of the wrong type.
 pub fn split_workload<T: DeserializeOwned>(workload: &Map<String, Value>) -> Result<(ClientPolicy, T), ScenarioError> {
+    let (policy, settings) = split_fields(workload, json::fields_of::<T>())?;
+    Ok((policy, parse_settings(&settings, "workload")?))
+}
+
+/// Parses the shared settings, and returns them with those of a protocol whose workload has the fields `own`.
+fn split_fields(workload: &Map<String, Value>, own: Option<&[&str]>) -> Result<(ClientPolicy, Value), ScenarioError> {
     let shared = shared_fields();
-    let own = json::fields_of::<T>();
     if let Some(own) = own
         && let Some(field) =
             workload.keys().find(|name| !shared.contains(&name.as_str()) && !own.contains(&name.as_str()))
@@ -37,7 +42,7 @@ pub fn split_workload<T: DeserializeOwned>(workload: &Map<String, Value>) -> Res
     // A protocol may also use a setting that all protocols share.
     let both = own.into_iter().flatten().filter(|name| shared.contains(name));
     settings.extend(both.filter_map(|&name| Some((name.to_owned(), workload.get(name)?.clone()))));
-    Ok((policy, parse_settings(&Value::Object(settings), "workload")?))
+    Ok((policy, Value::Object(settings)))
 }
 
 /// Parses the settings that all protocols share. Returns them and the remaining fields.

@@ -38,7 +38,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         let evidence = Evidence::new("the run exceeded its event budget").value("events", self.log.events);
         let evidence = match &self.message_counter {
-            Some(counter) => counter.describe(evidence),
+            Some(counter) => counter.counts().describe(evidence),
             None => evidence,
         };
         self.end_early(Ending::OutOfEvents, ENDLESS, evidence);

@@ -124,6 +124,23 @@ struct Attempt<P: Process> {
     is_leader_silent: bool,
 }
 
+/// The indices of these instants, earliest first. Equal instants keep their order.
+fn chronological(times: &[Time]) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..times.len()).collect();
+    order.sort_by_key(|&place| times[place]);
+    order
+}
+
+/// The members of the first group that has any.
+fn first_group(layout: &ClusterLayout) -> Vec<NodeId> {
+    let group = layout.groups().iter().find(|group| !group.members.is_empty());
+    group.map_or(0..0, |group| group.members.clone()).map(NodeId).collect()
+}
+
+fn omitted(plan: &FaultPlan) -> BTreeSet<OpId> {
+    plan.omit.iter().copied().collect()
+}
+
 impl<P: Process, W: Workload<P>> Clients<P, W> {
     pub(super) fn new(
         policy: &ClientPolicy,
@@ -139,14 +156,15 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
         };
         let mut list: Vec<Client<P>> =
             (0..policy.clients).map(|client| Client::new(client, share(client), plan)).collect();
-        for (scripted, op) in script {
-            if let Some(client) = list.get_mut(scripted.client.index()) {
+        let times: Vec<Time> = script.iter().map(|(scripted, _)| scripted.at).collect();
+        let mut script: Vec<Option<(Scripted, P::Op)>> = script.into_iter().map(Some).collect();
+        for place in chronological(&times) {
+            if let Some((scripted, op)) = script[place].take()
+                && let Some(client) = list.get_mut(scripted.client.index())
+            {
                 client.quota = 0;
                 client.script.push_back((scripted, op));
             }
-        }
-        for client in &mut list {
-            client.script.make_contiguous().sort_by_key(|(scripted, _)| scripted.at);
         }
         let spread = Span(
             world.run_for.0.saturating_sub(plan.start().0) / (policy.ops / u64::from(policy.clients.max(1))).max(1),
@@ -156,15 +174,9 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
             every: policy.every.unwrap_or(spread),
             policy: policy.clone(),
             rng_key: RngKey::new(plan.seeds.workload),
-            askable_nodes: layout
-                .groups()
-                .iter()
-                .find(|group| !group.members.is_empty())
-                .map_or(0..0, |group| group.members.clone())
-                .map(NodeId)
-                .collect(),
+            askable_nodes: first_group(layout),
             are_nodes,
-            omit: plan.omit.iter().copied().collect(),
+            omit: omitted(plan),
             list,
             history: History::default(),
             of_nodes: BTreeMap::new(),

@@ -75,6 +75,13 @@ impl<C> Configs<C> {
     }
 }
 
+impl Configs<()> {
+    /// Puts these configurations in the places of this one's, in the order of [`all`](Self::all).
+    pub(crate) fn filled<C>(self, mut all: Vec<C>) -> Configs<C> {
+        Configs { shared: all.remove(0), others: all, own: self.own, upgrades: self.upgrades }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

@@ -1,7 +1,5 @@
 //! Disks: unsynced writes, barriers, and what survives a crash.
 
-use std::collections::VecDeque;
-
 use super::Sim;
 use super::event::Event;
 use super::node::{Status, Sync, Unsynced, Work};
@@ -88,10 +86,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Writes back what is due. Records that were forced earlier, or lost in a crash, are no longer in the cache.
     pub(super) fn write_back(&mut self, node: NodeId) {
-        let cached = &mut self.nodes.0[node.index()].cold().cached;
-        let due = cached.partition_point(|&(due, _)| due <= self.now);
-        let due: Vec<_> = cached.drain(..due).collect();
-        for (_, write) in due {
+        let now = self.now;
+        while self.nodes.0[node.index()].cold().cached.front().is_some_and(|&(due, _)| due <= now) {
+            let Some((_, write)) = self.nodes.0[node.index()].cold().cached.pop_front() else { return };
             self.issue_write(node, write, Sync::Silent);
         }
     }
@@ -99,12 +96,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Writes a record, after those of the same file that are still in the page cache.
     fn force_write(&mut self, node: NodeId, write: <P::Disk as Durable>::Write, kind: Sync) {
         let file = P::Disk::file(&write);
-        let cached = &mut self.nodes.0[node.index()].cold().cached;
-        if !cached.is_empty() {
-            let (same, others) = cached.drain(..).partition(|(_, earlier)| P::Disk::file(earlier) == file);
-            *cached = others;
-            for (_, earlier) in VecDeque::into_iter(same) {
-                self.issue_write(node, earlier, Sync::Silent);
+        for _ in 0..self.nodes.0[node.index()].cold().cached.len() {
+            let cached = &mut self.nodes.0[node.index()].cold().cached;
+            match cached.pop_front() {
+                Some((_, earlier)) if P::Disk::file(&earlier) == file => self.issue_write(node, earlier, Sync::Silent),
+                Some(other) => cached.push_back(other),
+                None => break,
             }
         }
         self.issue_write(node, write, kind);
@@ -315,14 +312,20 @@ fn apply_surviving_writes<P: Process>(
     let Some(cold) = &mut slot.cold else { return (0, 0) };
     cold.disk_epoch += 1;
     cold.synced_by = Time::ZERO;
-    let cached = cold.cached.drain(..).map(|(_, write)| write);
-    let records: Vec<_> = cold.unsynced.drain(..).map(|unsynced| unsynced.write).chain(cached).collect();
+    let mut records = Vec::new();
+    while let Some(unsynced) = cold.unsynced.pop_front() {
+        records.push(unsynced.write);
+    }
+    while let Some((_, write)) = cold.cached.pop_front() {
+        records.push(write);
+    }
     let total = records.len() as u64;
     let survives = draw_surviving_writes(&records.iter().map(P::Disk::file).collect::<Vec<u8>>(), keep, key);
-    let kept = survives.iter().filter(|&&survives| survives).count() as u64;
+    let mut kept = 0;
     for (write, survives) in records.into_iter().zip(survives) {
         if survives {
             slot.disk.apply(write);
+            kept += 1;
         }
     }
     (kept, total)

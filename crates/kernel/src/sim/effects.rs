@@ -76,7 +76,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let at = EventContext { now: self.now, node, life: self.nodes.0[node.index()].life };
         self.properties.on_fact(at, fact, &mut self.property_results);
         let place = self.facts.count(fact, P::fact_kind(fact), node, || kind_of(fact));
-        let kind = self.facts.name(place).0;
+        let kind = self.facts.counts.name(place).0;
         if self.leadership.leader() == Some(node) && kind == self.hooks.committed_fact {
             self.leadership.committed(self.now);
         }
@@ -96,10 +96,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     #[cold]
     fn check_forbidden(&mut self, node: NodeId, place: usize, fact: &P::Fact) {
-        let (kind, _) = self.facts.name(place);
+        let (kind, _) = self.facts.counts.name(place);
         if self.forbidden_facts.iter().any(|forbidden| forbidden == kind) {
             let evidence = Evidence::new("a node reported a fact that the scenario forbids");
-            let evidence = evidence.node(node).value("fact", fact).text("last fault", self.last_fault());
+            let evidence = evidence.node(node).value("fact", fact).text("last fault", self.faults.describe_last());
             self.end_early(Ending::Safety, "never", evidence);
         }
     }

@@ -3,26 +3,23 @@
 mod awaiting;
 mod links;
 mod nodes;
+mod onset;
 mod progress;
-
-use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::Sim;
 use super::event::Event;
 use super::network::LinkEffect;
-use super::node::Status;
 use super::trace::RecordKind;
+use onset::{Begun, Cluster};
 pub(super) use progress::{AffectedNode, Faults};
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
-use seedstorm_model::fault::budget::unavailable;
-use seedstorm_model::fault::draw::Targets;
 use seedstorm_model::fault::links::{Cut, Links};
-use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, FaultPlan, StrikePoint, Target};
-use seedstorm_model::process::{ClusterLayout, Process};
+use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, StrikePoint, Target};
+use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
 use seedstorm_model::workload::Workload;
 
@@ -39,7 +36,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Schedules the entries that wait for this fact.
     pub(super) fn start_after_fact(&mut self, place: usize) {
-        let (name, count) = self.facts.name(place);
+        let (name, count) = self.facts.counts.name(place);
         for (entry, plus) in self.faults.awaiting.take(&self.plan.timeline, (name, count), self.now) {
             self.queue.push_last((self.now + plus).0, entry, Event::FaultBegins { entry });
         }
@@ -58,7 +55,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn record_used_draws(&mut self, node: NodeId) {
         let slot = &self.nodes.0[node.index()];
         for (fixed, drawn) in self.plan.draws.iter().zip(&mut self.faults.drawn) {
-            *drawn |= fixed.node == node && fixed.life == slot.life && fixed.nth < slot.draws.into();
+            *drawn |= fixed.node == node && slot.has_drawn(fixed);
         }
     }
 
@@ -70,70 +67,32 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.faults.entries[entry as usize].key
     }
 
+    #[inline(never)]
     pub(super) fn onset(&mut self, entry: u32) {
         if !self.phase_state.admits_faults(self.now) {
             return;
         }
-        let kind = self.entry(entry).kind.kind();
-        self.faults.coverage.counts_mut(kind).attempted += 1;
-        let Some(bound) = self.bind(entry) else {
-            return self.no_effect(entry, "no node matches its target");
-        };
-        let nodes = if let Target::Nodes(nodes) = &bound.who { nodes.clone() } else { NodeSet::new() };
-        let fault = bound.kind.clone();
-        if let Err(why) = self.within_budgets(&nodes, &fault) {
-            self.faults.coverage.counts_mut(kind).suppressed += 1;
-            return self.no_effect(entry, why);
-        }
-        // An entry that waits for a turn or a sync begins when it takes effect, and lasts from then on.
-        let lasts = self.entry(entry).lasts.filter(|_| !fault.is_deferred());
-        let ends = lasts.map(|lasts| self.now + lasts);
-        let targets = nodes.iter().map(|node| AffectedNode { node, life: self.life(node), ends }).collect();
-        self.faults.entries[entry as usize].nodes = targets;
-        self.faults.begin(entry, FaultEntry { at: Some(self.now), after: None, ..bound });
-        self.apply_fault(entry, &nodes, &fault);
-        if let Some(ends) = ends {
-            self.queue.push(ends.0, Event::FaultEnds { entry });
-        }
-        self.checkpoint_if_due();
-    }
-
-    /// Resolves the target and the links of an entry; `None` if it has no target.
-    fn bind(&self, entry: u32) -> Option<FaultEntry> {
         let late = match &self.entry(entry).who {
             Target::Role(role) => Some(self.node_with_role(role, |_| true).map(|(node, _)| node)),
-            Target::Fact(fact) => Some(self.facts.last(fact)),
+            Target::Fact(fact) => Some(self.facts.counts.last(fact)),
             _ => None,
         };
-        bind(self.entry(entry).clone(), late, &self.plan, self.layout.exposed(), &self.world.network.zones)
-    }
-
-    fn within_budgets(&self, nodes: &NodeSet, fault: &Fault) -> Result<(), &'static str> {
-        let budgets = &self.plan.budgets;
-        if loses_data(fault)
-            && let Some(may_lose_data) = &budgets.durability
-            && nodes.iter().any(|node| !may_lose_data.contains(node))
-        {
-            return Err("the durability budget does not allow these nodes to lose synced data");
-        }
-        let Some(most) = budgets.availability else { return Ok(()) };
-        let (stops, cuts) = (stops_nodes(fault), cuts_of(fault));
-        if !stops && cuts.is_empty() {
-            return Ok(());
-        }
-        let has_started = |node: &NodeId| self.nodes.0[node.index()].status != Status::NotStarted;
-        let members: NodeSet = self.layout.exposed().nodes().filter(has_started).collect();
-        let is_idle = |node: &NodeId| {
-            let slot = &self.nodes.0[node.index()];
-            let will_stop = slot.cold.as_ref().is_some_and(|cold| cold.has_pending_strike());
-            !slot.is_up() || slot.is_paused() || will_stop || (stops && nodes.contains(*node))
+        let cluster = Cluster {
+            plan: &self.plan,
+            layout: self.layout.exposed(),
+            zones: &self.world.network.zones,
+            node: &|node| self.nodes.0[node.index()].target_state(),
         };
-        let idle = members.iter().filter(is_idle).collect();
-        let cuts: Vec<Cut> = self.faults.active_cuts().chain(cuts).cloned().collect();
-        if unavailable(&members, &idle, &cuts) > most {
-            return Err("the availability budget allows no more nodes down, paused or cut off");
+        match self.faults.try_begin(entry, self.now, late, &cluster) {
+            Err(why) => self.no_effect(entry, why),
+            Ok(Begun { nodes, fault, ends }) => {
+                self.apply_fault(entry, &nodes, &fault);
+                if let Some(ends) = ends {
+                    self.queue.push(ends.0, Event::FaultEnds { entry });
+                }
+                self.checkpoint_if_due();
+            }
         }
-        Ok(())
     }
 
     pub(super) fn apply_fault(&mut self, entry: u32, nodes: &NodeSet, fault: &Fault) {
@@ -166,6 +125,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    #[inline(never)]
     pub(super) fn end(&mut self, entry: u32) {
         // The heal ends all active entries, so there may be nothing left to end.
         if !self.faults.is_on(entry) {
@@ -264,8 +224,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn trace_entry(&mut self, what: RecordKind, node: Option<NodeId>, entry: u32, about: &str) {
         if self.tracer.is_some() {
-            let detail = format!("{} {about}", self.entry(entry).id);
-            self.trace_record(what, node.map(Endpoint::Node), None, detail.trim_end().to_owned(), None);
+            self.trace_record(what, node.map(Endpoint::Node), None, with_id(self.entry(entry), about), None);
         }
     }
 
@@ -277,58 +236,16 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 }
 
-/// Resolves the target and the links of an entry. This uses the same rule, and the same random draws, as for entries
-/// that are drawn before the run. `late` is the node of a target that only the run can tell, if it is one: `None`
-/// within it means that there is no such node. Returns `None` if the entry has no target.
-fn bind(
-    mut entry: FaultEntry,
-    late: Option<Option<NodeId>>,
-    plan: &FaultPlan,
-    layout: &ClusterLayout,
-    zones: &BTreeMap<String, NodeSet>,
-) -> Option<FaultEntry> {
-    match late {
-        Some(Some(node)) => entry.who = Target::node(node),
-        // Entries with explicit links need no target.
-        Some(None) if entry.kind.links().is_some_and(|links| !links.cut.is_empty()) => {
-            entry.who = Target::Nodes(NodeSet::new());
-        }
-        Some(None) => return None,
-        None => {}
-    }
-    let key = plan.entry_rng(&entry.id);
-    let bound = Targets::new(layout, zones, plan.budgets.durability.as_ref()).bind(entry, key);
-    let has_no_target = bound.kind.links().is_none() && matches!(&bound.who, Target::Nodes(nodes) if nodes.is_empty());
-    (!has_no_target).then_some(bound)
-}
-
-fn loses_data(fault: &Fault) -> bool {
-    matches!(fault, Fault::Wipe {} | Fault::Damage { .. })
-}
-
-/// Whether a fault makes its nodes stop for a time or for good.
-fn stops_nodes(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Crash { .. }
-            | Fault::Kill { .. }
-            | Fault::Power { .. }
-            | Fault::Wipe {}
-            | Fault::Damage { .. }
-            | Fault::Pause { .. }
-            | Fault::SyncFail {}
-            | Fault::DiskFull { .. }
-            | Fault::Retire {}
-            | Fault::Upgrade { .. }
-    )
-}
-
 /// The links that a fault cuts or clogs.
 fn cuts_of(fault: &Fault) -> &[Cut] {
     match fault {
         Fault::Partition { links } | Fault::Clog { links } => &links.cut,
         _ => &[],
     }
+}
+
+fn with_id(entry: &FaultEntry, about: &str) -> String {
+    format!("{} {about}", entry.id).trim_end().to_owned()
 }
 
 /// Describes in a few words what an entry does, for a trace.

@@ -6,6 +6,7 @@ use super::clock::Clock;
 use super::timers::Timers;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{MonotonicTime, Span, Time};
+use seedstorm_model::fault::DrawOverride;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Durable, Effect, Process, WriteId};
 use seedstorm_model::property::{NodeSource, NodeView};
@@ -87,6 +88,15 @@ pub(crate) struct ColdState<P: Process> {
     pub(crate) down_until: Time,
     /// The restart waits until the writes of the crashed process are synced.
     pub(crate) boot_when_synced: bool,
+}
+
+/// What a fault needs to know about a node before it strikes.
+pub(crate) struct TargetState {
+    /// Its boot number.
+    pub(crate) life: u32,
+    pub(crate) has_started: bool,
+    /// It is up and not paused, and no crash, pause or failing sync is pending.
+    pub(crate) keeps_running: bool,
 }
 
 /// What a busy node is busy with.
@@ -234,6 +244,17 @@ impl<P: Process> Slot<P> {
     #[inline]
     pub(crate) fn instant(&self, deadline: MonotonicTime) -> Time {
         self.cold.as_ref().map_or(Time(deadline.0).min(Time::MAX), |cold| cold.clock.instant(deadline))
+    }
+
+    pub(crate) fn target_state(&self) -> TargetState {
+        let will_stop = self.cold.as_ref().is_some_and(|cold| cold.has_pending_strike());
+        let keeps_running = self.is_up() && !self.is_paused() && !will_stop;
+        TargetState { life: self.life, has_started: self.status != Status::NotStarted, keeps_running }
+    }
+
+    /// Whether the node has reached this fixed draw since its last boot.
+    pub(crate) fn has_drawn(&self, fixed: &DrawOverride) -> bool {
+        fixed.life == self.life && fixed.nth < self.draws.into()
     }
 
     pub(crate) fn is_up(&self) -> bool {

@@ -4,8 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::faults::Faults;
+use super::kinds::KindCounts;
 use super::measures::availability::Availability;
 use super::measures::course::{self, Course};
+use super::network::Network;
+use super::phases::PhaseState;
+use super::trace::EventLog;
 use super::{MessageStats, Sim};
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::rng::Digest;
@@ -15,7 +20,9 @@ use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
-use seedstorm_model::property::{Counted, Evidence, Phase, Properties, PropertyInfo, Report, Violation};
+use seedstorm_model::property::{
+    Counted, Evidence, Phase, Properties, PropertyInfo, PropertyResults, Report, Violation,
+};
 use seedstorm_model::workload::Workload;
 
 /// The result of a run.
@@ -136,9 +143,15 @@ impl Failure {
 impl Outcome {
     /// The outcome of a run of which only its end is known.
     pub(crate) fn panicked_at(at: Time, evidence: Evidence, plan: FaultPlan) -> Self {
+        let violation = Some(Violation { property: PANIC.to_owned(), at, evidence });
+        Self { ending: Ending::Panicked, violation, ..Self::blank(at, plan) }
+    }
+
+    /// The outcome of a run in which nothing happened.
+    fn blank(at: Time, plan: FaultPlan) -> Self {
         Self {
-            ending: Ending::Panicked,
-            violation: Some(Violation { property: PANIC.to_owned(), at, evidence }),
+            ending: Ending::Completed,
+            violation: None,
             counted: Vec::new(),
             liveness: Liveness::NotReached,
             digest: Digest::default(),
@@ -271,42 +284,78 @@ pub struct Counters {
     pub refused: u64,
 }
 
-impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
-    /// The result so far; final once the run is over.
-    pub fn outcome(&mut self) -> Outcome {
-        let infos = C::infos();
-        let enabled = infos.into_iter().enumerate().filter(|(n, _)| self.property_results.is_enabled(*n));
-        let (evaluated, unknown) = (self.property_results.evaluations(), self.property_results.unknown());
-        let lines = enabled.map(|(n, info)| PropertyCounts { info, evaluated: evaluated[n], unknown: unknown[n] });
-        let mut facts: Vec<(String, u64)> = self.facts.all().map(|(name, count)| (name.to_owned(), count)).collect();
-        facts.sort();
-        let mut report = Report::default();
-        self.properties.report(&mut report);
+/// The records of a run whose types do not depend on its protocol.
+struct Ledgers<'a> {
+    now: Time,
+    log: &'a EventLog,
+    plan: &'a FaultPlan,
+    faults: &'a Faults,
+    network: &'a Network,
+    facts: &'a KindCounts,
+    phase_state: &'a PhaseState,
+    results: &'a PropertyResults,
+}
+
+impl Ledgers<'_> {
+    /// The outcome without what only nodes and clients know. All omitted operations count as not reached.
+    fn outcome(&self, properties: Vec<PropertyInfo>, report: Report) -> Outcome {
+        let Self { plan, faults, results, .. } = *self;
+        let enabled = properties.into_iter().enumerate().filter(|(n, _)| results.is_enabled(*n));
+        let (evaluated, unknown) = (results.evaluations(), results.unknown());
+        let counts = enabled.map(|(n, info)| PropertyCounts { info, evaluated: evaluated[n], unknown: unknown[n] });
+        let undrawn = plan.draws.iter().zip(&faults.drawn).filter(|(_, drawn)| !**drawn);
         Outcome {
             ending: self.ending(),
-            violation: self.property_results.failure().cloned(),
-            counted: self.property_results.counted().to_vec(),
+            violation: results.failure().cloned(),
+            counted: results.counted().to_vec(),
             liveness: self.phase_state.liveness(),
             digest: self.log.digest,
             events: self.log.events,
-            ended_at: self.now,
             empty: self.phase_state.empty.clone(),
-            properties: lines.collect(),
-            ledger: self.faults.coverage.clone(),
-            points: self.outbox.points.counts(),
-            counters: Counters { under_way: self.under_way(), ..self.counters },
-            measures: self.measures(),
+            properties: counts.collect(),
+            ledger: faults.coverage.clone(),
             report,
-            operations: self.answered_operations(),
-            traffic: self.message_stats(),
-            facts,
-            clients: self.availability(),
-            course: self.course(),
-            plan: FaultPlan { timeline: self.faults.resolved.clone(), ..self.plan.clone() },
+            facts: self.facts.sorted(),
             unmatched: self.network.unmatched().cloned().collect(),
-            undrawn: self.undrawn(),
-            unasked: self.plan.omit.iter().filter(|op| !self.clients.has_reached(**op)).copied().collect(),
+            undrawn: undrawn.map(|(fixed, _)| *fixed).collect(),
+            unasked: plan.omit.clone(),
+            ..Outcome::blank(self.now, FaultPlan { timeline: faults.resolved.clone(), ..plan.clone() })
         }
+    }
+
+    fn ending(&self) -> Ending {
+        match (self.results.failure(), self.phase_state.ending) {
+            (Some(_), Some(ending)) if ending != Ending::Completed => ending,
+            (Some(_), _) => Ending::Safety,
+            (None, Some(ending)) => ending,
+            (None, None) => Ending::Completed,
+        }
+    }
+}
+
+impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
+    /// The result so far; final once the run is over.
+    pub fn outcome(&mut self) -> Outcome {
+        let mut report = Report::default();
+        self.properties.report(&mut report);
+        for (fixed, drawn) in self.plan.draws.iter().zip(&mut self.faults.drawn) {
+            *drawn |= self.nodes.0[fixed.node.index()].has_drawn(fixed);
+        }
+        let mut outcome = self.ledgers().outcome(C::infos(), report);
+        outcome.points = self.outbox.points.counts();
+        outcome.counters = Counters { under_way: self.under_way(), ..self.counters };
+        outcome.measures = self.measures();
+        outcome.operations = self.answered_operations();
+        outcome.traffic = self.message_stats();
+        outcome.clients = self.availability();
+        outcome.course = self.course();
+        outcome.unasked.retain(|&op| !self.clients.has_reached(op));
+        outcome
+    }
+
+    fn ledgers(&self) -> Ledgers<'_> {
+        let Self { now, log, plan, faults, network, facts, phase_state, property_results, .. } = self;
+        Ledgers { now: *now, log, plan, faults, network, facts: &facts.counts, phase_state, results: property_results }
     }
 
     fn measures(&self) -> Vec<Measure> {
@@ -325,7 +374,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     fn answered_operations(&self) -> u64 {
         if !self.hooks.operation_fact.is_empty() {
-            return self.facts.count_of(self.hooks.operation_fact);
+            return self.facts.counts.count_of(self.hooks.operation_fact);
         }
         if self.clients.are_none() {
             return self.nodes().up_nodes().map(|view| view.state.status().progress).max().unwrap_or(0);
@@ -335,25 +384,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     fn message_stats(&self) -> Option<MessageStats> {
         let (operations, lasted) = (self.answered_operations(), self.now.since(Time::ZERO));
-        let stats = |counter: &super::MessageCounter<P::Msg>| counter.stats(operations, self.counters.forced, lasted);
+        let stats =
+            |counter: &super::MessageCounter<P::Msg>| counter.counts().stats(operations, self.counters.forced, lasted);
         self.message_counter.as_ref().filter(|_| !self.counts_for_itself).map(stats)
-    }
-
-    fn undrawn(&mut self) -> Vec<DrawOverride> {
-        for node in self.plan.draws.iter().map(|fixed| fixed.node).collect::<NodeSet>().iter() {
-            self.record_used_draws(node);
-        }
-        let all = self.plan.draws.iter().zip(&self.faults.drawn);
-        all.filter(|(_, drawn)| !**drawn).map(|(fixed, _)| *fixed).collect()
-    }
-
-    fn ending(&self) -> Ending {
-        match (self.property_results.failure(), self.phase_state.ending) {
-            (Some(_), Some(ending)) if ending != Ending::Completed => ending,
-            (Some(_), _) => Ending::Safety,
-            (None, Some(ending)) => ending,
-            (None, None) => Ending::Completed,
-        }
     }
 
     /// When the safety phase ended, or now.
@@ -370,10 +403,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     fn availability(&self) -> Availability {
         let safety_ends = Time::ZERO + self.world.run_for;
-        let invoked = self.clients.history.operations.iter().filter(|operation| operation.invoked < safety_ends);
-        let answers = invoked.map(|operation| operation.returned.map_or(Answer::Info, |(_, answer)| answer));
-        let count = |wanted: Answer| answers.clone().filter(|&answer| answer == wanted).count() as u64;
-        let answers = [Answer::Ok, Answer::Fail, Answer::Info].map(count);
+        let mut answers = [0; 3];
+        for operation in self.clients.history.operations.iter().filter(|operation| operation.invoked < safety_ends) {
+            match operation.returned {
+                Some((_, Answer::Ok)) => answers[0] += 1,
+                Some((_, Answer::Fail)) => answers[1] += 1,
+                _ => answers[2] += 1,
+            }
+        }
         self.clients.availability(self.leadership.first(), self.end_of_safety(), answers)
     }
 }

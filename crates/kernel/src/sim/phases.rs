@@ -4,7 +4,8 @@
 use super::Sim;
 use super::config::{Outside, WorldConfig};
 use super::event::Event;
-use super::network::{ActiveLinkFault, LinkEffect};
+use super::kinds::KindCounts;
+use super::network::{ActiveLinkFault, LinkEffect, Network};
 use super::node::Status;
 use super::outcome::{Ending, Liveness};
 use super::trace::{RecordKind, Verbatim};
@@ -12,7 +13,7 @@ use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::links::Cut;
-use seedstorm_model::process::Process;
+use seedstorm_model::process::{ClusterLayout, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, Violation, WorldEvent};
 use seedstorm_model::workload::Workload;
 
@@ -97,6 +98,38 @@ impl PhaseState {
         }
     }
 
+    /// Records the facts that were reported before the heal, and the first required one that was not.
+    fn note_facts(&mut self, facts: &KindCounts, required: &[&str]) {
+        let missing = required.iter().find(|fact| facts.count_of(fact) == 0);
+        self.empty = missing.map(|fact| format!("no {fact:?} fact was reported before the heal"));
+        self.facts_before = facts.all().map(|(_, count)| count).collect();
+    }
+
+    /// The failed property and its evidence, if the liveness phase ends badly. `missing` is what has not converged.
+    /// `leader` is the core's leader, if the protocol has that role.
+    fn failure(
+        &mut self,
+        missing: Option<(String, String)>,
+        has_stayed: bool,
+        leader: Option<Option<(NodeId, u64)>>,
+    ) -> Option<(String, Evidence)> {
+        if let Some((property, why)) = missing {
+            let evidence = Evidence::new("the healed core did not converge within the bound");
+            return Some((property, evidence.value("missing", Verbatim(&why))));
+        }
+        if let Some((property, why)) = self.missing.take().filter(|_| !has_stayed) {
+            let evidence = Evidence::new("the healed core did not stay converged");
+            return Some((property, evidence.value("missing before", Verbatim(&why))));
+        }
+        let now = leader?;
+        let before = self.leader.unwrap_or(now);
+        (now.is_none() || now != before).then(|| {
+            let evidence =
+                Evidence::new("the healed core had no stable leader in the second half of the liveness phase");
+            ("stable_leader".to_owned(), evidence.value("before", before).value("after", now))
+        })
+    }
+
     /// When the second half of the phase begins, in which the leader must not change.
     fn middle(&self) -> Time {
         Time(self.horizon.0 + (self.end.0 - self.horizon.0) / 2)
@@ -120,7 +153,24 @@ impl PhaseState {
     }
 }
 
+fn nodes_where(layout: &ClusterLayout, test: &dyn Fn(NodeId) -> bool) -> NodeSet {
+    layout.nodes().filter(|&node| test(node)).collect()
+}
+
+/// Ends all link faults within the core, and cuts it off from the other nodes.
+fn heal_links(network: &mut Network, now: Time, core: &NodeSet, layout: &ClusterLayout, world: &WorldConfig) {
+    network.restrict(core);
+    network.heal(now, core.clone(), world.settle_delay);
+    let rest = layout.nodes().collect::<NodeSet>().without(core);
+    let mut cuts = vec![Cut { from: core.clone(), to: rest.clone() }];
+    if world.outside == Outside::Silent {
+        cuts.push(Cut { from: rest, to: core.clone() });
+    }
+    network.push(ActiveLinkFault { entry: None, key: 0, cuts, effect: LinkEffect::Cut });
+}
+
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
+    #[inline(never)]
     pub(super) fn advance_phase(&mut self) {
         match self.phase_state.phase {
             Phase::Safety => self.heal(),
@@ -131,8 +181,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     fn heal(&mut self) {
         self.outbox.points.end();
         self.checkpoint();
-        let missing = self.hooks.progress_facts.iter().find(|fact| self.facts.count_of(fact) == 0);
-        self.phase_state.empty = missing.map(|fact| format!("no {fact:?} fact was reported before the heal"));
+        self.phase_state.note_facts(&self.facts.counts, self.hooks.progress_facts);
         if self.phase_state.end == self.phase_state.horizon {
             return self.finish_run(Ending::Completed);
         }
@@ -141,10 +190,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return self.finish_run(Ending::Completed);
         };
         self.phase_state.core = Some(core.clone());
-        self.phase_state.facts_before = self.facts.all().map(|(_, count)| count).collect();
         self.enter_phase(Phase::Liveness);
         self.phase_state.next_poll = self.now + self.poll_every();
-        self.heal_links(&core);
+        heal_links(&mut self.network, self.now, &core, &self.layout, &self.world);
+        self.release_held_in_core(&core);
         self.heal_nodes(&core);
         self.shorten_deliveries(&core);
         self.move_clients(&core);
@@ -183,24 +232,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Nodes that can be part of a core: they have started, have not stopped for good, and have no known disk error.
     fn candidates(&self) -> NodeSet {
-        let able = |node: &NodeId| {
+        nodes_where(&self.layout, &|node| {
             let slot = &self.nodes.0[node.index()];
             let bad_disk = slot.cold.as_ref().is_some_and(|cold| cold.latent_error.is_some());
             !bad_disk && matches!(slot.status, Status::Up | Status::Down)
-        };
-        self.layout.nodes().filter(able).collect()
-    }
-
-    fn heal_links(&mut self, core: &NodeSet) {
-        self.network.restrict(core);
-        self.network.heal(self.now, core.clone(), self.world.settle_delay);
-        let rest = self.layout.nodes().collect::<NodeSet>().without(core);
-        let mut cuts = vec![Cut { from: core.clone(), to: rest.clone() }];
-        if self.world.outside == Outside::Silent {
-            cuts.push(Cut { from: rest, to: core.clone() });
-        }
-        self.network.push(ActiveLinkFault { entry: None, key: 0, cuts, effect: LinkEffect::Cut });
-        self.release_held_in_core(core);
+        })
     }
 
     /// Whether the partition around the healed core lies between these two. Clients belong to the core.
@@ -322,26 +358,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Decides the result at the end of the liveness phase.
     fn conclude(&mut self) {
-        if let Some((property, why)) = self.missing_condition() {
-            let evidence =
-                Evidence::new("the healed core did not converge within the bound").value("missing", Verbatim(&why));
-            return self.fail_liveness(&property, evidence);
+        let (missing, has_stayed) = (self.missing_condition(), self.has_stayed_converged());
+        let leader = self.hooks.leader.map(|_| self.leader_of_core());
+        match self.phase_state.failure(missing, has_stayed, leader) {
+            Some((property, evidence)) => self.fail_liveness(&property, evidence),
+            None => self.finish_run(Ending::Completed),
         }
-        if let Some((property, why)) = self.phase_state.missing.take().filter(|_| !self.has_stayed_converged()) {
-            let evidence =
-                Evidence::new("the healed core did not stay converged").value("missing before", Verbatim(&why));
-            return self.fail_liveness(&property, evidence);
-        }
-        let now = self.leader_of_core();
-        let before = self.phase_state.leader.unwrap_or(now);
-        if self.hooks.leader.is_some() && (now.is_none() || now != before) {
-            let evidence =
-                Evidence::new("the healed core had no stable leader in the second half of the liveness phase")
-                    .value("before", before)
-                    .value("after", now);
-            return self.fail_liveness("stable_leader", evidence);
-        }
-        self.finish_run(Ending::Completed);
     }
 
     fn fail_liveness(&mut self, property: &str, evidence: Evidence) {
@@ -350,7 +372,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return;
         }
         let core = self.phase_state.core.clone().unwrap_or_default();
-        let evidence = Evidence { nodes: core.iter().collect(), ..self.diagnose(&core, evidence) };
+        let evidence = self.diagnose(&core, evidence);
         self.property_results.violation = Some(Violation { property: property.to_owned(), at: self.now, evidence });
         self.phase_state.ending = Some(Ending::Liveness);
     }

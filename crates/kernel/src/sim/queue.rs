@@ -343,28 +343,7 @@ impl<E> Queue<E> {
 
     /// Sorts the opened keys into the run.
     fn sort_opened(&mut self) {
-        let Self { run, opened, .. } = self;
-        if opened.len() > SMALL_SORT {
-            run.append(opened);
-            run.sort_unstable_by(|a, b| b.cmp(a));
-        } else {
-            // The position of a key is the number of later ones. Each pair is compared once, and counted for both keys.
-            let mut places = [0u8; SMALL_SORT];
-            for (i, key) in opened.iter().enumerate() {
-                let mut later = 0u8;
-                for (other, place) in opened[..i].iter().zip(&mut places) {
-                    let is_later = u8::from(other > key);
-                    later = later.wrapping_add(is_later);
-                    *place = place.wrapping_add(is_later ^ 1);
-                }
-                places[i] = later;
-            }
-            run.extend_from_slice(opened);
-            for (i, key) in opened.iter().enumerate() {
-                run[usize::from(places[i])] = *key;
-            }
-            opened.clear();
-        }
+        sort_into(&mut self.run, &mut self.opened);
         self.not_shown = self.run.len();
     }
 
@@ -443,6 +422,31 @@ impl<E> Queue<E> {
 
     fn observed_width(&self) -> Option<u64> {
         width_for(self.now - self.window.start, self.window.pops, self.target)
+    }
+}
+
+/// Moves the opened keys to the run, sorted with the earliest last.
+fn sort_into(run: &mut Vec<Key>, opened: &mut Vec<Key>) {
+    if opened.len() > SMALL_SORT {
+        run.append(opened);
+        run.sort_unstable_by(|a, b| b.cmp(a));
+    } else {
+        // The position of a key is the number of later ones. Each pair is compared once, and counted for both keys.
+        let mut places = [0u8; SMALL_SORT];
+        for (i, key) in opened.iter().enumerate() {
+            let mut later = 0u8;
+            for (other, place) in opened[..i].iter().zip(&mut places) {
+                let is_later = u8::from(other > key);
+                later = later.wrapping_add(is_later);
+                *place = place.wrapping_add(is_later ^ 1);
+            }
+            places[i] = later;
+        }
+        run.extend_from_slice(opened);
+        for (i, key) in opened.iter().enumerate() {
+            run[usize::from(places[i])] = *key;
+        }
+        opened.clear();
     }
 }
 

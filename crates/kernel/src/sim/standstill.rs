@@ -1,6 +1,7 @@
 //! Why a healed core did not converge: the first step that it has not got beyond, and how its nodes stand.
 
 use super::Sim;
+use super::kinds::KindCounts;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_model::process::{NodeStatus, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Properties};
@@ -13,36 +14,73 @@ pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "since the heal", "nodes"]
 /// At most this many nodes are described.
 const LISTED: usize = 7;
 
+/// What is known about a core that has not converged.
+struct Standstill<'a> {
+    core: &'a NodeSet,
+    /// A node's status if it is up, and what it is doing.
+    node: &'a dyn Fn(NodeId) -> (Option<NodeStatus>, String),
+    facts: &'a KindCounts,
+    /// The counts of `facts` at the heal.
+    facts_before: &'a [u64],
+    leader: Option<(NodeId, u64)>,
+    leader_role: Option<&'static str>,
+    elected_fact: &'static str,
+    committed_fact: &'static str,
+    /// The client operation that has waited longest.
+    request: Option<String>,
+    /// The first property that has not converged, and why.
+    waiting: Option<(&'static str, String)>,
+}
+
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Adds what is known about a core that has not converged.
     #[cold]
     pub(super) fn diagnose(&self, core: &NodeSet, evidence: Evidence) -> Evidence {
+        let standstill = Standstill {
+            core,
+            node: &|node| (self.node(node).map(Process::status), self.condition(node)),
+            facts: &self.facts.counts,
+            facts_before: &self.phase_state.facts_before,
+            leader: self.leader_of_core(),
+            leader_role: self.hooks.leader,
+            elected_fact: self.hooks.elected_fact,
+            committed_fact: self.hooks.committed_fact,
+            request: self.clients.oldest_request(),
+            waiting: self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results),
+        };
+        standstill.add_to(evidence)
+    }
+}
+
+impl Standstill<'_> {
+    fn add_to(self, evidence: Evidence) -> Evidence {
         let facts: Vec<(&str, u64)> = self.facts_since_heal().collect();
         let [step, since, nodes] = DIAGNOSIS;
-        let described = core.iter().take(LISTED).map(|node| match self.node(node) {
-            Some(state) => describe(node, state.status(), &self.condition(node)),
-            None => format!("{node} {}", self.condition(node)),
+        let described = self.core.iter().take(LISTED).map(|node| match (self.node)(node) {
+            (Some(status), condition) => describe(node, status, &condition),
+            (None, condition) => format!("{node} {condition}"),
         });
+        let evidence = Evidence { nodes: self.core.iter().collect(), ..evidence };
         evidence
-            .text(step, self.first_wrong_step(core, &facts))
+            .text(step, self.first_wrong_step(&facts))
             .text(since, list(facts.iter().map(|(fact, count)| format!("{fact} {count}")), 0))
-            .text(nodes, list(described, core.len().saturating_sub(LISTED)))
+            .text(nodes, list(described, self.core.len().saturating_sub(LISTED)))
     }
 
     fn facts_since_heal(&self) -> impl Iterator<Item = (&str, u64)> {
-        let before = self.phase_state.facts_before.iter().copied().chain(std::iter::repeat(0));
+        let before = self.facts_before.iter().copied().chain(std::iter::repeat(0));
         self.facts.all().zip(before).map(|((fact, now), before)| (fact, now - before)).filter(|&(_, count)| count > 0)
     }
 
     /// The steps are: nodes run, one leads, it commits, all nodes get there, and clients are answered.
-    fn first_wrong_step(&self, core: &NodeSet, facts: &[(&str, u64)]) -> String {
+    fn first_wrong_step(&self, facts: &[(&str, u64)]) -> String {
         let count = |kind: &str| facts.iter().find(|(fact, _)| *fact == kind).map_or(0, |&(_, count)| count);
-        if let Some(node) = core.iter().find(|&node| self.node(node).is_none()) {
+        if let Some(node) = self.core.iter().find(|&node| (self.node)(node).0.is_none()) {
             return format!("{node} does not run");
         }
-        let (leader, request) = (self.leader_of_core(), self.clients.oldest_request());
-        if let Some(role) = self.hooks.leader {
-            match (leader, count(self.hooks.elected_fact)) {
+        let (leader, request) = (self.leader, self.request.clone());
+        if let Some(role) = self.leader_role {
+            match (leader, count(self.elected_fact)) {
                 (None, 0) => return format!("no node has become {role} since the heal"),
                 (None, _) => return format!("the {role} does not stay in office, although no fault interferes"),
                 (Some(_), elections) if elections > 3 => {
@@ -51,26 +89,19 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 _ => {}
             }
         }
-        let committed = self.hooks.committed_fact;
+        let committed = self.committed_fact;
         if let (Some((leader, _)), Some(request)) = (leader, &request)
             && !committed.is_empty()
             && count(committed) == 0
         {
             return format!("{leader} leads, but has not reported {committed} since the heal: {request}");
         }
-        let rule = self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results);
-        match (rule, request) {
+        match (&self.waiting, request) {
             (Some((property, why)), Some(request)) => format!("{property} does not hold: {why}; {request}"),
             (Some((property, why)), None) => format!("{property} does not hold: {why}"),
             (None, Some(request)) => request,
             (None, None) => "what had converged changed again, although no fault interferes".to_owned(),
         }
-    }
-
-    /// The last fault that has begun, for the evidence of a fact that is forbidden.
-    pub(super) fn last_fault(&self) -> String {
-        let last = self.faults.resolved.last().and_then(|entry| Some(format!("{} at {}", entry.id, entry.at?)));
-        last.unwrap_or_else(|| "none".to_owned())
     }
 }
 

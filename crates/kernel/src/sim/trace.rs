@@ -1,14 +1,13 @@
-//! Trace records, the digest of a run, and counts of values by kind.
+//! Trace records and the digest of a run.
 
 use std::fmt::{self, Debug, Write};
-use std::mem::{Discriminant, discriminant};
 
 use serde::{Deserialize, Serialize};
 
 use super::Sim;
 use super::event::Event;
 use super::queue::Queue;
-use seedstorm_base::ids::{ClientId, Endpoint, NodeId};
+use seedstorm_base::ids::{ClientId, Endpoint, NodeId, NodeSet};
 use seedstorm_base::json;
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Time;
@@ -56,7 +55,10 @@ pub(crate) fn message_kind<P: Process>(msg: &P::Msg) -> String {
 /// The kind of a message, timer or fact: the leading identifier of its `Debug`, in snake case.
 #[must_use]
 pub fn kind_of(value: &impl Debug) -> String {
-    let word = LeadingWord::of(value);
+    snake_case(&LeadingWord::of(value))
+}
+
+fn snake_case(word: &str) -> String {
     let mut name = String::with_capacity(word.len() + 4);
     for c in word.chars() {
         if c.is_uppercase() && !name.is_empty() {
@@ -65,70 +67,6 @@ pub fn kind_of(value: &impl Debug) -> String {
         name.extend(c.to_lowercase());
     }
     name
-}
-
-/// Counts values by kind.
-#[derive(Debug)]
-pub(crate) struct Kinds<T> {
-    list: Vec<Kind<T>>,
-}
-
-#[derive(Debug)]
-struct Kind<T> {
-    tag: (Discriminant<T>, u32),
-    name: String,
-    count: u64,
-    last: NodeId,
-}
-
-impl<T> Default for Kinds<T> {
-    fn default() -> Self {
-        Self { list: Vec::new() }
-    }
-}
-
-impl<T> Kinds<T> {
-    /// Counts a value that came from `node`. Returns the index of its kind. `kind` distinguishes values of one variant.
-    /// `name` is called for the first value of each kind.
-    #[inline]
-    pub(crate) fn count(&mut self, value: &T, kind: u32, node: NodeId, name: impl FnOnce() -> String) -> usize {
-        let tag = (discriminant(value), kind);
-        let place = match self.list.iter().position(|kind| kind.tag == tag) {
-            Some(place) => place,
-            None => self.add(name(), tag, node),
-        };
-        self.list[place].count += 1;
-        self.list[place].last = node;
-        place
-    }
-
-    #[cold]
-    fn add(&mut self, name: String, tag: (Discriminant<T>, u32), last: NodeId) -> usize {
-        self.list.push(Kind { tag, name, count: 0, last });
-        self.list.len() - 1
-    }
-
-    pub(crate) fn name(&self, place: usize) -> (&str, u64) {
-        (&self.list[place].name, self.list[place].count)
-    }
-
-    /// How many values of this kind were counted.
-    pub(crate) fn count_of(&self, name: &str) -> u64 {
-        self.find(name).map_or(0, |kind| kind.count)
-    }
-
-    /// The node that the last value of this kind came from.
-    pub(crate) fn last(&self, name: &str) -> Option<NodeId> {
-        self.find(name).map(|kind| kind.last)
-    }
-
-    fn find(&self, name: &str) -> Option<&Kind<T>> {
-        self.list.iter().find(|kind| kind.name == name)
-    }
-
-    pub(crate) fn all(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.list.iter().map(|kind| (kind.name.as_str(), kind.count))
-    }
 }
 
 /// The kind of a record in a digest or a trace.
@@ -348,20 +286,26 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         detail: String,
         message: Option<u64>,
     ) {
-        let name = |end: Option<Endpoint>| end.map_or_else(String::new, |end| end.to_string());
-        let record = Record { at: self.now, what, on: name(on), peer: name(peer), detail, message };
-        if let (Some(touched), Some(Endpoint::Node(node))) = (&mut self.touched, on) {
-            touched.insert(node);
-        }
-        if let Some(tracer) = &mut self.tracer {
-            tracer(&record);
-        }
+        let record = Record { at: self.now, what, on: String::new(), peer: String::new(), detail, message };
+        emit(record, [on, peer], &mut self.tracer, &mut self.touched);
+    }
+}
+
+/// Names the two ends of a record, and gives it to the tracer.
+fn emit(record: Record, [on, peer]: [Option<Endpoint>; 2], tracer: &mut Option<Tracer>, touched: &mut Option<NodeSet>) {
+    let name = |end: Option<Endpoint>| end.map_or_else(String::new, |end| end.to_string());
+    if let (Some(touched), Some(Endpoint::Node(node))) = (touched, on) {
+        touched.insert(node);
+    }
+    if let Some(tracer) = tracer {
+        tracer(&Record { on: name(on), peer: name(peer), ..record });
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sim::kinds::Kinds;
 
     #[test]
     fn kinds_are_named_after_their_debug() {
@@ -376,6 +320,7 @@ mod tests {
         for node in [1, 2] {
             kinds.count(&Fact::Done, 0, NodeId(node), || kind_of(&Fact::Done));
         }
+        let kinds = kinds.counts;
         assert_eq!(
             (kinds.count_of("done"), kinds.last("done"), kinds.count_of("elected_leader")),
             (2, Some(NodeId(2)), 0)

@@ -63,6 +63,11 @@ fn runs<P: Process>(property: &impl Property<P>, position: usize, results: &Prop
     property.runs_if_disabled() || results.is_enabled(position)
 }
 
+/// Empties these lists into one. It takes a slice, so that it is not compiled for each length of a tuple.
+fn concatenated<T>(lists: &mut [Vec<T>]) -> Vec<T> {
+    lists.iter_mut().flat_map(std::mem::take).collect()
+}
+
 macro_rules! impl_properties {
     ($(#[$lint:meta])? $($property:ident $n:tt),*) => {
         impl<P: Process, $($property: Property<P> + Clone + Hash + 'static),*> Forkable<P> for ($($property,)*) {
@@ -139,12 +144,10 @@ macro_rules! impl_properties {
                 None
             }
             fn measurements(&self, _now: Time) -> Vec<Measure> {
-                let measures: [Vec<Measure>; _] = [$(self.$n.measurements(_now)),*];
-                measures.into_iter().flatten().collect()
+                concatenated(&mut [$(self.$n.measurements(_now)),*])
             }
             fn series(&self, _until: Time) -> Vec<Series> {
-                let series: [Vec<Series>; _] = [$(self.$n.series(_until)),*];
-                series.into_iter().flatten().collect()
+                concatenated(&mut [$(self.$n.series(_until)),*])
             }
             fn report(&self, _report: &mut Report) {
                 $(self.$n.report(_report);)*

@@ -73,7 +73,7 @@ impl<P: Protocol> Typed<P> {
         let config = setup.configs.shared();
         let (enabled, optional) = (P::Checks::enabled_by_default(config), scenario.optional_properties());
         let (mut forks, mut properties) = (Table::default(), Vec::new());
-        let all = (copier.forks)(P::Checks::new(config, &setup.layout)).into_iter().zip(P::Checks::infos());
+        let all = (copier.forks)(P::Checks::new(config, &setup.settings.layout)).into_iter().zip(P::Checks::infos());
         for (n, (fork, info)) in all.enumerate() {
             if enabled[n] || optional.contains(&info.name) {
                 properties.push((info.name, forks.add_hashed(content_hash(&(n, fork.content_hash())), (n, fork))));
@@ -88,7 +88,7 @@ impl<P: Protocol> Typed<P> {
         let own = setup.configs.own().filter(|(nodes, _)| nodes.contains(node)).last();
         let config = setup.configs.numbered(own.map_or(0, |(_, number)| number));
         let clocks = (MonotonicTime(now.0), WallTime(i64::try_from(now.0).unwrap_or(i64::MAX)));
-        let io = Io::new(node, clocks, &setup.layout, config, &mut self.outbox);
+        let io = Io::new(node, clocks, &setup.settings.layout, config, &mut self.outbox);
         let Some((memory, input)) = machine.memory.zip(input) else {
             return turn::boot(&values.disks[machine.disk], io);
         };

@@ -1,5 +1,6 @@
 //! Statistics of the clients' operations in the safety phase.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::{Attempt, Clients, Stage};
@@ -9,7 +10,7 @@ use seedstorm_base::ids::ClientId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::measure::Waits;
-use seedstorm_model::workload::Workload;
+use seedstorm_model::workload::{ClientPolicy, Workload};
 
 /// What clients saw until the heal.
 ///
@@ -116,6 +117,62 @@ impl ClientStats {
         }
         longest
     }
+
+    fn course(&self) -> (Vec<(Time, Span)>, Vec<Time>) {
+        let answers = self.answers.iter().map(|answer| (answer.wait.due, answer.wait.length()));
+        (answers.collect(), self.unanswered.iter().map(|wait| wait.due).collect())
+    }
+
+    /// See [`Clients::availability`]. `is_over` says that no client has an operation left.
+    fn availability(
+        &self,
+        policy: &ClientPolicy,
+        is_over: bool,
+        elected: Option<Time>,
+        end: Time,
+        [ok, fail, info]: [u64; 3],
+    ) -> Availability {
+        let last = self.waits().map(|wait| wait.ended).max().unwrap_or_default();
+        let observed = if is_over { end.min(last) } else { end };
+        let start = self.start(elected);
+        let deadline = policy.deadline.unwrap_or(policy.timeout);
+        let [due, in_time] = self.in_time([start, end], deadline);
+        let longest = self.waits().map(|wait| wait.length()).max().unwrap_or_default();
+        let outages = self.service.outages([start, observed]);
+        let whole = observed.since(start);
+        let times = |of: fn(&Answered) -> Span| self.answers.iter().map(of).collect();
+        let served = |outages: &Waits| {
+            let lost = outages.ended.iter().chain(&outages.open).map(|outage| outage.0).sum();
+            TimeShare { part: Span(whole.0.saturating_sub(lost)), whole }
+        };
+        Availability {
+            served_time: outages.as_ref().map(served),
+            outages: outages.unwrap_or_default(),
+            due,
+            load: policy.load,
+            deadline,
+            in_time,
+            ok,
+            fail,
+            info,
+            longest_gap: self.longest_gap(start),
+            start_up: start.since(Time::ZERO),
+            latency: Waits { ended: times(|answer| answer.wait.length()), open: vec![longest; self.unanswered.len()] },
+            service_time: Waits { ended: times(|answer| answer.wait.ended.since(answer.invoked)), open: Vec::new() },
+        }
+    }
+
+    /// A copy in which these attempts, each with the times when it was sent and due, and the operations that were
+    /// never sent, have no answer at `end`.
+    fn with_unanswered(&self, end: Time, attempts: &[[Time; 2]], unsent: &[Time]) -> Self {
+        let mut stats = self.clone();
+        for &[sent, due] in attempts {
+            stats.service.request(sent, None);
+            stats.unanswered(end, due);
+        }
+        unsent.iter().for_each(|&due| stats.unanswered(end, due));
+        stats
+    }
 }
 
 impl<P: Process, W: Workload<P>> Clients<P, W> {
@@ -142,65 +199,31 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
     /// The statistics with the requests that still wait for an answer at `end`, and with the operations that were never
     /// sent.
     pub(super) fn stats_until(&self, end: Time) -> ClientStats {
-        let mut stats = self.stats.clone();
+        let mut attempts = Vec::new();
         for it in &self.list {
             if let Stage::Waiting(attempt) | Stage::BackingOff(attempt) = &it.stage {
-                stats.service.request(attempt.sent, None);
-                stats.unanswered(end, attempt.due);
+                attempts.push([attempt.sent, attempt.due]);
             }
         }
-        for due in self.unsent(end) {
-            stats.unanswered(end, due);
-        }
-        stats
+        self.stats.with_unanswered(end, &attempts, &self.unsent(end))
     }
 
     /// When the answered operations were due, with their latencies, and when those without an answer were.
     pub(in crate::sim) fn answers(&self, end: Time) -> (Vec<(Time, Span)>, Vec<Time>) {
-        let stats = if self.healed { self.stats.clone() } else { self.stats_until(end) };
-        let answers = stats.answers.iter().map(|answer| (answer.wait.due, answer.wait.length()));
-        (answers.collect(), stats.unanswered.iter().map(|wait| wait.due).collect())
+        self.final_stats(end).course()
+    }
+
+    /// The statistics of the safety phase, which ends at `end` unless it has ended already.
+    fn final_stats(&self, end: Time) -> Cow<'_, ClientStats> {
+        if self.healed { Cow::Borrowed(&self.stats) } else { Cow::Owned(self.stats_until(end)) }
     }
 
     /// The results up to the end of the safety phase, if the first leader was `elected` then. The last argument has the
     /// numbers of operations that took effect, that certainly did not, and whose outcome is unknown.
-    pub(in crate::sim) fn availability(
-        &self,
-        elected: Option<Time>,
-        end: Time,
-        [ok, fail, info]: [u64; 3],
-    ) -> Availability {
-        let stats = if self.healed { self.stats.clone() } else { self.stats_until(end) };
+    pub(in crate::sim) fn availability(&self, elected: Option<Time>, end: Time, answers: [u64; 3]) -> Availability {
         // Once no client asks for anything, nothing shows whether the cluster serves.
         let is_over = self.list.iter().all(|it| matches!(it.stage, Stage::Done));
-        let last = stats.waits().map(|wait| wait.ended).max().unwrap_or_default();
-        let observed = if is_over { end.min(last) } else { end };
-        let start = stats.start(elected);
-        let deadline = self.policy.deadline.unwrap_or(self.policy.timeout);
-        let [due, in_time] = stats.in_time([start, end], deadline);
-        let longest = stats.waits().map(|wait| wait.length()).max().unwrap_or_default();
-        let outages = stats.service.outages([start, observed]);
-        let whole = observed.since(start);
-        let times = |of: fn(&Answered) -> Span| stats.answers.iter().map(of).collect();
-        let served = |outages: &Waits| {
-            let lost = outages.ended.iter().chain(&outages.open).map(|outage| outage.0).sum();
-            TimeShare { part: Span(whole.0.saturating_sub(lost)), whole }
-        };
-        Availability {
-            served_time: outages.as_ref().map(served),
-            outages: outages.unwrap_or_default(),
-            due,
-            load: self.policy.load,
-            deadline,
-            in_time,
-            ok,
-            fail,
-            info,
-            longest_gap: stats.longest_gap(start),
-            start_up: start.since(Time::ZERO),
-            latency: Waits { ended: times(|answer| answer.wait.length()), open: vec![longest; stats.unanswered.len()] },
-            service_time: Waits { ended: times(|answer| answer.wait.ended.since(answer.invoked)), open: Vec::new() },
-        }
+        self.final_stats(end).availability(&self.policy, is_over, elected, end, answers)
     }
 }
 

@@ -36,6 +36,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    #[inline(never)]
     pub(in crate::sim) fn flap(&mut self, entry: u32) {
         if !self.faults.is_on(entry) {
             return;
@@ -88,23 +89,22 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Releases the messages held by an entry. They arrive in the order in which they were sent, before any other
     /// message of this instant.
     pub(in crate::sim) fn release_held_by(&mut self, entry: u32) {
-        let held = std::mem::take(&mut self.held_messages);
-        for (holder, order, event) in held {
-            if holder == entry {
-                self.queue.push_with(self.now.0, order, event);
-            } else {
-                self.held_messages.push((holder, order, event));
-            }
-        }
+        self.release_held(&|_, holder, _| holder == entry);
     }
 
     /// Releases the messages between members of the core that clogged links still hold.
     pub(in crate::sim) fn release_held_in_core(&mut self, core: &NodeSet) {
-        for (entry, order, event) in std::mem::take(&mut self.held_messages) {
-            if self.is_within(core, &event) {
+        self.release_held(&|sim, _, event| sim.is_within(core, event));
+    }
+
+    /// Releases the held messages that `is_free` selects. It gets the entry that holds a message, and its event.
+    #[inline(never)]
+    fn release_held(&mut self, is_free: &dyn Fn(&Self, u32, &Event<P>) -> bool) {
+        for (holder, order, event) in std::mem::take(&mut self.held_messages) {
+            if is_free(self, holder, &event) {
                 self.queue.push_with(self.now.0, order, event);
             } else {
-                self.held_messages.push((entry, order, event));
+                self.held_messages.push((holder, order, event));
             }
         }
     }

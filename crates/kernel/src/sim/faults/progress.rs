@@ -113,6 +113,12 @@ impl Faults {
         self.entries[entry as usize].resolved.map(|place| &mut self.resolved[place as usize])
     }
 
+    /// The last fault that has begun, for the evidence of a fact that is forbidden.
+    pub(in crate::sim) fn describe_last(&self) -> String {
+        let last = self.resolved.last().and_then(|entry| Some(format!("{} at {}", entry.id, entry.at?)));
+        last.unwrap_or_else(|| "none".to_owned())
+    }
+
     /// Counts an effect of an entry of this kind. `is_awaited` says whether a client is waiting for an answer.
     pub(super) fn record_effect(&mut self, entry: u32, kind: FaultKind, is_awaited: bool) {
         self.needs_checkpoint = true;

@@ -4,7 +4,8 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 
-use crate::sim::trace::{Kinds, kind_of};
+use crate::sim::kinds::{KindCounts, Kinds};
+use crate::sim::trace::kind_of;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
@@ -58,6 +59,18 @@ impl<M: Debug> MessageCounter<M> {
         self.sent[from.index()] += 1;
     }
 
+    pub(in crate::sim) fn counts(&self) -> MessageCounts<'_> {
+        MessageCounts { kinds: &self.kinds.counts, sent: &self.sent }
+    }
+}
+
+/// What a [`MessageCounter`] has counted.
+pub(in crate::sim) struct MessageCounts<'a> {
+    kinds: &'a KindCounts,
+    sent: &'a [u64],
+}
+
+impl MessageCounts<'_> {
     /// Adds to the evidence of an endless run which messages were sent most, and by whom.
     pub(in crate::sim) fn describe(&self, evidence: Evidence) -> Evidence {
         let largest = |mut all: Vec<(String, u64)>| {
@@ -66,7 +79,7 @@ impl<M: Debug> MessageCounter<M> {
             let parts: Vec<String> = all.iter().take(3).map(|(name, sent)| format!("{name} {sent}")).collect();
             if parts.is_empty() { "none".to_owned() } else { parts.join(", ") }
         };
-        let kinds = self.kinds.all().map(|(kind, sent)| (kind.to_owned(), sent)).collect();
+        let kinds = self.kinds.sorted();
         let nodes = (0..).map(|node| NodeId(node).to_string()).zip(self.sent.iter().copied()).collect();
         let [kinds, nodes] = [largest(kinds), largest(nodes)];
         evidence.text("most messages", kinds).text("sent by", nodes)
@@ -75,18 +88,16 @@ impl<M: Debug> MessageCounter<M> {
     /// Returns the statistics, given the number of answered operations, the number of forced records and the length of
     /// the run.
     pub(in crate::sim) fn stats(&self, operations: u64, forced: u64, lasted: Span) -> MessageStats {
-        let of = |(kind, sent): (&str, u64)| MessageKindStats {
-            kind: kind.to_owned(),
+        let of = |(kind, sent): (String, u64)| MessageKindStats {
+            kind,
             sent,
             per_hundred_operations: sent.saturating_mul(100).checked_div(operations),
         };
-        let mut kinds: Vec<MessageKindStats> = self.kinds.all().map(of).collect();
-        kinds.sort_by(|one, other| one.kind.cmp(&other.kind));
         MessageStats {
-            kinds,
+            kinds: self.kinds.sorted().into_iter().map(of).collect(),
             operations,
             forced_per_hundred_operations: forced.saturating_mul(100).checked_div(operations),
-            per_node_second: summary(&self.sent).map(|sent| sent.map(|sent| per_second(sent, lasted))),
+            per_node_second: summary(self.sent).map(|sent| sent.map(|sent| per_second(sent, lasted))),
         }
     }
 }
@@ -145,7 +156,7 @@ mod tests {
                 counter.count(NodeId(from), &"beat", None);
             }
         }
-        let stats = counter.stats(0, 0, Span::secs(200));
+        let stats = counter.counts().stats(0, 0, Span::secs(200));
         let Some(Summary { count, mean, min, p50, max, .. }) = stats.per_node_second else {
             panic!("three nodes sent")
         };
