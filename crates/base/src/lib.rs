@@ -11,3 +11,4 @@ pub mod rng;
 pub mod suggest;
 pub mod survival;
 pub mod time;
+pub mod vec_map;

@@ -34,12 +34,12 @@ pub mod check;
 mod tests;
 mod workload;
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use bugs::Bug;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_model::process::{Durable, Io, Names, NodeId, NodeStatus, Process, RandomSource, Span, Voters};
 use seedstorm_model::property::ClusterView;
@@ -196,7 +196,7 @@ pub struct Paxos {
     /// The client operations that wait for the decision.
     waiting: Vec<OpId>,
     /// The acceptors of each proposal, as far as it has heard.
-    accepted_by: BTreeMap<Proposal, Voters>,
+    accepted_by: VecMap<Proposal, Voters>,
     chosen: Option<Value>,
 }
 
@@ -234,7 +234,7 @@ impl Process for Paxos {
             ballot: None,
             backoff: params.backoff,
             waiting: Vec::new(),
-            accepted_by: BTreeMap::new(),
+            accepted_by: VecMap::new(),
             chosen: None,
         }
     }
@@ -396,7 +396,7 @@ impl Paxos {
 /// The learner's side.
 impl Paxos {
     fn on_accepted(&mut self, from: NodeId, proposal: Proposal, io: &mut Io<'_, Self>) {
-        let heard = self.accepted_by.entry(proposal).or_insert(Voters::NONE);
+        let heard = self.accepted_by.or_insert(proposal, Voters::NONE);
         heard.insert(from);
         if heard.len() >= io.config().quorum() {
             self.learn(proposal.value, io);

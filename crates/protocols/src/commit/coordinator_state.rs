@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::log::CompletedRequest;
 use super::{Account, Bug, Change, CommitNode, Fact, Log, Message, Op, Outcome, Record, Refusal, Reply, Timer, Txn};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{ClientId, OpId};
 use seedstorm_model::process::{Io, NodeId, Voters};
 
@@ -32,7 +33,7 @@ pub struct OngoingTxn {
     /// The participants that have answered in this stage.
     pub answered: Voters,
     /// The boot number under which each participant did its work.
-    lives: BTreeMap<NodeId, u32>,
+    lives: VecMap<NodeId, u32>,
 }
 
 /// The stage of a transaction.
@@ -52,7 +53,7 @@ pub enum Stage {
 
 impl OngoingTxn {
     pub(crate) fn new(id: OpId, participants: Voters, stage: Stage) -> Self {
-        Self { id, participants, stage, answered: Voters::NONE, lives: BTreeMap::new() }
+        Self { id, participants, stage, answered: Voters::NONE, lives: VecMap::new() }
     }
 
     /// Moves to another stage, in which no participant has answered yet.
@@ -69,7 +70,7 @@ impl OngoingTxn {
     /// Asks each participant to vote, after all have done their work.
     pub(crate) fn open_vote<P: CommitNode>(&mut self, txn: Txn, io: &mut Io<'_, P>) {
         self.enter_stage(Stage::Voting);
-        for (&node, &life) in &self.lives {
+        for (&node, &life) in self.lives.iter() {
             io.send(node, Message::Prepare(txn, life, self.participants));
         }
         io.arm(Timer::Answers(txn), io.config().params.timeout);
@@ -108,22 +109,22 @@ impl CoordinatorState {
         {
             return;
         }
-        let mut changes: BTreeMap<Account, i64> = BTreeMap::new();
+        let mut changes: VecMap<Account, i64> = VecMap::new();
         let pays_one = io.config().has_bug(Bug::OnePayee);
         for &payee in to {
             let payee = if pays_one { to[0] } else { payee };
-            *changes.entry(payee).or_default() += i64::from(amount);
-            *changes.entry(from).or_default() -= i64::from(amount);
+            *changes.or_default(payee) += i64::from(amount);
+            *changes.or_default(from) -= i64::from(amount);
         }
         self.begin(log, id, changes, io);
     }
 
-    fn begin<P: CommitNode>(&mut self, log: &Log, id: OpId, changes: BTreeMap<Account, i64>, io: &mut Io<'_, P>) {
+    fn begin<P: CommitNode>(&mut self, log: &Log, id: OpId, changes: VecMap<Account, i64>, io: &mut Io<'_, P>) {
         self.begun += 1;
         let txn = Txn { coordinator: io.me(), life: log.life, n: self.begun };
-        let mut by_node: BTreeMap<NodeId, Vec<Change>> = BTreeMap::new();
+        let mut by_node: VecMap<NodeId, Vec<Change>> = VecMap::new();
         for (account, amount) in changes {
-            by_node.entry(io.config().participant_of(account)).or_default().push((account, amount));
+            by_node.or_default(io.config().participant_of(account)).push((account, amount));
         }
         let participants: Voters = by_node.keys().copied().collect();
         self.clients.insert(id.client, (id.n, txn));

@@ -1,14 +1,13 @@
 //! A caller: it watches which instances are registered, calls one of them after another, and counts the calls that were
 //! answered.
 
-use std::collections::BTreeMap;
-
 use super::instance::instances;
 use super::message::{Fact, Message, Timer, UserFact};
 use super::node::rest;
 use super::session::{Session, random_server};
 use super::{Action, Answer, Coordination, Event, Name, Outcome, Reply, Revision};
 use crate::kv::Value;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_model::process::Io;
 
@@ -23,7 +22,7 @@ pub(super) struct Caller {
     /// Its session to count calls, and another to list the instances, which must not wait.
     sessions: [Session; 2],
     /// The instances that it knows, by their keys.
-    instances: BTreeMap<Name, NodeId>,
+    instances: VecMap<Name, NodeId>,
     /// The first revision of which it does not know the changes. 0 before it has a list.
     next: Revision,
     /// Identifies its last call, also across restarts.
@@ -37,7 +36,7 @@ pub(super) struct Caller {
 impl Caller {
     pub(super) fn boot(boots: u32, io: &mut Io<'_, Coordination>) -> Self {
         let sessions = [0, 1].map(|number| Session::new(number, boots, io));
-        let mut caller = Self { sessions, instances: BTreeMap::new(), next: 0, call: 0, calls: 0, calling: None };
+        let mut caller = Self { sessions, instances: VecMap::new(), next: 0, call: 0, calls: 0, calling: None };
         caller.list(io);
         rest(io);
         caller

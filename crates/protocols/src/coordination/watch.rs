@@ -1,13 +1,12 @@
 //! Watches that wait for a change. Each is answered once, as in ZooKeeper. The next one goes on from the revision after
 //! the answer, at whatever server, so nothing is missed between the two.
 
-use std::collections::BTreeMap;
-
 use super::bugs::Bug;
 use super::machine::KEPT;
 use super::message::Message;
 use super::{Answer, Coordination, Name, Op, Registry, Revision};
 use crate::replicated::StateMachine;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::Io;
 
@@ -18,7 +17,7 @@ const PROGRESS: Revision = KEPT / 2;
 /// The watches that a server has not answered yet: what each node asks for, and from which revision on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Watches {
-    waiting: BTreeMap<NodeId, (Name, Revision)>,
+    waiting: VecMap<NodeId, (Name, Revision)>,
     /// The revision up to which they have been answered.
     upto: Revision,
 }

@@ -1,8 +1,7 @@
 //! The guarantees of Paxos ("Paxos Made Simple", section 2.1), and the lemmas of their proof.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::{Acceptor, Ballot, Fact, Paxos, PaxosConfig, Proposal, Value};
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_model::process::Voters;
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeId, NodeSet, NodeView, Property,
@@ -62,12 +61,12 @@ impl Property<Paxos> for BallotsMonotone {
 #[derive(Clone, Debug, Hash)]
 struct Acceptances {
     acceptors: Voters,
-    of: Vec<BTreeMap<Ballot, Value>>,
+    of: Vec<VecMap<Ballot, Value>>,
 }
 
 impl Acceptances {
     fn new(config: &PaxosConfig, layout: &ClusterLayout) -> Self {
-        Self { acceptors: config.acceptors, of: vec![BTreeMap::new(); layout.len() as usize] }
+        Self { acceptors: config.acceptors, of: vec![VecMap::new(); layout.len() as usize] }
     }
 
     fn record(&mut self, acceptor: NodeId, proposal: Proposal) {
@@ -76,14 +75,14 @@ impl Acceptances {
 
     /// The proposal of the highest ballot below this one that an acceptor accepted.
     fn highest_below(&self, acceptor: NodeId, ballot: Ballot) -> Option<Proposal> {
-        let (&ballot, &value) = self.of[acceptor.index()].range(..ballot).next_back()?;
+        let (&ballot, &value) = self.of[acceptor.index()].before(&ballot).next_back()?;
         Some(Proposal { ballot, value })
     }
 
     /// Whether a majority accepted the value in one ballot.
     fn is_chosen(&self, value: Value) -> bool {
-        let ballots: BTreeSet<Ballot> = self.of.iter().flat_map(|of| of.keys().copied()).collect();
-        ballots.into_iter().any(|ballot| {
+        let ballots: VecSet<Ballot> = self.of.iter().flat_map(|of| of.keys().copied()).collect();
+        ballots.iter().copied().any(|ballot| {
             let accepted = |node: &NodeId| self.of[node.index()].get(&ballot) == Some(&value);
             self.acceptors.iter().filter(accepted).count() * 2 > self.acceptors.len()
         })
@@ -104,12 +103,12 @@ impl Acceptances {
 #[derive(Clone, Debug, Hash)]
 pub struct P2c {
     accepted: Acceptances,
-    proposed: BTreeMap<Ballot, Value>,
+    proposed: VecMap<Ballot, Value>,
 }
 
 impl P2c {
     fn check_proposals(&self, from: Ballot) -> Evaluation {
-        let mut later = self.proposed.range(from..).map(|(&ballot, &value)| Proposal { ballot, value });
+        let mut later = self.proposed.starting_at(&from).map(|(&ballot, &value)| Proposal { ballot, value });
         match later.find(|&proposal| !self.accepted.has_support(proposal)) {
             None => Evaluation::Held,
             Some(proposal) => {
@@ -132,7 +131,7 @@ impl Property<Paxos> for P2c {
         "a majority supports each proposal: it accepted nothing in lower ballots, or last the same value";
 
     fn new(config: &PaxosConfig, layout: &ClusterLayout) -> Self {
-        Self { accepted: Acceptances::new(config, layout), proposed: BTreeMap::new() }
+        Self { accepted: Acceptances::new(config, layout), proposed: VecMap::new() }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
@@ -183,14 +182,14 @@ impl Property<Paxos> for NoFalseLearning {
 
 /// **Nontriviality**: only values from clients are proposed or learned.
 #[derive(Clone, Debug, Hash)]
-pub struct Nontriviality(BTreeSet<Value>);
+pub struct Nontriviality(VecSet<Value>);
 
 impl Property<Paxos> for Nontriviality {
     const NAME: &'static str = "nontriviality";
     const ABOUT: &'static str = "only values from clients are proposed and chosen";
 
     fn new(_config: &PaxosConfig, _layout: &ClusterLayout) -> Self {
-        Self(BTreeSet::new())
+        Self(VecSet::new())
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {

@@ -5,8 +5,6 @@
 //! that is furthest takes over: in one transaction, it creates the key `serving` under a lease of its own and records
 //! the next view. Of several servers that try, one succeeds.
 
-use std::collections::BTreeMap;
-
 use super::message::{Fact, Message, Timer};
 use super::promotion::successor;
 use super::server::{Role, Server, is_fenced, needed};
@@ -14,6 +12,7 @@ use super::view::{CopyId, View, position, serving, view};
 use super::{PrimaryBackup, Replication};
 use crate::coordination::{Action, Answer, Compare, Field, LeaseId, Name, Op, Outcome, Relation, Reply, Revision, Txn};
 use crate::raft::Position;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_model::process::Io;
 
@@ -31,7 +30,7 @@ pub(super) enum Question {
 /// The copies that have answered how far they are.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Candidacy {
-    answers: BTreeMap<CopyId, Position>,
+    answers: VecMap<CopyId, Position>,
 }
 
 pub(super) fn equals(key: Name, field: Field, with: String) -> Compare {
@@ -104,7 +103,7 @@ impl Server {
         let after = self.view.number;
         self.follows = self.follows.max(after + 1);
         self.sessions[1].forget();
-        self.role = Role::Candidate(Candidacy { answers: [(self.copy, self.log.last())].into() });
+        self.role = Role::Candidate(Candidacy { answers: VecMap::from_iter([(self.copy, self.log.last())]) });
         for copy in self.view.copies.iter().filter(|&&copy| copy != self.copy) {
             io.send(copy.server, Message::HowFar { after });
         }

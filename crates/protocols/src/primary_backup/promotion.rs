@@ -4,19 +4,19 @@
 //! at the view, as Patroni does. So a failover can lose `max_lag` entries, and those since the last report.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use super::failover::equals;
 use super::view::{CopyId, position, view};
 use super::{PrimaryBackup, PrimaryBackupConfig, Server};
 use crate::coordination::{Action, Field, Txn};
 use crate::raft::{Index, Position};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::Io;
 
 /// The copy that is to take over, of those that have said how far they are. If all lag too far, the last primary may
 /// serve again: otherwise none ever could after it has lost unsynced writes.
 pub(super) fn successor(
-    answers: &BTreeMap<CopyId, Position>,
+    answers: &VecMap<CopyId, Position>,
     (reported, primary): (Index, Option<&CopyId>),
     config: &PrimaryBackupConfig,
 ) -> Option<CopyId> {

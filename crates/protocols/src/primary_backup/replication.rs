@@ -5,8 +5,6 @@
 //! behind, so once it keeps up, writes wait for it as if it were a copy. It joins the view when it has all that it must
 //! have as one. In the same way, a copy that is silent leaves the view before a write is confirmed without it.
 
-use std::collections::BTreeMap;
-
 use super::bugs::Bug;
 use super::message::{Fact, Message, Timer, Write};
 use super::server::{Role, Server, is_fenced, needed};
@@ -15,6 +13,7 @@ use super::{PrimaryBackup, Recovery};
 use crate::coordination::{Op, Revision};
 use crate::raft::{Command, Entry, Index, Position};
 use crate::replicated::{InFlightCommands, Replicated};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::{Io, MonotonicTime, text_size};
 
@@ -27,7 +26,7 @@ pub(super) struct Primary {
     /// Its first entry. Once that is confirmed, so are all before it.
     pub(super) start: Index,
     pub(super) commands: InFlightCommands,
-    followers: BTreeMap<NodeId, Follower>,
+    followers: VecMap<NodeId, Follower>,
     /// The copies of the next view, for which writes wait as well, and whether it has proposed them to the monitors.
     next_copies: Option<Vec<CopyId>>,
     has_proposed: bool,
@@ -85,7 +84,7 @@ impl Server {
         }
         let start = self.log.last().index + 1;
         (self.follows, self.serving) = (view.number, Some(io.me()));
-        let (followers, commands) = (BTreeMap::new(), InFlightCommands::default());
+        let (followers, commands) = (VecMap::new(), InFlightCommands::default());
         self.role = Role::Primary(Box::new(Primary {
             start,
             commands,

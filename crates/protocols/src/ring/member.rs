@@ -1,6 +1,6 @@
 //! A member of the ring: what it has, and how it answers other members.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::Ring;
 use super::bugs::Bug;
@@ -13,6 +13,7 @@ use super::view::{Members, View};
 use super::workload::Reply;
 use crate::coordination::{Instance, Revision, Session, next_boot};
 use crate::primary_backup::CopyId;
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::{Io, MonotonicTime, NodeStatus, Shared};
@@ -41,8 +42,8 @@ pub struct Member {
     /// Whether it has the keys of which it has copies. It does not have them after it has lost its disk.
     pub(super) is_complete: bool,
     /// The copies of the keys that it lacks, the members that have sent theirs, and whether these have all of them.
-    pub(super) sources: BTreeSet<Vec<NodeId>>,
-    pub(super) sent_by: BTreeMap<NodeId, bool>,
+    pub(super) sources: VecSet<Vec<NodeId>>,
+    pub(super) sent_by: VecMap<NodeId, bool>,
     /// Whether it must tell the monitors that it is ready for the next view.
     pub(super) has_arrived: bool,
     /// Number of keys that it had when this view began.
@@ -95,8 +96,8 @@ impl Member {
             placements: [(); 2].map(|()| io.config().first_placement.clone()),
             view,
             is_complete,
-            sources: BTreeSet::new(),
-            sent_by: BTreeMap::new(),
+            sources: VecSet::new(),
+            sent_by: VecMap::new(),
             has_arrived: false,
             had: 0,
             entries,

@@ -4,8 +4,6 @@
 //! the members proposes a change. It takes three views ([`View`]), and goes on once all members have what they need for
 //! the next one.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::Ring;
 use super::member::Member;
 use super::message::{Entries, Fact, Message, Timer, Write};
@@ -13,6 +11,7 @@ use super::placement::{Place, Placement};
 use super::view::{ARRIVED, LEFT, Members, VIEW, View};
 use crate::coordination::{Action, Answer, Compare, Field, Outcome, Relation, Reply, Txn, instances};
 use crate::primary_backup::CopyId;
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_model::process::{Io, Shared};
 
@@ -136,7 +135,7 @@ impl Member {
 
     /// Finds out what it lacks in a view, and removes what it does not need any more.
     pub(super) fn prepare(&mut self, io: &mut Io<'_, Ring>) {
-        (self.had, self.sent_by, self.sources) = (self.entries.len(), BTreeMap::new(), BTreeSet::new());
+        (self.had, self.sent_by, self.sources) = (self.entries.len(), VecMap::new(), VecSet::new());
         let me = io.me();
         for place in self.placements[0].parts(&self.placements[1], io.config()) {
             let [mut before, after] = self.copies(place, io);

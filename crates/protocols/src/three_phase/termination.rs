@@ -1,16 +1,15 @@
 //! Termination by the participants without their coordinator.
 
-use std::collections::BTreeMap;
-
 use super::ThreePhase;
 use crate::commit::{Bug, Fact, Message, Outcome, Timer, Txn};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::{Io, NodeId, Voters};
 
 /// The progress of a termination, kept by its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Termination {
     /// The leader collects the states of the others. Contains the answers: whether each is pre-committed.
-    Collecting(BTreeMap<NodeId, bool>),
+    Collecting(VecMap<NodeId, bool>),
     /// The leader has told the uncertain participants that all voted yes. Contains those that have not answered yet.
     Pushing(Voters),
 }
@@ -31,7 +30,7 @@ impl ThreePhase {
 
     fn lead(&mut self, txn: Txn, io: &mut Io<'_, Self>) {
         io.fact(Fact::Leads(txn));
-        self.leading.insert(txn, Termination::Collecting(BTreeMap::new()));
+        self.leading.insert(txn, Termination::Collecting(VecMap::new()));
         for other in self.others(txn, io.me()) {
             io.send(other, Message::StateRequest(txn));
         }

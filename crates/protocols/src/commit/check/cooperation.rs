@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::crashed_node;
 use super::deadlines::Deadlines;
 use crate::commit::{CommitConfig, CommitNode, Fact, Txn};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_model::process::Voters;
@@ -20,9 +21,9 @@ use seedstorm_model::property::{
 pub struct Cooperation {
     bound: Span,
     /// When each uncertain participant became uncertain, since its last boot.
-    uncertain: BTreeMap<Txn, BTreeMap<NodeId, Time>>,
+    uncertain: BTreeMap<Txn, VecMap<NodeId, Time>>,
     /// When each informed participant learned the outcome, since its last boot.
-    informed: BTreeMap<Txn, BTreeMap<NodeId, Time>>,
+    informed: BTreeMap<Txn, VecMap<NodeId, Time>>,
     due: Deadlines,
     /// The participants of transactions whose outcome some participant does not know.
     participants: BTreeMap<Txn, Voters>,
@@ -35,7 +36,7 @@ impl Cooperation {
         let Some(uncertain) = self.uncertain.get(&txn) else { return };
         let known = self.informed.get(&txn).and_then(|informed| informed.values().min());
         if let Some(&known) = known {
-            for (&node, &since) in uncertain {
+            for (&node, &since) in uncertain.iter() {
                 self.due.set(txn, node, since.max(known) + self.bound);
             }
         }
@@ -53,14 +54,14 @@ impl Cooperation {
 
     fn check_deadlines(&self, now: Time) -> Evaluation {
         let Some((_, txn, node)) = self.due.overdue(now) else { return Evaluation::Skip };
-        let informed = self.informed.get(&txn).into_iter().flat_map(BTreeMap::keys);
+        let informed = self.informed.get(&txn).into_iter().flat_map(VecMap::keys);
         let evidence = Evidence::new("a participant does not learn an outcome that another knows").node(node);
         informed.fold(evidence, |evidence, &node| evidence.node(node)).value("transaction", txn).into()
     }
 
     /// Handles a crash. Deadlines that have passed must be checked before.
     fn node_down(&mut self, node: NodeId) {
-        let concerned = |of: &BTreeMap<Txn, BTreeMap<NodeId, Time>>| -> BTreeSet<Txn> {
+        let concerned = |of: &BTreeMap<Txn, VecMap<NodeId, Time>>| -> BTreeSet<Txn> {
             of.iter().filter(|(_, nodes)| nodes.contains_key(&node)).map(|(&txn, _)| txn).collect()
         };
         let txns: BTreeSet<Txn> = concerned(&self.uncertain).union(&concerned(&self.informed)).copied().collect();
@@ -129,7 +130,7 @@ impl<P: CommitNode> Property<P> for Cooperation {
 }
 
 /// Removes a node, and the transaction's entry if it is then empty.
-fn remove_node(of: &mut BTreeMap<Txn, BTreeMap<NodeId, Time>>, txn: Txn, node: NodeId) {
+fn remove_node(of: &mut BTreeMap<Txn, VecMap<NodeId, Time>>, txn: Txn, node: NodeId) {
     if let Some(nodes) = of.get_mut(&txn) {
         nodes.remove(&node);
         if nodes.is_empty() {

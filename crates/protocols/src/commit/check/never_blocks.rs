@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::crashed_node;
 use super::deadlines::Deadlines;
 use crate::commit::{CommitConfig, CommitNode, Fact, Txn};
+use seedstorm_base::vec_map::VecSet;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_model::property::measure::{Measure, Reading};
@@ -24,7 +25,7 @@ pub struct NeverBlocks {
     bound: Span,
     due: Deadlines,
     /// Participants that are uncertain and up.
-    uncertain: BTreeMap<Txn, BTreeSet<NodeId>>,
+    uncertain: BTreeMap<Txn, VecSet<NodeId>>,
     /// Transactions that their coordinator has begun but not decided.
     open: BTreeSet<Txn>,
     orphaned: BTreeSet<Txn>,
@@ -99,7 +100,7 @@ impl NeverBlocks {
         for txn in orphans {
             self.open.remove(&txn);
             self.orphaned.insert(txn);
-            let uncertain: Vec<NodeId> = self.uncertain.get(&txn).into_iter().flatten().copied().collect();
+            let uncertain: Vec<NodeId> = self.uncertain.get(&txn).into_iter().flat_map(VecSet::iter).copied().collect();
             uncertain.into_iter().for_each(|participant| self.block(txn, participant, now));
         }
         let left: Vec<Txn> =

@@ -3,12 +3,11 @@
 //!
 //! After the heal, each caller learns what had changed until then.
 
-use std::collections::BTreeMap;
-
 use super::model::{Past, RegistryModel};
 use crate::coordination::instance::instances;
 use crate::coordination::{Coordination, CoordinationConfig, Fact, Revision, UserFact};
 use crate::replicated::check::{Applied, AppliedLog, Model};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, EventContext, Evidence, NodeSet, NodeView, Phase, Property,
     Time, WorldEvent,
@@ -21,7 +20,7 @@ pub struct WatchesComplete {
     log: AppliedLog,
     past: Past,
     /// For each caller, the first revision of which it does not know the changes.
-    next: BTreeMap<u32, Revision>,
+    next: VecMap<u32, Revision>,
     /// The last revision with a change of the instances before the heal.
     healed_at: Revision,
 }
@@ -36,7 +35,7 @@ impl Property<Coordination> for WatchesComplete {
     }
 
     fn new(config: &CoordinationConfig, _layout: &ClusterLayout) -> Self {
-        let (log, past, next) = (AppliedLog::default(), Past::default(), BTreeMap::new());
+        let (log, past, next) = (AppliedLog::default(), Past::default(), VecMap::new());
         Self { has_callers: Self::applies(config), log, past, next, healed_at: 0 }
     }
 

@@ -1,10 +1,9 @@
 //! All reported proposals and acceptances, by ballot and slot. Acceptances are stored as ranges of slots, so that the
 //! cost of a report does not depend on the number of slots.
 
-use std::collections::BTreeMap;
-
 use crate::multi_paxos::{Command, MultiPaxosConfig, Slot};
 use crate::paxos::Ballot;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::{Payload, Shared, Voters};
 use seedstorm_model::property::NodeId;
 
@@ -12,7 +11,7 @@ use seedstorm_model::property::NodeId;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Ballots<O: Payload> {
     acceptors: Voters,
-    of: BTreeMap<Ballot, BallotRecord<O>>,
+    of: VecMap<Ballot, BallotRecord<O>>,
     /// The ballot that was used last, kept outside the map because it is likely to be used again.
     latest: (Ballot, BallotRecord<O>),
 }
@@ -95,7 +94,7 @@ impl<O: Payload> BallotRecord<O> {
 
 impl<O: Payload> Ballots<O> {
     pub(super) fn new(config: &MultiPaxosConfig) -> Self {
-        Self { acceptors: config.acceptors, of: BTreeMap::new(), latest: (Ballot::default(), BallotRecord::default()) }
+        Self { acceptors: config.acceptors, of: VecMap::new(), latest: (Ballot::default(), BallotRecord::default()) }
     }
 
     fn select_ballot(&mut self, ballot: Ballot) -> &mut BallotRecord<O> {
@@ -150,7 +149,7 @@ impl<O: Payload> Ballots<O> {
     /// A lower ballot in which a command was chosen for this slot, and that command.
     pub(super) fn chosen_below(&mut self, ballot: Ballot, slot: Slot) -> Option<(Ballot, &Shared<Command<O>>)> {
         self.select_ballot(ballot);
-        let below = self.of.range(..ballot).filter(|(_, record)| record.reaches(slot));
+        let below = self.of.before(&ballot).filter(|(_, record)| record.reaches(slot));
         below.filter_map(|(&ballot, record)| Some((ballot, record.chosen(self.acceptors, slot)?))).next()
     }
 
@@ -162,13 +161,13 @@ impl<O: Payload> Ballots<O> {
         command: &Shared<Command<O>>,
     ) -> Option<Ballot> {
         self.select_ballot(ballot);
-        let mut above = self.of.range(ballot..).filter(|(_, record)| record.reaches(slot));
+        let mut above = self.of.starting_at(&ballot).filter(|(_, record)| record.reaches(slot));
         above.find_map(|(&above, record)| record.command(slot).is_some_and(|other| other != command).then_some(above))
     }
 
     /// Whether a higher ballot has a proposal for this slot or a later one.
     pub(super) fn is_outbid(&mut self, ballot: Ballot, slot: Slot) -> bool {
         self.select_ballot(ballot);
-        self.of.range(ballot..).any(|(_, record)| record.reaches(slot))
+        self.of.starting_at(&ballot).any(|(_, record)| record.reaches(slot))
     }
 }

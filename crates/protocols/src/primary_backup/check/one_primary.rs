@@ -1,10 +1,9 @@
 //! **One primary**: a view has one primary, and no server takes a write of an older view after one of a newer view
 //! (Budhiraja, Marzullo, Schneider and Toueg, 1993, Pb1 and Pb3).
 
-use std::collections::BTreeMap;
-
 use crate::coordination::Revision;
 use crate::primary_backup::{Fact, PrimaryBackup, PrimaryBackupConfig};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::property::measure::{Measure, TimeWhile};
 use seedstorm_model::property::{
@@ -16,7 +15,7 @@ use seedstorm_model::property::{
 pub struct OnePrimary {
     /// Whether backups refuse older writes.
     is_fenced: bool,
-    primaries: BTreeMap<Revision, NodeId>,
+    primaries: VecMap<Revision, NodeId>,
     /// The view of the last write that each server took since it booted.
     taken: Vec<Revision>,
     /// The nodes that serve at present, and for how long there were several.
@@ -39,14 +38,14 @@ impl Property<PrimaryBackup> for OnePrimary {
 
     fn new(config: &PrimaryBackupConfig, layout: &ClusterLayout) -> Self {
         let nodes = layout.len() as usize;
-        let (primaries, taken, serving) = (BTreeMap::new(), vec![0; nodes], vec![false; nodes]);
+        let (primaries, taken, serving) = (VecMap::new(), vec![0; nodes], vec![false; nodes]);
         Self { is_fenced: config.params.fenced, primaries, taken, serving, several: TimeWhile::default() }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
         match *fact {
             Fact::Promoted { view } => {
-                let first = *self.primaries.entry(view).or_insert(at.node);
+                let first = *self.primaries.or_insert(view, at.node);
                 if first != at.node {
                     return Evidence::new("two primaries in one view")
                         .node(first)

@@ -3,10 +3,9 @@
 //!
 //! The end of a change is the entry that names its request. Its leader reports it before it answers the operator.
 
-use std::collections::BTreeMap;
-
 use crate::raft::{AsRaftFact, Fact, Index, LogEntry, RaftNode, RaftView, Request};
 use crate::replicated::CommandKind;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_history::operations::{Answer, History};
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeView, OpId, Property, Time};
 
@@ -14,7 +13,7 @@ use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidenc
 #[derive(Clone, Debug, Hash)]
 pub struct ChangesDone {
     /// The entry that ends the change of each request.
-    ends: BTreeMap<OpId, Index>,
+    ends: VecMap<OpId, Index>,
     /// When leaders reported that changes were done, in order of time: the last one that was.
     reported: Vec<(Time, Index)>,
     /// For each node, the last change that it was seen to have.
@@ -27,7 +26,7 @@ impl<O, P: RaftNode<Op = Request<O>>> Property<P> for ChangesDone {
     const NEEDS_FACT: &'static str = "change_done";
 
     fn new(_config: &P::Config, layout: &ClusterLayout) -> Self {
-        Self { ends: BTreeMap::new(), reported: Vec::new(), seen: vec![0; layout.len() as usize] }
+        Self { ends: VecMap::new(), reported: Vec::new(), seen: vec![0; layout.len() as usize] }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> Evaluation {

@@ -4,10 +4,9 @@
 //! Votes are taken from the reports of the voters and from their synced disks (a crash may come between the sync and
 //! the report), not from the candidate's count.
 
-use std::collections::BTreeMap;
-
 use super::is_quorum;
 use crate::raft::{AsRaftFact, Fact, HardState, Index, RaftNode, RaftView, Term};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::Voters;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
@@ -15,7 +14,7 @@ use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidenc
 #[derive(Clone, Debug, Hash)]
 pub struct ElectedByQuorum {
     /// The voters of each candidate, by term and candidate.
-    votes: BTreeMap<(Term, NodeId), Voters>,
+    votes: VecMap<(Term, NodeId), Voters>,
     /// For each node, the last term in which it was checked as leader.
     checked_terms: Vec<Term>,
     /// For each node, the term and vote last seen on its disk.
@@ -32,7 +31,7 @@ impl<P: RaftNode> Property<P> for ElectedByQuorum {
     fn new(_config: &P::Config, layout: &ClusterLayout) -> Self {
         let nodes = layout.len() as usize;
         Self {
-            votes: BTreeMap::new(),
+            votes: VecMap::new(),
             checked_terms: vec![0; nodes],
             disks: vec![HardState::default(); nodes],
             members_since: vec![0; nodes],
@@ -41,7 +40,7 @@ impl<P: RaftNode> Property<P> for ElectedByQuorum {
 
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> Evaluation {
         if let Some(&Fact::Voted { term, candidate }) = fact.as_raft() {
-            self.votes.entry((term, candidate)).or_default().insert(at.node);
+            self.votes.or_default((term, candidate)).insert(at.node);
         }
         Evaluation::Skip
     }
@@ -52,7 +51,7 @@ impl<P: RaftNode> Property<P> for ElectedByQuorum {
         if std::mem::replace(&mut self.disks[at.node.index()], hard) != hard
             && let Some(candidate) = hard.vote
         {
-            self.votes.entry((hard.term, candidate)).or_default().insert(at.node);
+            self.votes.or_default((hard.term, candidate)).insert(at.node);
         }
         let RaftView { term, is_leader, members, .. } = view.state.raft();
         let since = std::mem::replace(&mut self.members_since[at.node.index()], members.since());

@@ -5,21 +5,20 @@
 //! entries from before the restart. Implementations whose leaders forget nothing are excused
 //! ([`RaftNode::LEADERS_SURVIVE_RESTARTS`]).
 
-use std::collections::BTreeMap;
-
 use crate::raft::{AsRaftFact, Fact, RaftNode, RaftView, Term};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The invariant; see the module documentation.
 #[derive(Clone, Debug, Hash)]
 pub struct ElectionSafety {
-    leaders: BTreeMap<Term, (NodeId, u32)>,
+    leaders: VecMap<Term, (NodeId, u32)>,
     latest: (Term, (NodeId, u32)),
 }
 
 impl ElectionSafety {
     fn record_leader(&mut self, leader: (NodeId, u32), term: Term) -> Evaluation {
-        let first = *self.leaders.entry(term).or_insert(leader);
+        let first = *self.leaders.or_insert(term, leader);
         self.latest = (term, leader);
         if first == leader {
             return Evaluation::Held;
@@ -39,7 +38,7 @@ impl<P: RaftNode> Property<P> for ElectionSafety {
     const ABOUT: &'static str = "at most one leader is elected in a term";
 
     fn new(_config: &P::Config, _layout: &ClusterLayout) -> Self {
-        Self { leaders: BTreeMap::new(), latest: (0, (NodeId(0), 0)) }
+        Self { leaders: VecMap::new(), latest: (0, (NodeId(0), 0)) }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> Evaluation {

@@ -7,9 +7,8 @@
 //! leaders, even former ones. (A leader that crashed in that very turn never led, and is not checked.) By log matching,
 //! the last committed entry stands for all entries before it.
 
-use std::collections::BTreeMap;
-
 use crate::raft::{AsRaftFact, Fact, Log, LogEntry, Position, RaftNode, RaftView, Term};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property};
 
 /// The invariant; see the module documentation.
@@ -29,7 +28,7 @@ pub struct LeaderCompleteness {
 #[derive(Clone, Debug, Default, Hash)]
 struct LeaderLogs {
     /// The end of each run, with the end of the previous run.
-    before: BTreeMap<Position, Position>,
+    before: VecMap<Position, Position>,
 }
 
 impl LeaderLogs {

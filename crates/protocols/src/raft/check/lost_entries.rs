@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use super::is_quorum;
 use crate::losses::Losses;
 use crate::raft::{Fact, Index, Log, LogEntry, Membership, RaftNode};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::measure::{Measure, Reading, Waits};
 use seedstorm_model::property::{EventContext, NodeId, NodeView, OpId, Time, WorldEvent};
 
@@ -26,7 +27,7 @@ struct Leader {
 /// See the module documentation.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct LostEntries {
-    leaders: BTreeMap<NodeId, Leader>,
+    leaders: VecMap<NodeId, Leader>,
     /// When the latest leader was elected that has committed something, and how far that was.
     latest: Option<(Time, Index)>,
     /// The writes that a later leader had, and those that were confirmed since.
@@ -34,7 +35,7 @@ pub(super) struct LostEntries {
     recent: Vec<Write>,
     losses: Losses,
     /// The nodes that have lost their disks and have not caught up, with what was committed then.
-    empty: BTreeMap<NodeId, Index>,
+    empty: VecMap<NodeId, Index>,
     /// When that first was a majority.
     majority_lost: Option<Time>,
 }
@@ -45,7 +46,7 @@ impl LostEntries {
             Fact::Elected { .. } => {
                 self.leaders.insert(at.node, Leader { elected: at.now, ..Leader::default() });
             }
-            Fact::Committed { upto, .. } => self.leaders.entry(at.node).or_default().committed = upto.index,
+            Fact::Committed { upto, .. } => self.leaders.or_default(at.node).committed = upto.index,
             _ => {}
         }
     }

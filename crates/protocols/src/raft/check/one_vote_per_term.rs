@@ -5,9 +5,8 @@
 //! crash before it was synced was never sent, and does not count. A node that lost its disk is excused; other
 //! invariants report the consequences.
 
-use std::collections::BTreeMap;
-
 use crate::raft::{AsRaftFact, Fact, HardState, RaftNode, Term};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeId, NodeView, Property, Time, WorldEvent,
 };
@@ -15,13 +14,13 @@ use seedstorm_model::property::{
 /// The invariant; see the module documentation.
 #[derive(Clone, Debug, Hash)]
 pub struct OneVotePerTerm {
-    votes: Vec<BTreeMap<Term, NodeId>>,
+    votes: Vec<VecMap<Term, NodeId>>,
     disks: Vec<HardState>,
 }
 
 impl OneVotePerTerm {
     fn record_vote(&mut self, node: NodeId, term: Term, candidate: NodeId) -> Evaluation {
-        let first = *self.votes[node.index()].entry(term).or_insert(candidate);
+        let first = *self.votes[node.index()].or_insert(term, candidate);
         if first == candidate {
             return Evaluation::Held;
         }
@@ -36,7 +35,7 @@ impl<P: RaftNode> Property<P> for OneVotePerTerm {
 
     fn new(_config: &P::Config, layout: &ClusterLayout) -> Self {
         let nodes = layout.len() as usize;
-        Self { votes: vec![BTreeMap::new(); nodes], disks: vec![HardState::default(); nodes] }
+        Self { votes: vec![VecMap::new(); nodes], disks: vec![HardState::default(); nodes] }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> Evaluation {

@@ -6,9 +6,8 @@
 //! must become equal. If nodes use the machine themselves, there is no such moment: then each replica must reach what
 //! any had applied at the heal.
 
-use std::collections::BTreeMap;
-
 use crate::replicated::{Extent, Replica};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Convergence, Evaluation, Evidence, NodeSet, NodeView, Property, Time,
 };
@@ -32,11 +31,11 @@ impl<P: Replica> Property<P> for ReplicasEqual {
     }
 
     fn on_checkpoint(&mut self, _now: Time, nodes: ClusterView<'_, P>) -> Evaluation {
-        let mut first: BTreeMap<u64, NodeView<'_, P>> = BTreeMap::new();
+        let mut first: VecMap<u64, NodeView<'_, P>> = VecMap::new();
         let mut evaluation = Evaluation::Skip;
         for view in nodes.up_nodes().filter(|view| !view.mid_turn && view.state.applied() > 0) {
             self.applied = self.applied.max(view.state.applied());
-            let other = *first.entry(view.state.applied()).or_insert(view);
+            let other = *first.or_insert(view.state.applied(), view);
             if other.state.state() != view.state.state() {
                 let evidence = Evidence::new("two replicas differ").node(other.node).node(view.node);
                 return evidence.value("applied", view.state.applied()).into();

@@ -4,9 +4,8 @@
 //! disks may be lost one after another, with two exceptions: as many at once as a write needs may have been all that
 //! had it, and a write that was under way may have counted a disk that no longer had it.
 
-use std::collections::BTreeSet;
-
 use crate::ring::{Ring, RingConfig};
+use seedstorm_base::vec_map::VecSet;
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::property::{EventContext, NodeView, Time, WorldEvent};
 
@@ -19,7 +18,7 @@ pub(super) struct LostDisks {
     /// When each disk was lost.
     losses: Vec<Time>,
     /// The nodes that have not got their keys back yet.
-    empty: BTreeSet<NodeId>,
+    empty: VecSet<NodeId>,
     /// The periods in which these were too many.
     too_many: Vec<[Time; 2]>,
 }
@@ -27,7 +26,7 @@ pub(super) struct LostDisks {
 impl LostDisks {
     pub(super) fn new(config: &RingConfig) -> Self {
         let (overlap, write) = (config.overlap() as usize, config.params.write as usize);
-        Self { overlap, write, losses: Vec::new(), empty: BTreeSet::new(), too_many: Vec::new() }
+        Self { overlap, write, losses: Vec::new(), empty: VecSet::new(), too_many: Vec::new() }
     }
 
     pub(super) fn on_world_event(&mut self, now: Time, event: &WorldEvent) {

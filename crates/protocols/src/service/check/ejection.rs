@@ -1,8 +1,7 @@
 //! What callers do with servers that they have ejected.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::service::{Fact, Service, ServiceConfig};
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_model::process::ClusterLayout;
@@ -12,7 +11,7 @@ use seedstorm_model::property::{Evaluation, EventContext, Evidence, Property, Wo
 #[derive(Clone, Debug)]
 pub struct Ejections {
     /// The servers that each caller has ejected.
-    ejected: BTreeMap<NodeId, BTreeSet<NodeId>>,
+    ejected: VecMap<NodeId, VecSet<NodeId>>,
     /// How many each node may eject.
     most: Vec<u32>,
 }
@@ -34,7 +33,7 @@ impl Property<Service> for Ejections {
             let called = config.called_by(group).len() as u32;
             config.layer(group).ejection.map_or(0, |ejection| ejection.most.part_of(called))
         };
-        Self { ejected: BTreeMap::new(), most: layout.nodes().map(most).collect() }
+        Self { ejected: VecMap::new(), most: layout.nodes().map(most).collect() }
     }
 
     fn runs_if_disabled(&self) -> bool {
@@ -44,7 +43,7 @@ impl Property<Service> for Ejections {
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
         match *fact {
             Fact::Ejected(server) => {
-                let ejected = self.ejected.entry(at.node).or_default();
+                let ejected = self.ejected.or_default(at.node);
                 ejected.insert(server);
                 let most = self.most[at.node.index()];
                 if ejected.len() as u32 <= most {
@@ -54,7 +53,7 @@ impl Property<Service> for Ejections {
                 evidence.value("ejected", ejected).value("at most", most).into()
             }
             Fact::Returned(server) => {
-                self.ejected.entry(at.node).or_default().remove(&server);
+                self.ejected.or_default(at.node).remove(&server);
                 Evaluation::Skip
             }
             Fact::Tried { to, is_probe: false, .. } => match self.ejected.get(&at.node) {
