@@ -113,10 +113,10 @@ installed() {
 # The scenarios are the baseline's, so that both sides do the same work.
 gates() {
   local protocol
-  for protocol in raft/flapping paxos/duel ring/partitions; do
+  for protocol in raft paxos ring; do
     quietly valgrind --tool=callgrind --callgrind-out-file=/dev/null "$program" gate \
-      "$work/baseline/scenarios/$protocol.json" --seeds 100 --jobs 1 --no-reports
-    awk -v name="gate-${protocol%/*}" '/Collected/ { print name, $NF / 1e6, "million" }' "$log"
+      "$work/baseline/scenarios/$protocol/default.json" --seeds 100 --jobs 1 --no-reports
+    awk -v name="gate-$protocol" '/Collected/ { print name, $NF / 1e6, "million" }' "$log"
   done
 }
 

@@ -1,6 +1,6 @@
 //! Installs seedstorm as users do, from a repository and from packages, and uses what they then have.
 //!
-//! `cargo test --test install -- --ignored` runs this. The tests are skipped without git or a registry.
+//! `cargo test-quick --test install -- --ignored` runs this. The tests are skipped without git or a registry.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 

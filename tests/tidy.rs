@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 const MAP: &str = "docs/src/explanation/map.md";
 
 /// The crates whose behaviour depends on the seed alone.
-const SIMULATED: &[&str] = &["crates/base", "crates/model", "crates/protocols", "crates/kernel/src/sim"];
+const SIMULATED: &[&str] = &["crates/base", "crates/model", "crates/kv", "crates/protocols", "crates/kernel/src/sim"];
 
 /// What prepares and reports runs. It may use floating point and `RefCell`; the other bans apply.
 const AROUND_SIMULATION: &[&str] = &[
@@ -17,7 +17,8 @@ const AROUND_SIMULATION: &[&str] = &[
     "crates/kernel/src/scenario",
     "crates/kernel/src/runner",
     "crates/built_in",
-    "src/report",
+    "crates/campaign/src/recording",
+    "crates/cli/src/report",
 ];
 
 const BANNED: &[(&str, &str)] = &[
@@ -355,6 +356,20 @@ fn the_example_protocol_stays_short() {
     let is_code = |line: &&str| !line.trim().is_empty() && !line.trim_start().starts_with("//");
     let lines = protocol.lines().skip(1).filter(is_code).count();
     assert!(lines <= 100, "{lines} lines of code");
+}
+
+/// A profile inherits the exceptions of its parent, so `dist` must undo each one of `release`.
+#[test]
+fn packages_are_fully_optimised() {
+    let manifest = fs::read_to_string(root().join("Cargo.toml")).unwrap();
+    let table = |name: &str| manifest.split_once(name).unwrap().1.split("\n[").next().unwrap();
+    let of_program = table("[profile.release.package]").split_once("# Only tests").unwrap().0;
+    let packages = of_program.lines().filter_map(|line| line.split_once(".opt-level")).map(|(package, _)| package);
+    let undone: Vec<&str> = table("[profile.dist.package]").lines().collect();
+    let left = packages.filter(|package| !undone.contains(&format!("{package}.opt-level = 3").as_str()));
+    assert_no_problems(
+        &left.map(|package| format!("the profile dist does not optimise {package}")).collect::<Vec<_>>(),
+    );
 }
 
 #[test]

@@ -138,7 +138,6 @@ fn a_wrong_table_is_refused_with_its_field() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn a_bank_on_redis_needs_its_transactions() {
     let lab = Sandbox::new();
     let gate = |more: &[&str]| {

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::lab::Sandbox;
+use crate::scale::scaled;
 
 fn scenario(name: &str) -> String {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/figures/{name}.json")).display().to_string()
@@ -80,7 +81,7 @@ fn failovers_that_have_not_ended_are_not_left_out() {
     (longest["at"], longest["set"]["run_for"]) = ("300s".into(), "300s".into());
     points.push(longest);
     lab.write("censor.json", &sweep.to_string());
-    let seeds = if cfg!(debug_assertions) { "60" } else { "300" };
+    let seeds = &scaled(300).to_string();
     assert_eq!(lab.run(&["sweep", "censor.json", "--seeds", seeds, "--out", "results"]).code, 0);
     let cells = lab.json("results/cells.json")["cells"].as_array().unwrap().clone();
     let figure = |cell: usize, part: &str| cells[cell]["figures"][format!("failover_time.{part}")].clone();
@@ -102,7 +103,7 @@ fn failovers_that_have_not_ended_are_not_left_out() {
 
 #[test]
 fn more_nodes_are_more_available_if_only_links_between_nodes_lose_messages() {
-    let cells = cells(&[&scenario("loss-between-nodes"), "--seeds", if cfg!(debug_assertions) { "12" } else { "100" }]);
+    let cells = cells(&[&scenario("loss-between-nodes"), "--seeds", &scaled(100).to_string()]);
     let lossy = cells.iter().filter(|cell| cell["at"][1] == "30%");
     let shares: Vec<f64> = lossy.map(|cell| cell["figures"]["availability"]["value"].as_f64().unwrap()).collect();
     assert!(shares.len() == 3 && shares.is_sorted() && shares[0] > 0.85, "{shares:?}");
@@ -111,7 +112,6 @@ fn more_nodes_are_more_available_if_only_links_between_nodes_lose_messages() {
 /// Ongaro (2014), figure 9.8: milliseconds from a leader's crash to the next election, in 1,000 trials for each range
 /// of election timeouts.
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow in a debug build; `.ci/run all` runs it in release mode")]
 fn elections_on_a_local_network_take_as_long_as_published() {
     const PUBLISHED: [[f64; 3]; 5] = [
         [345.0, 287.0, 609.0],

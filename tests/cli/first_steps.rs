@@ -82,6 +82,30 @@ fn every_scenario_of_the_repository_is_listed() {
 }
 
 #[test]
+fn a_built_in_directory_is_used_only_where_no_such_path_exists() {
+    let lab = Sandbox::calm();
+    let gate = |path: &str| lab.run(&["gate", path, "--seeds", "2", "--recheck-every", "0", "--json"]);
+    let events = |said: &ProgramOutput| -> Vec<serde_json::Value> {
+        said.json()["scenarios"].as_array().unwrap().iter().map(|scenario| scenario["events"].clone()).collect()
+    };
+    let of_files = events(&gate(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/two_phase")));
+    for path in ["scenarios/two_phase", "./scenarios/two_phase/"] {
+        let said = gate(path);
+        assert!(said.err.contains("does not exist here, so the built-in directory is used"), "{}", said.err);
+        assert!(of_files.len() > 10 && events(&said) == of_files, "{}", said.out);
+    }
+    assert_eq!(gate("two_phase").json()["scenarios"][0]["file"], "two_phase/default");
+    assert_eq!(events(&gate("two_phase")).len(), 1);
+    for path in ["scenarios", "scenarios/two", "scenarios/two_phase/calm", "other/two_phase"] {
+        assert_eq!(gate(path).code, 2, "{path}");
+    }
+    fs::create_dir_all(lab.path("scenarios/two_phase")).unwrap();
+    assert!(gate("scenarios/two_phase").err.contains("contains no scenario"));
+    lab.write("scenarios/two_phase/own.json", &lab.read("calm.json"));
+    assert_eq!(events(&gate("scenarios/two_phase")).len(), 1);
+}
+
+#[test]
 fn a_built_in_scenario_is_its_file_and_a_file_of_its_name_comes_first() {
     let lab = Sandbox::calm();
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/paxos/default.json");

@@ -2,7 +2,7 @@
 //! interrupted, fill the memory, write outside of the folder that it was given, or send control characters to the
 //! terminal.
 //!
-//! The inputs follow from a seed: `SEED=7 INPUTS=1000000 cargo test --release --test cli -- --ignored --nocapture fuzz`
+//! The inputs follow from a seed: `SEED=7 INPUTS=1000000 cargo test-quick --test cli -- --ignored --nocapture fuzz`
 //! tries a million of them. An input that does harm is kept, and its place is printed.
 
 mod mutate;
@@ -147,7 +147,7 @@ fn keep(input: &Path) -> String {
 
 #[test]
 fn no_file_does_harm() {
-    fuzz(1, 0..if cfg!(debug_assertions) { 1_000 } else { 2_000 });
+    fuzz(1, 0..crate::scale::scaled(4_000));
 }
 
 #[test]

@@ -97,17 +97,7 @@ impl Sandbox {
 
     /// The command that runs the program of an example, in the same way.
     pub(crate) fn example(&self, name: &str, args: &[&str]) -> Command {
-        let own = std::env::current_exe().unwrap();
-        let program = own.parent().unwrap().with_file_name("examples").join(name);
-        let modified = |path: &Path| fs::metadata(path).and_then(|data| data.modified()).ok();
-        if modified(&program) < modified(&own) {
-            // Cargo does not build the examples if only some tests are run.
-            let release = if cfg!(debug_assertions) { &[][..] } else { &["--release"] };
-            let mut cargo = Command::new(env!("CARGO"));
-            cargo.args(["build", "--quiet", "--example", name]).args(release).current_dir(env!("CARGO_MANIFEST_DIR"));
-            assert!(cargo.status().unwrap().success());
-        }
-        self.prepared(Command::new(program), args)
+        self.prepared(Command::new(crate::examples::built(name)), args)
     }
 
     fn prepared(&self, mut command: Command, args: &[&str]) -> Command {

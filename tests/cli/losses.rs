@@ -98,7 +98,6 @@ fn agrees_with_theory(name: &str, seeds: &str, points: u64) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes long without optimisation")]
 fn losses_agree_with_theory() {
     agrees_with_theory("sync", "40", 7);
     agrees_with_theory("majority", "60", 4);

@@ -3,6 +3,8 @@
 mod browser;
 mod bugs;
 mod clients;
+#[path = "../examples/mod.rs"]
+mod examples;
 mod exported;
 mod figures;
 mod first_steps;
@@ -21,6 +23,8 @@ mod recorded;
 mod replay;
 mod report;
 mod run;
+#[path = "../scale/mod.rs"]
+mod scale;
 mod servers;
 mod shrink;
 mod snapshots;

@@ -39,21 +39,10 @@ pub(crate) fn scenario(command: &str) -> String {
 fn redis_loses_acknowledged_writes_unless_it_syncs_them() {
     let Some(scenario) = included("redis", "redis-server") else { return };
     let lab = Sandbox::new();
-    let shrinks = cfg!(not(debug_assertions));
-    let said = gate(
-        &lab,
-        &scenario,
-        if shrinks {
-            "--bug default-sync --seeds 10 --recheck-every 1"
-        } else {
-            "--bug default-sync --seeds 5 --no-shrink"
-        },
-    );
+    let said = gate(&lab, &scenario, "--bug default-sync --seeds 10 --recheck-every 1");
     assert_eq!(said.code, 1, "{}{}", said.out, said.err);
-    if shrinks {
-        assert!(said.out.contains("10 seeds re-run, and 10 in another process: identical"), "{}", said.out);
-        assert!(said.out.contains("1 fault (power-"), "it is shrunk to one power failure: {}", said.out);
-    }
+    assert!(said.out.contains("10 seeds re-run, and 10 in another process: identical"), "{}", said.out);
+    assert!(said.out.contains("1 fault (power-"), "it is shrunk to one power failure: {}", said.out);
     let replayed = lab.run(&["replay", said.row("reproducer")]);
     assert!(replayed.out.contains("Replayed exactly"), "{}{}", replayed.out, replayed.err);
     let said = gate(&lab, &scenario, "--seeds 5");
@@ -61,7 +50,6 @@ fn redis_loses_acknowledged_writes_unless_it_syncs_them() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn three_members_of_etcd_survive_crashes_and_partitions() {
     let Some(scenario) = included("etcd", "etcd") else { return };
     let said = gate(&Sandbox::new(), &scenario, "--seeds 10");
@@ -295,6 +283,13 @@ fn a_folder_is_green_without_the_engine() {
     let (exit, said) = gate(&lab.path(""));
     assert!(exit == Exit::Holds && said.contains("skipped: ") && said.contains("need 64-bit x86 Linux"), "{said}");
     assert_eq!(gate(&lab.path("program.json")).0, Exit::Input);
+    for command in ["run", "gate"] {
+        let args = [command.to_owned(), lab.path("program.json").display().to_string()];
+        let (exit, said) = run_captured(BUILT_IN, &args, Duration::from_secs(60));
+        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(exit == Exit::Input && !said.contains("there is no protocol"), "{said}");
+        assert!(said.contains("need 64-bit x86 Linux") && said.contains("a tokio service instead"), "{said}");
+    }
 }
 
 /// The processes that a process has started, with all that these have started.

@@ -29,20 +29,18 @@ fn a_run_of_every_scenario_can_be_saved_and_replayed() {
     let paths = |folder: &Path| std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let folders = paths(&Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"));
     let folders = folders.filter(|folder| !folder.ends_with("sweeps"));
-    // A million nodes take minutes in a debug build. `tests/protocols/failure_detectors.rs` runs them.
+    // A million nodes take too long. `tests/protocols/failure_detectors.rs` runs them.
     let files = folders.flat_map(|folder| paths(&folder)).filter(|file| !file.ends_with("million.json"));
     // Three Java machines take seconds for each run. `servers.rs` repeats theirs.
     let files = files.filter(|file| !file.to_string_lossy().contains("zookeeper"));
     let mut files: Vec<_> =
         files.filter(|file| file.extension().is_some_and(|extension| extension == "json")).collect();
     files.sort();
-    // `.ci/run all` replays all of them in release.
-    let stride = if cfg!(debug_assertions) { 16 } else { 1 };
-    for file in files.into_iter().step_by(stride) {
+    for file in crate::scale::sample(files) {
         let lab = Sandbox::new();
         let scenario = file.display().to_string();
         let ran = lab.run(&["run", &scenario, "--seed", "3", "--keep", "--out", "kept.json"]);
-        if ["is not installed", "there is no program", "installed programs need", "\"read_only\" names"]
+        if ["is not installed", "there is no program", "unmodified binaries need", "\"read_only\" names"]
             .iter()
             .any(|why| ran.err.contains(why))
         {

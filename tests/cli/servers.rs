@@ -1,5 +1,5 @@
-//! The included scenarios of servers from Debian: each holds, and breaks with its unsafe setting. They take long in a
-//! debug build, so `.ci/run` runs them in release. One whose program is not installed is skipped, and says so.
+//! The included scenarios of servers from Debian: each holds, and breaks with its unsafe setting. One whose
+//! program is not installed is skipped, and says so.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
@@ -43,9 +43,6 @@ macro_rules! server {
             #[test]
             $(#[$reason])?
             fn holds_and_breaks() {
-                if cfg!(debug_assertions) {
-                    return println!("skipped: it runs in release");
-                }
                 super::holds($name, $seeds);
                 super::breaks($name, $bug, $seeds, "linearizable");
             }
@@ -70,7 +67,6 @@ server!(express: "express", "no-sync", 8);
 server!(jetty: "jetty", "no-sync", 6);
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn programs_with_tls_repeat() {
     ["redis-tls", "etcd-tls", "zookeeper-tls"].into_iter().for_each(|name| holds(name, 2));
 }
@@ -88,7 +84,6 @@ fn thirty_seeds_of_each_scenario_hold_and_repeat() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn each_invariant_of_raft_finds_a_bug_of_etcd() {
     breaks("etcd", "new-cluster", 4, "election_safety");
     breaks("etcd", "no-fsync", 6, "monotone_terms");
@@ -96,7 +91,6 @@ fn each_invariant_of_raft_finds_a_bug_of_etcd() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn a_database_that_refuses_clients_says_why() {
     for (name, sql, hint) in [
         ("postgres", r#"{ "user": "unknown" }"#, "params.sql.user: the database does not let clients in"),

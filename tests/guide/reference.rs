@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::book::{root, updates};
 
 /// Stands at the head of each page.
-const NOTE: &str = "<!-- Written by `UPDATE_GUIDE=1 cargo test --test guide`: change the program instead. -->";
+const NOTE: &str = "<!-- Written by `UPDATE_GUIDE=1 cargo test-quick --test guide`: change the program instead. -->";
 
 /// What the program prints with these arguments, in a directory with the scenarios.
 fn output(folder: &Path, args: &str) -> String {
@@ -359,7 +359,7 @@ fn the_reference_is_what_the_program_says() {
     }
     assert!(
         outdated.is_empty() || updates(),
-        "docs/src/reference: {} no longer say what the program does; run UPDATE_GUIDE=1 cargo test --test guide",
+        "docs/src/reference: {} no longer say what the program does; run UPDATE_GUIDE=1 cargo test-quick --test guide",
         outdated.join(", ")
     );
 }

@@ -189,13 +189,7 @@ fn run_page(mut page: Page, builds: bool) -> Vec<String> {
 
 /// Runs the commands of these pages side by side. `slow` selects those that build something or take long.
 fn run_pages(slow: bool) {
-    // Cargo does not build the examples if only some tests are run.
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["build", "--quiet"]).args(EXAMPLES.map(|name| format!("--example={name}"))).current_dir(root());
-    if cfg!(not(debug_assertions)) {
-        cargo.arg("--release");
-    }
-    assert!(cargo.status().unwrap().success());
+    EXAMPLES.into_iter().for_each(|name| drop(crate::examples::built(name)));
     let is_missing = |page: &Page| {
         let blocks = page.blocks();
         let mut needed = blocks.iter().filter_map(|block| block.info.split_once("needs=")).map(|(_, program)| program);
@@ -212,12 +206,11 @@ fn run_pages(slow: bool) {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "simulates much; `.ci/run` runs it in release")]
 fn commands_print_what_the_pages_show() {
     run_pages(false);
 }
 
-/// `cargo test --test guide -- --ignored`.
+/// `cargo test-quick --test guide -- --ignored`.
 #[test]
 #[ignore = "builds the programs of the tutorials, which takes minutes"]
 fn tutorials_lead_to_what_they_show() {

@@ -1,12 +1,14 @@
-//! The correct protocols violate nothing under many seeds of every scenario. A small number runs with the tests;
-//! `SEEDS=20000 cargo test --release --test protocols -- --ignored --nocapture campaign::` is the long campaign.
+//! The correct protocols violate nothing under many seeds of every scenario, and those seeds cover every required
+//! fault, check and fact. `SEEDSTORM_TEST_SCALE=50000` makes this a long campaign, and `ONLY=raft` selects scenarios.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use seedstorm::campaign::{Check, CoverageGap};
-use seedstorm::runner::BUILT_IN;
+use seedstorm::campaign::{Check, Tally};
+use seedstorm::runner::{BUILT_IN, Runner, runner_for};
 use seedstorm::scenario::Document;
+
+use crate::scaled;
 
 fn scenarios() -> Vec<PathBuf> {
     let mut files = Vec::new();
@@ -24,68 +26,81 @@ fn scenarios() -> Vec<PathBuf> {
     files
 }
 
-fn campaign(seeds: u64) {
-    let mut seen = BTreeSet::new();
-    let only = std::env::var("ONLY").unwrap_or_default();
-    for file in scenarios().into_iter().filter(|file| file.display().to_string().contains(&only)) {
-        let document = Document::load(&file).unwrap_or_else(|error| panic!("{error}"));
-        let protocol = document.protocol().unwrap_or_default();
-        let runner = BUILT_IN.iter().find(|runner| runner.name() == protocol).unwrap();
+/// The seeds of each scenario at full scale.
+const SEEDS: u64 = 40;
+
+/// Seeds are added until nothing is missing from the coverage. If this many are not enough, the test fails.
+const MOST_SEEDS: u64 = 1_280;
+
+/// A scenario and the runs that it has had.
+struct Campaign {
+    name: String,
+    runner: &'static dyn Runner,
+    check: Check,
+    tally: Tally,
+}
+
+impl Campaign {
+    /// Runs the first seeds of a scenario. Returns `None` if its cluster is too large for a single one.
+    fn start(file: &Path, seeds: u64) -> Option<Self> {
+        let document = Document::load(file).unwrap_or_else(|error| panic!("{error}"));
+        let runner = runner_for(BUILT_IN, &document).unwrap_or_else(|error| panic!("{error}"));
         // A run of 1,000 nodes takes as long as 200 runs of five.
         let nodes = document.value().get("nodes").and_then(serde_json::Value::as_u64).unwrap_or(1);
         let seeds = if nodes < 1_000 { seeds } else { seeds * 5 / nodes };
+        let name = file.display().to_string();
         if seeds == 0 {
-            println!("{}: skipped, {nodes} nodes are too many for this campaign", file.display());
-            continue;
+            println!("{name}: skipped, {nodes} nodes are too many for this campaign");
+            return None;
         }
-        let start = std::time::Instant::now();
-        let check = Check::new(*runner, document.clone()).unwrap_or_else(|error| panic!("{error}"));
-        let tally = check.tally(seeds);
-        let name = file.file_stem().unwrap().to_string_lossy().into_owned();
-        let slowest = tally.slowest.map(|slowest| (slowest.after, slowest.seed));
-        println!(
-            "{name:<18} {} runs, {} failed, {} empty, {} excused, slowest convergence {slowest:?}, {} events a run, {:.1} s",
-            tally.runs,
-            tally.failures(),
-            tally.empty,
-            tally.excused,
-            tally.events / tally.runs.max(1),
-            start.elapsed().as_secs_f64()
-        );
-        if let Some(expected) = &tally.expected {
-            println!("    {} broke under {} of {} seeds, as expected", expected.name(), expected.count, tally.runs);
+        let check = Check::new(runner, document).unwrap_or_else(|error| panic!("{error}"));
+        Some(Self { name, runner, tally: check.tally(seeds), check })
+    }
+
+    /// Doubles the number of runs. Returns `false` if there are enough already.
+    fn extend(&mut self) -> bool {
+        let runs = self.tally.runs;
+        if runs < MOST_SEEDS {
+            self.tally.merge(self.check.clone().from(runs).tally(runs));
         }
-        tally.findings.iter().for_each(|finding| println!("    {finding}"));
-        // A few seeds neither draw every kind of fault nor reach every required situation.
-        let needs_many_seeds =
-            |missing: &CoverageGap| matches!(missing, CoverageGap::Fault { .. } | CoverageGap::Situation { .. });
-        let missing: Vec<CoverageGap> = check
-            .missing(&tally)
-            .into_iter()
-            .filter(|missing| tally.runs >= 1_000 || seeds >= 40 && !needs_many_seeds(missing))
-            .collect();
-        missing.iter().for_each(|missing| println!("    {missing}"));
-        assert!(tally.findings.is_empty() && missing.is_empty(), "{}", file.display());
+        runs < MOST_SEEDS
+    }
+
+    fn assert_clean_and_covered(&mut self) {
+        while self.tally.findings.is_empty() && !self.check.missing(&self.tally).is_empty() && self.extend() {}
+        let Self { name, runner, check, tally } = self;
+        println!("{name}: {} runs, {} empty, {} excused", tally.runs, tally.empty, tally.excused);
+        let findings = tally.findings.iter().map(ToString::to_string);
+        let problems: Vec<String> = findings.chain(check.missing(tally).iter().map(ToString::to_string)).collect();
+        assert!(problems.is_empty(), "{name}:\n{}", problems.join("\n"));
         for fact in tally.facts.keys() {
-            assert!(runner.names().facts.contains(&fact.as_str()), "{fact} is not listed");
+            assert!(runner.names().facts.contains(&fact.as_str()), "{name}: {fact} is not listed");
         }
-        seen.extend(tally.facts.into_keys());
     }
-    for runner in BUILT_IN.iter().filter(|_| only.is_empty() && seeds >= 40) {
-        // Some facts, such as membership changes, are reported only in the scenarios made for them.
-        let unseen: Vec<_> = runner.names().facts.iter().filter(|&&fact| !seen.contains(fact)).collect();
-        assert!(unseen.is_empty(), "{}: never seen: {unseen:?}", runner.name());
-    }
+}
+
+/// The facts of a protocol that none of these campaigns has reported.
+fn unseen(runner: &dyn Runner, campaigns: &[Campaign]) -> Vec<&'static str> {
+    let seen: BTreeSet<&str> = campaigns.iter().flat_map(|it| it.tally.facts.keys()).map(String::as_str).collect();
+    runner.names().facts.iter().copied().filter(|fact| !seen.contains(fact)).collect()
 }
 
 #[test]
 fn the_correct_code_is_clean() {
-    // There are a hundred scenarios, and debug builds are slow.
-    campaign(if cfg!(debug_assertions) { 2 } else { 40 });
-}
-
-#[test]
-#[ignore = "takes minutes; run it before a release"]
-fn the_correct_code_is_clean_under_many_seeds() {
-    campaign(std::env::var("SEEDS").map_or(20_000, |seeds| seeds.parse().expect("SEEDS is a number")));
+    let only = std::env::var("ONLY").unwrap_or_default();
+    let files = scenarios().into_iter().filter(|file| file.display().to_string().contains(&only));
+    let mut all: Vec<Campaign> = files.filter_map(|file| Campaign::start(&file, scaled(SEEDS))).collect();
+    all.iter_mut().for_each(Campaign::assert_clean_and_covered);
+    // Some facts, such as membership changes, are reported only in the scenarios made for them.
+    for runner in BUILT_IN.iter().filter(|_| only.is_empty()) {
+        let mut own: Vec<Campaign> = all.extract_if(.., |it| it.runner.name() == runner.name()).collect();
+        while !unseen(*runner, &own).is_empty() {
+            let fewest = own.iter_mut().min_by_key(|it| it.tally.runs).expect("each protocol has a scenario");
+            if !fewest.extend() {
+                break;
+            }
+            fewest.assert_clean_and_covered();
+        }
+        assert_eq!(unseen(*runner, &own), [""; 0], "{}: these facts were never reported", runner.name());
+    }
 }

@@ -129,7 +129,7 @@ fn client_histories_reveal_commands_that_take_effect_twice() {
     }
 }
 
-/// `ONLY=raft SEEDS=2000 cargo test --release --test protocols -- --ignored --nocapture clients::` prints the table.
+/// `ONLY=raft SEEDS=2000 cargo test-quick --test protocols -- --ignored --nocapture clients::` prints the table.
 #[test]
 #[ignore = "takes minutes; it prints which bugs client histories reveal"]
 fn bugs_that_client_histories_reveal() {

@@ -87,7 +87,7 @@ fn blocking_roughly_matches_the_prediction() {
     assert!(share.abs() < 0.2 && time.abs() < 0.3, "{share} {time}");
 }
 
-/// `cargo test --release --test protocols -- --ignored --nocapture commitment::` prints the table.
+/// `cargo test-quick --test protocols -- --ignored --nocapture commitment::` prints the table.
 #[test]
 #[ignore = "takes minutes; run it after a change of two-phase commit or of how crashes are drawn"]
 fn blocking_is_within_five_percent_of_the_prediction() {

@@ -40,13 +40,13 @@ fn violated_properties(tally: &Tally) -> Vec<&str> {
 
 #[test]
 fn both_layers_pass_under_heavy_faults() {
-    let seeds = super::seeds(300);
+    let seeds = super::scaled(300);
     let tally = tally(STORMS, None, seeds);
     assert!(tally.findings.is_empty(), "{}", tally.findings[0]);
     assert_eq!((tally.runs, tally.empty, tally.excused), (seeds, 0, 0));
 }
 
-/// `cargo test --release --test protocols -- --ignored compose::` runs the long campaign.
+/// `cargo test-quick --test protocols -- --ignored compose::` runs the long campaign.
 #[test]
 #[ignore = "takes minutes; run it before a release"]
 fn both_layers_pass_under_many_seeds() {
@@ -63,7 +63,7 @@ fn a_bug_of_the_service_violates_its_own_invariant() {
 #[test]
 fn a_bug_of_raft_violates_the_invariants_of_raft_inside_the_service() {
     let bug = <Raft>::BUGS.iter().find(|bug| bug.name == "no-log-check").unwrap();
-    let tally = tally(STORMS, Some(bug.name), super::seeds(300));
+    let tally = tally(STORMS, Some(bug.name), super::scaled(300));
     let broken = violated_properties(&tally);
     assert!(!broken.is_empty(), "it was not found");
     assert!(broken.iter().all(|property| bug.breaks.contains(property)), "{broken:?}");

@@ -19,7 +19,7 @@ fn compare<P: Protocol>(scenario: &str) {
         after_data_loss: Vec::new(),
         after_disk_loss: Vec::new(),
     }];
-    for seed in 0..crate::seeds(12) {
+    for seed in 0..crate::scaled(12) {
         let [usual, plain] = [&[], &all[..]].map(|enabled| {
             let mut sim = crate::sim::<P>(scenario, seed);
             sim.enable_properties(enabled);

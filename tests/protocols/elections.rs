@@ -3,7 +3,7 @@
 //! beginning of the run. The regular test runs 10,000 elections per row; the campaign runs 500,000 per row:
 //!
 //! ```console
-//! cargo test --release --test protocols -- --ignored --nocapture elections::
+//! cargo test-quick --test protocols -- --ignored --nocapture elections::
 //! ```
 
 use seedstorm::fault::{Fault, FaultEntry, FaultPlan, StrikePoint, Target, Unsynced};
@@ -82,7 +82,6 @@ fn relative_error(measured: f64, published: f64) -> f64 {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes long without optimisation; .ci/run all runs it in release")]
 fn election_times_match_the_published_figures() {
     for row in ROWS {
         let (mean, quantiles) = measure(row.failed, 10_000);
@@ -94,7 +93,7 @@ fn election_times_match_the_published_figures() {
 }
 
 #[test]
-#[ignore = "takes minutes; run it in release mode"]
+#[ignore = "takes minutes"]
 fn election_times_of_a_campaign_match_the_published_figures() {
     println!("{:>6} {:>24} {:>24} {:>24} {:>24} {:>24}", "failed", "mean", "p50", "p90", "p99", "p99.9");
     let mut worst: f64 = 0.0;

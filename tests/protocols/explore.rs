@@ -96,7 +96,6 @@ fn every_search_counts_the_states_that_stateright_counts() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "millions of states; `.ci/run all` runs it in release")]
 fn the_models_that_come_with_seedstorm_hold() {
     let results = document(Desk::new().run(&["gate", "scenarios/explore", "--json"]));
     let states =
@@ -144,7 +143,7 @@ fn an_ordinary_run_shows_what_the_model_finds() {
         ("three_phase", "decide-alone unforced-commit"),
     ];
     for (model, bugs) in cases {
-        for bug in bugs.split(' ').take(if cfg!(debug_assertions) { 1 } else { usize::MAX }) {
+        for bug in crate::scale::sample(bugs.split(' ')) {
             let mut document = Document::load(format!("benches/explore/{model}.json").as_ref()).unwrap();
             document.inject_bug(bug);
             let options = Options { search: Some(Search::Walks), ..Options::default() };

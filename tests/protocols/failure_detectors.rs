@@ -279,7 +279,7 @@ fn nfd_s_matches_theory_when_mistakes_are_frequent() {
     TABLE[0].assert_matches_theory(8, 400_000);
 }
 
-/// `cargo test --release --test protocols -- --ignored --nocapture failure_detectors::nfd_s` prints the table.
+/// `cargo test-quick --test protocols -- --ignored --nocapture failure_detectors::nfd_s` prints the table.
 #[test]
 #[ignore = "takes minutes: mistakes that happen once in a million periods must be seen a thousand times"]
 fn nfd_s_matches_theory_for_all_bounds() {
@@ -287,7 +287,7 @@ fn nfd_s_matches_theory_for_all_bounds() {
     TABLE.iter().for_each(|point| point.assert_matches_theory(64, point.periods));
 }
 
-/// `cargo test --release --test protocols -- --ignored --nocapture million` prints how long it takes.
+/// `cargo test-quick --test protocols -- --ignored --nocapture million` prints how long it takes.
 #[test]
 #[ignore = "a million nodes take a while"]
 fn every_crash_among_a_million_nodes_is_detected() {

@@ -104,12 +104,7 @@ impl Profile {
     /// Asserts that each listed seed fails with its bug and passes without it.
     fn check_failing_seeds(&self) {
         let mut passed = std::collections::BTreeSet::new();
-        for (n, &(bug, seed, first)) in self.seeds.iter().enumerate() {
-            // Debug builds are slow, so they run one seed of each bug. `.ci/run all` runs every seed.
-            let is_known = self.seeds[..n].iter().any(|&(known, ..)| known == bug);
-            if cfg!(debug_assertions) && is_known {
-                continue;
-            }
+        for &(bug, seed, first) in self.seeds {
             let injected = self.check(self.scenario, Some(bug)).from(seed).tally(1);
             assert_eq!(violated_properties(&injected), [first], "{bug} under seed {seed}");
             if passed.insert(seed) {
@@ -221,7 +216,7 @@ fn every_property_that_a_bug_names_is_violated_first_under_some_listed_seed() {
     PROFILES.iter().for_each(Profile::check_named_properties);
 }
 
-/// `cargo test --release --test protocols -- --ignored --nocapture injected_bugs::` prints how often each bug is found.
+/// `cargo test-quick --test protocols -- --ignored --nocapture injected_bugs::` prints how often each bug is found.
 #[test]
 #[ignore = "takes minutes; run it after a change of a default profile"]
 fn bugs_are_found_within_the_stated_number_of_seeds() {

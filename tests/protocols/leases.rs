@@ -30,7 +30,7 @@ const NO_VIOLATIONS: [(&str, u64); 0] = [];
 #[test]
 fn only_a_drift_beyond_the_stated_bound_leads_to_stale_reads() {
     let beyond = replace_piece(DRIFT, r#"{ "violates": "fresh_reads" }"#, r#""holds""#);
-    let seeds = crate::seeds(40);
+    let seeds = crate::scaled(40);
     let tally = run_seeds(&beyond, seeds);
     let violated = violated_properties(&tally);
     assert!(matches!(violated[..], [("fresh_reads", count)] if count >= seeds / 2), "{violated:?}");

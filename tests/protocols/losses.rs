@@ -15,7 +15,7 @@ use seedstorm::runner::{BUILT_IN, DrawnRun, ProtocolRunner, RunOptions, prepare,
 use seedstorm::scenario::Document;
 use seedstorm::sim::{Ending, Outcome};
 
-use crate::{ratio, reading, seeds, sim};
+use crate::{ratio, reading, scaled, sim};
 
 /// One client writes every 100 ms from 3.05 s to 4.75 s. At 4.8 s, all nodes of the last group have this fault.
 fn steady_writes(protocol: &str, sync: &Value, fault: &Value) -> Value {
@@ -232,7 +232,7 @@ fn counting_hides_no_bug_and_changes_no_run() {
         let mut counting = scenario.clone();
         counting["on_violation"] = "count".into();
         assert_eq!(run(&counting, 0).digest, run(&scenario, 0).digest, "{}", runner.name());
-        for (seed, bug) in (0..).zip(runner.bugs()).take(seeds(40) as usize / 2) {
+        for (seed, bug) in (0..).zip(runner.bugs()).take(scaled(40) as usize / 2) {
             (scenario["bug"], counting["bug"]) = (bug.name.into(), bug.name.into());
             let (stopped, counted) = (run(&scenario, seed), run(&counting, seed));
             assert_eq!(counted.failure(), stopped.failure(), "{}: {}", runner.name(), bug.name);

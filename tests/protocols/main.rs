@@ -25,24 +25,21 @@ mod promises;
 mod raft_cluster;
 mod raft_members;
 mod rumors;
+#[path = "../scale/mod.rs"]
+mod scale;
 mod services;
 mod shrink;
 mod stuck;
 mod swim;
 mod together;
 
+use scale::scaled;
 use seedstorm::property::measure::Reading;
 use seedstorm::protocol::Protocol;
 use seedstorm::rng::Seed;
 use seedstorm::runner::{self, ProtocolRunner, SimOf};
 use seedstorm::scenario::Document;
 use seedstorm::sim::Outcome;
-
-/// Returns the number of seeds to run: all of them, or a quarter in debug builds, which are slower. `.ci/run all` runs
-/// these tests in release, too.
-fn seeds(all: u64) -> u64 {
-    if cfg!(debug_assertions) { all / 4 } else { all }
-}
 
 /// Returns the run of a scenario with this seed, with its types.
 fn sim<P: Protocol>(scenario: &str, seed: u64) -> SimOf<P> {

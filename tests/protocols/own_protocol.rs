@@ -21,7 +21,7 @@ fn the_token_ring_passes_under_heavy_faults() {
     assert_eq!((tally.runs, tally.empty, tally.excused), (200, 0, 0));
 }
 
-/// `cargo test --release --test protocols -- --ignored own_protocol::` runs the long campaign.
+/// `cargo test-quick --test protocols -- --ignored own_protocol::` runs the long campaign.
 #[test]
 #[ignore = "takes minutes; run it before a release"]
 fn the_token_ring_passes_under_many_seeds() {

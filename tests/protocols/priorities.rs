@@ -7,7 +7,7 @@ use seedstorm::protocol::primary_backup::PrimaryBackup;
 use seedstorm::protocol::raft::Raft;
 use seedstorm::time::Time;
 
-use crate::{ratio, seeds, sim};
+use crate::{ratio, scaled, sim};
 
 fn at(ms: u64) -> Time {
     Time::ZERO + Span::ms(ms)

@@ -15,7 +15,7 @@ use seedstorm::scenario::Document;
 use seedstorm::sim::{Ending, Liveness};
 use seedstorm::time::Time;
 
-use crate::{seeds, sim};
+use crate::{scaled, sim};
 
 fn at(ms: u64) -> Time {
     Time::ZERO + Span::ms(ms)
@@ -144,7 +144,7 @@ fn correct_code_holds_in_the_small_scenarios_that_others_wrote() {
     ];
     for name in names {
         let document = Document::load(&folder.join(format!("{name}.json"))).unwrap();
-        let tally = Check::new(runner_for(BUILT_IN, &document).unwrap(), document).unwrap().tally(seeds(4));
+        let tally = Check::new(runner_for(BUILT_IN, &document).unwrap(), document).unwrap().tally(scaled(4));
         assert!(tally.findings.is_empty(), "{name}: {:?}", tally.findings);
     }
 }

@@ -224,7 +224,7 @@ fn a_rolling_replacement_under_partitions_loses_no_data() {
     let (mut arrived, keys) = (0, r#""keys": 3"#);
     assert!(ROLLING.contains(keys));
     let appends = ROLLING.replace(keys, r#""keys": 3, "reads": 0, "writes": 0, "cas": 0"#);
-    let seeds = crate::seeds(80);
+    let seeds = crate::scaled(80);
     for seed in 0..seeds {
         let mut cluster = Cluster::new(&appends, seed);
         while cluster.sim.step() {}

@@ -24,7 +24,6 @@ fn pushed_rumors_that_end_soon_miss_the_published_share() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes long without optimisation")]
 fn so_do_other_kinds_of_rumor() {
     agrees(r#""k": 2"#, 150, [0.037, 3.30]);
     agrees(r#""k": 3"#, 400, [0.011, 4.53]);

@@ -384,7 +384,7 @@ const PROFILES: [(&str, &str, FailuresByBug); 14] = [
 /// Number of failing seeds to shrink for each bug.
 const FAILING_SEEDS: usize = 10;
 
-/// `cargo test --release --test protocols -- --ignored --nocapture shrink::` prints a table for ten failing seeds of
+/// `cargo test-quick --test protocols -- --ignored --nocapture shrink::` prints a table for ten failing seeds of
 /// each bug: the number of faults before and after shrinking, and the time on one core. `ONLY` selects bugs, such as
 /// `raft/vote-amnesia`.
 #[test]

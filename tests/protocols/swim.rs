@@ -124,12 +124,11 @@ fn theory_gives_the_known_values() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes long without optimisation; .ci/run all runs it in release")]
 fn the_time_to_first_detection_matches_theory() {
     compare_with_theory(&[5, 10], 3_000, 0.04);
 }
 
-/// `cargo test --release --test protocols -- --ignored --nocapture swim::` prints the table.
+/// `cargo test-quick --test protocols -- --ignored --nocapture swim::` prints the table.
 #[test]
 #[ignore = "takes a minute in a release build"]
 fn the_time_to_first_detection_matches_theory_within_two_percent() {
@@ -199,7 +198,6 @@ fn without_suspicion_loss_makes_members_mistaken() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "takes long without optimisation; .ci/run all runs it in release")]
 fn a_thousand_members_find_each_other_again_after_a_partition() {
     let scenario = include_str!("../../scenarios/heartbeat/swim-thousand.json");
     let outcome = outcome(scenario, 2);

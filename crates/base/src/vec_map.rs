@@ -250,7 +250,8 @@ mod tests {
     #[test]
     fn it_behaves_hashes_and_prints_as_a_btree_does() {
         let mut rng = RngKey::new(Seed(1)).stream();
-        let (mut map, mut tree_map, mut set, mut tree_set) = (VecMap::new(), BTreeMap::new(), VecSet::new(), BTreeSet::new());
+        let (mut map, mut tree_map, mut set, mut tree_set) =
+            (VecMap::new(), BTreeMap::new(), VecSet::new(), BTreeSet::new());
         for step in 0..2_000_u64 {
             let key = rng.below(20) as u32;
             match rng.below(5) {
@@ -260,7 +261,10 @@ mod tests {
                     map.retain(|&own, _| own % 7 != key);
                     tree_map.retain(|&own, _| own % 7 != key);
                 }
-                _ => assert_eq!((map.insert(key, step), set.insert(key)), (tree_map.insert(key, step), tree_set.insert(key))),
+                _ => assert_eq!(
+                    (map.insert(key, step), set.insert(key)),
+                    (tree_map.insert(key, step), tree_set.insert(key))
+                ),
             }
             assert_eq!((map.get(&key), set.contains(&key)), (tree_map.get(&key), tree_set.contains(&key)));
             assert!(map.before(&key).eq(tree_map.range(..key)) && map.starting_at(&key).eq(tree_map.range(key..)));

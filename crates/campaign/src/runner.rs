@@ -13,7 +13,7 @@ pub const MISSING_PROTOCOLS: &str =
 /// The file is invalid.
 pub fn runner_for<'e>(runners: &[&'e dyn Runner], document: &Document) -> Result<&'e dyn Runner, ScenarioError> {
     seedstorm_kernel::runner::runner_for(runners, document).map_err(|mut error| {
-        if error.path == "protocol" {
+        if error.path == "protocol" && absent_engine(runners, document).is_none() {
             error.message.push_str(MISSING_PROTOCOLS);
         }
         error

@@ -45,6 +45,15 @@ pub fn scenario(path: &Path) -> Option<(&'static str, &'static str)> {
     scenarios().find(|(name, _)| *name == word || name.strip_suffix("/default") == Some(word))
 }
 
+/// The names of the built-in scenarios in a directory such as `scenarios/two_phase`, in the order of their files. There
+/// are none if something exists at that path.
+pub fn directory(path: &Path) -> Vec<&'static str> {
+    let path = path.strip_prefix(".").unwrap_or(path);
+    let folder = path.strip_prefix("scenarios").ok().filter(|_| path.symlink_metadata().is_err());
+    let names = scenarios().map(|(name, _)| name);
+    names.filter(|name| folder.is_some() && Path::new(name).parent() == folder).collect()
+}
+
 /// Loads a file, or else the built-in scenario of that name.
 pub fn load(path: &Path) -> Result<Document, ScenarioError> {
     if let Some((name, text)) = scenario(path) {

@@ -39,8 +39,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use bugs::Bug;
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{NodeSet, OpId};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::{Durable, Io, Names, NodeId, NodeStatus, Process, RandomSource, Span, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::{

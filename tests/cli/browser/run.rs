@@ -202,7 +202,6 @@ fn open_long_run() -> Option<(Duration, Browser)> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "slow in a debug build; `.ci/run all` runs it in release mode")]
 fn a_page_of_a_hundred_thousand_events_works() {
     let Some((_, browser)) = open_long_run() else { return };
     let text = browser.text();
@@ -223,7 +222,7 @@ fn a_page_of_a_hundred_thousand_events_works() {
     assert_eq!(browser.console_errors(), [""; 0]);
 }
 
-/// Run it in release mode on an idle machine: `cargo test --release --test cli -- --ignored browser::`.
+/// Run it on an idle machine: `cargo test-quick --test cli -- --ignored browser::`.
 #[test]
 #[ignore = "it measures time"]
 fn a_hundred_thousand_events_open_in_three_seconds() {

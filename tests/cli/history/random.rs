@@ -11,8 +11,6 @@ use serde_json::{Value as Json, json};
 
 use oracle::{Call, End, Rule, State, Step};
 
-const HISTORIES: u64 = if cfg!(debug_assertions) { 150 } else { 10_000 };
-
 type Rng<'a> = &'a mut dyn RandomSource;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,8 +205,8 @@ fn judge(kind: Kind, file: &str, options: &Options) -> (Option<bool>, State) {
 }
 
 fn compare(kind: Kind, model: HistoryModel, question: Question, rule: Rule) {
-    let mut holding = 0;
-    for seed in 0..HISTORIES {
+    let (histories, mut holding) = (crate::scale::scaled(10_000), 0);
+    for seed in 0..histories {
         let rng = &mut RngKey::new(Seed(seed)).stream();
         let first = [(); 2].map(|()| draw_first(kind, rng));
         let calls = draw_calls(kind, &first, question == Question::Linearizable, rng);
@@ -228,7 +226,7 @@ fn compare(kind: Kind, model: HistoryModel, question: Question, rule: Rule) {
         options.initial = used.map(|key| (Some(Value::Int(key as i64)), as_value(kind, &first[key]))).collect();
         assert_eq!(judge(kind, &file, &options).0, Some(expected), "{rule:?}, {first:?} is given:\n{file}");
     }
-    assert!(holding > HISTORIES / 5 && holding < HISTORIES - HISTORIES / 100, "{kind:?}, {rule:?}: {holding} hold");
+    assert!(holding > histories / 5 && holding < histories - histories / 100, "{kind:?}, {rule:?}: {holding} hold");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The nodes in `examples/maelstrom`. They take long in a debug build, so `.ci/run` runs them in release.
+//! The nodes in `examples/maelstrom`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -78,7 +78,6 @@ fn languages(lab: &Sandbox) -> Vec<String> {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn each_workload_holds_and_breaks() {
     let Some(lab) = with_node("pass") else { return };
     scenarios().iter().for_each(|(file, _)| holds(&lab, file, "--seeds 6"));
@@ -86,7 +85,6 @@ fn each_workload_holds_and_breaks() {
 }
 
 #[test]
-#[cfg_attr(debug_assertions, ignore = "it runs in release")]
 fn each_language_repeats() {
     let Some(lab) = with_node("pass") else { return };
     languages(&lab).iter().for_each(|file| holds(&lab, file, "--seeds 3"));

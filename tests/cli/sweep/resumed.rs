@@ -5,6 +5,8 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::{GRID, sandbox_with_scenario, sweep};
 use crate::lab::{ProgramOutput, Sandbox};
 
@@ -120,18 +122,55 @@ fn finished_runs_are_not_repeated() {
     assert!(known.parse::<u64>().unwrap() >= before, "{before}: {}", said.err);
 }
 
-/// A changed digest in finished results stands for results of another version of the program.
-#[test]
-fn finished_results_of_another_version_are_rejected() {
+const SMALL: &str = "lossy.json --vary nodes=3,5 --seeds 5 --out kept";
+
+/// Finishes a sweep, deletes its page, and changes its results.
+fn finished_and_changed(change: impl FnOnce(&mut Value)) -> Sandbox {
     let lab = sandbox_with_scenario();
-    assert_eq!(sweep(&lab, "lossy.json --vary nodes=3,5 --seeds 5 --out kept").code, 0);
-    let text = lab.read("kept/cells.json");
-    let index = text.rfind("\"digest\": \"").unwrap() + 11;
-    let other = if &text[index..=index] == "0" { "1" } else { "0" };
-    lab.write("kept/cells.json", &format!("{}{other}{}", &text[..index], &text[index + 1..]));
-    let said = sweep(&lab, "lossy.json --vary nodes=3,5 --seeds 5 --out kept");
+    assert_eq!(sweep(&lab, SMALL).code, 0);
+    let mut results = lab.json("kept/cells.json");
+    change(&mut results);
+    lab.write("kept/cells.json", &results.to_string());
+    std::fs::remove_file(lab.path("kept/index.html")).unwrap();
+    lab
+}
+
+fn change_a_run(results: &mut Value) {
+    results["cells"][1]["digest"] = results["cells"][0]["digest"].clone();
+}
+
+#[test]
+fn a_finished_sweep_is_drawn_again_under_any_version_and_revision() {
+    for (field, other, has_other_runs) in
+        [("version", "0.0.1", false), ("revision", "abc", false), ("revision", "abc", true)]
+    {
+        let lab = finished_and_changed(|results| {
+            results[field] = other.into();
+            if has_other_runs {
+                change_a_run(results);
+            }
+        });
+        let before = lab.json("kept/cells.json");
+        let said = sweep(&lab, SMALL);
+        assert!(said.code == 0 && said.err.contains(&format!("{other} measured it")), "{}", said.err);
+        assert_eq!(said.err.contains("no longer gives the saved result"), has_other_runs, "{}", said.err);
+        assert_eq!(lab.json("kept/cells.json"), before);
+        assert!(lab.read("kept/index.html").contains(other));
+        // A gate must not pass on runs that this program does not repeat.
+        let compared = sweep(&lab, &format!("{SMALL} --baseline kept/cells.json"));
+        assert_eq!(compared.code, if has_other_runs { 4 } else { 0 }, "{}", compared.err);
+        assert_eq!(sweep(&lab, &SMALL.replace("--seeds 5", "--seeds 6")).code, 2);
+        assert_eq!(lab.json("kept/cells.json")["cells"], before["cells"]);
+    }
+}
+
+#[test]
+fn other_runs_of_the_same_version_are_drawn_and_reported() {
+    let lab = finished_and_changed(change_a_run);
+    let said = sweep(&lab, SMALL);
     assert_eq!(said.code, 4, "{}", said.err);
     assert!(said.err.contains("a run of the cell at 5 no longer gives the saved result"), "{}", said.err);
+    assert!(lab.path("kept/index.html").exists());
 }
 
 /// Two programs would overwrite each other's files.

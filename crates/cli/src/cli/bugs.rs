@@ -12,7 +12,7 @@ use super::exit::Exit;
 use super::interrupt;
 use super::progress::Progress;
 use super::run_output::check_overwrite;
-use super::scenario_files::{files, sweep_error};
+use super::scenario_files::{files, note_built_in, sweep_error};
 use serde_json::Value;
 
 use crate::kill::{Cell, Matrix, Profile};
@@ -140,6 +140,7 @@ fn profiles<'e>(
     runners: &[&'e dyn Runner],
     console: &Console,
 ) -> Result<Vec<(Job<'e>, Vec<&'static str>)>, CliError> {
+    note_built_in(&args.paths, console);
     let mut profiles = Vec::new();
     for file in files(&args.paths, None) {
         let file = file.map_err(|unusable| CliError::input(unusable.error))?;

@@ -18,7 +18,7 @@ use super::failure_files::FailureArgs;
 use super::interrupt;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
-use super::scenario_files::{check_is_scenario, files};
+use super::scenario_files::{check_is_scenario, files, note_built_in};
 use super::shard;
 use crate::report::campaign::{explored, text};
 use crate::report::terminal::{count, plural};
@@ -43,7 +43,7 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// explored, by the first shard.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Scenario files, directories that contain them, or built-in scenarios such as raft (see `list scenarios`)
+    /// Scenario files, directories that contain them, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
     /// Number of seeds per scenario [default: 1000, or as many as --for allows]
@@ -113,6 +113,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.outputs.check()?;
     args.failure_args.check()?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
+    note_built_in(&args.paths, console);
     let (jobs, unusable, skipped) = args.jobs(runners);
     skipped.iter().for_each(|skipped| console.print_note(skipped));
     if jobs.is_empty() && unusable.len() == 1 && args.corpus.is_none() {

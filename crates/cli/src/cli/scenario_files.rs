@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use super::console::Console;
 use crate::sweep::is_sweep;
 use seedstorm_campaign::campaign::UnusableFile;
 use seedstorm_campaign::shipped;
@@ -48,8 +49,16 @@ pub(super) fn load_or_read(path: &Path) -> Result<Document, ScenarioError> {
 
 const STANDARD_INPUT: &str = "standard input";
 
+/// Says which of these paths stand for built-in directories. In CI, a missing directory may be a mistake.
+pub(super) fn note_built_in(paths: &[PathBuf], console: &Console) {
+    for path in paths.iter().filter(|path| !shipped::directory(path).is_empty()) {
+        console.print_note(&format!("{} does not exist here, so the built-in directory is used", path.display()));
+    }
+}
+
 /// The scenario files of these paths, without duplicates. A directory stands for all files that end in `.json` in it
-/// and in its subdirectories. Files in the directory `except` are skipped, unless a path names them.
+/// and in its subdirectories, or for the built-in directory if it does not exist.
+/// Files in the directory `except` are skipped, unless a path names them.
 pub(super) fn files(paths: &[PathBuf], except: Option<&Path>) -> Vec<Result<PathBuf, UnusableFile>> {
     let mut files = all_files(paths);
     let mut seen = BTreeSet::new();
@@ -74,6 +83,11 @@ fn all_files(paths: &[PathBuf]) -> Vec<Result<PathBuf, UnusableFile>> {
         };
         if path == Path::new("-") {
             files.push(Err(refuse("only `run` reads standard input; save the scenario to a file".to_owned())));
+            continue;
+        }
+        let built_in = shipped::directory(path);
+        if !built_in.is_empty() {
+            files.extend(built_in.into_iter().map(|name| Ok(name.into())));
             continue;
         }
         if !path.is_dir() {

@@ -103,9 +103,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     note_given_up(&header.design, cells, runners, console);
     let (mut journal, found) = Journal::open(&folder, &header, args.force).map_err(sweep_files::journal_error)?;
     let sweep = PreparedSweep { args, header, cells, files: &files };
-    let results = match found {
+    let (results, is_stale) = match found {
         ExistingResults::Whole(found) => sweep.reuse_results(*found, console)?,
-        ExistingResults::Part(finished) => sweep.run(&mut journal, finished, console)?,
+        ExistingResults::Part(finished) => (sweep.run(&mut journal, finished, console)?, false),
     };
     let charts = files.write(&results)?;
     journal.finish().map_err(|error| CliError::unwritable(&folder, &error))?;
@@ -118,7 +118,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.print(&text::comparison(&results, comparison, console.format()));
     }
     let is_worse = comparison.as_ref().is_some_and(|comparison| !comparison.worse.is_empty());
-    let exit = if is_worse { Exit::Regression } else { Exit::Holds };
+    let exit = match (is_stale, is_worse) {
+        (true, _) => Exit::Nondeterministic,
+        (false, true) => Exit::Regression,
+        (false, false) => Exit::Holds,
+    };
     if console.is_json() {
         console.print_json(&text::document(&results, &charts, comparison.as_ref(), exit.code()));
     }
@@ -144,13 +148,27 @@ impl PreparedSweep<'_> {
         SweepJob { design: &self.header.design, runners: self.files.runners, cells, jobs }
     }
 
-    /// Returns the existing results, after checking that this program reproduces them. They get the new header, because
-    /// the charts in the sweep file may have changed.
-    fn reuse_results(&self, found: Results, console: &Console) -> Result<Results, CliError> {
-        self.verify_cells(&found.cells.iter().collect::<Vec<&Cell>>())?;
+    /// Returns finished results, to draw them again. They get the new design, because its charts may have changed, and
+    /// keep the version that measured them.
+    ///
+    /// Also returns whether the command must fail because this program's runs differ from the saved ones. Another
+    /// version may well give other runs. But the same version should not, and a comparison with a baseline would pass
+    /// for a program that it has not measured.
+    fn reuse_results(&self, found: Results, console: &Console) -> Result<(Results, bool), CliError> {
+        let changed = engine::verify_cells(&self.job(), &found.cells, interrupt::stop_flag());
+        let changed = changed.map_err(|error| self.to_cli_error(error))?;
         let folder = self.files.folder.display();
         console.print_note(&format!("{folder}: this sweep is already complete; only its charts are drawn again"));
-        Ok(Results { header: self.header.clone(), ..found })
+        let program = self.header.other_program(&found.header);
+        if let Some(program) = &program {
+            console.print_note(&format!("{folder}: {program} measured it; use --force to measure it again"));
+        }
+        if let Some(cell) = changed {
+            console.print_note(&self.to_cli_error(SweepError::Differs(cell)).message);
+        }
+        let is_stale = changed.is_some() && (program.is_none() || self.args.baseline.is_some());
+        let Header { version, revision, .. } = found.header;
+        Ok((Results { header: Header { version, revision, ..self.header.clone() }, ..found }, is_stale))
     }
 
     fn verify_cells(&self, cells: &[&Cell]) -> Result<(), CliError> {

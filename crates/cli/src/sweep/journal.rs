@@ -185,14 +185,15 @@ fn taken(folder: &Path, what: &str) -> JournalError {
     JournalError::Taken(format!("{}: {what}; {advice}", folder.display()))
 }
 
-/// Returns the existing results, if any. It is an error if they belong to another sweep.
+/// Returns the existing results, if any. It is an error if they belong to another sweep. They may be from
+/// another version of the program, since no run is added to them.
 fn load_existing_results(folder: &Path, header: &Header) -> Result<Option<Results>, JournalError> {
     let path = folder.join(CELLS);
     if !path.exists() {
         return Ok(None);
     }
     let results = Results::load(&path).map_err(|why| taken(folder, &format!("it contains something else ({why})")))?;
-    match header.differs(&results.header) {
+    match header.other_sweep(&results.header) {
         Some(what) => Err(taken(folder, &format!("it contains the results of another sweep: {what} differs"))),
         None => Ok(Some(results)),
     }

@@ -63,10 +63,18 @@ impl Header {
     /// Returns what differs if the other header belongs to another sweep.
     #[must_use]
     pub fn differs(&self, other: &Self) -> Option<String> {
-        if (&self.version, &self.revision) != (&other.version, &other.revision) {
-            let revision = other.revision.as_ref().map_or_else(String::new, |revision| format!(" at {revision}"));
-            return Some(format!("the program (seedstorm {}{revision})", other.version));
-        }
+        self.other_program(other).map(|program| format!("the program ({program})")).or_else(|| self.other_sweep(other))
+    }
+
+    /// Returns the version and revision of the other header, if they are not those of this one.
+    pub(crate) fn other_program(&self, other: &Self) -> Option<String> {
+        let revision = other.revision.as_ref().map_or_else(String::new, |revision| format!(" at {revision}"));
+        let is_other = (&self.version, &self.revision) != (&other.version, &other.revision);
+        is_other.then(|| format!("seedstorm {}{revision}", other.version))
+    }
+
+    /// As [`differs`](Self::differs), whichever program measured the other sweep.
+    pub(crate) fn other_sweep(&self, other: &Self) -> Option<String> {
         if self.shard != other.shard {
             return Some("the shard".to_owned());
         }

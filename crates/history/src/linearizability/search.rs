@@ -100,6 +100,13 @@ struct Best {
     orders: Vec<Vec<usize>>,
 }
 
+/// These calls in the order of their returns. It has no type parameter, so the sort is compiled once for all models.
+fn sorted_by_return(calls: &[u32], returns: &[Option<u64>]) -> Vec<u32> {
+    let mut sorted = calls.to_vec();
+    sorted.sort_unstable_by_key(|&call| returns[call as usize]);
+    sorted
+}
+
 /// Returns for each call that may change the state the number of its operation, and for each operation a call of it.
 fn number_operations<O: Eq + Hash>(calls: &[Call<O>], is_read: &[bool]) -> (Vec<u32>, Vec<u32>) {
     let mut names = Interner::with_capacity(calls.len());
@@ -163,8 +170,7 @@ impl<'a, M: Model> Search<'a, M> {
         let all = || 0..calls.len() as u32;
         let (ops, example) = number_operations(calls, &is_read);
         let invoked: Vec<u32> = all().filter(|call| !is_open(call)).collect();
-        let mut returned = invoked.clone();
-        returned.sort_unstable_by_key(|&call| calls[call as usize].returned);
+        let returned = sorted_by_return(&invoked, &calls.iter().map(|call| call.returned).collect::<Vec<_>>());
         let reads: Vec<u32> = returned.iter().copied().filter(|&call| is_read[call as usize]).collect();
         let forgetful: Vec<u32> = all().filter(|&call| model.may_lose_state(&calls[call as usize].op)).collect();
         let mut bit = vec![0; calls.len()];

@@ -10,6 +10,9 @@ use crate::scenario::{Document, ProtocolNames, Scenario, ScenarioError};
 /// # Errors
 /// The file is invalid.
 pub fn runner_for<'e>(runners: &[&'e dyn Runner], document: &Document) -> Result<&'e dyn Runner, ScenarioError> {
+    if let Some(why) = absent_engine(runners, document) {
+        return Err(document.add_place(ScenarioError::new("protocol", why)));
+    }
     let mut found = None;
     let mut check = |scenario: &Scenario, _: &ClusterLayout| {
         let runner = runner_named(runners, &scenario.protocol)?;
@@ -51,14 +54,16 @@ pub(super) fn with_known<T>(runners: &[&dyn Runner], check: impl FnOnce(&[Protoc
 pub fn runner_named<'e>(runners: &[&'e dyn Runner], name: &str) -> Result<&'e dyn Runner, ScenarioError> {
     let found = runners.iter().find(|runner| runner.name() == name);
     found.copied().ok_or_else(|| {
-        let why = if OF_PROGRAMS.contains(&name) { format!(": {NEEDS}") } else { String::new() };
-        ScenarioError::new("protocol", format!("there is no protocol {name:?}{why}"))
+        let message =
+            if OF_PROGRAMS.contains(&name) { NEEDS.to_owned() } else { format!("there is no protocol {name:?}") };
+        ScenarioError::new("protocol", message)
     })
 }
 
-/// The protocols of installed programs, and what they need.
+/// The protocols that run unmodified binaries, and what to do in a program that lacks them.
 const OF_PROGRAMS: [&str; 2] = ["program", "maelstrom"];
-const NEEDS: &str = "installed programs need 64-bit x86 Linux, and seedstorm with its feature `programs`";
+const NEEDS: &str = "unmodified binaries need 64-bit x86 Linux and seedstorm's feature `programs`, so run this with the \
+                     `seedstorm` command on such a machine, VM or CI job, or test a state machine or a tokio service instead";
 
 /// Why none of these protocols can run a valid scenario, if its engine is not there.
 #[must_use]

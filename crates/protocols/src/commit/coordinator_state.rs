@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::log::CompletedRequest;
 use super::{Account, Bug, Change, CommitNode, Fact, Log, Message, Op, Outcome, Record, Refusal, Reply, Timer, Txn};
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{ClientId, OpId};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::{Io, NodeId, Voters};
 
 /// A coordinator's memory, in addition to its log.

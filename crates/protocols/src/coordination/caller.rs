@@ -7,8 +7,8 @@ use super::node::rest;
 use super::session::{Session, random_server};
 use super::{Action, Answer, Coordination, Event, Name, Outcome, Reply, Revision};
 use crate::kv::Value;
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::Io;
 
 /// The key under which all callers count their calls.

@@ -6,8 +6,8 @@ use super::machine::KEPT;
 use super::message::Message;
 use super::{Answer, Coordination, Name, Op, Registry, Revision};
 use crate::replicated::StateMachine;
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::Io;
 
 /// After this many revisions, a watcher learns that nothing has changed for it. Otherwise these revisions would be

@@ -12,8 +12,8 @@ use super::view::{CopyId, View, position, serving, view};
 use super::{PrimaryBackup, Replication};
 use crate::coordination::{Action, Answer, Compare, Field, LeaseId, Name, Op, Outcome, Relation, Reply, Revision, Txn};
 use crate::raft::Position;
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::Io;
 
 /// What a server has asked the monitors.

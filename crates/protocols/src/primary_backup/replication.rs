@@ -13,8 +13,8 @@ use super::{PrimaryBackup, Recovery};
 use crate::coordination::{Op, Revision};
 use crate::raft::{Command, Entry, Index, Position};
 use crate::replicated::{InFlightCommands, Replicated};
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::{Io, MonotonicTime, text_size};
 
 /// Something for each copy, usually without an allocation.

@@ -13,9 +13,9 @@ use super::view::{Members, View};
 use super::workload::Reply;
 use crate::coordination::{Instance, Revision, Session, next_boot};
 use crate::primary_backup::CopyId;
-use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_model::process::{Io, MonotonicTime, NodeStatus, Shared};
 
 /// A member's memory.

@@ -11,8 +11,8 @@ use super::placement::{Place, Placement};
 use super::view::{ARRIVED, LEFT, Members, VIEW, View};
 use crate::coordination::{Action, Answer, Compare, Field, Outcome, Relation, Reply, Txn, instances};
 use crate::primary_backup::CopyId;
-use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_model::process::{Io, Shared};
 
 impl Member {

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::crashed_node;
 use super::deadlines::Deadlines;
 use crate::commit::{CommitConfig, CommitNode, Fact, Txn};
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::process::Voters;
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Property, Time, WorldEvent,

@@ -3,8 +3,8 @@
 
 use crate::coordination::Revision;
 use crate::primary_backup::{Fact, PrimaryBackup, PrimaryBackupConfig};
-use seedstorm_base::vec_map::VecMap;
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::property::measure::{Measure, TimeWhile};
 use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeView, Property, Time, WorldEvent,

@@ -5,8 +5,8 @@
 //! had it, and a write that was under way may have counted a disk that no longer had it.
 
 use crate::ring::{Ring, RingConfig};
-use seedstorm_base::vec_map::VecSet;
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::vec_map::VecSet;
 use seedstorm_model::property::{EventContext, NodeView, Time, WorldEvent};
 
 /// The losses of a run.

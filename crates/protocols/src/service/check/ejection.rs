@@ -1,9 +1,9 @@
 //! What callers do with servers that they have ejected.
 
 use crate::service::{Fact, Service, ServiceConfig};
-use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
+use seedstorm_base::vec_map::{VecMap, VecSet};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::{Evaluation, EventContext, Evidence, Property, WorldEvent};
 
