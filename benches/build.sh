@@ -24,6 +24,7 @@
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
 # ~/.cache/seedstorm, and --baseline-only measures nothing else.
+# shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -123,7 +124,7 @@ gates() {
 reports() {
   local seed
   for seed in $(seq 30); do
-    "$program" run "$work/baseline/scenarios/raft/flapping.json" --seed "$seed" --report "$work/report.html" || return
+    "$program" run "$work/baseline/scenarios/raft/flapping.json" --seed "$seed" --report "$work/report.html" --force || return
   done
 }
 

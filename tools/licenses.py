@@ -13,7 +13,7 @@ of that library, build it from seedstorm's source with tools/package.sh.
 
 
 def cargo(arguments: str) -> str:
-    return subprocess.run(["cargo", *arguments.split(), "--locked"], check=True, stdout=subprocess.PIPE, text=True).stdout
+    return subprocess.check_output(["cargo", *arguments.split(), "--locked"], text=True)
 
 
 def main() -> None:

@@ -98,6 +98,7 @@ fn agrees_with_theory(name: &str, seeds: &str, points: u64) {
 }
 
 #[test]
+#[ignore = "takes a minute; `.ci/run all` runs it"]
 fn losses_agree_with_theory() {
     agrees_with_theory("sync", "40", 7);
     agrees_with_theory("majority", "60", 4);

@@ -52,7 +52,7 @@ fn redis_loses_acknowledged_writes_unless_it_syncs_them() {
 #[test]
 fn three_members_of_etcd_survive_crashes_and_partitions() {
     let Some(scenario) = included("etcd", "etcd") else { return };
-    let said = gate(&Sandbox::new(), &scenario, "--seeds 10");
+    let said = gate(&Sandbox::new(), &scenario, &format!("--seeds {}", crate::scale::scaled(12)));
     assert_eq!(said.code, 0, "{}{}", said.out, said.err);
 }
 

@@ -4,6 +4,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::scale::scaled;
 
 /// `None` if the scenario can't run here.
 fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
@@ -17,14 +18,15 @@ fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
 }
 
 /// It holds, and its first run is the same without shortcuts and in another process.
-fn holds(name: &str, seeds: u32) {
+fn holds(name: &str, seeds: u64) {
+    let seeds = scaled(seeds).max(2);
     let Some(said) = gate(&Sandbox::new(), name, &format!("--seeds {seeds} --no-shrink")) else { return };
     assert_eq!(said.code, 0, "{}{}", said.out, said.err);
     assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
 }
 
 fn breaks(name: &str, bug: &str, seeds: u32, property: &str) {
-    let args = format!("--bug {bug} --seeds {seeds} --no-shrink --recheck-every 0");
+    let args = format!("--bug {bug} --seeds {seeds} --fail-fast --no-shrink --recheck-every 0");
     let Some(said) = gate(&Sandbox::new(), name, &args) else { return };
     assert!(said.code == 1 && said.out.contains(&format!("VIOLATED: {property}")), "{}{}", said.out, said.err);
 }

@@ -15,7 +15,7 @@ pub(crate) fn updates() -> bool {
     std::env::var_os("UPDATE_GUIDE").is_some()
 }
 
-/// A page of the guide, or the README.
+/// A page of the guide, the README, or the notes for contributors.
 pub(crate) struct Page {
     /// The path below the root of the repository.
     pub(crate) name: PathBuf,
@@ -34,7 +34,7 @@ pub(crate) struct Block {
 impl Page {
     /// All pages, in order of their paths.
     pub(crate) fn all() -> Vec<Self> {
-        let mut names = vec![root().join("README.md")];
+        let mut names = vec![root().join("README.md"), root().join("CONTRIBUTING.md")];
         collect(&root().join("docs/src"), &mut names);
         names.sort();
         let read = |path: PathBuf| Self {

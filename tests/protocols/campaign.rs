@@ -91,16 +91,18 @@ fn the_correct_code_is_clean() {
     let files = scenarios().into_iter().filter(|file| file.display().to_string().contains(&only));
     let mut all: Vec<Campaign> = files.filter_map(|file| Campaign::start(&file, scaled(SEEDS))).collect();
     all.iter_mut().for_each(Campaign::assert_clean_and_covered);
-    // Some facts, such as membership changes, are reported only in the scenarios made for them.
+    // Some facts, such as membership changes, are reported only in the scenarios made for them. The protocols that run
+    // on Raft have its facts too, and come after it.
     for runner in BUILT_IN.iter().filter(|_| only.is_empty()) {
-        let mut own: Vec<Campaign> = all.extract_if(.., |it| it.runner.name() == runner.name()).collect();
-        while !unseen(*runner, &own).is_empty() {
-            let fewest = own.iter_mut().min_by_key(|it| it.tally.runs).expect("each protocol has a scenario");
-            if !fewest.extend() {
+        while !unseen(*runner, &all).is_empty() {
+            let own = all.iter_mut().filter(|it| it.runner.name() == runner.name());
+            let fewest = own.min_by_key(|it| it.tally.runs).expect("each protocol has a scenario");
+            if fewest.tally.runs >= SEEDS {
                 break;
             }
+            fewest.extend();
             fewest.assert_clean_and_covered();
         }
-        assert_eq!(unseen(*runner, &own), [""; 0], "{}: these facts were never reported", runner.name());
+        assert_eq!(unseen(*runner, &all), [""; 0], "{}: these facts were never reported", runner.name());
     }
 }

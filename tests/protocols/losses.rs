@@ -211,7 +211,7 @@ fn the_writes_that_are_counted_as_lost_are_those_that_clients_miss() {
     let mut scenario: Value = serde_json::from_str(include_str!("../../scenarios/raft/unsynced.json")).unwrap();
     scenario["params"]["snapshot_every"] = Value::Null;
     let (mut counted, mut missed) = (0, 0);
-    for seed in 0..seeds(80) {
+    for seed in 0..scaled(80) {
         let mut sim = sim::<Raft>(&scenario.to_string(), seed);
         while sim.step() {}
         let log = sim.node(sim.leader().unwrap().0).unwrap().raft().log;

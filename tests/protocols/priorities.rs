@@ -25,7 +25,7 @@ fn raft(params: &Value, timeline: &[Value]) -> String {
 #[test]
 fn the_highest_priority_that_is_up_leads() {
     let scenario = raft(&json!({ "priority": { "2": 3, "1": 2 } }), &[down(2, "2s", "3s")]);
-    for seed in 0..seeds(20) {
+    for seed in 0..scaled(20) {
         let mut sim = sim::<Raft>(&scenario, seed);
         for (ms, leader) in [(1_900, 2), (4_900, 1), (7_000, 2)] {
             sim.run_until(at(ms));
@@ -39,7 +39,7 @@ fn the_highest_priority_that_is_up_leads() {
 #[test]
 fn a_node_that_only_votes_passes_on_what_only_it_has() {
     let scenario = raft(&json!({ "voting_only": [2] }), &[down(1, "1s", "2s"), down(0, "3s", "6s")]);
-    for seed in 0..seeds(20) {
+    for seed in 0..scaled(20) {
         let mut sim = sim::<Raft>(&scenario, seed);
         let mut led = 0;
         for ms in 0..8_000 {

@@ -23,7 +23,7 @@ fn at(ms: u64) -> Time {
 
 #[test]
 fn backups_join_a_primary_that_always_has_writes_under_way() {
-    for seed in 0..seeds(8) {
+    for seed in 0..scaled(8) {
         let mut sim = sim::<PrimaryBackup>(include_str!("../../scenarios/primary_backup/steady-writes.json"), seed);
         sim.run_until(at(2_500));
         let views = sim.nodes().up_nodes().filter_map(|view| view.state.server().filter(|server| server.is_primary()));
@@ -67,7 +67,7 @@ fn a_core_may_take_long_to_elect_its_first_leader() {
 
 fn assert_wiped_follower_catches_up<P: Protocol>() {
     use seedstorm::process::Process;
-    for (seed, ops) in (0..seeds(8)).zip([2, 40].into_iter().cycle()) {
+    for (seed, ops) in (0..scaled(8)).zip([2, 40].into_iter().cycle()) {
         let scenario = format!(
             r#"{{ "seedstorm": 1, "protocol": "{}", "nodes": 3, "run_for": "6s",
             "workload": {{ "clients": 1, "ops": {ops}, "reads": 0, "every": "20ms" }}, "faults": {{ "timeline": [

@@ -3,8 +3,8 @@
 //! Each instantiation of `BTreeMap` adds several kilobytes of machine code, and these add a fraction of that. Their
 //! order, `Hash` and `Debug` are those of `BTreeMap` and `BTreeSet`, so replacing one changes no digest.
 //!
-//! Inserting or removing an entry moves all later ones. Use them only for collections that stay small, such as one entry
-//! for each voter, or whose new keys come last, such as terms.
+//! Inserting or removing an entry moves all later ones. Use them only for collections that stay small, such as one
+//! entry for each voter, or whose new keys come last, such as terms.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};

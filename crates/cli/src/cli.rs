@@ -59,7 +59,7 @@ use seedstorm_kernel::panics::catch_panic;
 
 /// A deterministic fault-injection simulator: one seed decides every partition, delay, crash and clock fault of a run.
 #[derive(Debug, Parser)]
-#[command(version, propagate_version = true, max_term_width = 100, arg_required_else_help = true)]
+#[command(name = "seedstorm", version, propagate_version = true, max_term_width = 100, arg_required_else_help = true)]
 struct Cli {
     #[command(subcommand)]
     command: Command,

@@ -111,8 +111,8 @@ fn list(key: &ParseNestedMeta<'_>) -> Result<Vec<LitStr>, Error> {
     if names.is_empty() { Err(error()) } else { Ok(names.into_iter().collect()) }
 }
 
-/// The first paragraph of a doc comment, as reports show it: without its full stop, and with a small first letter unless
-/// the first word is an abbreviation.
+/// The first paragraph of a doc comment, as reports show it: without its full stop, and with a small first letter
+/// unless the first word is an abbreviation.
 fn first_sentence(attributes: &[Attribute]) -> Option<String> {
     let text = |attribute: &Attribute| match &attribute.meta {
         Meta::NameValue(doc) if doc.path.is_ident("doc") => match &doc.value {

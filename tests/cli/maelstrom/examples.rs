@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::with_node;
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::scale::scaled;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/maelstrom")
@@ -80,14 +81,14 @@ fn languages(lab: &Sandbox) -> Vec<String> {
 #[test]
 fn each_workload_holds_and_breaks() {
     let Some(lab) = with_node("pass") else { return };
-    scenarios().iter().for_each(|(file, _)| holds(&lab, file, "--seeds 6"));
+    scenarios().iter().for_each(|(file, _)| holds(&lab, file, &format!("--seeds {}", scaled(12))));
     assert_eq!(mistakes(&lab).len(), 11);
 }
 
 #[test]
 fn each_language_repeats() {
     let Some(lab) = with_node("pass") else { return };
-    languages(&lab).iter().for_each(|file| holds(&lab, file, "--seeds 3"));
+    languages(&lab).iter().for_each(|file| holds(&lab, file, &format!("--seeds {}", scaled(6))));
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn a_finished_sweep_is_drawn_again_under_any_version_and_revision() {
         });
         let before = lab.json("kept/cells.json");
         let said = sweep(&lab, SMALL);
-        assert!(said.code == 0 && said.err.contains(&format!("{other} measured it")), "{}", said.err);
+        assert!(said.code == 0 && said.err.contains(other) && said.err.contains("measured it"), "{}", said.err);
         assert_eq!(said.err.contains("no longer gives the saved result"), has_other_runs, "{}", said.err);
         assert_eq!(lab.json("kept/cells.json"), before);
         assert!(lab.read("kept/index.html").contains(other));

@@ -21,7 +21,10 @@ use tree::Mutant;
 /// Where the protocols are.
 const PROTOCOLS: &str = "crates/protocols/src";
 
-/// Files and directories of [`PROTOCOLS`] that judge or set up runs, or only hold data.
+/// Where their state machine and client sessions are.
+const KV: &str = "crates/kv/src";
+
+/// Files and directories of [`PROTOCOLS`] and [`KV`] that judge or set up runs, or only hold data.
 const SKIPPED: &[&str] = &[
     "tests",
     "check",
@@ -119,7 +122,10 @@ fn prepare(arguments: &Arguments, root: &Path, files: &Files) {
     for file in tree::files(root) {
         let path = file.with_extension("");
         let is_skipped = path.iter().any(|part| SKIPPED.iter().any(|&skipped| part == skipped));
-        if file.starts_with(PROTOCOLS) && !is_skipped && file.to_string_lossy().contains(&arguments.only) {
+        if (file.starts_with(PROTOCOLS) || file.starts_with(KV))
+            && !is_skipped
+            && file.to_string_lossy().contains(&arguments.only)
+        {
             all.extend(mutants_of(root, &file));
         }
     }
@@ -144,7 +150,7 @@ fn prepare(arguments: &Arguments, root: &Path, files: &Files) {
 /// The mistakes that a list describes, each at the line that is nearest to the one in the list.
 fn same_mistakes(mut all: Vec<Mutant>, list: &[String]) -> Vec<Mutant> {
     let mut same = Vec::new();
-    for about in list.iter().filter_map(|line| line.split('\t').find(|field| field.starts_with(PROTOCOLS))) {
+    for about in list.iter().filter_map(|line| line.split('\t').find(|field| field.starts_with("crates/"))) {
         let Some((file, line, change)) = place(about) else { continue };
         let distance = |mutant: &Mutant| {
             let (its_file, its_line, its_change) = place(&mutant.about)?;

@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::PROTOCOLS;
 use crate::sites::{Piece, Site};
+use crate::{KV, PROTOCOLS};
 
 /// The variable that names the mistake that is on.
 pub const VARIABLE: &str = "SEEDSTORM_MUTANT";
@@ -109,8 +109,10 @@ fn copy_project(root: &Path, tree: &Path, changed: &BTreeSet<PathBuf>) {
         let to = tree.join(&file);
         fs::create_dir_all(to.parent().expect("a file is in a directory")).expect("directories can be created");
         let mut content = fs::read(root.join(&file)).unwrap_or_default();
-        if file == Path::new(PROTOCOLS).join("lib.rs") {
+        if file == Path::new(KV).join("lib.rs") {
             content.extend(SWITCH.as_bytes());
+        } else if file == Path::new(PROTOCOLS).join("lib.rs") {
+            content.extend(b"use seedstorm_kv::mutant;\n");
         }
         write_if_changed(&to, &content);
     }

@@ -226,6 +226,7 @@ struct Items<'de> {
 impl<'de> SeqAccess<'de> for &mut Items<'de> {
     type Error = Error;
 
+    #[inline(never)]
     fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Error> {
         let Some(item) = self.items.next() else { return Ok(None) };
         let number = self.number;
@@ -252,6 +253,8 @@ impl<'de> MapAccess<'de> for Fields<'de> {
         seed.deserialize(Name(name)).map(Some).map_err(|error| error.in_field(name))
     }
 
+    // Inlined into the reader of a large struct, once for each field, it makes that slow to compile.
+    #[inline(never)]
     fn next_value_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<T::Value, Error> {
         let (name, value) = self.next.take().expect("a value comes after its name");
         seed.deserialize(ValueDeserializer(value)).map_err(|error| error.in_field(name))

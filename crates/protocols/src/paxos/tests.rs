@@ -30,7 +30,7 @@ impl<C: Property<Paxos>> Harness<C> {
             ballot: None,
             backoff: Span::ZERO,
             waiting: Vec::new(),
-            accepted_by: BTreeMap::new(),
+            accepted_by: VecMap::new(),
             chosen: None,
         };
         verdict_text(
