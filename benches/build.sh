@@ -54,6 +54,7 @@ git -C "$work/baseline" checkout --quiet "$baseline"
 git clone --quiet --no-checkout "$root" "$work/current"
 (cd "$root" && git ls-files -z --cached --others --exclude-standard) |
   tar --null --ignore-failed-read -C "$root" -T - -cf - 2>/dev/null | tar -xf - -C "$work/current"
+git -C "$work/current" add --all
 # Tests that read recorded histories look for them beside the checkout.
 if [ -d "$root/../shared" ]; then ln -s "$(cd "$root/../shared" && pwd)" "$work/shared"; fi
 for side in "${sides[@]}"; do cargo fetch --locked --quiet --manifest-path "$work/$side/Cargo.toml"; done

@@ -33,8 +33,6 @@ fn target() -> PathBuf {
 fn program(name: impl AsRef<Path>, folder: &Path, arguments: &str) -> Command {
     let mut command = Command::new(name.as_ref());
     command.args(arguments.split_whitespace()).current_dir(folder).env("CARGO_TARGET_DIR", target());
-    // Packages do not have this repository's settings for lints.
-    command.env_remove("RUSTC_WRAPPER");
     command
 }
 
@@ -79,7 +77,15 @@ fn use_program(installed: &Path) {
     let folder = TempDir::new().unwrap();
     write(&folder.path().join("scenario.json"), SCENARIO);
     let seedstorm = |arguments| program(installed.join("bin/seedstorm"), folder.path(), arguments);
-    assert!(ends_with(0, &mut seedstorm("run scenario.json --seed 7")).contains("HOLDS: every invariant held"));
+    let run = "run scenario.json --seed 7";
+    let digest =
+        |printed: &str| printed.lines().find(|line| line.trim_start().starts_with("digest")).unwrap().to_owned();
+    let printed = ends_with(0, &mut seedstorm(run));
+    assert!(printed.contains("HOLDS: every invariant held"), "{printed}");
+    assert_eq!(
+        digest(&printed),
+        digest(&ends_with(0, &mut program(env!("CARGO_BIN_EXE_seedstorm"), folder.path(), run)))
+    );
     assert!(ends_with(0, &mut seedstorm("gate scenario.json --seeds 20")).contains("HOLDS: no failure in 20 seeds"));
     let found = ends_with(1, &mut seedstorm("gate scenario.json --seeds 50 --bug small-quorum"));
     assert!(found.contains("VIOLATED: committed_durable"), "{found}");
@@ -117,7 +123,7 @@ fn the_repository_installs_one_program() {
     let url = format!("file://{}", repository().display());
     // Without a name, cargo installs a program only if it is the only one.
     for (root, name) in [("named", "seedstorm"), ("unnamed", "")] {
-        cargo(folder.path(), &format!("install --locked --debug --git {url} {name} --root {root}"));
+        cargo(folder.path(), &format!("install --locked --git {url} {name} --root {root}"));
         let programs: Vec<_> = fs::read_dir(folder.path().join(root).join("bin")).unwrap().collect();
         assert_eq!(programs.len(), 1, "{programs:?}");
         use_program(&folder.path().join(root));

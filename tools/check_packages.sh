@@ -42,8 +42,9 @@ done
 
 # check NAME PROGRAM
 check() {
-  local scenario got
-  [[ $(readelf --program-headers "$2") != *INTERP* ]] || fail "$1: the program is not linked statically"
+  local scenario got headers
+  headers=$(readelf --program-headers "$2")
+  [[ $headers != *INTERP* ]] || fail "$1: the program is not linked statically"
   for scenario in "${scenarios[@]}"; do
     got=$(digest "$2" "$scenario")
     [ "$got" = "${expected[$scenario]}" ] || fail "$1: $scenario has the digest $got; expected ${expected[$scenario]}"

@@ -96,7 +96,7 @@ fn a_built_in_directory_is_used_only_where_no_such_path_exists() {
     }
     assert_eq!(gate("two_phase").json()["scenarios"][0]["file"], "two_phase/default");
     assert_eq!(events(&gate("two_phase")).len(), 1);
-    for path in ["scenarios", "scenarios/two", "scenarios/two_phase/calm", "other/two_phase"] {
+    for path in ["scenarios", "scenarios/two", "scenarios/sweeps", "scenarios/two_phase/calm", "other/two_phase"] {
         assert_eq!(gate(path).code, 2, "{path}");
     }
     fs::create_dir_all(lab.path("scenarios/two_phase")).unwrap();

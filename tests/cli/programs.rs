@@ -271,6 +271,21 @@ fn a_folder_is_green_where_a_program_is_not_installed() {
     assert!(said.err.contains("skipped: ./missing.json: no-such-program is not installed"), "{}", said.err);
 }
 
+#[test]
+fn a_finished_sweep_is_drawn_again_without_its_program() {
+    let lab = Sandbox::new();
+    std::fs::copy("/bin/sleep", lab.path("server")).unwrap();
+    lab.write("a.json", &scenario(&format!("{} 100", lab.path("server").display())));
+    let sweep =
+        ["sweep", "a.json", "--vary", "run_for=1s,2s", "--seeds", "1", "--metric", "violations", "--out", "kept"];
+    let first = lab.run(&sweep);
+    assert_eq!(first.code, 0, "{}", first.err);
+    ["server", "kept/index.html"].into_iter().for_each(|name| std::fs::remove_file(lab.path(name)).unwrap());
+    let said = lab.run(&sweep);
+    assert!(said.code == 0 && said.err.contains("its runs cannot be repeated here"), "{}", said.err);
+    assert!(lab.path("kept/index.html").exists());
+}
+
 /// As on other systems, and in programs with protocols of their own.
 #[test]
 fn a_folder_is_green_without_the_engine() {

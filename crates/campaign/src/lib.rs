@@ -1,5 +1,5 @@
-//! What the commands do for each seed, event or trace record. Release builds optimise this crate, but not the command
-//! line that calls it.
+//! The parts of the commands whose speed matters. Release builds optimise this crate, but not the command line that
+//! calls it.
 
 pub mod campaign;
 pub mod metrics;

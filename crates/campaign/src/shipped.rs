@@ -46,10 +46,13 @@ pub fn scenario(path: &Path) -> Option<(&'static str, &'static str)> {
 }
 
 /// The names of the built-in scenarios in a directory such as `scenarios/two_phase`, in the order of their files. There
-/// are none if something exists at that path.
+/// are none if something exists at that path, or if the directory has only sweeps.
 pub fn directory(path: &Path) -> Vec<&'static str> {
     let path = path.strip_prefix(".").unwrap_or(path);
-    let folder = path.strip_prefix("scenarios").ok().filter(|_| path.symlink_metadata().is_err());
+    let folder = path
+        .strip_prefix("scenarios")
+        .ok()
+        .filter(|&folder| folder != Path::new("sweeps") && path.symlink_metadata().is_err());
     let names = scenarios().map(|(name, _)| name);
     names.filter(|name| folder.is_some() && Path::new(name).parent() == folder).collect()
 }

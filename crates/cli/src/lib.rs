@@ -1,7 +1,7 @@
 //! The command line of seedstorm, and its reports.
 //!
-//! Release builds do not optimise this crate, which keeps them short. Work that is done for each seed, event or trace
-//! record belongs in `seedstorm-campaign`, behind a function without type parameters.
+//! Release builds do not optimise this crate, which keeps them short. Code whose speed matters belongs in
+//! `seedstorm-campaign`, behind a function without type parameters.
 
 pub mod check;
 pub mod cli;

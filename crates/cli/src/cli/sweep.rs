@@ -22,7 +22,7 @@ use crate::sweep::axis::Axis;
 use crate::sweep::baseline::{self, Comparison, Tolerance};
 use crate::sweep::cell::Cell;
 use crate::sweep::engine::{self, SweepError, SweepJob, SweepOutcome, measure_run};
-use crate::sweep::journal::{ExistingResults, FinishedCell, Journal};
+use crate::sweep::journal::{CELLS, ExistingResults, FinishedCell, Journal};
 use crate::sweep::precision::{PrecisionTarget, Width};
 use crate::sweep::{Design, Header, Results, SweepOverrides, metrics};
 use seedstorm_base::suggest::unknown_name;
@@ -99,7 +99,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let before = args.baseline.as_deref().map(|file| load_baseline(file, &header)).transpose()?;
     let folder = args.folder();
     let files = SweepFiles { folder: &folder, runners };
-    args.check_names(&header.design, runners, before.as_ref(), &tolerance)?;
+    args.check_names(&header, runners, before.as_ref(), &tolerance)?;
     note_given_up(&header.design, cells, runners, console);
     let (mut journal, found) = Journal::open(&folder, &header, args.force).map_err(sweep_files::journal_error)?;
     let sweep = PreparedSweep { args, header, cells, files: &files };
@@ -156,8 +156,14 @@ impl PreparedSweep<'_> {
     /// for a program that it has not measured.
     fn reuse_results(&self, found: Results, console: &Console) -> Result<(Results, bool), CliError> {
         let changed = engine::verify_cells(&self.job(), &found.cells, interrupt::stop_flag());
-        let changed = changed.map_err(|error| self.to_cli_error(error))?;
         let folder = self.files.folder.display();
+        let changed = match changed {
+            Err(SweepError::Scenario(error)) if self.args.baseline.is_none() => {
+                console.print_note(&format!("{folder}: its runs cannot be repeated here: {error}"));
+                None
+            }
+            changed => changed.map_err(|error| self.to_cli_error(error))?,
+        };
         console.print_note(&format!("{folder}: this sweep is already complete; only its charts are drawn again"));
         let program = self.header.other_program(&found.header);
         if let Some(program) = &program {
@@ -314,11 +320,12 @@ impl Args {
     /// Checks that every metric and figure given by name exists. One run of each protocol shows what it measures.
     fn check_names(
         &self,
-        design: &Design,
+        header: &Header,
         runners: &[&dyn Runner],
         before: Option<&Results>,
         tolerance: &Tolerance,
     ) -> Result<(), CliError> {
+        let design = &header.design;
         for (name, _) in &tolerance.of {
             let known = before.map_or_else(Vec::new, Results::figures);
             let is_known = known.iter().any(|known| known == name || known.split('.').next() == Some(name));
@@ -330,7 +337,11 @@ impl Args {
         if before.is_none() && design.metrics.is_empty() && design.precision.is_none() && design.charts.is_empty() {
             return Ok(());
         }
-        let known = metrics::KnownMetrics::of(design, runners, interrupt::stop_flag())?;
+        let known = match metrics::KnownMetrics::of(design, runners, interrupt::stop_flag()) {
+            // A finished sweep is drawn again even where its scenario cannot run.
+            Err(_) if before.is_none() && self.is_finished(header) => return Ok(()),
+            known => known?,
+        };
         if interrupt::stop_flag().load(Ordering::Relaxed) {
             return Err(CliError::new(Exit::Interrupted, "interrupted before the first run"));
         }
@@ -338,6 +349,11 @@ impl Args {
             known.check_baseline(&before.metrics).map_err(|why| CliError::input(format!("--baseline: {why}")))?;
         }
         known.check(design).map_err(CliError::input)
+    }
+
+    fn is_finished(&self, header: &Header) -> bool {
+        let saved = Results::load(&self.folder().join(CELLS));
+        !self.force && saved.is_ok_and(|saved| header.other_sweep(&saved.header).is_none())
     }
 
     fn folder(&self) -> PathBuf {

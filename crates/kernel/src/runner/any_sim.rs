@@ -25,7 +25,6 @@ pub(super) trait AnySim {
     fn digest(&self) -> Digest;
     fn node_count(&self) -> u32;
     fn snapshot(&self, node: NodeId) -> NodeSnapshot<'_>;
-    /// A node's state, without its memory and its disk.
     fn dump(&self, node: NodeId) -> NodeDump;
     fn history_events(&self) -> Vec<Event>;
     fn fates(&self) -> &[MessageOverride];
@@ -96,7 +95,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> AnySim for Sim<P, C, W> {
             timers.push((format!("{timer:?}"), deadline.since(clock)));
         }
         let (condition, life) = (self.condition(node), self.life(node));
-        NodeDump { node, condition, life, clock: Span(clock.0), timers, memory: None, disk: String::new() }
+        let (memory, disk) = (self.node(node).map(|state| format!("{state:#?}")), format!("{:#?}", self.disk(node)));
+        NodeDump { node, condition, life, clock: Span(clock.0), timers, memory, disk }
     }
 
     fn history_events(&self) -> Vec<Event> {

@@ -3,10 +3,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::any_sim::AnySim;
-use super::{NodeDump, NodeSnapshot, RunOptions, RunResult, observe};
+use super::{RunOptions, RunResult, observe};
 use crate::panics::{self, CaughtPanic, catch_panic};
 use crate::scenario::ScenarioError;
-use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 
 /// Runs a simulation as the options say.
@@ -21,7 +20,7 @@ pub(super) fn run_to_end(mut sim: Box<dyn AnySim>, options: RunOptions<'_>) -> R
     let driven = if print_panics { panics::catch_and_print_panic(drive) } else { catch_panic(drive) };
     let interrupted = unless_panicked(sim, driven)?;
     let nodes = nodes.iter().filter(|node| node.0 < sim.node_count());
-    let nodes = nodes.map(|&node| dump_node(sim, node)).collect();
+    let nodes = nodes.map(|&node| sim.dump(node)).collect();
     let history = if history { sim.history_events() } else { Vec::new() };
     Ok(RunResult { outcome: sim.outcome(), nodes, fates: sim.fates().to_vec(), history, interrupted })
 }
@@ -48,9 +47,4 @@ fn run_until_stopped(sim: &mut dyn AnySim, until: Option<Time>, stop: Option<&At
     }
     sim.run_until(until.unwrap_or(sim.now()));
     false
-}
-
-fn dump_node(sim: &dyn AnySim, node: NodeId) -> NodeDump {
-    let NodeSnapshot { memory, disk, .. } = sim.snapshot(node);
-    NodeDump { memory: memory.map(|state| format!("{state:#?}")), disk: format!("{disk:#?}"), ..sim.dump(node) }
 }
