@@ -25,10 +25,14 @@ fn holds(name: &str, seeds: u64) {
     assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
 }
 
+/// One of these seeds violates the property. They all run only if the first failure is of another property.
 fn breaks(name: &str, bug: &str, seeds: u32, property: &str) {
-    let args = format!("--bug {bug} --seeds {seeds} --fail-fast --no-shrink --recheck-every 0");
-    let Some(said) = gate(&Sandbox::new(), name, &args) else { return };
-    assert!(said.code == 1 && said.out.contains(&format!("VIOLATED: {property}")), "{}{}", said.out, said.err);
+    let run = |more: &str| {
+        gate(&Sandbox::new(), name, &format!("--bug {bug} --seeds {seeds} --no-shrink --recheck-every 0{more}"))
+    };
+    let violates = |said: &ProgramOutput| said.code == 1 && said.out.contains(&format!("VIOLATED: {property}"));
+    let Some(said) = run(" --fail-fast").filter(violates).or_else(|| run("")) else { return };
+    assert!(violates(&said), "{}{}", said.out, said.err);
 }
 
 fn shrinks(name: &str, bug: &str, seeds: u32) {
