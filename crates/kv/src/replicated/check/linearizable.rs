@@ -189,7 +189,7 @@ where
     const ABOUT: &'static str =
         "the results that clients saw are possible with a single store and one operation at a time";
 
-    /// Machines whose state changes with the time are judged by [`LogOrder`](super::LogOrder).
+    /// Machines whose state changes with the time are checked by `LogOrder`.
     fn applies(_config: &P::Config) -> bool {
         !S::Machine::IS_TIMED
     }
