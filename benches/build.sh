@@ -23,7 +23,8 @@
 #
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
-# ~/.cache/seedstorm, and --baseline-only measures nothing else.
+# ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, which
+# is more than the margins of `install` and `report`. So these rows always measure both sides, at the same time.
 # shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
@@ -125,7 +126,7 @@ gates() {
 reports() {
   local seed
   for seed in $(seq 30); do
-    "$program" run "$work/baseline/scenarios/raft/flapping.json" --seed "$seed" --report "$work/report.html" --force || return
+    "$program" run "$work/baseline/scenarios/raft/flapping.json" --seed "$seed" --report "$work/$side.html" --force || return
   done
 }
 
@@ -185,6 +186,11 @@ measure() {
   esac
 }
 
+record() {
+  (measure) >"$result.new"
+  mv "$result.new" "$result"
+}
+
 status=0
 for row in "${rows[@]}"; do
   if [ "$row" = ci ]; then
@@ -194,13 +200,17 @@ for row in "${rows[@]}"; do
     [ $((SECONDS - start)) -le 1800 ] || status=1
     continue
   fi
+  running=()
   for side in "${sides[@]}"; do
     result=${results[$side]}/$row log=${results[$side]}/$row.log
-    if [ ! -s "$result" ]; then
-      (measure) >"$result.new"
-      mv "$result.new" "$result"
+    if [[ $row == install || $row == report ]]; then
+      record &
+      running+=($!)
+    elif [ ! -s "$result" ]; then
+      record
     fi
   done
+  for job in "${running[@]}"; do wait "$job"; done
   if [ ${#sides[@]} -eq 1 ]; then
     cat "${results[baseline]}/$row"
     continue
