@@ -142,11 +142,13 @@ impl ProgramOutput {
         self.out.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
+    /// Leaves out the lines that depend on the speed of the machine.
     pub(crate) fn of(output: &Output) -> Self {
+        let is_steady = |line: &&str| !line.starts_with("progress: ") && !line.starts_with("found: ");
         Self {
             code: output.status.code().unwrap_or(-1),
             out: String::from_utf8(output.stdout.clone()).unwrap(),
-            err: String::from_utf8(output.stderr.clone()).unwrap(),
+            err: String::from_utf8(output.stderr.clone()).unwrap().split_inclusive('\n').filter(is_steady).collect(),
         }
     }
 

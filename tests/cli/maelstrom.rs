@@ -207,3 +207,20 @@ fn a_store_that_keeps_nothing_fails_and_a_slow_start_does_not() {
     write_script(&lab, "slow", "#!/bin/sh\nsleep 7\nexec \"${0%/*}/node.py\"\n");
     outcome(&lab, "--bin ./slow -w unique-ids --time-limit 10 --availability total");
 }
+
+#[test]
+fn a_nemesis_strikes_in_a_short_run_or_the_verdict_says_that_it_did_not() {
+    let Some(lab) = with_node("state['n'] = state.get('n', 0) + 1\nreply(id=state['n'])") else { return };
+    let short = "-w unique-ids --node-count 1 --time-limit 5 --rate 10 --nemesis";
+    assert_violates(&maelstrom(&lab, &format!("{short} kill")), "workload", &[]);
+    let said = maelstrom(&lab, &format!("{short} partition"));
+    assert!(said.unwrapped().contains("HOLDS as far as it was checked: no partition took effect"), "{}", said.out);
+    assert_eq!(maelstrom(&lab, &format!("{short} partition --seeds 1")).code, 5);
+}
+
+#[test]
+fn a_node_that_cannot_start_is_a_mistake_in_the_input() {
+    let Some(lab) = with_node("this is no Python") else { return };
+    let said = maelstrom(&lab, "-w echo --node-count 1");
+    assert!(said.code == 2 && said.err.contains("exited with code 1: SyntaxError"), "{}{}", said.out, said.err);
+}

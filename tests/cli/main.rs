@@ -31,4 +31,5 @@ mod snapshots;
 mod stored;
 mod sweep;
 mod truthful;
+mod verdicts;
 mod violation;

@@ -237,18 +237,7 @@ fn an_upgrade_brings_other_files() {
     scenario["faults"]["upgrade"] = json!({ "every": "100ms", "down": "10ms", "params": params });
     lab.write("scenario.json", &scenario.to_string());
     let said = lab.run(&["run", "scenario.json"]);
-    assert!(said.out.contains("sh has ended with code 7"), "{}{}", said.out, said.err);
-}
-
-/// A program that ends is a node that refuses to run, and says why.
-#[test]
-fn a_program_that_ends_is_told_with_its_last_words() {
-    let lab = Sandbox::new();
-    lab.write("scenario.json", &scenario("ls /nowhere"));
-    let said = lab.run(&["run", "scenario.json"]);
-    assert_eq!(said.code, 1, "{}{}", said.out, said.err);
-    let words = said.out.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("ls has ended with code 2: ls: cannot access '/nowhere'"), "{}", said.out);
+    assert!(said.out.contains("server0 exited with code 7"), "{}{}", said.out, said.err);
 }
 
 #[test]
@@ -430,7 +419,7 @@ while True:
         continue
     if refused:
         os.fsync(diary)
-        time.sleep(0.6)
+        time.sleep(5.1)
         print("there is room again, after", "some" if refused > 5 else refused, flush=True)
         raise SystemExit(3)
 "#;
@@ -439,6 +428,7 @@ while True:
 fn with_a_full_disk(program: &str) -> Option<String> {
     let mut scenario = python_scenario(program)?;
     let lab = Sandbox::new();
+    scenario["run_for"] = "7s".into();
     let full = serde_json::json!({ "disk_full": { "down": "0ms" } });
     scenario["faults"]["timeline"] =
         serde_json::json!([{ "id": "full", "at": "500ms", "lasts": "400ms", "kind": full, "who": [1] }]);
@@ -450,11 +440,11 @@ fn with_a_full_disk(program: &str) -> Option<String> {
 #[test]
 fn a_full_disk_refuses_writes_and_the_program_goes_on() {
     let Some(said) = with_a_full_disk(DIARY) else { return };
-    assert!(said.contains("has ended with code 3: there is room again, after some"), "{said}");
+    assert!(said.contains("exited with code 3 nodes n1 last output there is room again, after some"), "{said}");
 }
 
 #[test]
 fn a_program_may_sync_once_more_as_it_gives_up_on_a_full_disk() {
-    let Some(said) = with_a_full_disk(&DIARY.replace("sleep(0.6)", "sleep(0.3)")) else { return };
+    let Some(said) = with_a_full_disk(&DIARY.replace("sleep(5.1)", "sleep(2)")) else { return };
     assert!(said.contains("HOLDS"), "{said}");
 }

@@ -85,7 +85,10 @@ impl Workspace {
             shell.env_remove(name);
         }
         let output = shell.output().unwrap();
-        let mut printed = String::from_utf8_lossy(&output.stdout).into_owned();
+        // These lines depend on the speed of the machine.
+        let is_steady = |line: &&str| !line.starts_with("progress: ") && !line.starts_with("found: ");
+        let mut printed: String =
+            String::from_utf8_lossy(&output.stdout).split_inclusive('\n').filter(is_steady).collect();
         // A command may find something, but it must not be wrong itself.
         if output.status.code().is_none_or(|code| [2, 101, 126, 127].contains(&code)) {
             printed += &format!("\nand ends with {}", output.status);

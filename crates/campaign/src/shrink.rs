@@ -12,20 +12,23 @@
 //! 5. Make faults shorter, earlier and rounder, and let them affect fewer nodes.
 //! 6. Remove each remaining part once more. If the failure disappears every time, the scenario is 1-minimal.
 //!
-//! The result is a scenario with an explicit timeline and fixed seeds. It does not depend on the speed of the machine
-//! as long as the search is limited by events and not by time.
+//! The result is a scenario with an explicit timeline and fixed seeds. It depends neither on the number of cores nor,
+//! unless the search has a deadline, on the speed of the machine.
 
+mod cause;
 mod deterministic_network;
 mod elements;
-mod liveness;
 mod minimality;
 mod passes;
 mod point_of_no_return;
+mod pool;
 mod scenario_file;
 mod search;
 mod simplify;
 
+use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
+use std::thread;
 use std::time::Instant;
 
 use serde::Serialize;
@@ -34,6 +37,7 @@ use crate::runner::Runner;
 pub use elements::{Element, Size};
 use minimality::Minimality;
 pub use minimality::RequiredPart;
+use pool::Pool;
 pub use scenario_file::text;
 use search::Search;
 use seedstorm_base::rng::Digest;
@@ -44,7 +48,7 @@ use seedstorm_kernel::sim::Failure;
 /// The budget of a search.
 #[derive(Clone, Copy, Debug)]
 pub struct ShrinkBudget {
-    /// The search stops at this instant, with the best result so far.
+    /// The search stops at this instant, even in the middle of a run, with the best result so far.
     pub deadline: Option<Instant>,
     /// The search stops after this many runs. Without a deadline, the result is the same on every machine.
     pub runs: u64,
@@ -117,11 +121,11 @@ pub enum ShrinkError {
     NoFailure,
     /// The failure no longer occurs. If another one occurs instead, it is given here.
     NotReproduced(Option<Failure>),
-    /// The search was interrupted before the failure was reproduced.
+    /// The search was interrupted, or reached its deadline, before the failure was reproduced.
     Interrupted,
 }
 
-/// Shrinks a failing run.
+/// Shrinks a failing run, on all cores.
 ///
 /// # Errors
 /// The failure cannot be reproduced, or the search was interrupted before that.
@@ -132,12 +136,44 @@ pub fn shrink(
     stop: &AtomicBool,
     listener: &dyn ShrinkListener,
 ) -> Result<ShrunkScenario, ShrinkError> {
+    shrink_with_jobs(
+        runner,
+        reproducer,
+        budget,
+        thread::available_parallelism().unwrap_or(NonZeroUsize::MIN),
+        (stop, listener),
+    )
+}
+
+/// As [`shrink`], on this many threads.
+///
+/// # Errors
+/// As those of [`shrink`].
+pub fn shrink_with_jobs(
+    runner: &dyn Runner,
+    reproducer: &Reproducer,
+    budget: ShrinkBudget,
+    jobs: NonZeroUsize,
+    (stop, listener): (&AtomicBool, &dyn ShrinkListener),
+) -> Result<ShrunkScenario, ShrinkError> {
+    let shrunk = Pool::with(runner, jobs, |pool| shrink_on((runner, pool), reproducer, budget, (stop, listener)));
+    listener.over();
+    shrunk
+}
+
+fn shrink_on(
+    (runner, pool): (&dyn Runner, &Pool),
+    reproducer: &Reproducer,
+    budget: ShrinkBudget,
+    (stop, listener): (&AtomicBool, &dyn ShrinkListener),
+) -> Result<ShrunkScenario, ShrinkError> {
     let failure = reproducer.verdict.as_ref().ok_or(ShrinkError::NoFailure)?;
     let tries = if search::is_dear(runner) { budget.tries.min(DEAR_TRIES) } else { budget.tries };
     let budget = ShrinkBudget { tries, ..budget };
     let scenario = scenario_file::with_explicit_plan(reproducer);
     let before = Size::of(&scenario, runner.groups());
-    let mut search = Search::begin(runner, scenario, failure, budget, (stop, listener))?;
+    let mut search = Search::begin((runner, pool), scenario, failure, budget, (stop, listener))?;
+    let original = search.best.clone();
     remove_parts(&mut search, budget.tries);
     let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
     // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.
@@ -154,13 +190,15 @@ pub fn shrink(
         minimality = search.check_minimality(1);
     }
     search.until(100);
+    let has_no_fault = minimality.is_complete && !minimality.needed.iter().any(|part| part.what.is_fault());
+    let is_faultless =
+        has_no_fault.then(|| search.fails_without_faults(&original.scenario, &original.points, budget.tries)).flatten();
     let doomed_from = search.point_of_no_return();
     let mut scenario = search.best.scenario.clone();
-    let why = why(&minimality, scenario.faults.timeline.len(), doomed_from, &search.best.failure);
+    let why = why(&minimality, (scenario.faults.timeline.len(), is_faultless), doomed_from, &search.best.failure);
     scenario.broke_in = search.share_of_failures();
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
     let after = Size::of(&scenario, runner.groups());
-    listener.over();
     Ok(ShrunkScenario {
         failure: search.best.failure.clone(),
         digest: search.best.digest,
@@ -219,8 +257,14 @@ fn reduce_values(search: &mut Search<'_>, tries: u32) {
     search.round(tries.div_ceil(5));
 }
 
-/// Explains why the run fails, in a sentence.
-fn why(minimality: &Minimality, left: usize, point_of_no_return: Option<Time>, failure: &Failure) -> String {
+/// Explains why the run fails, in a sentence. `left` faults remain. `is_faultless` says whether the original scenario
+/// fails without any fault, if that is known.
+fn why(
+    minimality: &Minimality,
+    (left, is_faultless): (usize, Option<bool>),
+    point_of_no_return: Option<Time>,
+    failure: &Failure,
+) -> String {
     let (needed, is_complete) = (&minimality.needed, minimality.is_complete);
     let of = |kind: &str| {
         needed.iter().filter(|part| part.what.kind() == kind).map(|part| part.what.to_string()).collect::<Vec<String>>()
@@ -236,10 +280,16 @@ fn why(minimality: &Minimality, left: usize, point_of_no_return: Option<Time>, f
         listed(&points, "fault point", "fault points"),
         listed(&messages, "fixed message", "fixed messages"),
     ];
-    let parts: Vec<String> = parts.into_iter().flatten().collect();
-    let count = faults.len() + points.len() + messages.len();
+    let parts: Vec<String> = parts.into_iter().flatten().chain(of("loss")).chain(of("duplicates")).collect();
+    let count = needed.iter().filter(|part| part.what.is_fault()).count();
     let first = match parts.as_slice() {
-        [] if is_complete => "no fault is needed".to_owned(),
+        [] if is_faultless == Some(true) => "no fault is needed".to_owned(),
+        [] if is_faultless == Some(false) => {
+            "the shrunk scenario has no fault left, but the original one passed without its faults".to_owned()
+        }
+        [] if is_complete => {
+            "the shrunk scenario has no fault left; the original one was not tried without its faults".to_owned()
+        }
         [] if left == 1 => "1 fault is left; the required parts are unknown".to_owned(),
         [] => format!("{left} faults are left; the required parts are unknown"),
         parts => {

@@ -7,11 +7,13 @@
 mod browser;
 mod bugs;
 mod check;
+mod checker;
 mod ci_output;
 mod completions;
 mod console;
 mod corpus;
 mod digests;
+mod early_findings;
 mod error;
 mod exit;
 mod explore;
@@ -19,6 +21,7 @@ mod failure_files;
 mod first_steps;
 mod gate;
 mod guide;
+mod heartbeat;
 mod history;
 mod interrupt;
 mod list;
@@ -42,6 +45,7 @@ mod spinner;
 mod stop_timer;
 mod sweep;
 mod sweep_files;
+mod ticker;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -116,7 +120,8 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
         Ok(cli) => cli,
         Err(error) => return report_usage_error(&first_steps::with_right_command(error, words), words),
     };
-    interrupt::install();
+    let _watchdog = interrupt::install();
+    let _heartbeat = (!matches!(cli.command, Command::Digests(_))).then(heartbeat::start);
     let mut console = cli.command.console();
     let exit = match cli.command.execute(runners, &mut console) {
         Ok(exit) => exit,

@@ -16,6 +16,7 @@ pub mod design;
 pub mod engine;
 pub mod journal;
 pub mod metrics;
+mod node_settings;
 pub mod precision;
 pub mod results;
 #[cfg(test)]

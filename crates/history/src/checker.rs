@@ -17,6 +17,7 @@ mod shape;
 mod table;
 mod touch;
 mod workload;
+mod write_cycle;
 
 use std::fmt;
 use std::str::FromStr;

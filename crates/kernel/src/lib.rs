@@ -1,6 +1,8 @@
 //! The scheduler: it runs the nodes of a protocol in virtual time, under the faults of a plan.
 
 #[doc(hidden)]
+pub mod activity;
+#[doc(hidden)]
 pub mod logs;
 pub mod panics;
 pub mod runner;

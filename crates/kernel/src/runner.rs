@@ -14,6 +14,8 @@ mod observe;
 pub mod remote;
 mod settings;
 #[doc(hidden)]
+pub mod setup_mistake;
+#[doc(hidden)]
 pub mod stepwise;
 mod typed;
 
@@ -49,7 +51,7 @@ pub use typed::{TypedScenario, sim};
 pub const KERNEL_PROPERTIES: &[PropertyInfo] = &[
     PropertyInfo {
         name: "clean_boot",
-        about: "a node refuses to run only if a fault has damaged or wiped its disk",
+        about: "no node exits, crashes or refuses to start by itself, unless it has lost synced data",
         needs: &[],
         after: "",
         optional: false,
@@ -203,6 +205,11 @@ pub trait Runner: Sync {
     /// `installed` of the protocol.
     fn installed(&self, _scenario: &Scenario) -> Option<String> {
         None
+    }
+
+    /// Whether it can run a scenario's `checker` in a simulated machine here, if `workload.confine_checker` is set.
+    fn can_confine_checker(&self) -> bool {
+        false
     }
 
     /// The code of the protocol under a concrete scenario, for exploring all of its runs.

@@ -51,6 +51,7 @@ mod trace;
 mod transit;
 mod turns;
 mod waits;
+mod warnings;
 
 use std::collections::BTreeSet;
 use std::hint::black_box;
@@ -71,7 +72,9 @@ use measures::messages::MessageCounter;
 pub use measures::messages::{MessageKindStats, MessageStats};
 use network::{Network, Ordinals};
 use node::{Slot, Table};
-pub use outcome::{Counters, ENDLESS, Ending, Failure, FailureKind, Liveness, Outcome, PANIC, PropertyCounts};
+pub use outcome::{
+    Counters, ENDLESS, Ending, Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC, PropertyCounts,
+};
 use phases::PhaseState;
 use queue::Queue;
 use repetition::Exchange;
@@ -84,11 +87,12 @@ use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{ClusterLayout, FaultPoints, Outbox, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, PropertyResults, Violation, WorldEvent};
 use seedstorm_model::workload::{ClientPolicy, Workload};
-pub use standstill::DIAGNOSIS;
+pub use standstill::{DIAGNOSIS, LAST_ERROR};
 use trace::EventLog;
 pub(crate) use trace::message_kind;
 pub use trace::{Record, RecordKind, Tracer, Verbatim, kind_of};
 use waits::Waits;
+pub use warnings::{EMPTY_RUN, NO_QUORUM};
 
 /// Everything that a run is created from, except its types.
 #[derive(Debug)]
@@ -156,6 +160,8 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     property_results: PropertyResults,
     facts: Kinds<P::Fact>,
     forbidden_facts: Vec<String>,
+    /// Whether each configured kind of fault should take effect in this run.
+    requires_faults: bool,
     clients: Clients<P, W>,
     plan: FaultPlan,
     faults: Faults,
@@ -227,6 +233,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             property_results: PropertyResults::new(C::enabled_by_default(configs.shared())),
             facts: Kinds::default(),
             forbidden_facts: Vec::new(),
+            requires_faults: false,
             clients: Clients::new(&policy, workload, script, &plan, &world, (&layout, hooks.clients_are_nodes)),
             faults: Faults::new(&plan),
             held_messages: Vec::new(),

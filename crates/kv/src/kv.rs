@@ -173,6 +173,17 @@ impl Op {
         }
     }
 
+    /// The name of its kind.
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Get(_) => "get",
+            Self::Put(..) => "put",
+            Self::Append(..) => "append",
+            Self::Cas { .. } => "cas",
+        }
+    }
+
     /// Whether it has no effect on the store.
     #[must_use]
     pub const fn is_read(&self) -> bool {
@@ -241,6 +252,8 @@ pub enum Answer {
     Swapped,
     /// `cas`: the key had this value instead and was not changed.
     Differs(Option<Value>),
+    /// `cas`: the key did not have the expected value and was not changed. The store does not say which value it had.
+    Mismatch,
 }
 
 /// The store and the sessions of its clients.

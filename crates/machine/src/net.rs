@@ -75,6 +75,7 @@ pub struct Sockets {
     streams: BTreeMap<Key, c_int>,
     /// Connections that may owe the other side a message at the end of the turn.
     touched: Vec<Key>,
+    has_served: bool,
     /// Sockets with something new for `epoll`.
     changed: VecDeque<c_int>,
     next_port: u16,
@@ -119,6 +120,7 @@ impl Sockets {
             connections: BTreeMap::new(),
             streams: BTreeMap::new(),
             touched: Vec::new(),
+            has_served: false,
             changed: VecDeque::new(),
             next_port: EPHEMERAL_PORTS.start,
             has_news: false,
@@ -238,7 +240,15 @@ impl Sockets {
                 }
             }
         }
+        let is_answer = |(to, segment): &(NodeId, Segment)| *to != self.me && segment.may_be_answer();
+        self.has_served = self.has_served || self.sent.iter().any(is_answer);
         std::mem::take(&mut self.sent)
+    }
+
+    /// Whether the machine has sent another one a datagram, or data on a connection that it has accepted.
+    #[must_use]
+    pub fn has_served(&self) -> bool {
+        self.has_served
     }
 
     /// The network has brought something to a connection.

@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::History;
+use seedstorm_kernel::runner::setup_mistake::before_serving;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::{ClusterView, Convergence, Evaluation, EventContext, Evidence, Property, Report};
 
-use crate::message::{Complaint, Fact};
+use crate::message::{Complaint, EXITED_AT_START, Fact};
 use crate::node::Node;
 use crate::rpc::{Ending, Op, Reply, UNKNOWN_TYPE};
 use crate::settings::Config;
@@ -21,7 +22,8 @@ pub(crate) use workload::Workload;
 
 fn evidence(node: NodeId, complaint: &Complaint) -> Evidence {
     let Complaint { kind, line, says } = complaint.clone();
-    Evidence::new(kind).node(node).text("line", line).text("protocol says", says)
+    let evidence = Evidence::new(kind).node(node).text("line", line).text("protocol says", says);
+    if kind == EXITED_AT_START { before_serving(evidence) } else { evidence }
 }
 
 /// Adds the quantiles of durations in whole milliseconds, as Jepsen takes them.

@@ -11,10 +11,10 @@ use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::files::Files;
 use seedstorm_machine::syncs::RESTARTS_AFTER;
 use seedstorm_model::process::{Io, Process};
-use seedstorm_program::{Server, Talker};
+use seedstorm_program::{Exit, Server, Talker};
 use serde_json::{Value, json};
 
-use crate::message::{Complaint, Fact, Message, Traffic};
+use crate::message::{Complaint, EXITED_AT_START, Fact, Message, Traffic};
 use crate::rpc::{self, Ending, Op, Purpose, Reply};
 use crate::settings::{Config, Name};
 
@@ -218,7 +218,9 @@ impl Host {
             }
             (Some(how), _) => {
                 let says = "a node reads standard input until the test is over".to_owned();
-                Err(Complaint { kind: "a node has ended", line: format!("it {how}"), says })
+                let is_at_start = !self.is_ready && talker.exit(&mut self.server).is_some_and(Exit::is_error_code);
+                let kind = if is_at_start { EXITED_AT_START } else { "a node has ended" };
+                Err(Complaint { kind, line: format!("it {how}"), says })
             }
             (None, Some(Setup { body, due, ignored })) if *due <= now => {
                 let (kind, id) = (body["type"].as_str().unwrap_or_default(), &body["msg_id"]);

@@ -99,6 +99,9 @@ impl Envelope {
     }
 }
 
+/// The kind of complaint about a node that has exited with an error before it was set up.
+pub(crate) const EXITED_AT_START: &str = "a node exited with an error";
+
 /// Something that the protocol does not provide for.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Complaint {

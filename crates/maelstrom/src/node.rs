@@ -89,6 +89,8 @@ impl Process for Node {
         Some(host.server.fingerprint())
     }
 
+    const IS_OPAQUE: bool = true;
+
     fn message_kind(message: &Message) -> Option<&dyn Debug> {
         Some(&message.kind)
     }

@@ -18,6 +18,7 @@ mod turn_rng;
 use std::fmt::{self, Debug, Write};
 use std::hash::Hash;
 
+use crate::property::Evidence;
 pub use damage::Damage;
 pub use elide::ElidedList;
 pub use embed::{Embed, WriteOf};
@@ -182,7 +183,7 @@ pub trait Process: Sized + Debug + 'static {
     /// restarted. Called before the first message from it that arrives after that.
     fn on_reconnect(&mut self, _peer: NodeId, _io: &mut Io<'_, Self>) {}
 
-    /// Whether [`on_sync_failed`](Process::on_sync_failed) is called. Otherwise the node crashes when a sync fails.
+    /// Whether [`on_sync_failed`](Process::on_sync_failed) is called. Otherwise its machine crashes when a sync fails.
     fn handles_disk_errors(&self) -> bool {
         false
     }
@@ -208,6 +209,20 @@ pub trait Process: Sized + Debug + 'static {
     /// Stands for all that the node has done since it booted. Digests cover it. It is for nodes that do more than they
     /// tell the simulator.
     fn fingerprint(&self) -> Option<u64> {
+        None
+    }
+
+    /// Whether nodes are programs whose state no property can inspect. Only answers to clients then show that the system
+    /// has recovered after the faults.
+    const IS_OPAQUE: bool = false;
+
+    /// Describes why the node has just [refused](Io::refuse) to run, if it knows more than the reason that it gave.
+    fn refusal(&self) -> Option<Evidence> {
+        None
+    }
+
+    /// The last error that the node has logged or received. It is quoted if the system does not recover.
+    fn last_error(&self) -> Option<String> {
         None
     }
 

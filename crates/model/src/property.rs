@@ -284,7 +284,7 @@ pub enum Evaluation {
     Skip,
     /// It was evaluated non-vacuously, and holds.
     Held,
-    /// The evaluation would have taken too long.
+    /// There is no verdict, for example because the evaluation would have taken too long.
     Unknown,
     /// It is violated.
     Broken(Box<Evidence>),

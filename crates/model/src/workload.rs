@@ -44,6 +44,13 @@ pub trait Workload<P: Process>: Sized {
         HistoryOp::new("ask", Value::from(text.as_str()))
     }
 
+    /// The name under which outcomes of this operation are counted, such as `put`. `None` if it is no client's
+    /// operation, but an operator's.
+    fn name_of(op: &P::Op) -> Option<&'static str> {
+        let exported = Self::to_history_op(op, None);
+        (!exported.is_operator).then_some(exported.f)
+    }
+
     /// Whether a client may retry the operation although an earlier attempt may have taken effect.
     fn idempotent(op: &P::Op) -> bool;
 
@@ -63,7 +70,7 @@ pub trait Workload<P: Process>: Sized {
     }
 
     /// Whether clients end as in Jepsen: the heal does not interrupt their operations, and [final
-    /// ones](Workload::final_op) follow. None of these has to be answered.
+    /// ones](Workload::final_op) follow. The system has recovered when no client has a final operation left.
     fn has_finale(&self) -> bool {
         false
     }

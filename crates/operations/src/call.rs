@@ -81,6 +81,7 @@ impl Completion {
         let held = value.as_str().map(Into::into);
         let wrong = |expected: &str| Err(format!("{op} returns {expected}, not {}", excerpt(&value.to_string())));
         Ok(Some(Reply::Answer(match (op, &value) {
+            (Op::Cas { .. }, Value::Bool(false)) => Answer::Mismatch,
             (_, Value::Bool(false)) if Call::of(op).f == "cas" => return Ok(Some(Reply::Refused(FAILED))),
             _ if is_own => Answer::Value(Some(value.to_string().into())),
             (Op::Get(_), Value::String(_) | Value::Null) => Answer::Value(held),
@@ -125,10 +126,10 @@ mod tests {
             ("cas k1 a b", json!(true), Answer::Swapped),
             ("cas k1 a b", json!("c"), Answer::Differs(Some("c".into()))),
             ("cas k1 a b", json!(null), Answer::Differs(None)),
+            ("cas k1 a b", json!(false), Answer::Mismatch),
         ] {
             assert_eq!(reply(op, value), Ok(Some(Reply::Answer(answer))), "{op}");
         }
-        assert_eq!(reply("cas k1 a b", json!(false)), Ok(Some(Reply::Refused(FAILED))));
         assert!(reply("get k1", json!(7)).unwrap_err().contains("returns a string"));
     }
 

@@ -1,89 +1,112 @@
-//! A program of the user's that judges a history. It runs outside of the simulation, after the run.
+//! A program of the user's that checks a history after the run. It runs on the real machine, or in a simulated one.
 
-use std::fs::File;
-use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
-use std::process::{Command, ExitStatus};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use seedstorm_history::{Event, write_jsonl};
 use seedstorm_model::property::{Evaluation, Evidence};
 use serde_json::Value;
 
+use crate::host_process;
 use crate::judge::excerpt;
 
-/// How long it may take, and how many bytes it may print.
-const PATIENCE: Duration = Duration::from_secs(60);
-const MOST_PRINTED: u64 = 16 << 20;
+/// The command of a checker.
+#[derive(Clone, Debug)]
+pub struct CheckerCommand {
+    /// The name or the path of its program.
+    pub program: String,
+    /// Its arguments.
+    pub args: Vec<String>,
+}
+
+/// What a checker has done.
+#[derive(Debug)]
+pub struct CheckerOutput {
+    /// How it ended, such as `exited with code 1`.
+    pub exit: String,
+    /// Its standard output.
+    pub stdout: String,
+    /// The end of its standard error.
+    pub stderr: String,
+}
+
+/// Runs a checker in a simulated machine, with this standard input. The error says why it did not end by itself.
+pub type Confinement = fn(&CheckerCommand, &str) -> Result<CheckerOutput, String>;
+
+impl CheckerCommand {
+    /// How long a checker may take.
+    const TIMEOUT: Duration = Duration::from_secs(60);
+
+    /// How many bytes it may print.
+    pub(crate) const MOST_PRINTED: u64 = 16 << 20;
+
+    /// Checks that a checker may go on after it has run for this long and has printed this many bytes.
+    ///
+    /// # Errors
+    /// It has passed a limit, or its run is cancelled.
+    pub fn check_limits(took: Duration, printed: u64) -> Result<(), String> {
+        if seedstorm_kernel::activity::is_cancelled() {
+            Err("it was interrupted".to_owned())
+        } else if took > Self::TIMEOUT {
+            Err(format!("it has not ended within {} seconds", Self::TIMEOUT.as_secs()))
+        } else if printed > Self::MOST_PRINTED {
+            Err(format!("it prints more than {} MiB", Self::MOST_PRINTED >> 20))
+        } else {
+            Ok(())
+        }
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Checker {
-    program: String,
-    args: Vec<String>,
+    command: CheckerCommand,
+    confinement: Option<Confinement>,
 }
 
 impl Checker {
-    pub(crate) fn new(command: &str) -> Result<Self, &'static str> {
+    pub(crate) fn new(command: &str, confinement: Option<Confinement>) -> Result<Self, &'static str> {
         let words = shlex::split(command).ok_or("a quotation mark has no partner")?;
         let (program, args) = words.split_first().ok_or("name a program, such as \"python3 check.py\"")?;
-        Ok(Self { program: program.clone(), args: args.to_vec() })
+        Ok(Self { command: CheckerCommand { program: program.clone(), args: args.to_vec() }, confinement })
     }
 
-    /// Returns its verdict, or why there is none.
-    pub(crate) fn judge(&self, events: &[Event]) -> Result<Evaluation, String> {
-        let program = &self.program;
-        let (status, [printed, errors]) = self.run(events).map_err(|why| format!("{program} has no verdict: {why}"))?;
+    /// Returns its verdict and, if that is unknown, a warning with its reason. The error says why there is no verdict.
+    pub(crate) fn judge(&self, events: &[Event]) -> Result<(Evaluation, Option<String>), String> {
+        let program = &self.command.program;
+        let CheckerOutput { exit, stdout, stderr } =
+            self.run(events).map_err(|why| format!("{program} has no verdict: {why}"))?;
         let parse = |text: &str| serde_json::from_str::<Value>(text).ok();
-        let verdict = parse(&printed).or_else(|| parse(printed.trim_end().lines().last()?)).unwrap_or_default();
+        let verdict = parse(&stdout).or_else(|| parse(stdout.trim_end().lines().last()?)).unwrap_or_default();
+        let why = || excerpt(&verdict["why"].as_str().map_or_else(|| verdict.to_string(), str::to_owned));
         match verdict.get("valid").or_else(|| verdict.get("valid?")) {
-            Some(Value::Bool(true)) => Ok(Evaluation::Held),
+            Some(Value::Bool(true)) => Ok((Evaluation::Held, None)),
             Some(Value::Bool(false)) => {
-                let why = verdict["why"].as_str().map_or_else(|| verdict.to_string(), str::to_owned);
-                Ok(Evidence::new("the checker rejects the history").text("why", excerpt(&why)).into())
+                let kind = match verdict["property"].as_str().map(str::trim) {
+                    None | Some("") => "the checker rejects the history".to_owned(),
+                    Some(property) => format!("the checker reports a violation of {}", excerpt(property)),
+                };
+                Ok((Evidence::new(&kind).text("why", why()).into(), None))
             }
-            Some(unknown) if unknown.is_null() || unknown == "unknown" => Ok(Evaluation::Unknown),
+            Some(unknown) if unknown.is_null() || unknown == "unknown" => {
+                Ok((Evaluation::Unknown, Some(format!("the checker answered \"unknown\": {}", why()))))
+            }
             _ => {
-                let last = errors.trim_end().lines().last().or_else(|| printed.trim_end().lines().last());
+                let last = stderr.trim_end().lines().last().or_else(|| stdout.trim_end().lines().last());
+                let place = if self.confinement.is_some() { CONFINED } else { "" };
                 Err(format!(
-                    "{program} has ended ({status}) without a verdict, after printing {:?}; its last line must be \
-                     {{\"valid\": true}} or {{\"valid\": false, \"why\": \"…\"}}",
+                    "{program} {exit} without a verdict, after printing {:?}; its last line must be \
+                     {{\"valid\": true}} or {{\"valid\": false, \"why\": \"…\"}}{place}",
                     excerpt(last.unwrap_or_default())
                 ))
             }
         }
     }
 
-    /// Returns its standard output and error. They are files, so that it never waits for them.
-    fn run(&self, events: &[Event]) -> io::Result<(ExitStatus, [String; 2])> {
-        let mut input = BufWriter::new(tempfile::tempfile()?);
-        events.iter().try_for_each(|event| write_jsonl(&mut input, event))?;
-        input.flush()?;
-        input.rewind()?;
-        let outputs = [tempfile::tempfile()?, tempfile::tempfile()?];
-        let mut command = Command::new(&self.program);
-        command.args(&self.args).stdin(input.get_ref().try_clone()?);
-        let mut child = command.stdout(outputs[0].try_clone()?).stderr(outputs[1].try_clone()?).spawn()?;
-        let started = Instant::now();
-        let why = loop {
-            if let Some(status) = child.try_wait()? {
-                return Ok((status, [end_of(&outputs[0])?, end_of(&outputs[1])?]));
-            }
-            if started.elapsed() > PATIENCE {
-                break format!("it has not ended within {} seconds", PATIENCE.as_secs());
-            }
-            if outputs.iter().any(|file| file.metadata().is_ok_and(|file| file.len() > MOST_PRINTED)) {
-                break format!("it prints more than {} MiB", MOST_PRINTED >> 20);
-            }
-            std::thread::sleep(Duration::from_millis(2));
-        };
-        child.kill()?;
-        child.wait()?;
-        Err(io::Error::other(why))
+    fn run(&self, events: &[Event]) -> Result<CheckerOutput, String> {
+        let mut input = Vec::new();
+        events.iter().try_for_each(|event| write_jsonl(&mut input, event)).map_err(|error| error.to_string())?;
+        self.confinement.unwrap_or(host_process::run)(&self.command, &String::from_utf8_lossy(&input))
     }
 }
 
-fn end_of(mut file: &File) -> io::Result<String> {
-    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(MOST_PRINTED)))?;
-    let mut bytes = Vec::new();
-    file.take(MOST_PRINTED).read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
-}
+const CONFINED: &str = "; it ran in a simulated machine, where it can read only the installed system, the working \
+                        directory, the directory of its script, and the files that its command names";

@@ -45,9 +45,13 @@ pub struct Params {
     #[serde(skip_serializing_if = "Value::is_null")]
     pub initial: Value,
     /// The command of a program that judges the history. It reads JSON lines, and prints `{"valid": true}` or
-    /// `{"valid": false, "why": "…"}`.
+    /// `{"valid": false, "property": "…", "why": "…"}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checker: Option<String>,
+    /// Whether the checker runs in a simulated machine, where it cannot change files or reach the network. `replay`,
+    /// `shrink` and `gate --corpus` set this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub confine_checker: bool,
     /// The setting that all protocols have.
     #[serde(skip_serializing)]
     #[cfg_attr(feature = "schema", schemars(skip))]
@@ -57,7 +61,7 @@ pub struct Params {
 impl Default for Params {
     fn default() -> Self {
         let KvParams { kind, keys, reads, writes, appends, cas, value_bytes, operator } = KvParams::default();
-        let (operations, model, level, initial, checker, clients) = Default::default();
+        let (operations, model, level, initial, checker, confine_checker, clients) = Default::default();
         Self {
             kind,
             keys,
@@ -72,6 +76,7 @@ impl Default for Params {
             level,
             initial,
             checker,
+            confine_checker,
             clients,
         }
     }
@@ -98,7 +103,8 @@ pub struct Definition {
     /// Its argument, such as `"$unique"` or `{"to": "$a|b", "amount": "$1..5"}`.
     #[cfg_attr(feature = "schema", schemars(with = "Value"))]
     pub value: Template,
-    /// Whether each client also asks for it once, ten seconds after the heal.
+    /// Whether each client also requests it ten seconds after the faults have stopped. Clients repeat their final
+    /// operations until one has succeeded.
     #[serde(rename = "final")]
     pub is_final: bool,
     /// What it does to registers, in place of a model, as for `history --operations`.

@@ -15,7 +15,7 @@ use seedstorm_model::property::{Evaluation, Property, Report};
 use seedstorm_model::protocol::ParamError;
 
 use crate::call::{Call, history_op};
-use crate::checker::Checker;
+use crate::checker::{Checker, Confinement};
 use crate::judge::{Judge, excerpt, unanswered_finals};
 use crate::params::Params;
 
@@ -39,11 +39,24 @@ impl Judgement {
     /// # Errors
     /// One of them is invalid.
     pub fn new(params: &Params) -> Result<Self, ParamError> {
+        Self::with_confinement(params, None)
+    }
+
+    /// As [`new`](Self::new), for an engine that may be able to run a checker in a simulated machine.
+    ///
+    /// # Errors
+    /// A setting is invalid.
+    pub fn with_confinement(params: &Params, confinement: Option<Confinement>) -> Result<Self, ParamError> {
+        if params.confine_checker && confinement.is_none() {
+            let message = "this program was built without the feature \"programs\", so it cannot simulate a machine";
+            return Err(ParamError::new("confine_checker", message));
+        }
+        let confinement = confinement.filter(|_| params.confine_checker);
         let has_own_operations = !params.operations.is_empty();
         if has_own_operations && params.operations.values().all(|definition| definition.weight == 0) {
             return Err(ParamError::new("operations", "all have the weight 0, so clients would ask for nothing"));
         }
-        let checker = params.checker.as_deref().map(Checker::new).transpose();
+        let checker = params.checker.as_deref().map(|command| Checker::new(command, confinement)).transpose();
         let checker = checker.map_err(|why| ParamError::new("checker", why))?;
         let model = model_of(params)?;
         if has_own_operations && model.is_none() && checker.is_none() {
@@ -116,11 +129,11 @@ fn model_of(params: &Params) -> Result<Option<Judge>, ParamError> {
 #[derive(Debug)]
 pub struct ValidHistory {
     judgement: Judgement,
-    note: Option<String>,
+    notes: Vec<String>,
 }
 
 impl ValidHistory {
-    fn judge(&self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
+    fn judge(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
         let Judgement { model, checker, .. } = &self.judgement;
         let mut verdict = (now, Evaluation::Skip);
         if history.count(Answer::Ok) == 0 {
@@ -139,8 +152,11 @@ impl ValidHistory {
         match checker.as_ref().filter(|_| !matches!(verdict.1, Evaluation::Broken(_))) {
             None => verdict,
             Some(checker) => match checker.judge(&history.events(&history_op)) {
-                Ok(Evaluation::Held) if matches!(verdict.1, Evaluation::Unknown) => verdict,
-                Ok(evaluation) => (now, evaluation),
+                Ok((Evaluation::Held, _)) if matches!(verdict.1, Evaluation::Unknown) => verdict,
+                Ok((evaluation, warning)) => {
+                    self.notes.extend(warning);
+                    (now, evaluation)
+                }
                 Err(why) => give_up(ScenarioError::new("workload.checker", why)),
             },
         }
@@ -156,16 +172,16 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
     }
 
     fn new(config: &P::Config, _: &ClusterLayout) -> Self {
-        Self { judgement: config.judgement().clone(), note: None }
+        Self { judgement: config.judgement().clone(), notes: Vec::new() }
     }
 
     fn on_history(&mut self, now: Time, history: &History<Op, Reply>) -> (Time, Evaluation) {
-        self.note = unanswered_finals(history, |op| Call::own(op).is_some_and(|call| call.is_final));
+        self.notes = Vec::from_iter(unanswered_finals(history, |op| Call::own(op).is_some_and(|call| call.is_final)));
         self.judge(now, history)
     }
 
     fn report(&self, report: &mut Report) {
-        report.notes.extend(self.note.clone());
+        report.notes.extend(self.notes.clone());
     }
 }
 

@@ -1,13 +1,14 @@
 //! Draws the operations of clients.
 
-use seedstorm_base::ids::ClientId;
+use seedstorm_base::ids::{ClientId, OpId};
+use seedstorm_base::intern::intern;
 use seedstorm_base::json;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_history::HistoryOp;
 use seedstorm_kv::kv::{Kv, Op, Reply};
 use seedstorm_model::process::Process;
-use seedstorm_model::workload::{Outcome, Workload};
+use seedstorm_model::workload::{Outcome, Step, Workload};
 
 use crate::call::{Call, history_op};
 use crate::params::{Definition, Params};
@@ -15,6 +16,9 @@ use crate::template::Draw;
 
 /// How long after the heal the final operations come.
 const RECOVERY: Span = Span::secs(10);
+
+/// How long a client waits before it repeats the final operations.
+const RETRY_AFTER: Span = Span::secs(1);
 
 /// No other operation of a client has such a number.
 const FINAL_NUMBERS: u64 = 1_000_000_000;
@@ -27,6 +31,8 @@ pub struct Requests {
     clients: u64,
     /// How many unique numbers an operation needs at most.
     uniques: u64,
+    /// Whether a final operation has succeeded. Until then, clients repeat theirs.
+    has_recovered: bool,
 }
 
 impl Requests {
@@ -49,7 +55,13 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     fn new(params: &Params) -> Self {
         let uniques = params.operations.values().map(|it| it.key.uniques() + it.value.uniques()).max().unwrap_or(0);
         let table = params.operations.clone().into_iter().collect();
-        Self { store: Kv::new(&params.of_store()), table, clients: params.clients.into(), uniques }
+        Self {
+            store: Kv::new(&params.of_store()),
+            table,
+            clients: params.clients.into(),
+            uniques,
+            has_recovered: false,
+        }
     }
 
     fn op(&self, client: ClientId, n: u64, rng: &mut dyn RandomSource) -> Option<Op> {
@@ -78,6 +90,19 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
         history_op(op, reply)
     }
 
+    fn name_of(op: &Op) -> Option<&'static str> {
+        Some(match Call::own(op) {
+            Some(Call { f, is_final: true, .. }) => intern(&format!("final {f}")),
+            Some(Call { f, .. }) => intern(&f),
+            None => op.name(),
+        })
+    }
+
+    fn on_reply(&mut self, _: OpId, op: &Op, reply: Reply) -> Step<Op, Reply> {
+        self.has_recovered |= reply.outcome() == Outcome::Ok && Call::own(op).is_some_and(|call| call.is_final);
+        Step::Judge(reply)
+    }
+
     fn idempotent(op: &Op) -> bool {
         op.is_read()
     }
@@ -87,9 +112,14 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Requests {
     }
 
     fn final_op(&mut self, client: ClientId, n: u64, since_heal: Span) -> Option<(Span, Op)> {
-        let chosen = self.table.iter().filter(|(_, definition)| definition.is_final).nth(n as usize)?;
+        let finals: Vec<_> = self.table.iter().filter(|(_, definition)| definition.is_final).collect();
+        let place = n.checked_rem(finals.len() as u64)?;
+        let repeats = n > 0 && place == 0;
+        if repeats && self.has_recovered {
+            return None;
+        }
         let rng = &mut RngKey::new(Seed(n)).fold_in(client.0.into()).stream();
-        let call = Call { is_final: true, ..self.draw(chosen, client, FINAL_NUMBERS + n, rng) };
-        Some((Span(RECOVERY.0.saturating_sub(since_heal.0)), call.to_op()))
+        let call = Call { is_final: true, ..self.draw(finals[place as usize], client, FINAL_NUMBERS + n, rng) };
+        Some((if repeats { RETRY_AFTER } else { Span(RECOVERY.0.saturating_sub(since_heal.0)) }, call.to_op()))
     }
 }

@@ -27,7 +27,8 @@ pub use http::Requests as HttpRequests;
 use line::{Line, Network};
 pub use sql::Sql;
 
-/// Why an operation has no answer.
+/// Why an operation has no answer. An error is [`Unclear`](Self::Unclear) unless the documents of its protocol say that
+/// the operation had no effect.
 #[derive(Debug, PartialEq, Eq)]
 enum Failed {
     /// It has had no effect, and may succeed later.
@@ -64,7 +65,8 @@ pub enum ClientKind {
     },
     /// etcd's gateway, which takes JSON over HTTP. It has no `append`.
     Etcd,
-    /// ZooKeeper's protocol. Each operation reads a node, and writes it unless its version has changed.
+    /// ZooKeeper's protocol. Each operation reads a node, and writes it unless its version has changed; see also
+    /// `plain_reads`.
     Zookeeper,
     /// The same with the last message of a subject, in a stream of NATS' JetStream with up to three replicas.
     Nats,
@@ -83,6 +85,7 @@ pub(crate) struct Manner {
     pub(crate) kind: ClientKind,
     pub(crate) sql: Sql,
     pub(crate) port: u16,
+    pub(crate) plain_reads: bool,
     /// How many servers there are.
     pub(crate) servers: usize,
 }
@@ -97,8 +100,8 @@ impl Manner {
             ClientKind::Redis => redis::ask(&mut line, op).await,
             ClientKind::Sentinel { replicas } => redis::ask_primary(&mut line, *replicas, op).await,
             ClientKind::Etcd => etcd::ask(&mut line, op).await,
-            ClientKind::Zookeeper => zookeeper::ask(&mut line, op).await,
-            ClientKind::Nats => nats::ask(&mut line, self.servers.min(3), op).await,
+            ClientKind::Zookeeper => zookeeper::ask(&mut line, self.plain_reads, op).await,
+            ClientKind::Nats => nats::ask(&mut line, self.servers.min(3), self.plain_reads, op).await,
             ClientKind::Postgres => self.sql.ask(postgres::Session(&mut line), op).await,
             ClientKind::Mariadb => self.sql.ask(mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
@@ -137,6 +140,11 @@ impl Clients {
     pub(crate) fn begin(&mut self, id: OpId, op: Op, server: NodeId) {
         let (manner, network) = (Rc::clone(&self.manner), Rc::clone(&self.network));
         self.open.push((id, Box::pin(async move { manner.ask(&network, server, &op).await })));
+    }
+
+    /// The errors that servers have answered with since the last call.
+    pub(crate) fn take_errors(&self) -> Vec<(NodeId, String)> {
+        self.network.errors.take()
     }
 
     /// Goes on with all operations as far as possible. Returns the replies.

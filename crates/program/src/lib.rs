@@ -12,6 +12,9 @@
 //! | the files of a program that is not installed | `local` |
 //! | facts, from a log and from answers to questions | `fact`, `log`, `status` |
 //! | invariants on them | `check` |
+//! | which servers have served requests | `served` |
+//! | the report of a program that has exited | `exit` |
+//! | a checker in a simulated machine | `confined` |
 //! | the engine as a protocol of seedstorm | `protocol`, `runner` |
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -19,6 +22,8 @@
 mod check;
 mod client;
 mod client_programs;
+mod confined;
+mod exit;
 mod fact;
 mod local;
 mod log;
@@ -27,6 +32,7 @@ mod program;
 mod protocol;
 mod remembered;
 mod runner;
+mod served;
 mod server;
 mod settings;
 mod start;
@@ -37,11 +43,13 @@ mod world;
 
 pub use client::{ClientKind, HttpRequests, Sql};
 pub use client_programs::ClientPrograms;
+pub use confined::{can_simulate, run_confined};
 pub use fact::Fact;
 pub use node::Node;
 pub use program::Program;
 pub use protocol::RUNNER;
 pub use runner::{ProgramRunner, all_settings};
+pub use seedstorm_supervisor::Exit;
 pub use server::Server;
 pub use settings::{Injected, Parts, Settings, joined, texts};
 pub use status::Status;

@@ -29,7 +29,8 @@ fn has_ending(path: &Path) -> bool {
     path.extension().is_some_and(|ending| ENDINGS.iter().any(|known| ending == *known))
 }
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
+/// The entries of a directory that are not hidden, in order.
+pub(crate) fn entries(folder: &Path) -> Vec<PathBuf> {
     let all = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut all: Vec<PathBuf> =
         all.filter(|entry| !entry.file_name().to_string_lossy().starts_with('.')).map(|entry| entry.path()).collect();
@@ -49,9 +50,13 @@ fn is_code(path: &Path, depth: u32, left: &mut usize) -> bool {
     }
 }
 
+/// Whether the directories in this one belong to the system, or to other programs.
+pub(crate) fn is_shared(folder: &Path) -> bool {
+    ["/", "/tmp", "/var", "/var/tmp", "/home"].iter().any(|shared| folder == Path::new(shared))
+}
+
 fn code_in(folder: &Path) -> Vec<String> {
-    // Folders in these belong to the system, or to other programs.
-    let is_shared = ["/", "/tmp", "/var", "/var/tmp", "/home"].iter().any(|shared| folder == Path::new(shared));
+    let is_shared = is_shared(folder);
     let find = || {
         let code =
             entries(folder).into_iter().filter(|it| is_code(it, if is_shared { 0 } else { DEPTH }, &mut { ENTRIES }));
@@ -60,11 +65,13 @@ fn code_in(folder: &Path) -> Vec<String> {
     FOUND.lock().unwrap_or_else(PoisonError::into_inner).entry(folder.to_owned()).or_insert_with(find).clone()
 }
 
-/// The first line of a script, without `#!`.
-fn interpreter(path: &Path) -> Option<String> {
+/// The name or the path of the interpreter that a script's first line names. `None` if the file is no script.
+pub(crate) fn interpreter_name(path: &Path) -> Option<String> {
     let mut line = Vec::new();
     BufReader::new(fs::File::open(path).ok()?.take(256)).read_until(b'\n', &mut line).ok()?;
-    Some(String::from_utf8_lossy(line.strip_prefix(b"#!")?).into_owned())
+    let line = String::from_utf8_lossy(line.strip_prefix(b"#!")?);
+    let name = line.split_whitespace().find(|word| !word.ends_with("/env") && !word.starts_with('-'));
+    Some(name.unwrap_or_default().to_owned())
 }
 
 /// The file of a program with this name or path. The system's own comes first: a version manager has only a script
@@ -95,10 +102,9 @@ fn set_default(command: &mut Command, name: &str, value: &str) {
 pub(crate) fn bring(command: &mut Command) {
     let Some(program) = installed(&command.program) else { return };
     let mut scripts = Vec::new();
-    match interpreter(&program) {
-        Some(line) => {
-            let name = line.split_whitespace().find(|word| !word.ends_with("/env") && !word.starts_with('-'));
-            name.and_then(installed).into_iter().for_each(|it| bring_interpreter(command, &it));
+    match interpreter_name(&program) {
+        Some(name) => {
+            installed(&name).into_iter().for_each(|it| bring_interpreter(command, &it));
             scripts.push(program.clone());
         }
         None if !command.program.contains('/') => bring_interpreter(command, &program),

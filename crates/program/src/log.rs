@@ -88,10 +88,13 @@ fn without_stacks(log: &str) -> Vec<&str> {
     lines
 }
 
-/// The one line that most likely says why a program has ended, in a log that it shares with others.
+/// Words that mark a line as the report of an error.
+const ERROR_WORDS: [&str; 8] = ["error", "Error", "ERROR", "Exception", "panic", "PANIC", "fatal", "FATAL"];
+
+/// The one line that most likely says what is wrong: the last error, or else the last line.
 pub(crate) fn reason(log: &str) -> Option<&str> {
     let lines = without_stacks(log);
-    let tells = |line: &str| ["error", "Error", "Exception", "panic"].iter().any(|word| line.contains(word));
+    let tells = |line: &str| ERROR_WORDS.iter().any(|word| line.contains(word));
     lines.iter().rev().take(100).find(|line| !line.starts_with([' ', '\t']) && tells(line)).or(lines.last()).copied()
 }
 

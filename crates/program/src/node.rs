@@ -13,6 +13,7 @@ use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
+use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
 
@@ -20,6 +21,7 @@ use crate::client::{Clients, Manner};
 use crate::client_programs::ClientPrograms;
 use crate::fact::Fact;
 use crate::remembered::{Cause, Host, Remembered, Shortcuts};
+use crate::served::{Record, Records};
 use crate::server::{Outset, Server};
 use crate::settings::{Settings, servers};
 use crate::talker::Talker;
@@ -56,6 +58,8 @@ enum Role {
 pub struct Node {
     role: Role,
     alarm: Alarm,
+    /// What its clients know about the servers.
+    pub(crate) records: Records,
 }
 
 impl Node {
@@ -92,14 +96,23 @@ impl Node {
         let replies = clients.replies(machine);
         machine.take_facts().into_iter().for_each(|fact| io.fact(fact));
         self.alarm.end_turn(machine.sockets(), wakes_at, Timer::Next, io);
-        replies.into_iter().for_each(|(id, reply)| io.reply(id, reply));
+        pass_on(replies, &mut self.records, io);
     }
 
     fn serve_clients(&mut self, io: &mut Io<'_, Self>) {
         let Role::Clients(clients) = &mut self.role else { return };
         clients.sockets().now = io.now().0;
-        clients.go_on().into_iter().for_each(|(id, reply)| io.reply(id, reply));
+        let replies = clients.go_on();
+        clients.take_errors().into_iter().for_each(|(server, error)| self.records.error(server, error));
+        pass_on(replies, &mut self.records, io);
         self.alarm.end_turn(&mut clients.sockets(), None, Timer::Next, io);
+    }
+}
+
+fn pass_on(replies: Vec<(OpId, Reply)>, records: &mut Records, io: &mut Io<'_, Node>) {
+    for (id, reply) in replies {
+        records.reply(id, &reply);
+        io.reply(id, reply);
     }
 }
 
@@ -123,8 +136,8 @@ impl Process for Node {
         let role = if let Some(program) = of_clients.and_then(|program| program.unwrap_or_else(|why| invalid(why))) {
             Role::ClientPrograms(Box::new(Talker::machine(program, hosts, disk, io)), ClientPrograms::default())
         } else if layout.group_of(me) == 0 {
-            let Settings { client, sql, port, .. } = settings.clone();
-            let manner = Rc::new(Manner { kind: client, sql, port, servers: servers(layout).len() });
+            let Settings { client, sql, port, plain_reads, .. } = settings.clone();
+            let manner = Rc::new(Manner { kind: client, sql, port, plain_reads, servers: servers(layout).len() });
             Role::Clients(Clients::new(manner, Sockets::new(me, layout.len()), io.choose(u64::MAX)))
         } else {
             let mut program = settings.program(me, layout).unwrap_or_else(|why| invalid(why));
@@ -134,7 +147,7 @@ impl Process for Node {
             forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
             Role::Server(Box::new(Remembered::new(Outset::new(program, hosts, io), &disk.seen, forks)))
         };
-        let mut node = Self { role, alarm: Alarm::default() };
+        let mut node = Self { role, alarm: Alarm::default(), records: Records::default() };
         node.turn(Cause::Boot, io);
         node
     }
@@ -151,6 +164,7 @@ impl Process for Node {
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
         let servers = servers(&io.config().layout);
         let server = servers[io.choose(servers.len() as u64) as usize];
+        self.records.request(id, server, io.config().hosts.name_of(server));
         match &mut self.role {
             Role::Clients(clients) => {
                 clients.begin(id, op, server);
@@ -187,6 +201,24 @@ impl Process for Node {
 
     fn fact_kind(fact: &Fact) -> u32 {
         content_hash(&fact.name) as u32
+    }
+
+    const IS_OPAQUE: bool = true;
+
+    fn refusal(&self) -> Option<Evidence> {
+        let Role::Server(server) = &self.role else { return None };
+        server.refusal()
+    }
+
+    fn last_error(&self) -> Option<String> {
+        match &self.role {
+            Role::Clients(_) => {
+                let answered = |it: &Record| Some(format!("a request to {} failed: {}", it.host, it.error.as_ref()?));
+                self.records.by_server.values().find_map(answered)
+            }
+            Role::ClientPrograms(machine, _) => machine.last_error(),
+            Role::Server(server) => server.last_error(),
+        }
     }
 
     const OUTLIVED_BY_MACHINE: bool = true;

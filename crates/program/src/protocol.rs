@@ -14,9 +14,11 @@ use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHisto
 
 use crate::check::{ElectionSafety, LogMatching, MonotoneTerms};
 use crate::client::ClientKind;
+use crate::confined::run_confined;
 use crate::node::{Config, Node};
 use crate::program::Program;
 use crate::runner::{ProgramRunner, all_settings};
+use crate::served::AllServersServe;
 use crate::settings::{Settings, servers};
 
 /// What a healed cluster may take besides the time that segments wait until they are sent again.
@@ -32,7 +34,7 @@ struct AnyProgram;
 
 impl Protocol for AnyProgram {
     type Node = Node;
-    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory);
+    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe);
     type Workload = Requests;
     type Params = Settings;
 
@@ -42,7 +44,7 @@ impl Protocol for AnyProgram {
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
     /// Clients go by their own, and all machines must agree on their names.
-    const SHARED_PARAMS: &'static [&'static str] = &["client", "sql", "port", "names"];
+    const SHARED_PARAMS: &'static [&'static str] = &["client", "sql", "port", "plain_reads", "names"];
 
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
@@ -75,6 +77,10 @@ impl Protocol for AnyProgram {
         if settings.client_program(NodeId(0), &layout)?.is_none() && settings.port == 0 {
             return Err(ParamError::new("port", "name the port that clients ask, such as 6379"));
         }
+        if settings.plain_reads && !matches!(settings.client, ClientKind::Zookeeper | ClientKind::Nats) {
+            let message = "only the clients zookeeper and nats write when they read; remove this setting";
+            return Err(ParamError::new("plain_reads", message));
+        }
         if !(1..=64).contains(&settings.processors) {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
@@ -85,7 +91,7 @@ impl Protocol for AnyProgram {
     }
 
     fn adopt_workload(config: &mut Config, workload: &Params) -> Result<(), ParamError> {
-        config.judgement = Judgement::new(workload)?;
+        config.judgement = Judgement::with_confinement(workload, Some(run_confined))?;
         if config.judgement.has_own_operations() && !matches!(config.settings.client, ClientKind::Program(_)) {
             let message = r#"only a client of your own knows them: write "client": { "program": "…" } under params"#;
             return Err(ParamError::new("operations", message));

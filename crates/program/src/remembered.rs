@@ -16,7 +16,9 @@ use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::net::{Segment, Sent};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
+use seedstorm_model::property::Evidence;
 
+use crate::exit::ProgramExit;
 use crate::fact::Fact;
 use crate::server::{Outset, Server, ServerSnapshot, Situation, Written};
 
@@ -97,7 +99,7 @@ struct Done {
     facts: Vec<Fact>,
     sent: Sent,
     next_turn: Option<u64>,
-    ended: Option<String>,
+    ended: Option<ProgramExit>,
     fingerprint: u64,
 }
 
@@ -105,6 +107,8 @@ struct Turn {
     told: Told,
     done: Done,
     syncs: Vec<(WriteId, u64)>,
+    /// The server's last error after this turn.
+    last_error: Option<String>,
 }
 
 /// The first turns of a server, and what it was after them.
@@ -133,7 +137,7 @@ impl Told {
             facts: server.take_facts(),
             sent,
             next_turn,
-            ended: server.take_end(),
+            ended: server.exit(),
             fingerprint: server.fingerprint(),
         }
     }
@@ -145,7 +149,7 @@ impl Done {
         let syncs = self.written.pass_on(io);
         self.facts.into_iter().for_each(|fact| io.fact(fact));
         alarm.send(self.sent, self.next_turn, P::ALARM, io);
-        self.ended.into_iter().for_each(|how| io.refuse(how));
+        self.ended.into_iter().for_each(|exit| io.refuse(exit.to_string()));
         syncs
     }
 }
@@ -188,7 +192,10 @@ impl Remembered {
         let noted = noted.map(|told| (told, done.clone()));
         let syncs = done.pass_on(alarm, io);
         self.running().await_syncs(&syncs);
-        self.turns.extend(noted.map(|(told, done)| Rc::new(Turn { told, done, syncs })));
+        if let Some((told, done)) = noted {
+            let last_error = self.running().last_error();
+            self.turns.push(Rc::new(Turn { told, done, syncs, last_error }));
+        }
     }
 
     /// The turn of an earlier run that has been told the same.
@@ -231,6 +238,19 @@ impl Remembered {
     /// The server, unless it is played back.
     pub(crate) fn server(&self) -> Option<&Server> {
         self.server.as_ref()
+    }
+
+    /// The evidence of its program's end, if that has ended in the last turn.
+    pub(crate) fn refusal(&self) -> Option<Evidence> {
+        match &self.server {
+            Some(server) => server.refusal(),
+            None => self.turns.last()?.done.ended.as_ref().map(ProgramExit::evidence),
+        }
+    }
+
+    /// The last error in its log.
+    pub(crate) fn last_error(&self) -> Option<String> {
+        self.server.as_ref().map_or_else(|| self.turns.last()?.last_error.clone(), Server::last_error)
     }
 
     /// A number that differs if two runs do.

@@ -5,9 +5,10 @@ use std::path::Path;
 
 use seedstorm_base::rng::{Digest, Seeds};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::logs;
+use seedstorm_kernel::runner::setup_mistake::run_checked;
 use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
@@ -15,6 +16,7 @@ use seedstorm_supervisor::Command;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::confined::can_simulate;
 use crate::program::Program;
 use crate::remembered::{Shortcuts, take_slowdowns};
 use crate::version::version_of;
@@ -113,12 +115,19 @@ impl Runner for ProgramRunner {
     }
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-        // A server that is played back has no state to show, and prints nothing.
-        let shows_nodes = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
-        let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
-        let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
-        let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
-        shortcuts.during(|| self.typed.run(scenario, plan, options))
+        let run = |plan: FaultPlan, options: RunOptions<'_>| {
+            // A server that is played back has no state to show, and prints nothing.
+            let shows_nodes = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
+            let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
+            let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
+            let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
+            shortcuts.during(|| self.typed.run(scenario, plan, options))
+        };
+        run_checked((scenario, self.groups()), plan, options, &run)
+    }
+
+    fn can_confine_checker(&self) -> bool {
+        can_simulate()
     }
 
     fn take_slowdowns(&self) -> Vec<String> {
@@ -130,7 +139,7 @@ impl Runner for ProgramRunner {
         scenario: &Scenario,
         plan: &FaultPlan,
     ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
-        match first_call(self.typed, scenario, plan) {
+        match first_call(self.typed, scenario, plan).filter(|_| !activity::is_cancelled()) {
             Some(difference) => Ok(Err(Box::new(difference))),
             None => self.typed.run_lockstep(scenario, plan),
         }

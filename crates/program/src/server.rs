@@ -4,6 +4,7 @@ use std::fmt;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
+use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::files::{Change, Files, Tree};
@@ -11,19 +12,22 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
-use seedstorm_supervisor::{Clocks, Machine, Snapshot, Talk};
+use seedstorm_model::property::Evidence;
+use seedstorm_operations::excerpt;
+use seedstorm_supervisor::{Clocks, Exit, Machine, Snapshot, Talk};
 
+use crate::exit::ProgramExit;
 use crate::fact::{Fact, RESTARTED};
-use crate::log::{MOST_FACTS, last_words};
+use crate::log::{MOST_FACTS, last_words, reason};
 use crate::program::Program;
 use crate::start::start;
 use crate::status::Inquiry;
 use crate::world::Surroundings;
 
 /// What clocks that count from boot show at the start, since programs subtract from it.
-const UPTIME: u64 = 3_600_000_000_000;
+pub(crate) const UPTIME: u64 = 3_600_000_000_000;
 /// What the wall clock shows at the start: the beginning of 2026.
-const START: u64 = 1_767_225_600_000_000_000;
+pub(crate) const START: u64 = 1_767_225_600_000_000_000;
 
 /// How long a program may take until it listens on the port that clients ask. It may first have to find its peers.
 const LISTENS_WITHIN: u64 = 40_000_000_000;
@@ -100,7 +104,7 @@ struct Care {
     /// Until when its program must listen on the port that clients ask, unless it has done so.
     listens_by: Option<u64>,
     /// How the program has ended, if it has.
-    ended: Option<String>,
+    ended: Option<Exit>,
     inquiries: Vec<Inquiry>,
 }
 
@@ -182,6 +186,8 @@ impl Server {
     /// Lets its program run. Returns what that has written, and when it goes on by itself.
     pub(crate) fn work(&mut self, situation: Situation, points: &mut FaultPoints) -> (Written, Option<u64>) {
         let Situation { now, wall, has_full_disk } = situation;
+        activity::check_cancelled();
+        activity::reach(Time(now));
         (self.machine.world.sockets.now, self.machine.world.has_full_disk) = (now, has_full_disk);
         if self.care.restarts_at.is_some_and(|at| at <= now) {
             self.restart(now);
@@ -243,13 +249,27 @@ impl Server {
 
     /// Ends a turn, after all that was sent in it: a program that has ended refuses to run.
     pub fn finish<P: Process>(&mut self, io: &mut Io<'_, P>) {
-        self.take_end().into_iter().for_each(|how| io.refuse(how));
+        self.exit().into_iter().for_each(|exit| io.refuse(exit.to_string()));
     }
 
-    /// How its program has ended in this turn, if it has.
-    pub(crate) fn take_end(&mut self) -> Option<String> {
-        let how = self.care.ended.take()?;
-        Some(format!("{} {how}{}", self.care.program.command.program, self.last_words()))
+    /// How its program has ended in the last turn, if it has.
+    pub(crate) fn exit(&self) -> Option<ProgramExit> {
+        let (exit, world) = (self.care.ended?, &self.machine.world);
+        let (host, program) = (world.name.clone(), self.care.program.command.program.clone());
+        let (last_output, has_served) = (last_words(&self.printed()), world.sockets.has_served());
+        Some(ProgramExit { host, program, exit, last_output, has_served })
+    }
+
+    /// The evidence of [such an end](Process::refusal).
+    #[must_use]
+    pub fn refusal(&self) -> Option<Evidence> {
+        self.exit().map(|exit| exit.evidence())
+    }
+
+    /// The last error in its log, or else the last line, with the name of its machine.
+    #[must_use]
+    pub fn last_error(&self) -> Option<String> {
+        reason(&self.printed()).map(|line| format!("{} logged: {}", self.machine.world.name, excerpt(line.trim())))
     }
 
     /// Ends the run if the program listens elsewhere, because clients would get no answer.

@@ -85,6 +85,10 @@ pub struct Settings {
     pub sql: Sql,
     /// The port that clients ask. Clients that are programs need none.
     pub port: u16,
+    /// Whether the clients `zookeeper` and `nats` only read for a `get`, which can find stale reads. By default, they
+    /// write the value back under the condition that its version has not changed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub plain_reads: bool,
     /// Facts by their names: each line of the log in which the regular expression matches is one, with its groups as
     /// values. Invariants judge `elected` and `term`, whose value is a term, and `entry`, with an index and a content.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -121,6 +125,7 @@ impl Default for Settings {
             client: ClientKind::default(),
             sql: Sql::default(),
             port: 0,
+            plain_reads: false,
             facts: BTreeMap::new(),
             logs: Vec::new(),
             status: BTreeMap::new(),

@@ -4,7 +4,7 @@ use seedstorm_machine::files::Files;
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_model::process::{Io, Process};
 use seedstorm_operations::excerpt;
-use seedstorm_supervisor::Talk;
+use seedstorm_supervisor::{Exit, Talk};
 
 use crate::log::reason;
 use crate::program::Program;
@@ -62,9 +62,14 @@ impl Talker {
         &self.begun
     }
 
+    /// How it has ended, if it has.
+    pub fn exit(&self, server: &mut Server) -> Option<Exit> {
+        server.machine().end_of(self.talk)
+    }
+
     /// How it has ended, if it has, with the line of the machine's log that most likely says why.
     pub fn end(&self, server: &mut Server) -> Option<String> {
-        let how = server.machine().end_of(self.talk)?;
+        let how = self.exit(server)?.to_string();
         Some(reason(&server.printed()).map_or_else(|| how.clone(), |line| format!("{how}: {}", excerpt(line))))
     }
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::Tree;
-use seedstorm_supervisor::{Clocks, Command, Machine};
+use seedstorm_supervisor::{Clocks, Command, Exit, Machine};
 
 use crate::world::Surroundings;
 
@@ -30,7 +30,7 @@ fn said_by(command: &Command) -> Option<String> {
         now = machine.turn(now, Clocks { wall: now, boot: now }).ok()?.unwrap_or(now);
         if let Some(how) = machine.ended() {
             let line = machine.world.log.end().lines().next().map(|line| line.trim().to_owned());
-            return line.filter(|line| !line.is_empty() && how.ends_with("code 0"));
+            return line.filter(|line| !line.is_empty() && how == Exit::Code(0));
         }
     }
     None

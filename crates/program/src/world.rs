@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::Time;
+use seedstorm_kernel::activity;
 use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, Tree};
 use seedstorm_machine::net::{Segment, Sent, Sockets};
@@ -61,6 +62,8 @@ pub(crate) struct Surroundings {
     pub(crate) points: FaultPoints,
     /// Whether a program has reached one.
     pub(crate) has_reached_point: bool,
+    /// Whether programs may compute for any time without waiting.
+    pub(crate) may_stay_busy: bool,
 }
 
 impl Surroundings {
@@ -81,6 +84,7 @@ impl Surroundings {
             reports: Vec::new(),
             points: FaultPoints::default(),
             has_reached_point: false,
+            may_stay_busy: false,
         }
     }
 
@@ -195,6 +199,14 @@ impl World for Surroundings {
     fn record_call(&mut self, now: u64, call: String) {
         let me = self.sockets.me();
         CALLS.with_borrow_mut(|calls| calls.iter_mut().for_each(|calls| calls.push((now, format!("{me} {call}")))));
+    }
+
+    fn count_work(&self, program: &str, call: Option<&'static str>, amount: u64) {
+        activity::count_work((program, &self.name), call, amount);
+    }
+
+    fn may_stay_busy(&self) -> bool {
+        self.may_stay_busy
     }
 
     fn answer(&mut self, printed: &[u8]) -> Option<usize> {

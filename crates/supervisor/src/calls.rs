@@ -107,9 +107,10 @@ impl<W: World> Machine<W> {
         let Thread { id, process, registers: r, .. } = &self.threads[thread];
         let (id, args) = (*id, [r.rdi, r.rsi, r.rdx, r.r10]);
         let number = r.orig_rax;
+        let program = self.processes[*process].name();
+        let name = Sysno::new(number as usize).map_or("?", |number| number.name());
+        self.world.count_work(program, Some(name), 1);
         if !self.is_loading && self.world.records_calls() {
-            let program = self.processes[*process].name();
-            let name = Sysno::new(number as usize).map_or("?", |number| number.name());
             let args = args.map(|arg| format!("{arg:x}")).join(", ");
             let result = result.map_or_else(String::new, |result| format!(" = {result}"));
             self.world.record_call(self.now, format!("{program}, thread {id}: {name}({args}){result}"));

@@ -25,6 +25,7 @@ mod calls;
 mod clock;
 mod command;
 mod copy;
+mod exit;
 mod guest;
 mod installed;
 mod machine;
@@ -35,5 +36,6 @@ mod sites;
 mod world;
 
 pub use command::{Command, StartError};
+pub use exit::Exit;
 pub use machine::{Clocks, Errand, Machine, Snapshot, Talk};
 pub use world::World;

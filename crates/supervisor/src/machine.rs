@@ -32,6 +32,7 @@ use seedstorm_machine::files::FileId;
 use crate::board::Board;
 use crate::clock::Clock;
 use crate::command::{Command, StartError};
+use crate::exit::Exit;
 use crate::guest;
 use crate::installed::Installed;
 use crate::object::{Kind, Object};
@@ -232,7 +233,7 @@ impl<W: World> Machine<W> {
 
     /// How the first program has ended, if it has.
     #[must_use]
-    pub fn ended(&self) -> Option<String> {
+    pub fn ended(&self) -> Option<Exit> {
         self.processes.first()?.how_ended()
     }
 
@@ -268,7 +269,7 @@ impl<W: World> Machine<W> {
                 break;
             }
             if self.now > self.turn_ends {
-                if self.now - *self.busy_since.get_or_insert(self.now) > BUSY {
+                if self.now - *self.busy_since.get_or_insert(self.now) > BUSY && !self.world.may_stay_busy() {
                     return Err(format!(
                         "{} works without ever waiting, which never ends in virtual time; turn off its busy polling, \
                          or look for an endless loop",

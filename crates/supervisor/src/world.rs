@@ -58,6 +58,14 @@ pub trait World {
     /// A program has made a system call at this time, or has read or written data.
     fn record_call(&mut self, _now: u64, _call: String) {}
 
+    /// For progress reports: a program has made this system call, or has computed for as long as `amount` calls take.
+    fn count_work(&self, _program: &str, _call: Option<&'static str>, _amount: u64) {}
+
+    /// Whether programs may work for any time without waiting. Otherwise that is taken as an endless loop.
+    fn may_stay_busy(&self) -> bool {
+        false
+    }
+
     /// If what a program prints is a question to the world: the answer, which the system call returns.
     fn answer(&mut self, _printed: &[u8]) -> Option<usize> {
         None

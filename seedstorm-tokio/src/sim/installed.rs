@@ -3,6 +3,7 @@
 use std::fmt;
 
 use seedstorm::process::{DiskError, Io, NodeId, OpId, WriteId};
+use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm_machine::files::Files;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
@@ -105,6 +106,14 @@ impl Resident for Installed {
 
     fn fingerprint(&self) -> Option<u64> {
         Some(self.server.fingerprint())
+    }
+
+    fn refusal(&self) -> Option<Evidence> {
+        self.server.refusal()
+    }
+
+    fn last_error(&self) -> Option<String> {
+        self.server.last_error()
     }
 
     fn describe(&self, fields: &mut fmt::DebugStruct<'_, '_>) {

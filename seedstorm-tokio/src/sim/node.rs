@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use seedstorm::operations::{Judged, Judgement};
 use seedstorm::process::{ClusterLayout, DiskError, Io, NodeId, NodeStatus, OpId, Process, Voters, WriteId};
+use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm::protocol::raft::RaftConfig;
 use seedstorm::sim::kind_of;
@@ -118,6 +119,14 @@ pub(crate) trait Resident {
     fn kill(&mut self) -> Sent;
     /// A number that differs if two runs do, if it has more to tell than what it sends.
     fn fingerprint(&self) -> Option<u64> {
+        None
+    }
+    /// How its program has ended, if it is an installed one.
+    fn refusal(&self) -> Option<Evidence> {
+        None
+    }
+    /// The last error in its log, if it has one.
+    fn last_error(&self) -> Option<String> {
         None
     }
     /// What it looks like from outside, besides what it shows.
@@ -246,6 +255,14 @@ impl Process for Node {
 
     fn fingerprint(&self) -> Option<u64> {
         self.resident.fingerprint()
+    }
+
+    fn refusal(&self) -> Option<Evidence> {
+        self.resident.refusal()
+    }
+
+    fn last_error(&self) -> Option<String> {
+        self.resident.last_error()
     }
 
     fn fact_kind(fact: &Fact) -> u32 {

@@ -4,13 +4,14 @@ use std::cell::Cell;
 use std::sync::atomic::AtomicBool;
 
 use seedstorm::fault::FaultPlan;
-use seedstorm::operations::{self, Judgement, Requests};
+use seedstorm::operations::{self, Confinement, Judgement, Requests};
 use seedstorm::process::{NodeId, NodeSet, RandomSource, Span, Voters};
 use seedstorm::property::{ClusterView, PropertyInfo};
 use seedstorm::protocol::raft::{Membership, RaftConfig, RaftParams};
 use seedstorm::protocol::{HealedTiming, ParamError, Protocol, ProtocolInfo, Setup};
 use seedstorm::rng::{Digest, Seeds};
 use seedstorm::runner::remote::{RunMessage, RunRequest};
+use seedstorm::runner::setup_mistake::run_checked;
 use seedstorm::runner::{FirstDifference, ProtocolRunner, RunOptions, RunResult, Runner};
 use seedstorm::scenario::{ProtocolSchema, Scenario, ScenarioError};
 use seedstorm::sim::Record;
@@ -28,6 +29,12 @@ use crate::sim::service::Service;
 
 /// What a healed cluster may take besides the time that segments wait until they are sent again.
 const RECOVERY: Span = Span::secs(30);
+
+/// How a checker runs in a simulated machine.
+#[cfg(feature = "programs")]
+const CONFINEMENT: Option<Confinement> = Some(seedstorm_program::run_confined);
+#[cfg(not(feature = "programs"))]
+const CONFINEMENT: Option<Confinement> = None;
 
 thread_local! {
     /// The service that this thread is concerned with.
@@ -96,7 +103,7 @@ impl Protocol for AnyService {
     }
 
     fn adopt_workload(config: &mut Config, workload: &operations::Params) -> Result<(), ParamError> {
-        config.judgement = Judgement::new(workload)?;
+        config.judgement = Judgement::with_confinement(workload, CONFINEMENT)?;
         if config.judgement.has_own_operations() && !config.service.takes_calls {
             return Err(ParamError::new("operations", "the service's client does not know them; use `Service::calls`"));
         }
@@ -251,19 +258,21 @@ impl Runner for ServiceRunner {
         self.with(|typed| typed.plan(scenario, seeds))
     }
 
-    fn run(
-        &self,
-        scenario: &Scenario,
-        plan: FaultPlan,
-        mut options: RunOptions<'_>,
-    ) -> Result<RunResult, ScenarioError> {
-        let mut run = Run::begin(self.describe, scenario, plan, &options);
-        loop {
-            if let Some(result) = run.next(&mut options)? {
-                run.end();
-                return Ok(result);
+    fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
+        run_checked((scenario, self.groups()), plan, options, &|plan, mut options| {
+            let mut run = Run::begin(self.describe, scenario, plan, &options);
+            loop {
+                if let Some(result) = run.next(&mut options)? {
+                    run.end();
+                    return Ok(result);
+                }
             }
-        }
+        })
+    }
+
+    #[cfg(feature = "programs")]
+    fn can_confine_checker(&self) -> bool {
+        seedstorm_program::can_simulate()
     }
 
     fn run_lockstep(

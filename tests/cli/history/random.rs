@@ -247,7 +247,7 @@ fn registers_keep_a_promise_if_and_only_if_some_order_says_so() {
 #[test]
 fn transactions_have_a_level_if_and_only_if_some_order_says_so() {
     let rules = [Rule::Committed, Rule::Snapshots, Rule::Serial, Rule::RealTime];
-    for ((_, level), rule) in Level::ALL.into_iter().zip(rules) {
+    for ((_, level), rule) in Level::ALL.into_iter().skip(1).zip(rules) {
         compare(Kind::Registers, HistoryModel::Registers, Question::Has(level), rule);
         compare(Kind::Lists, HistoryModel::Lists, Question::Has(level), rule);
     }

@@ -15,7 +15,7 @@ fn a_wrong_line_is_told_with_its_node_and_the_rule() {
         ("send('seq-kv', type='get', msg_id=1)", [r#""type": "get""#, "read, write, cas"]),
         ("while True: sys.stdout.write('x' * 99999)", ["line xxx", "ends with a newline"]),
         ("while True: send('c1', type='hello')", ["hello", "never ends"]),
-        ("b['nothing']", ["ended with code 1: KeyError: 'nothing'", "until the test is over"]),
+        ("b['nothing']", ["exited with code 1: KeyError: 'nothing'", "until the test is over"]),
     ] {
         let Some(lab) = with_node(handle) else { return };
         assert_violates(

@@ -9,6 +9,7 @@ use super::frequencies::{Frequencies, Share};
 use super::run::Job;
 use super::seen;
 use super::tally::Tally;
+use crate::runner::KERNEL_PROPERTIES;
 use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
@@ -80,6 +81,22 @@ pub enum CoverageGap {
         /// In how many runs when the frequencies were measured.
         usual: Share,
     },
+    /// No operation with this name succeeded.
+    Operation {
+        /// Its name.
+        name: String,
+        /// Number of those that certainly had no effect.
+        fail: u64,
+        /// Number of those whose outcome is unknown.
+        info: u64,
+    },
+    /// A property was checked, but never had a verdict.
+    Verdict {
+        /// The property.
+        name: String,
+    },
+    /// No property was evaluated in any run.
+    AnyCheck,
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -166,6 +183,17 @@ impl fmt::Display for CoverageGap {
                 "{}: {now}, usually {usual}; if that is intended, measure again: gate … --save-frequencies",
                 seen::phrase(what)
             ),
+            Self::Operation { name, fail, info } => write!(
+                f,
+                "no {name} succeeded: {fail} failed, and the outcome of {info} is unknown; fix the client or the \
+                 server, or leave this operation out of the workload"
+            ),
+            Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
+            Self::AnyCheck => write!(
+                f,
+                "no invariant was evaluated in any run; add clients (\"workload\"), or name what to check under \
+                 \"never\", \"sometimes\" or \"checks\""
+            ),
         }
     }
 }
@@ -192,7 +220,15 @@ impl CoverageGap {
         let expected = expected_violation(&job.document);
         // A run that ends with the expected violation need not get as far as the other checks.
         if expected.is_none() {
-            missing.extend(vacuous_properties(job, tally));
+            let undecided = never_decided(tally);
+            let is_decided = |gap: &Self| !matches!(gap, Self::Property { name, .. } if undecided.contains(name));
+            missing.extend(vacuous_properties(job, tally).into_iter().filter(is_decided));
+            // A failing run ends early too.
+            if tally.failures() == 0 {
+                missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
+                missing.extend(failing_operations(tally));
+                missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(Self::AnyCheck));
+            }
         }
         let unseen = required_facts(job).into_iter().filter(|fact| !tally.facts.contains_key(fact));
         missing.extend(unseen.map(|fact| Self::Situation { fact }));
@@ -211,6 +247,16 @@ impl CoverageGap {
             Self::Situation { fact } => Some(seen::fact(fact)),
             Self::Violation { .. } => Some(seen::VIOLATED.to_owned()),
             Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } => None,
+            Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck => None,
+        }
+    }
+
+    /// Whether it makes a pass vacuous with any number of seeds, and whatever is usual.
+    fn is_certain(&self, job: &Job<'_>) -> bool {
+        match self {
+            Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck => true,
+            Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
+            _ => false,
         }
     }
 }
@@ -225,6 +271,7 @@ impl Coverage {
         // No campaign of this scenario has more runs, so they are not too few.
         let is_whole = job.max_seeds().is_some_and(|most| tally.runs >= most);
         coverage.missing.retain(|gap| match (gap.seen_as(), usual) {
+            _ if gap.is_certain(job) => true,
             (None, None) => true,
             // More than half of few runs can be chance. Whether there are more than usual is checked below.
             (None, Some(usual)) => usual.tests_nothing() || tally.runs == 0,
@@ -277,6 +324,27 @@ fn required_facts(job: &Job<'_>) -> Vec<String> {
         let forbidden = named("never").unwrap_or_default();
         job.runner.sometimes().iter().map(ToString::to_string).filter(|fact| !forbidden.contains(fact)).collect()
     })
+}
+
+/// Returns the properties whose result was unknown whenever they were checked.
+fn never_decided(tally: &Tally) -> Vec<String> {
+    tally.unknown.keys().filter(|name| tally.evaluated.get(*name) == Some(&0)).cloned().collect()
+}
+
+/// Returns the operations that were requested, and never succeeded.
+fn failing_operations(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
+    let failing = tally.by_operation.iter().filter(|(_, counts)| counts.ok == 0);
+    failing.map(|(name, counts)| CoverageGap::Operation { name: name.clone(), fail: counts.fail, info: counts.info })
+}
+
+/// Returns whether no invariant was evaluated, and the scenario names nothing else to check either.
+fn checks_nothing(job: &Job<'_>, tally: &Tally) -> bool {
+    let list = |field: &str| job.document.value()[field].as_array().map_or(&[][..], Vec::as_slice);
+    let is_of_kernel = |name: &serde_json::Value| KERNEL_PROPERTIES.iter().any(|info| name == info.name);
+    let has_others =
+        !list("never").is_empty() || !list("sometimes").is_empty() || list("checks").iter().any(is_of_kernel);
+    // A protocol without invariants is checked for convergence alone.
+    !job.runner.properties().is_empty() && tally.evaluated.values().all(|&count| count == 0) && !has_others
 }
 
 /// Returns the fault points that the scenario switches on, and that no run has hit.
@@ -352,6 +420,7 @@ mod tests {
         let job = Job::new(BUILT_IN, document.unwrap()).unwrap();
         let tally = |runs, excused| Tally {
             runs,
+            evaluated: [("completeness".to_owned(), runs)].into(),
             excused,
             seen: [(seen::EXCUSED.to_owned(), excused)].into_iter().collect(),
             ..Tally::default()

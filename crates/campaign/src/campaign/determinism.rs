@@ -2,14 +2,18 @@
 //! event can be named, and once in another process, which has different memory addresses.
 
 use std::io::{self, BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::run::{Job, SeedResult};
 use crate::runner::{FirstDifference, RunOptions};
 use seedstorm_base::rng::{Digest, Seed};
+use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::ScenarioError;
 
@@ -70,6 +74,23 @@ fn in_own_process_group(command: &mut Command) -> &mut Command {
     command
 }
 
+/// Reads the digests that a process prints. An interrupt kills the process.
+fn digests_until_stopped(child: &mut Child, stop: &AtomicBool) -> io::Result<Vec<Digest>> {
+    const POLL_INTERVAL: Duration = Duration::from_millis(20);
+    let lines = child.stdout.take().map(BufReader::new).into_iter().flat_map(BufRead::lines);
+    let (sender, printed) = mpsc::channel();
+    thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
+    let mut digests = Vec::new();
+    while !stop.load(Ordering::Relaxed) {
+        match printed.recv_timeout(POLL_INTERVAL) {
+            Ok(line) => digests.extend(line.parse::<Digest>()),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Ok(digests),
+        }
+    }
+    child.kill().map(|()| digests)
+}
+
 impl DeterminismCheck {
     /// What most often leads to such differences; `None` if there are none.
     #[must_use]
@@ -106,11 +127,13 @@ impl DeterminismCheck {
         }
         let twins = catch_panic(|| {
             let (scenario, plan) = job.prepare(run.seed)?;
-            job.runner.run_lockstep(&scenario, &plan)
+            activity::cancellable(Some(stop), || job.runner.run_lockstep(&scenario, &plan))
         });
+        let digests = || (format!("the digest of the first run is {digest}, that of a re-run {}", again.digest), None);
         let (what, parting) = match twins {
+            _ if stop.load(Ordering::Relaxed) => digests(),
             Ok(twins) => match twins? {
-                Ok(_) => (format!("the digest of the first run is {digest}, that of a re-run {}", again.digest), None),
+                Ok(_) => digests(),
                 Err(parting) => ("two runs of this seed differ".to_owned(), Some(*parting)),
             },
             Err(panic) => (format!("the first run did not panic, but a re-run did: {}", panic.message), None),
@@ -139,25 +162,19 @@ impl DeterminismCheck {
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped())
                 .spawn()?;
-            let out = child.stdout.take().map(BufReader::new).into_iter().flat_map(BufRead::lines);
-            let answers = out.map_while(Result::ok).filter_map(|line| line.parse::<Digest>().ok());
-            let mut left = some.iter();
-            for (answer, &(seed, digest)) in answers.zip(&mut left) {
+            let answers = digests_until_stopped(&mut child, stop)?;
+            for (&answer, &(seed, digest)) in answers.iter().zip(some) {
                 self.elsewhere += 1;
                 if answer != digest {
                     let what = format!("the digest in another process is {answer}, in this one {digest}");
                     self.differed.push(Nondeterminism { seed, what, parting: None });
-                }
-                if stop.load(Ordering::Relaxed) {
-                    child.kill()?;
-                    break;
                 }
             }
             let ended = child.wait_with_output()?;
             if stop.load(Ordering::Relaxed) {
                 break;
             }
-            if !ended.status.success() || left.next().is_some() {
+            if !ended.status.success() || answers.len() < some.len() {
                 let message = String::from_utf8_lossy(&ended.stderr).trim().to_owned();
                 return Err(io::Error::other(format!("it stopped early ({}): {message}", ended.status)));
             }

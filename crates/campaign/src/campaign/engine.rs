@@ -67,6 +67,9 @@ pub struct CampaignOutcome {
 pub trait ProgressListener: Sync {
     /// Called when a run has finished. `failed` tells whether it failed.
     fn run_finished(&self, failed: bool);
+
+    /// Called as soon as a run has failed, before it is repeated. Runs do not finish in the order of their seeds.
+    fn run_failed(&self, _run: &SeedResult) {}
 }
 
 /// Runs a campaign.
@@ -236,6 +239,7 @@ impl Shared<'_> {
 
     fn run_seed(&self, seed: Seed, recheck: &mut DeterminismCheck) -> Result<Option<SeedResult>, ScenarioError> {
         let run = self.job.run(seed, self.stop)?;
+        run.iter().filter(|run| run.has_failed()).for_each(|run| self.listener.run_failed(run));
         if let Some(run) = &run
             && self.options.sample.includes(seed)
         {

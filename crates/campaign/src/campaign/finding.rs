@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::run::{SeedResult, SeedVerdict};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::sim::{Failure, FailureKind};
+use seedstorm_kernel::sim::{Failure, FailureKind, LAST_ERROR};
 use seedstorm_model::property::Evidence;
 
 /// The signature of a failure: what went wrong, without details of a single run.
@@ -39,9 +39,37 @@ pub struct Finding {
     pub first: FailingRun,
     /// The run with the fewest events; among equals, the one with the lowest seed.
     pub cheapest: FailingRun,
+    /// The lowest seeds of its runs, at most a hundred, each with its reason.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failing_seeds: Vec<FailingSeed>,
     /// The files that were saved for the cheapest run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<Artifacts>,
+}
+
+/// A seed that fails, and why.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FailingSeed {
+    /// The seed.
+    pub seed: Seed,
+    /// The beginning of its evidence.
+    pub reason: String,
+}
+
+/// Maximum number of seeds that a finding lists, and of characters in the reason of each.
+const MOST_SEEDS: usize = 100;
+const LONGEST_REASON: usize = 400;
+
+impl FailingSeed {
+    fn new(seed: Seed, evidence: &Evidence) -> Self {
+        let reason = match evidence.values.as_slice() {
+            [] => evidence.kind.clone(),
+            [(name, text)] if name == "why" => text.clone(),
+            values => values.iter().map(|(name, text)| format!("{name} {text}")).collect::<Vec<_>>().join(", "),
+        };
+        Self { seed, reason: reason.chars().take(LONGEST_REASON).collect() }
+    }
 }
 
 /// The files that were saved for a finding.
@@ -89,9 +117,19 @@ impl FailureSignature {
     }
 
     /// The signature without the names of nodes and clients. It is the same wherever one bug strikes.
-    pub(crate) fn anonymous(&self) -> Self {
-        let names: BTreeSet<String> = self.names.iter().map(|name| without_nodes(name)).collect();
-        Self { kind: without_nodes(&self.kind), names: names.into_iter().collect(), ..self.clone() }
+    #[must_use]
+    pub fn anonymous(&self) -> Self {
+        // Whether a node has an error to quote does not make another failure.
+        let names = self.names.iter().filter(|name| *name != LAST_ERROR);
+        let names: BTreeSet<String> = names.map(|name| without_nodes(name)).collect();
+        let kind = match self.kind.split_once(' ') {
+            // It begins with the name of a machine, which is that of its group and a number.
+            Some((host, rest)) if self.property == "clean_boot" => {
+                format!("{} {rest}", host.trim_end_matches(|char: char| char.is_ascii_digit()))
+            }
+            _ => self.kind.clone(),
+        };
+        Self { kind: without_nodes(&kind), names: names.into_iter().collect(), ..self.clone() }
     }
 }
 
@@ -134,13 +172,24 @@ impl Finding {
 
     fn new(failure: &Failure, run: &SeedResult) -> Self {
         let Failure { at, evidence, .. } = failure.clone();
+        let failing_seeds = vec![FailingSeed::new(run.seed, &evidence)];
         let first = FailingRun { seed: run.seed, events: run.events, digest: run.digest, at, evidence };
-        Self { shape: FailureSignature::of(failure), count: 1, cheapest: first.clone(), first, kept: None }
+        Self {
+            shape: FailureSignature::of(failure),
+            count: 1,
+            cheapest: first.clone(),
+            first,
+            failing_seeds,
+            kept: None,
+        }
     }
 
     /// Adds other runs with the same signature.
     pub fn add(&mut self, other: Self) {
         self.count += other.count;
+        self.failing_seeds.extend(other.failing_seeds);
+        self.failing_seeds.sort_by_key(|failing| failing.seed);
+        self.failing_seeds.truncate(MOST_SEEDS);
         if other.first.seed < self.first.seed {
             (self.shape, self.first) = (other.shape, other.first);
         }
@@ -188,7 +237,7 @@ mod tests {
         let evidence = Evidence::new(&kind);
         let first = FailingRun { seed: Seed(seed), events: 1, digest: Digest::default(), at: Time::ZERO, evidence };
         let shape = FailureSignature { fault: FailureKind::Safety, property, kind, names };
-        Finding { shape, count: 1, cheapest: first.clone(), first, kept: None }
+        Finding { shape, count: 1, cheapest: first.clone(), first, failing_seeds: Vec::new(), kept: None }
     }
 
     #[test]

@@ -43,6 +43,9 @@ pub struct Results {
     /// Files that could not be run, each with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unusable: Vec<UnusableFile>,
+    /// Whether every scenario was skipped, because this machine cannot run it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_skipped: bool,
     /// Settings that no run had together, and settings under which a fact was never reported.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub never_together: Vec<MissingPair>,
@@ -225,6 +228,7 @@ impl Results {
             never_together: MissingPair::all(&scenarios),
             scenarios,
             unusable,
+            all_skipped: false,
             interrupted,
             exit_code: 0,
         }
@@ -238,6 +242,7 @@ impl Results {
         scenarios
             .chain(self.corpus.iter().map(CorpusCase::verdict))
             .chain(unusable)
+            .chain(self.all_skipped.then_some(CampaignVerdict::Vacuous))
             .min()
             .unwrap_or(CampaignVerdict::Holds)
     }
@@ -280,6 +285,7 @@ impl Results {
                 self.unusable.push(unusable);
             }
         }
+        self.all_skipped &= other.all_skipped;
         self.interrupted |= other.interrupted;
         Ok(())
     }

@@ -10,7 +10,7 @@ use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, open_settings, own_bugs};
-use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, Outcome, PANIC};
+use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::process::PointCounts;
@@ -55,13 +55,16 @@ pub struct SeedResult {
     pub points: BTreeMap<String, PointCounts>,
     /// How often each enabled property was checked non-vacuously.
     pub evaluated: Vec<(&'static str, u64)>,
-    /// How often the check of a property was given up because it took too long. Only properties for which that
-    /// happened.
+    /// How often a property had no verdict. Only properties for which that happened.
     pub unknown: Vec<(&'static str, u64)>,
     /// The properties that were violated, as the settings allow.
     pub counted: Vec<String>,
     /// How many facts of each kind were reported.
     pub facts: Vec<(String, u64)>,
+    /// What came of the clients' operations, by their names.
+    pub by_operation: BTreeMap<String, OperationCounts>,
+    /// Its warnings.
+    pub warnings: Vec<String>,
     /// The median time from the first attempt of an answered operation to its answer.
     pub latency: Option<Span>,
     /// The switches of the protocol and what `one_of` drew for it, each as `path = value`.
@@ -220,6 +223,8 @@ impl SeedResult {
             unknown: unknown.map(|line| (line.info.name, line.unknown)).collect(),
             counted: outcome.allowed_violations().map(str::to_owned).collect(),
             facts: outcome.facts.clone(),
+            by_operation: outcome.by_operation.clone(),
+            warnings: outcome.warnings(),
             latency: median(&outcome.clients.service_time.ended),
             settings: Vec::new(),
         }
@@ -249,6 +254,8 @@ impl SeedResult {
             unknown: Vec::new(),
             counted: Vec::new(),
             facts: Vec::new(),
+            by_operation: BTreeMap::new(),
+            warnings: Vec::new(),
             latency: None,
             settings: Vec::new(),
         }

@@ -8,8 +8,10 @@ use super::finding::{self, Finding};
 use super::pairs::{self, Together};
 use super::run::SeedResult;
 use super::seen;
+use super::warnings::{self, RunWarning};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
+use seedstorm_kernel::sim::OperationCounts;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::process::PointCounts;
 
@@ -36,8 +38,7 @@ pub struct Tally {
     pub points: BTreeMap<String, PointCounts>,
     /// How often each property was checked non-vacuously.
     pub evaluated: BTreeMap<String, u64>,
-    /// How often the check of a property was given up because it took too long. Only properties for which that
-    /// happened.
+    /// How often a property had no verdict. Only properties for which that happened.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unknown: BTreeMap<String, u64>,
     /// In how many runs each property was violated that the settings give up.
@@ -45,6 +46,12 @@ pub struct Tally {
     pub counted: BTreeMap<String, u64>,
     /// How many facts of each kind were reported.
     pub facts: BTreeMap<String, u64>,
+    /// What came of the clients' operations, by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub by_operation: BTreeMap<String, OperationCounts>,
+    /// The warnings of the runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<RunWarning>,
     /// The number of runs in which each thing happened: `fault crash` took effect, `check log_matching` was not
     /// vacuous, `fact elected` was reported, a run was `empty` or `excused`, a node `refused` to run, and a property
     /// was `violated` as the scenario expects.
@@ -109,6 +116,8 @@ impl Tally {
         run.counted.iter().for_each(|name| add(&mut self.counted, name, 1));
         run.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
         seen::in_run(run).for_each(|(what, happened)| *self.seen.entry(what).or_default() += u64::from(happened));
+        self.add_operations(&run.by_operation);
+        warnings::merge(&mut self.warnings, warnings::of_run(run.seed, &run.warnings));
         pairs::add(&mut self.together, run);
         self.merge_expected(Finding::expected(run));
         finding::merge(&mut self.findings, Finding::of(run).into_iter().collect());
@@ -129,9 +138,18 @@ impl Tally {
         add_all(&mut self.counted, other.counted);
         add_all(&mut self.facts, other.facts);
         add_all(&mut self.seen, other.seen);
+        self.add_operations(&other.by_operation);
+        warnings::merge(&mut self.warnings, other.warnings);
         pairs::merge(&mut self.together, &other.together);
         self.merge_expected(other.expected);
         finding::merge(&mut self.findings, other.findings);
+    }
+
+    fn add_operations(&mut self, operations: &BTreeMap<String, OperationCounts>) {
+        for (name, more) in operations {
+            let sum = self.by_operation.entry(name.clone()).or_default();
+            *sum = OperationCounts { ok: sum.ok + more.ok, fail: sum.fail + more.fail, info: sum.info + more.info };
+        }
     }
 
     fn add_points(&mut self, points: &BTreeMap<String, PointCounts>) {

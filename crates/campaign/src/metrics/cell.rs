@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::course::CellCourse;
 use super::sample::{Observation, Sample, VIOLATIONS};
 use crate::campaign::stats::{Estimate, Part, RunValues, Samples, mean, proportion, rate, share, time_share};
-use seedstorm_base::rng::Digest;
+use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::survival::Quantile;
 
 /// One cell of a grid.
@@ -29,6 +29,9 @@ pub struct Cell {
     /// Number of runs that violated each property.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub broke: BTreeMap<String, u64>,
+    /// The lowest seed that violated each of these properties.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failing_seeds: BTreeMap<String, Seed>,
     /// The promises that its settings give up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gives_up: Vec<String>,
@@ -118,6 +121,7 @@ impl Cell {
             digest: samples.first().map_or_else(Digest::default, |sample| sample.digest),
             narrow: false,
             broke: BTreeMap::new(),
+            failing_seeds: BTreeMap::new(),
             gives_up: Vec::new(),
             counted: samples.iter().filter(|sample| sample.counted).count() as u64,
             figures: BTreeMap::new(),
@@ -125,7 +129,8 @@ impl Cell {
             tails: BTreeMap::new(),
             course: CellCourse::of(&samples.iter().filter_map(|sample| sample.course.as_ref()).collect::<Vec<_>>()),
         };
-        for property in samples.iter().filter_map(|sample| sample.broke.clone()) {
+        for (seed, property) in samples.iter().filter_map(|sample| Some((sample.seed, sample.broke.clone()?))) {
+            result.failing_seeds.entry(property.clone()).or_insert(Seed(seed));
             *result.broke.entry(property).or_default() += 1;
         }
         let broken: u64 = result.broke.values().sum();

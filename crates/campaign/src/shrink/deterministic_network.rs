@@ -1,7 +1,8 @@
 //! Makes the network deterministic: every message takes the same time and none is lost, except for single messages that
 //! matter.
 
-use super::search::Search;
+use super::pool::Trial;
+use super::search::{Search, Trials};
 use super::simplify::rounded_median;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Ratio;
@@ -82,7 +83,8 @@ impl Search<'_> {
     /// Returns the relevant messages of the best case, each with its fate.
     fn message_fates(&mut self, is_relevant: impl Fn(&MessageOverride) -> bool) -> Vec<MessageOverride> {
         let scenario = self.best.scenario.clone();
-        let fates = self.run_with(&scenario, None, true).map_or_else(Vec::new, |result| result.fates);
+        let mut trials = Trials::new(0..1, |_| Trial { records_fates: true, ..scenario.clone().into() });
+        let fates = self.next_of(&mut trials).map_or_else(Vec::new, |finished| finished.fates);
         fates.into_iter().filter(is_relevant).collect()
     }
 

@@ -126,6 +126,11 @@ impl Element {
         matches!(self, Self::Client(client) if !has_operations(*client))
     }
 
+    /// Returns whether this is something that goes wrong, and not a part of the cluster or of its load.
+    pub(super) const fn is_fault(&self) -> bool {
+        !matches!(self, Self::Operation(_) | Self::Client(_) | Self::Node(_))
+    }
+
     /// Returns the kind of this part.
     #[must_use]
     pub const fn kind(&self) -> &'static str {
@@ -203,7 +208,7 @@ fn keep_only_operations(scenario: &mut Scenario, mut policy: ClientPolicy, kept:
 }
 
 /// Returns the scenario without one node. The numbers of later nodes decrease by one. What concerns only this node is
-/// removed as well.
+/// removed as well. The last member of a group stays: without it, a whole service would be missing.
 fn without_node(scenario: &Scenario, gone: NodeId, groups: &[&str]) -> Option<Scenario> {
     let mut without = scenario.clone();
     let layout = scenario.nodes.layout(groups).ok()?;
@@ -212,8 +217,8 @@ fn without_node(scenario: &Scenario, gone: NodeId, groups: &[&str]) -> Option<Sc
         Nodes::Count(count) => *count = count.checked_sub(1).filter(|&count| count > 0)?,
         Nodes::Groups(sizes) => {
             let GroupSize { members, spare } = sizes.get_mut(&group.name)?;
-            let counted = if group.members.contains(&gone.0) { members } else { spare };
-            *counted = counted.checked_sub(1)?;
+            let (counted, least) = if group.members.contains(&gone.0) { (members, 1) } else { (spare, 0) };
+            *counted = counted.checked_sub(1).filter(|&left| left >= least)?;
         }
     }
     let moved = |node: NodeId| NodeId(node.0 - u32::from(node > gone));

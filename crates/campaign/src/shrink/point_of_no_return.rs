@@ -1,6 +1,7 @@
 //! Finds the point of no return of a failing run. Until then, most runs with other random draws pass.
 
-use super::search::{Search, is_dear};
+use super::pool::Trial;
+use super::search::{Search, Trials, is_dear};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::Reseed;
@@ -43,11 +44,16 @@ impl Search<'_> {
     /// Returns whether at least half of the continuations from an instant pass, or `None` if the budget runs out.
     fn mostly_passes(&mut self, at: Time) -> Option<bool> {
         let (mut passed, all) = (0, CONTINUATIONS[usize::from(is_dear(self.runner))]);
+        let best = self.best.scenario.clone();
+        let mut trials = Trials::new(0..all, |future| Trial {
+            reseed: Some(Reseed { at, seed: Seed(future.into()) }),
+            ..best.clone().into()
+        });
         for future in 0..all {
             if self.is_at_limit() {
                 return None;
             }
-            passed += u32::from(self.passes_with(Reseed { at, seed: Seed(future.into()) })?);
+            passed += u32::from(self.next_of(&mut trials)?.outcome.failure().is_none());
             let left = all - 1 - future;
             if 2 * passed >= all || 2 * (passed + left) < all {
                 break;

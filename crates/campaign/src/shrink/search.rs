@@ -1,24 +1,27 @@
 //! The search for a smaller scenario: the smallest one so far that reproduces the failure, and how others are tried.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use super::liveness;
+use super::cause;
+use super::pool::{Finished, Pool, Started, Trial};
 use super::{Element, ShrinkBudget, ShrinkError, ShrinkListener};
 use crate::campaign::FailureSignature;
-use crate::runner::{RunOptions, RunResult, Runner, runner_for};
+use crate::runner::{Runner, runner_for};
 use seedstorm_base::ddmin::ddmin;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Digest, Ratio, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Document, Scenario, shared_policy};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
-use seedstorm_model::fault::{FaultPlan, Reseed};
+use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::workload::ClientPolicy;
 
 /// A search for a smaller scenario.
 pub(super) struct Search<'a> {
     pub(super) runner: &'a dyn Runner,
+    pool: &'a Pool,
     /// The failure signature that a candidate has to reproduce.
     signature: FailureSignature,
     pub(super) best: Case,
@@ -34,11 +37,24 @@ pub(super) struct Search<'a> {
     stop: &'a AtomicBool,
     listener: &'a dyn ShrinkListener,
     /// Whether an injected bug causes the failure. The correct code must then pass every candidate.
-    has_injected_bug: bool,
+    pub(super) has_injected_bug: bool,
     /// Number of fresh seeds used so far.
     fresh: u64,
     pub(super) runs: u64,
     pub(super) events: u64,
+}
+
+/// Numbered trials, whose results the search takes in order. Dropping them cancels those that it has not taken.
+pub(super) struct Trials<'t> {
+    numbers: std::ops::Range<u32>,
+    make: Box<dyn Fn(u32) -> Trial + 't>,
+    started: VecDeque<Started>,
+}
+
+impl<'t> Trials<'t> {
+    pub(super) fn new(numbers: std::ops::Range<u32>, make: impl Fn(u32) -> Trial + 't) -> Self {
+        Self { numbers, make: Box::new(make), started: VecDeque::new() }
+    }
 }
 
 /// The limit of a pass.
@@ -79,7 +95,7 @@ impl<'a> Search<'a> {
     /// Starts a search with this scenario. If it does not reproduce the failure, the error contains the failure that
     /// occurs instead.
     pub(super) fn begin(
-        runner: &'a dyn Runner,
+        (runner, pool): (&'a dyn Runner, &'a Pool),
         scenario: Scenario,
         failure: &Failure,
         budget: ShrinkBudget,
@@ -88,6 +104,7 @@ impl<'a> Search<'a> {
         let outcome = FaultPlan::without_faults(Seeds::derive(Seed(0)));
         let mut search = Self {
             runner,
+            pool,
             signature: FailureSignature::of(failure).anonymous(),
             best: Case {
                 scenario: scenario.clone(),
@@ -110,7 +127,7 @@ impl<'a> Search<'a> {
         };
         // Try the scenario's own seeds first. Other seeds help only if the clients are placed in a way that a scenario
         // file cannot express.
-        let first = search.run(&scenario, None);
+        let first = search.run(&scenario);
         let goes_on = first.as_ref().is_some_and(|first| first.ended_at > Time::ZERO + scenario.run_for);
         // An older version may have described the evidence in other words.
         if let Some(same) = first.as_ref().and_then(Outcome::failure).filter(|now| now.is_same(failure)) {
@@ -120,7 +137,7 @@ impl<'a> Search<'a> {
         match first {
             Some(outcome) if search.reproduces(&outcome) => search.set_best(scenario.clone(), outcome),
             other if !search.attempt(&scenario, budget.tries).is_reproduced() => {
-                let is_stopped = search.is_stopped();
+                let is_stopped = search.is_stopped() || search.is_late();
                 let not_reproduced = || ShrinkError::NotReproduced(other.and_then(|outcome| outcome.failure()));
                 return Err(if is_stopped { ShrinkError::Interrupted } else { not_reproduced() });
             }
@@ -166,23 +183,33 @@ impl<'a> Search<'a> {
         self.stop.load(Ordering::Relaxed)
     }
 
+    fn is_late(&self) -> bool {
+        self.budget.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Returns whether no further run may take place, in any pass.
+    pub(super) fn is_spent(&self) -> bool {
+        self.is_stopped() || self.is_late() || self.runs >= self.budget.runs.max(1)
+    }
+
     /// Tries a candidate with its own seeds, then with fresh ones. If it reproduces the failure, it becomes the best
     /// case.
     pub(super) fn attempt(&mut self, candidate: &Scenario, tries: u32) -> AttemptResult {
-        let mut passed = 0;
-        for number in 0..tries.max(1) {
-            if self.is_at_limit() {
-                break;
-            }
+        let (mut passed, used) = (0, self.fresh);
+        let mut trials = Trials::new(0..tries.max(1), |number| {
             let mut scenario = candidate.clone();
             if let Some(boot) = &mut scenario.boot {
                 // A run that fails during its boot ends there.
                 boot.lasts = boot.lasts.min(Span(scenario.run_for.0.saturating_sub(1)));
             }
-            if number > 0 {
-                self.with_fresh_seeds(&mut scenario, number);
+            with_fresh_seeds(scenario, used, number).into()
+        });
+        for number in 0..tries.max(1) {
+            if self.is_at_limit() {
+                break;
             }
-            let Some(outcome) = self.run(&scenario, None) else { break };
+            self.fresh = used + u64::from(number);
+            let Some(Finished { scenario, outcome, .. }) = self.next_of(&mut trials) else { break };
             let is_longer =
                 outcome.ended_at > self.longest && self.longest_faults.is_none_or(|longest| scenario.run_for > longest);
             if self.reproduces(&outcome)
@@ -193,7 +220,8 @@ impl<'a> Search<'a> {
                 self.set_best(scenario, outcome);
                 return AttemptResult::Reproduced;
             }
-            passed += 1;
+            // If the budget was too small for these checks, the run shows nothing.
+            passed += u32::from(!self.is_spent() || !self.reproduces(&outcome));
         }
         AttemptResult::NotReproduced(passed)
     }
@@ -201,14 +229,14 @@ impl<'a> Search<'a> {
     /// Returns the share of runs of the best case that fail in the same way with other random draws.
     pub(super) fn share_of_failures(&mut self) -> Option<Ratio> {
         let runs = if is_dear(self.runner) { 20 } else { 50 };
-        let mut failed = 0_u64;
-        for number in 1..=runs {
-            if self.is_stopped() {
-                return None;
-            }
-            let mut scenario = self.best.scenario.clone();
-            self.with_fresh_seeds(&mut scenario, number);
-            let outcome = self.run(&scenario, None)?;
+        if self.runs + u64::from(runs) > self.budget.runs {
+            return None;
+        }
+        let (best, used, mut failed) = (self.best.scenario.clone(), self.fresh, 0_u64);
+        let mut trials = Trials::new(1..runs + 1, |number| with_fresh_seeds(best.clone(), used, number).into());
+        self.fresh += u64::from(runs);
+        for _ in 0..runs {
+            let outcome = self.next_of(&mut trials)?.outcome;
             failed += u64::from(self.reproduces(&outcome));
         }
         Ratio::new(failed, runs.into())
@@ -222,23 +250,7 @@ impl<'a> Search<'a> {
     /// Returns whether the correct code passes this scenario. If it fails too, the injected bug is not the cause.
     fn correct_code_passes(&mut self, scenario: &Scenario) -> bool {
         let correct = Scenario { bug: None, ..scenario.clone() };
-        self.run(&correct, None).is_none_or(|outcome| outcome.violation.is_none())
-    }
-
-    /// Sets fresh seeds for the network and the nodes and, every other time, for the workload; every fourth time, for a
-    /// shared boot. The seed of the plan stays, because the placement of clients depends on it.
-    fn with_fresh_seeds(&mut self, scenario: &mut Scenario, number: u32) {
-        self.fresh += 1;
-        let fresh = Seed(self.fresh);
-        let seeds = &mut scenario.faults.seeds;
-        (seeds.network, seeds.node) = (Some(fresh), Some(fresh));
-        if number.is_multiple_of(2) {
-            seeds.workload = Some(fresh);
-        }
-        // Less often, since it takes a boot.
-        if let Some(boot) = scenario.boot.as_mut().filter(|_| number.is_multiple_of(4)) {
-            boot.seed = Some(fresh);
-        }
+        self.run(&correct).map_or_else(|| !self.is_spent(), |outcome| outcome.violation.is_none())
     }
 
     fn set_best(&mut self, scenario: Scenario, outcome: Outcome) {
@@ -250,35 +262,34 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether a run fails with the required signature.
-    fn reproduces(&self, outcome: &Outcome) -> bool {
+    pub(super) fn reproduces(&self, outcome: &Outcome) -> bool {
         outcome.failure().is_some_and(|failure| {
             FailureSignature::of(&failure).anonymous() == self.signature
-                && liveness::has_same_reason(&failure, &self.best.failure)
+                && cause::has_same_reason(&failure, &self.best.failure)
         })
     }
 
-    /// Runs a scenario. Returns `None` if it cannot be run, or if interrupted.
-    pub(super) fn run(&mut self, scenario: &Scenario, reseed: Option<Reseed>) -> Option<Outcome> {
-        self.run_with(scenario, reseed, false).map(|result| result.outcome)
+    /// Runs a scenario. Returns `None` if it cannot be run, or if the budget [is spent](Self::is_spent).
+    pub(super) fn run(&mut self, scenario: &Scenario) -> Option<Outcome> {
+        self.next_of(&mut Trials::new(0..1, |_| scenario.clone().into())).map(|finished| finished.outcome)
     }
 
-    pub(super) fn run_with(&mut self, scenario: &Scenario, reseed: Option<Reseed>, fates: bool) -> Option<RunResult> {
-        let seeds = scenario.faults.seeds.over(Seeds::derive(Seed(0)));
-        let options = RunOptions { stop: Some(self.stop), fates, ..RunOptions::default() };
-        let plan = self.runner.plan(scenario, seeds).ok()?;
-        let result = self.runner.run(scenario, FaultPlan { reseed, ..plan }, options);
+    /// As [`run`](Self::run), for the next of these trials. Later ones run meanwhile on other threads.
+    pub(super) fn next_of(&mut self, trials: &mut Trials<'_>) -> Option<Finished> {
+        if self.is_spent() {
+            return None;
+        }
+        let affordable = usize::try_from(self.budget.runs.max(1) - self.runs).unwrap_or(usize::MAX);
+        while trials.started.len() < self.pool.window().min(affordable)
+            && let Some(number) = trials.numbers.next()
+        {
+            trials.started.push_back(self.pool.start((trials.make)(number)));
+        }
+        let finished = trials.started.pop_front()?.wait(|| self.is_stopped() || self.is_late());
         self.runs += 1;
-        let result = result.ok()?;
-        self.events += result.outcome.events * self.runner.event_cost();
+        self.events += finished.as_ref()?.outcome.events * self.runner.event_cost();
         self.listener.run_finished(self.runs);
-        (!result.interrupted).then_some(result)
-    }
-
-    /// Returns whether the best case passes with other random draws from an instant on.
-    pub(super) fn passes_with(&mut self, reseed: Reseed) -> Option<bool> {
-        let scenario = self.best.scenario.clone();
-        let outcome = self.run(&scenario, Some(reseed))?;
-        Some(outcome.failure().is_none())
+        finished
     }
 
     /// Returns whether the scenario would be valid as a file.
@@ -296,6 +307,26 @@ impl<'a> Search<'a> {
     pub(super) fn policy(&self) -> ClientPolicy {
         policy_of(&self.best.scenario)
     }
+}
+
+/// The scenario of the trial with this number, after `used` fresh seeds. Number 0 keeps its seeds. The others get fresh
+/// ones for the network and the nodes and, every other time, for the workload; every fourth time, for a shared boot. The
+/// seed of the plan stays, because the placement of clients depends on it.
+pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -> Scenario {
+    if number == 0 {
+        return scenario;
+    }
+    let fresh = Seed(used + u64::from(number));
+    let seeds = &mut scenario.faults.seeds;
+    (seeds.network, seeds.node) = (Some(fresh), Some(fresh));
+    if number.is_multiple_of(2) {
+        seeds.workload = Some(fresh);
+    }
+    // Less often, since it takes a boot.
+    if let Some(boot) = scenario.boot.as_mut().filter(|_| number.is_multiple_of(4)) {
+        boot.seed = Some(fresh);
+    }
+    scenario
 }
 
 /// Returns whether runs cost so much that a search takes fewer samples.

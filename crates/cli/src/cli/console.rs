@@ -49,6 +49,10 @@ impl Console {
         self
     }
 
+    pub(super) fn is_capturing(&self) -> bool {
+        self.captured.is_some()
+    }
+
     /// What was printed since [`capturing`](Self::capturing).
     pub(super) fn output(&self) -> String {
         self.captured.as_ref().map(RefCell::take).unwrap_or_default()

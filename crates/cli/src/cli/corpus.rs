@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
+use super::checker;
 use super::console::Console;
 use super::error::CliError;
 use super::interrupt;
 use super::replay;
-use super::scenario_files::collect_json_files;
+use super::scenario_files::{Listing, note_left_out};
+use super::spinner::Spinner;
 use crate::report::campaign::text;
 use crate::report::run::summary;
 use seedstorm_base::rng::Seed;
@@ -23,8 +25,8 @@ pub(super) fn run(folder: &Path, runners: &[&dyn Runner], console: &mut Console)
     if !folder.is_dir() {
         return Err(refuse("the directory does not exist".to_owned()));
     }
-    let mut files = Vec::new();
-    collect_json_files(folder, &mut files).map_err(|error| refuse(error.to_string()))?;
+    let Listing { files, left_out } = Listing::of(folder).map_err(|error| refuse(error.to_string()))?;
+    note_left_out(folder, &left_out, console);
     if files.is_empty() {
         return Err(refuse("the directory contains no reproducer (*.json)".to_owned()));
     }
@@ -36,7 +38,11 @@ pub(super) fn run(folder: &Path, runners: &[&dyn Runner], console: &mut Console)
 /// Runs one case. Returns `None` if interrupted.
 fn run_case(file: &Path, runners: &[&dyn Runner], console: &Console) -> Option<CorpusCase> {
     let name = file.display().to_string();
-    let result = catch_panic(|| SavedCase::load(file, runners, console)?.check(file, console));
+    let result = catch_panic(|| {
+        let case = SavedCase::load(file, runners, console)?;
+        let _spinner = Spinner::start(&format!("replaying {name}"));
+        case.check(file, console)
+    });
     match result.unwrap_or_else(|panic| Err(CliError::input(format!("before its first event it {}", panic.evidence()))))
     {
         Ok((was, now)) => now.map(|now| CorpusCase { file: name, now, was }),
@@ -64,15 +70,15 @@ impl<'a> SavedCase<'a> {
         let document = Document::load(file)?;
         if document.value().get("plan").is_none() {
             let runner = runner_for(runners, &document)?;
-            let (scenario, plan) = prepare(runner, &document, Seed(0))?;
+            let (mut scenario, plan) = prepare(runner, &document, Seed(0))?;
+            checker::confine(&mut scenario, runner, file, console)?;
             let expected = match &scenario.expect {
                 Expect::Violates(property) => Some(property.clone()),
                 Expect::Holds => None,
             };
             return Ok(Self { runner, scenario, plan, was: None, expected });
         }
-        let (reproducer, runner, notes) = replay::load_checked(file, runners)?;
-        notes.iter().for_each(|note| console.print_note(note));
+        let (reproducer, runner, _) = replay::load_to_run(file, runners, console)?;
         let was = reproducer.verdict.map(|verdict| verdict.property);
         // Other runs of the scenario may show the violation that it expects. That is a failure only if it is this case.
         let expected = match &reproducer.scenario.expect {

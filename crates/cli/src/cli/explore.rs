@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
-use super::failure_files::{FailureArgs, scenario_name};
+use super::failure_files::FailureArgs;
 use super::gate::wall_time;
 use super::history::parse_size;
 use super::interrupt;
@@ -160,9 +160,10 @@ impl ModelRun<'_> {
         if let (Some(run), Some(finding)) = (run, results.tally.findings.first_mut()) {
             let mut reproducer = create_reproducer(job.runner, Seed(0), &run.scenario, &run.plan, &run.outcome);
             reproducer.seed = None;
-            let (name, time) = (scenario_name(&results.file), self.failures.shrink_time());
-            match self.failures.save_finding(job, &name, (&reproducer, &run.outcome), time, (stop, progress)) {
-                Ok(artifacts) => finding.kept = Some(artifacts),
+            let (time, control) = (self.failures.shrink_time(job), (stop, progress as _, self.options.jobs));
+            let saved = self.failures.save(job, reproducer);
+            match saved.and_then(|saved| self.failures.explain(job, &saved, &run.outcome, time, control)) {
+                Ok((artifacts, _)) => finding.kept = Some(artifacts),
                 Err(error) => errors.push(error),
             }
         }
@@ -181,9 +182,8 @@ struct Watcher<'a> {
 
 impl Listener for Watcher<'_> {
     fn progress(&self, so_far: &Stage) {
-        if self.progress.is_visible() {
-            self.progress.show_text(Some(explored::stage(so_far)));
-        } else if so_far.took.as_secs() >= 10 << self.lines.get().min(20) {
+        self.progress.show_text(Some(explored::stage(so_far)));
+        if !self.progress.is_visible() && so_far.took.as_secs() >= 10 << self.lines.get().min(20) {
             self.lines.set(self.lines.get() + 1);
             (self.note)(&format!("{}, so far", explored::stage(so_far)));
         }

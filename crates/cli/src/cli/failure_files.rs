@@ -1,11 +1,15 @@
 //! The files saved for each finding of a campaign: a reproducer, a page, and the shrunk scenario.
 
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use super::check;
 use super::error::CliError;
-use super::reproducer_file::{FAILURES, create_reproducer, file_name};
+use super::exit::Exit;
+use super::gate::wall_time;
+use super::reproducer_file::{FAILURES, file_name, reproducer_of};
 use super::run_page::{self, ReplayCommands};
 use super::shell::{command, quote};
 use super::shrink::{default_output, with_ending};
@@ -15,12 +19,12 @@ use crate::report::run::verdict::run_verdict;
 use crate::report::terminal::plural;
 use seedstorm_base::atomic_file::{temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::campaign::{Artifacts, FailingRun, Job, Nondeterminism, ScenarioResults};
+use seedstorm_campaign::campaign::{Artifacts, FailingRun, Finding, Job, Nondeterminism, ScenarioResults};
 use seedstorm_campaign::runner::RunOptions;
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkListener};
-use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::Reproducer;
-use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::sim::{Failure, Outcome};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct FailureArgs {
@@ -33,13 +37,25 @@ pub(super) struct FailureArgs {
     /// Do not write an HTML page for each reproducer
     #[arg(long)]
     no_reports: bool,
-    /// The time for shrinking all findings of a scenario, if it is limited.
-    #[arg(skip)]
+    /// Time for shrinking all findings of a scenario, such as 30s [default: 2min for unmodified binaries, otherwise a
+    /// limit of events]
+    #[arg(long, value_name = "TIME", value_parser = wall_time, conflicts_with = "no_shrink")]
     shrink_time: Option<Duration>,
 }
 
-/// The flag that ends a search early, and the listener for its progress.
-pub(super) type ShrinkControl<'a> = (&'a AtomicBool, &'a dyn ShrinkListener);
+/// The default of `--shrink-time` for protocols whose events take long.
+const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
+
+/// A reproducer in its file.
+pub(super) struct Saved {
+    reproducer: Reproducer,
+    pub(super) path: PathBuf,
+    /// Whether the file was not there before.
+    pub(super) is_new: bool,
+}
+
+/// The flag that ends a search early, the listener for its progress, and its number of threads.
+pub(super) type ShrinkControl<'a> = (&'a AtomicBool, &'a dyn ShrinkListener, NonZeroUsize);
 
 impl FailureArgs {
     /// All files of each failure, in this directory, with this much time for shrinking.
@@ -47,8 +63,9 @@ impl FailureArgs {
         Self { out: folder, no_shrink: shrink.is_zero(), no_reports: false, shrink_time: Some(shrink) }
     }
 
-    pub(super) fn shrink_time(&self) -> Option<Duration> {
-        self.shrink_time
+    /// The time for shrinking all findings of this scenario, if it is limited.
+    pub(super) fn shrink_time(&self, job: &Job<'_>) -> Option<Duration> {
+        self.shrink_time.or((job.runner.event_cost() > 1).then_some(SLOW_SHRINK_TIME))
     }
 
     pub(super) fn folder(&self) -> &Path {
@@ -69,70 +86,110 @@ impl FailureArgs {
         Ok(())
     }
 
-    /// Saves the cheapest run of each finding. An error does not remove the files that are already saved.
-    pub(super) fn save_failures(
+    /// Writes the reproducer of the cheapest run of each finding. An error does not remove those that are written.
+    pub(super) fn save_reproducers(
         &self,
         job: &Job<'_>,
         results: &mut ScenarioResults,
+    ) -> Result<Vec<Saved>, CliError> {
+        let save = |finding: &mut Finding| {
+            let saved = self.save_reproducer(job, finding)?;
+            finding.kept = Some(saved.artifacts());
+            Ok(saved)
+        };
+        results.tally.findings.iter_mut().map(save).collect()
+    }
+
+    /// Writes the reproducer of a finding's cheapest run, without repeating the run.
+    pub(super) fn save_reproducer(&self, job: &Job<'_>, finding: &Finding) -> Result<Saved, CliError> {
+        let FailingRun { seed, events, digest, at, evidence } = finding.cheapest.clone();
+        let (scenario, plan) = catch_panic(|| job.prepare(seed)).map_err(|panic| panicked_at_start(seed, &panic))??;
+        let failure = Failure { property: finding.name().to_owned(), kind: finding.shape.fault, at, evidence };
+        self.save(job, reproducer_of(job.runner, seed, (&scenario, &plan), (Some(failure), digest, events)))
+    }
+
+    pub(super) fn save(&self, job: &Job<'_>, reproducer: Reproducer) -> Result<Saved, CliError> {
+        std::fs::create_dir_all(&self.out).map_err(|error| CliError::unwritable(&self.out, &error))?;
+        let stem = scenario_name(job.document.file().unwrap_or_default());
+        let place = self.out.join(format!("{stem}-{}", file_name(&reproducer)));
+        let was_free = !place.exists();
+        let path =
+            save_without_overwriting(&reproducer, &place).map_err(|error| CliError::unwritable(&place, &error))?;
+        Ok(Saved { reproducer, path, is_new: was_free })
+    }
+
+    /// Repeats the run of each saved reproducer, writes its page, and shrinks it.
+    pub(super) fn explain_all(
+        &self,
+        job: &Job<'_>,
+        results: &mut ScenarioResults,
+        saved: &[Saved],
         control: ShrinkControl<'_>,
     ) -> Result<(), CliError> {
-        let stem = scenario_name(&results.file);
-        let findings = u32::try_from(results.tally.findings.len()).unwrap_or(u32::MAX);
-        for finding in &mut results.tally.findings {
-            let time = self.shrink_time.map(|time| time / findings);
-            let FailingRun { seed, digest, .. } = finding.cheapest;
-            let again = catch_panic(|| Self::rerun(job, seed, control.0)).map_err(|panic| {
-                CliError::input(format!("seed {seed} panics before its first event: {}", panic.evidence()))
-            })??;
-            let Some((reproducer, outcome)) = again else { return Ok(()) };
-            if reproducer.digest == Some(digest) {
-                finding.kept = Some(self.save_finding(job, &stem, (&reproducer, &outcome), time, control)?);
-            } else {
+        let (mut time_left, findings) = (self.shrink_time(job), saved.len());
+        for (place, (finding, saved)) in results.tally.findings.iter_mut().zip(saved).enumerate() {
+            let (Reproducer { scenario, plan, digest, .. }, seed) = (&saved.reproducer, finding.cheapest.seed);
+            let options = RunOptions { stop: Some(control.0), ..RunOptions::default() };
+            let again = catch_panic(|| job.runner.run(scenario, plan.clone(), options));
+            let again = again.map_err(|panic| panicked_at_start(seed, &panic))??;
+            if again.interrupted {
+                return Ok(());
+            }
+            if *digest != Some(again.outcome.digest) {
                 let what = "it failed, and gave another result when it was run again".to_owned();
                 results.recheck.differed.push(Nondeterminism { seed, what, parting: None });
+                continue;
             }
+            // The remaining findings share the remaining time equally.
+            let left = u32::try_from(findings - place).unwrap_or(u32::MAX);
+            let (artifacts, took) =
+                self.explain(job, saved, &again.outcome, time_left.map(|time| time / left), control)?;
+            finding.kept = Some(artifacts);
+            time_left = time_left.map(|time| time.saturating_sub(took));
         }
         Ok(())
     }
 
-    /// Runs a seed again, for its reproducer. Returns `None` if interrupted.
-    fn rerun(job: &Job<'_>, seed: Seed, stop: &AtomicBool) -> Result<Option<(Reproducer, Outcome)>, CliError> {
-        let (scenario, plan) = job.prepare(seed)?;
-        let options = RunOptions { stop: Some(stop), ..RunOptions::default() };
-        let result = job.runner.run(&scenario, plan.clone(), options)?;
-        let reproducer = || create_reproducer(job.runner, seed, &scenario, &plan, &result.outcome);
-        Ok((!result.interrupted).then(|| (reproducer(), result.outcome.clone())))
-    }
-
-    pub(super) fn save_finding(
+    /// Writes the page of a saved run, and shrinks it for at most this time. Also returns how long shrinking took.
+    pub(super) fn explain(
         &self,
         job: &Job<'_>,
-        stem: &str,
-        (reproducer, outcome): (&Reproducer, &Outcome),
+        saved: &Saved,
+        outcome: &Outcome,
         time: Option<Duration>,
         control: ShrinkControl<'_>,
-    ) -> Result<Artifacts, CliError> {
-        std::fs::create_dir_all(&self.out).map_err(|error| CliError::unwritable(&self.out, &error))?;
-        let place = self.out.join(format!("{stem}-{}", file_name(reproducer)));
-        let path =
-            save_without_overwriting(reproducer, &place).map_err(|error| CliError::unwritable(&place, &error))?;
-        let reproducer_path = path.display().to_string();
-        let replay = command(&format!("replay {}", quote(&reproducer_path)));
-        let commands = ReplayCommands { replay: &replay, before: None };
-        let report = if self.no_reports || outcome.is_endless() {
-            // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
-            None
-        } else {
-            Some(report(job, (reproducer, outcome), &path, &commands)?)
-        };
-        let (shrunk, why) =
-            if self.no_shrink { (None, None) } else { shrink_failure(job, reproducer, &path, time, control)? };
-        Ok(Artifacts { reproducer: reproducer_path, replay, report, shrunk, why })
+    ) -> Result<(Artifacts, Duration), CliError> {
+        let (Saved { reproducer, path, .. }, mut artifacts) = (saved, saved.artifacts());
+        // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
+        if !self.no_reports && !outcome.is_endless() {
+            let commands = ReplayCommands { replay: &artifacts.replay, before: None };
+            artifacts.report = match report(job, (reproducer, outcome), path, &commands, control.0) {
+                Err(error) if error.exit == Exit::Interrupted => return Ok((artifacts, Duration::ZERO)),
+                page => Some(page?),
+            };
+        }
+        let started = Instant::now();
+        if !self.no_shrink {
+            (artifacts.shrunk, artifacts.why) = shrink_failure(job, reproducer, path, time, control)?;
+        }
+        Ok((artifacts, started.elapsed()))
     }
 }
 
+impl Saved {
+    fn artifacts(&self) -> Artifacts {
+        let reproducer = self.path.display().to_string();
+        let replay = command(&format!("replay {}", quote(&reproducer)));
+        Artifacts { reproducer, replay, report: None, shrunk: None, why: None }
+    }
+}
+
+fn panicked_at_start(seed: Seed, panic: &CaughtPanic) -> CliError {
+    CliError::input(format!("seed {seed} panics before its first event: {}", panic.evidence()))
+}
+
 /// The name of the scenario's file without its extension. Scenarios in different directories may share it.
-pub(super) fn scenario_name(file: &str) -> String {
+fn scenario_name(file: &str) -> String {
     let stem = Path::new(file).file_stem().map(|stem| stem.to_string_lossy().into_owned());
     stem.unwrap_or_else(|| "scenario".to_owned())
 }
@@ -143,6 +200,7 @@ fn report(
     (reproducer, outcome): (&Reproducer, &Outcome),
     path: &Path,
     commands: &ReplayCommands<'_>,
+    stop: &AtomicBool,
 ) -> Result<String, CliError> {
     let source = job.document.file().unwrap_or_default();
     let open = drawn_settings(job.document.value());
@@ -155,7 +213,10 @@ fn report(
         open: &open,
     };
     let verdict = run_verdict(&reproducer.scenario.expect, outcome);
-    let rerun = |options: RunOptions<'_>| Ok(job.runner.run(run.scenario, run.plan.clone(), options)?);
+    let rerun = |options: RunOptions<'_>| {
+        let result = job.runner.run(run.scenario, run.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
+        if result.interrupted { Err(CliError::new(Exit::Interrupted, "interrupted")) } else { Ok(result) }
+    };
     let page = run_page::page(&run, outcome, &verdict, commands, rerun)?;
     Ok(save_text(&with_ending(path, ".report.html"), &page)?.display().to_string())
 }
@@ -177,7 +238,7 @@ fn shrink_failure(
     reproducer: &Reproducer,
     path: &Path,
     time: Option<Duration>,
-    (stop, listener): ShrinkControl<'_>,
+    (stop, listener, jobs): ShrinkControl<'_>,
 ) -> Result<(Option<String>, Option<String>), CliError> {
     /// Minimum number of runs that must fit into the budget of a search.
     const MIN_RUNS: u64 = 10;
@@ -189,14 +250,17 @@ fn shrink_failure(
         let why = format!("not shrunk: one run has {}; use {}", plural(events, "event"), command("shrink"));
         return Ok((None, Some(why)));
     }
+    let is_late = || deadline.is_some_and(|deadline| Instant::now() >= deadline);
+    let more_time = if check::is_test() { "`.shrink(…)`" } else { "--shrink-time" };
+    let too_late = format!("the time for shrinking was over; {more_time} allows more");
     // The failure is reproducible, but a scenario file cannot express everything, such as where each client is placed.
-    let Ok(shrunk) = shrink::shrink(job.runner, reproducer, budget, stop, listener) else {
-        return Ok((None, None));
+    let Ok(shrunk) = shrink::shrink_with_jobs(job.runner, reproducer, budget, jobs, (stop, listener)) else {
+        return Ok((None, is_late().then(|| format!("not shrunk: {too_late}"))));
     };
     let saved = save_text(&default_output(path), &shrink::text(&shrunk.scenario))?;
     let mut why = shrunk.why;
-    if !shrunk.is_certified && deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-        why += "; the time for shrinking was over: `.shrink(…)` allows more";
+    if !shrunk.is_certified && is_late() {
+        why += &format!("; {too_late}");
     }
     Ok((Some(saved.display().to_string()), Some(why)))
 }

@@ -38,7 +38,8 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// Run many seeds of many scenarios; fail on violations and vacuous passes
 ///
 /// Fails if a property is violated, if a run panics, or if two runs of one seed differ. Also fails if a pass is
-/// vacuous: a configured fault never took effect, a property was never evaluated, or a required event never happened.
+/// vacuous: a configured fault never took effect, a property was never evaluated or never had a verdict, one kind of
+/// operation never succeeded, or a required event never happened.
 /// The result does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its runs are
 /// explored, by the first shard.
 #[derive(Debug, clap::Args)]
@@ -114,8 +115,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.failure_args.check()?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
     note_built_in(&args.paths, console);
-    let (jobs, unusable, skipped) = args.jobs(runners);
+    let Selection { jobs, unusable, skipped, sweeps, has_models_elsewhere } = args.select(runners);
     skipped.iter().for_each(|skipped| console.print_note(skipped));
+    if !sweeps.is_empty() {
+        console.print_note(&format!("left out, because `sweep` runs them: {}", sweeps.join(", ")));
+    }
     if jobs.is_empty() && unusable.len() == 1 && args.corpus.is_none() {
         return Err(CliError::input(&unusable[0].error));
     }
@@ -135,6 +139,8 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let Campaign { scenarios, unusable, interrupted, .. } = campaign;
     let mut results = Results::new(scenarios, unusable, interrupted);
     results.corpus = corpus.unwrap_or_default();
+    results.all_skipped =
+        jobs.is_empty() && !args.paths.is_empty() && results.unusable.is_empty() && !has_models_elsewhere;
     let mut findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
     match findings.find_map(|finding| finding.kept.as_ref()?.report.as_ref()) {
         _ if !args.open => {}
@@ -247,19 +253,23 @@ impl Args {
         (self.seeds.is_some() || self.time.is_none()).then(|| self.all_seeds_of(job))
     }
 
-    /// All scenarios in the order of their paths, the files that cannot be used, and notes about those that this
-    /// machine can't run.
-    fn jobs<'e>(&self, runners: &[&'e dyn Runner]) -> (Vec<Job<'e>>, Vec<UnusableFile>, Vec<String>) {
-        let (mut jobs, mut unusable, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
+    /// Loads all files that the paths stand for.
+    fn select<'e>(&self, runners: &[&'e dyn Runner]) -> Selection<'e> {
+        let mut all = Selection::default();
         for found in files(&self.paths, Some(self.failure_args.folder())) {
-            match found.and_then(|file| self.job(&file, runners)) {
-                Ok(Loaded::Job(job)) => jobs.push(*job),
-                Ok(Loaded::Skipped(why)) => skipped.push(why),
-                Ok(Loaded::NotMeant) => {}
-                Err(error) => unusable.push(error),
+            match found.and_then(|file| Ok((self.job(&file, runners)?, file.display().to_string()))) {
+                Ok((Loaded::Job(job), _)) => all.jobs.push(*job),
+                Ok((Loaded::Skipped(why), file)) => all.skipped.push(format!("skipped: {file}: {why}")),
+                Ok((Loaded::InFirstShard, file)) => {
+                    all.skipped.push(format!("skipped: {file}: the first shard explores it"));
+                    all.has_models_elsewhere = true;
+                }
+                Ok((Loaded::Sweep, file)) => all.sweeps.push(file),
+                Ok((Loaded::WithoutBug, _)) => {}
+                Err(error) => all.unusable.push(error),
             }
         }
-        (jobs, unusable, skipped)
+        all
     }
 
     /// Loads a scenario.
@@ -268,22 +278,21 @@ impl Args {
         let load = || {
             let mut document = shipped::load(file)?;
             if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
-                return Ok(Loaded::NotMeant);
+                return Ok(Loaded::Sweep);
             }
             check_is_scenario(&document)?;
             if self.save_frequencies && shipped::scenario(file).is_some() {
                 let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
                 return Err(document.add_place(ScenarioError::new("", message)));
             }
-            let skipped = |why: &str| Ok(Loaded::Skipped(format!("skipped: {}: {why}", file.display())));
             if let Some(why) = absent_engine(runners, &document).filter(|_| !is_named) {
-                return skipped(why);
+                return Ok(Loaded::Skipped(why.to_owned()));
             }
             if let Some(bug) = &self.bug {
                 let protocol = runners.iter().find(|runner| Some(runner.name()) == document.protocol());
                 let is_own = document.value()["params"]["bugs"].get(bug).is_some();
                 if !is_own && protocol.is_some_and(|protocol| protocol.bugs().iter().all(|known| known.name != bug)) {
-                    return Ok(Loaded::NotMeant);
+                    return Ok(Loaded::WithoutBug);
                 }
                 document.inject_bug(bug);
             }
@@ -291,13 +300,13 @@ impl Args {
             if job.is_model() {
                 job.model()?;
                 if self.shard.is_some_and(|shard| shard.number > 1) {
-                    return skipped("the first shard explores it");
+                    return Ok(Loaded::InFirstShard);
                 }
             }
             match job.missing() {
                 None => Ok(Loaded::Job(Box::new(job))),
                 Some(why) if is_named => Err(job.document.add_place(ScenarioError::new("params", why))),
-                Some(why) => skipped(&why),
+                Some(why) => Ok(Loaded::Skipped(why)),
             }
         };
         load().map_err(|error| UnusableFile { file: file.display().to_string(), error: error.to_string() })
@@ -309,8 +318,25 @@ enum Loaded<'e> {
     Job(Box<Job<'e>>),
     /// This machine can't run it, for this reason.
     Skipped(String),
-    /// A sweep in a directory, or a scenario whose protocol does not have the bug to inject.
-    NotMeant,
+    /// A model, which another shard explores.
+    InFirstShard,
+    /// A sweep in a directory.
+    Sweep,
+    /// A scenario whose protocol does not have the bug to inject.
+    WithoutBug,
+}
+
+/// The files of a campaign.
+#[derive(Default)]
+struct Selection<'e> {
+    /// The scenarios, in the order of their paths.
+    jobs: Vec<Job<'e>>,
+    unusable: Vec<UnusableFile>,
+    /// Notes about scenarios that do not run here.
+    skipped: Vec<String>,
+    sweeps: Vec<String>,
+    /// Whether another shard explores some of the scenarios.
+    has_models_elsewhere: bool,
 }
 
 /// A running campaign.

@@ -1,23 +1,41 @@
 //! Ctrl-C and termination signals. While a command only reads its input, the first one ends the program at once. Later
-//! it stops a run between two events, and the second one ends the program.
+//! it cancels the runs, so that the command can report what it has. If that takes too long, or if a second signal
+//! comes, the program ends without a report.
 
 #[cfg(target_os = "linux")]
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError, mpsc};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::exit::Exit;
+use super::ticker::Ticker;
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
 /// Whether no command looks at the flag yet.
 static IS_UNPOLLED: AtomicBool = AtomicBool::new(true);
 
+/// How long a command may take to end after a signal.
+const GRACE: Duration = Duration::from_millis(2_500);
+
+/// Handles signals. Until the result is dropped, the program ends soon after one, whatever it is doing.
+pub(super) fn install() -> Ticker {
+    const POLL_INTERVAL: Duration = Duration::from_millis(50);
+    install_handlers();
+    let mut stopped_at = None;
+    Ticker::start(POLL_INTERVAL, move || {
+        if STOP.load(Ordering::Relaxed) && stopped_at.get_or_insert_with(Instant::now).elapsed() >= GRACE {
+            std::process::exit(Exit::Interrupted.code().into());
+        }
+        POLL_INTERVAL
+    })
+}
+
 /// Handles those signals that are neither ignored, as SIGHUP is under `nohup`, nor handled by the program itself.
 #[cfg(target_os = "linux")]
-pub(super) fn install() {
+fn install_handlers() {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
     use signal_hook::flag::{register, register_conditional_shutdown};
     let taken = taken_signals();
@@ -40,7 +58,7 @@ fn taken_signals() -> u64 {
 
 /// Handles all signals, unless one of them is ignored or has a handler: which one cannot be found out here.
 #[cfg(not(target_os = "linux"))]
-pub(super) fn install() {
+fn install_handlers() {
     let _ = ctrlc::try_set_handler(|| {
         if IS_UNPOLLED.load(Ordering::Relaxed) || STOP.swap(true, Ordering::Relaxed) {
             std::process::exit(Exit::Interrupted.code().into());

@@ -1,4 +1,4 @@
-//! A progress bar for terminals. Elsewhere it is hidden, and each scenario prints one line when it is finished.
+//! The progress of many runs: a bar on a terminal, and progress lines elsewhere.
 
 use std::io::{IsTerminal, Write};
 use std::sync::Mutex;
@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
-use crate::report::terminal::plural;
+use super::heartbeat::{self, Task};
+use crate::report::terminal::{count, plural, visible};
 use crate::sweep::engine;
 use seedstorm_campaign::campaign::ProgressListener;
 use seedstorm_campaign::shrink;
@@ -19,16 +20,27 @@ pub(super) struct Progress {
     failed: AtomicU64,
     /// If shrinking is reported in lines of standard error: when the last one was printed.
     last_line: Option<Mutex<Option<Instant>>>,
+    _task: Option<Task>,
 }
 
-const BAR_TEMPLATE: &str = "{bar:30} {human_pos} of {human_len} runs, {rate}, {eta} left{msg}";
-const SPINNER_TEMPLATE: &str = "{spinner} {human_pos} runs, {rate}, {elapsed}{msg}";
+const BAR_TEMPLATE: &str = "{bar:30} {human_pos} of {human_len} runs, {rate}, {eta} left{msg}{slow}";
+const SPINNER_TEMPLATE: &str = "{spinner} {human_pos} runs, {rate}, {elapsed}{msg}{slow}";
 
 fn style(template: &str) -> ProgressStyle {
-    let style = ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
-    style.with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
+    heartbeat::style(template).with_key("rate", |state: &ProgressState, out: &mut dyn std::fmt::Write| {
         let _ = write!(out, "{:.0}/s", state.per_sec());
     })
+}
+
+/// What a bar shows, in words. Its message either continues the number of runs, or takes its place.
+fn describe(bar: &ProgressBar) -> String {
+    let (runs, message) = (bar.position(), bar.message());
+    if message.starts_with(char::is_alphanumeric) {
+        return message;
+    }
+    let runs =
+        bar.length().map_or_else(|| plural(runs, "run"), |all| format!("{} of {}", count(runs), plural(all, "run")));
+    runs + &message
 }
 
 impl Progress {
@@ -39,14 +51,16 @@ impl Progress {
             Some(runs) => ProgressBar::new(runs),
             None => ProgressBar::new_spinner(),
         };
+        runs.into_iter().for_each(|runs| bar.set_length(runs));
         bar.set_style(style(if runs.is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE }));
         bar.enable_steady_tick(Duration::from_millis(100));
-        Self { bar, failed: AtomicU64::new(0), last_line: None }
+        let described = bar.clone();
+        Self { bar, failed: AtomicU64::new(0), last_line: None, _task: Some(Task::begin(move || describe(&described))) }
     }
 
     /// No bar, but a line each second while a failure is shrunk: for tests, which share their terminal.
     pub(super) fn in_lines() -> Self {
-        Self { bar: ProgressBar::hidden(), failed: AtomicU64::new(0), last_line: Some(Mutex::new(None)) }
+        Self { bar: ProgressBar::hidden(), failed: AtomicU64::new(0), last_line: Some(Mutex::new(None)), _task: None }
     }
 
     /// Counts runs that are no longer needed as done.
@@ -57,6 +71,12 @@ impl Progress {
     /// Whether there is a terminal that shows it.
     pub(super) fn is_visible(&self) -> bool {
         !self.bar.is_hidden()
+    }
+
+    /// Prints a line to standard error, above the bar.
+    pub(super) fn print_line(&self, line: &str) {
+        // A closed pipe is not an error.
+        let _ = self.with_bar_hidden(|| std::io::stderr().write_all(format!("{}\n", visible(line)).as_bytes()));
     }
 
     /// Shows a text in place of the runs, or with `None` the runs again.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use super::checker;
 use super::console::Console;
 use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
@@ -64,8 +65,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if !args.ignore_unknown && !args.output.bisect {
         refuse_unknown(&args.file, runners)?;
     }
-    let (reproducer, runner, notes) = load_checked(&args.file, runners)?;
-    notes.iter().for_each(|note| console.print_note(note));
+    let (reproducer, runner, notes) = load_to_run(&args.file, runners, console)?;
     check_nodes(&args.nodes, &reproducer, runner)?;
     let traces = args.output.open(None)?;
     let options = RunOptions {
@@ -102,9 +102,21 @@ fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(), CliError> 
     })
 }
 
+/// As [`load_checked`], for a command that runs the reproducer: prints the notes, and confines the checker.
+pub(super) fn load_to_run<'e>(
+    file: &Path,
+    runners: &[&'e dyn Runner],
+    console: &Console,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let (mut reproducer, runner, notes) = load_checked(file, runners)?;
+    notes.iter().for_each(|note| console.print_note(note));
+    checker::confine(&mut reproducer.scenario, runner, file, console)?;
+    Ok((reproducer, runner, notes))
+}
+
 /// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
 /// does not know are removed, each with a note.
-pub(super) fn load_checked<'e>(
+fn load_checked<'e>(
     file: &Path,
     runners: &[&'e dyn Runner],
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
@@ -197,7 +209,13 @@ fn report(
     notes: Vec<String>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
-    let found = evaluate(args, request, reproducer, run_result, notes)?;
+    let mut found = evaluate(args, reproducer, run_result, notes);
+    print_verdict(args, request, &found, console);
+    let outcome = &run_result.outcome;
+    // A run that exceeded its event budget has no excerpt, and would take long to trace.
+    if outcome.violation.is_some() && !outcome.is_endless() {
+        found.excerpt = request.rerun_for_excerpt(outcome)?.ok_or_else(nondeterminism_error)?;
+    }
     let source = args.file.display().to_string();
     let run = run_setup(request, reproducer, &source);
     let replay = command(&format!("replay {}", quote(&source)));
@@ -208,18 +226,17 @@ fn report(
     if console.is_json() {
         print_json(args, request, &found, console);
     } else {
-        print_text(args, request, &found, console);
+        print_details(&found, console);
     }
     Ok(found.exit)
 }
 
 fn evaluate<'a>(
     args: &Args,
-    request: &RunRequest<'_>,
     reproducer: &'a Reproducer,
     run_result: &'a RunResult,
     mut notes: Vec<String>,
-) -> Result<ReplayResult<'a>, CliError> {
+) -> ReplayResult<'a> {
     let outcome = &run_result.outcome;
     let cut_short = outcome.ending == Ending::Completed && args.until.is_some_and(|until| outcome.ended_at >= until);
     // A replay reports a violation even if the scenario expects it.
@@ -232,17 +249,12 @@ fn evaluate<'a>(
         _ if differs && !args.output.bisect => Exit::Nondeterministic,
         _ => Exit::from(&verdict),
     };
-    let excerpt = match outcome.violation {
-        // A run that exceeded its event budget has no excerpt, and would take long to trace.
-        Some(_) if !outcome.is_endless() => request.rerun_for_excerpt(outcome)?.ok_or_else(nondeterminism_error)?,
-        _ => Excerpt::default(),
-    };
     notes.extend(summary::notes(outcome));
-    Ok(ReplayResult { reproducer, run_result, verdict, comparison, excerpt, notes, exit })
+    ReplayResult { reproducer, run_result, verdict, comparison, excerpt: Excerpt::default(), notes, exit }
 }
 
-fn print_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
-    let ReplayResult { reproducer, run_result, verdict, comparison, excerpt, .. } = found;
+fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let ReplayResult { reproducer, run_result, verdict, .. } = found;
     let outcome = &run_result.outcome;
     let format = console.format();
     console.print(&replay_diff::heading(&args.file.display().to_string(), reproducer, format));
@@ -253,6 +265,11 @@ fn print_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, c
     }
     console.print(&nodes::text(&run_result.nodes, outcome.ended_at, format));
     console.print(&verdict::text(request.runner, verdict, outcome, format));
+}
+
+fn print_details(found: &ReplayResult<'_>, console: &mut Console) {
+    let ReplayResult { reproducer, run_result, comparison, excerpt, .. } = found;
+    let (outcome, format) = (&run_result.outcome, console.format());
     if let Some(violation) = &outcome.violation {
         console.print(&excerpt::text(excerpt, violation, format));
     }

@@ -11,11 +11,12 @@ use crate::report::TextFormat;
 use crate::report::files::{self, REPRODUCER_SUFFIX};
 use crate::report::terminal::TextStyle;
 use seedstorm_base::atomic_file::parent_directory;
-use seedstorm_base::rng::Seed;
+use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::revision::revision;
 use seedstorm_campaign::runner::Runner;
-use seedstorm_kernel::scenario::{FORMAT, Reproducer};
-use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::scenario::{FORMAT, Reproducer, Scenario};
+use seedstorm_kernel::sim::{Failure, Outcome};
+use seedstorm_model::fault::FaultPlan;
 
 /// The directory for the files of failures, unless `--out` names another.
 pub(super) const FAILURES: &str = "failures";
@@ -128,9 +129,19 @@ pub(super) const INSTALLED: &str = "installed";
 pub(super) fn create_reproducer(
     runner: &dyn Runner,
     seed: Seed,
-    scenario: &seedstorm_kernel::scenario::Scenario,
-    plan: &seedstorm_model::fault::FaultPlan,
+    scenario: &Scenario,
+    plan: &FaultPlan,
     outcome: &Outcome,
+) -> Reproducer {
+    reproducer_of(runner, seed, (scenario, plan), (outcome.failure(), outcome.digest, outcome.events))
+}
+
+/// The same, from the failure of the run, its digest and its number of events.
+pub(super) fn reproducer_of(
+    runner: &dyn Runner,
+    seed: Seed,
+    (scenario, plan): (&Scenario, &FaultPlan),
+    (verdict, digest, events): (Option<Failure>, Digest, u64),
 ) -> Reproducer {
     let mut scenario = scenario.clone();
     if let Some(version) = runner.installed(&scenario) {
@@ -143,8 +154,8 @@ pub(super) fn create_reproducer(
         seed: Some(seed),
         scenario,
         plan: plan.clone(),
-        verdict: outcome.failure(),
-        digest: Some(outcome.digest),
-        events: Some(outcome.events),
+        verdict,
+        digest: Some(digest),
+        events: Some(events),
     }
 }

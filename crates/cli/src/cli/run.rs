@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::console::Console;
 use super::error::CliError;
@@ -23,7 +23,7 @@ use seedstorm_campaign::runner::{self, RunOptions, RunResult, Runner, runner_for
 
 use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
-use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError, own_bugs};
+use seedstorm_kernel::scenario::{Document, Reproducer, Scenario, ScenarioError, own_bugs};
 use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::fault::FaultPlan;
 
@@ -176,6 +176,29 @@ impl Prepared<'_> {
     }
 }
 
+/// Writes the reproducer, repeats the run to verify it, and prints the events that lead to the violation. The file is
+/// written first, so that it is there if the second run is interrupted.
+fn save_and_verify(
+    args: &Options,
+    prepared: &Prepared<'_>,
+    outcome: &Outcome,
+    notes: &mut Vec<String>,
+    console: &mut Console,
+) -> Result<(Excerpt, Option<SavedReproducer>), CliError> {
+    let reproducer = create_reproducer(prepared.runner, prepared.seed, &prepared.scenario, &outcome.plan, outcome);
+    let saved = args.reproducer_args.write(&reproducer, notes, console)?;
+    let (excerpt, plan) = prepared.verify(outcome).inspect_err(|_| {
+        saved.iter().for_each(|saved| console.print_note(&format!("{} is written, but not verified", saved.path)));
+    })?;
+    if let Some(path) = saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|_| plan != reproducer.plan) {
+        Reproducer { plan, ..reproducer }.save(path).map_err(|error| CliError::unwritable(path, &error))?;
+    }
+    if let Some(violation) = &outcome.violation {
+        console.print(&excerpt::text(&excerpt, violation, console.format()));
+    }
+    Ok((excerpt, saved))
+}
+
 fn report(
     args: &Options,
     prepared: &Prepared<'_>,
@@ -197,12 +220,7 @@ fn report(
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
     let (excerpt, saved) = if args.reproducer_args.should_write(outcome) {
-        let (excerpt, plan) = prepared.verify(outcome)?;
-        if let Some(violation) = &outcome.violation {
-            console.print(&excerpt::text(&excerpt, violation, format));
-        }
-        let reproducer = create_reproducer(*runner, prepared.seed, scenario, &plan, outcome);
-        (excerpt, args.reproducer_args.write(&reproducer, &mut notes, console)?)
+        save_and_verify(args, prepared, outcome, &mut notes, console)?
     } else {
         (Excerpt::default(), None)
     };

@@ -41,10 +41,8 @@ impl RunRequest<'_> {
         let result = result?;
         if result.interrupted {
             let outcome = &result.outcome;
-            let message = format!(
-                "interrupted at {} of virtual time, after {} events; nothing was written",
-                outcome.ended_at, outcome.events
-            );
+            let message =
+                format!("interrupted at {} of virtual time, after {} events", outcome.ended_at, outcome.events);
             return Err(CliError::new(Exit::Interrupted, message));
         }
         Ok(result)

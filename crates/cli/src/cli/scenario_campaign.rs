@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::thread;
 
 use super::check;
+use super::early_findings::EarlyFindings;
 use super::error::CliError;
 use super::failure_files::FailureArgs;
 use super::interrupt;
@@ -39,16 +40,13 @@ pub(super) struct Ended {
 }
 
 impl ScenarioCampaign<'_> {
-    /// `found` gets the results before failures are saved and shrunk, which takes time.
+    /// `found` gets the results before failures are repeated and shrunk, which takes time.
     pub(super) fn run(&self, job: &Job<'_>, progress: &Progress, found: impl FnOnce(&ScenarioResults)) -> Ended {
         let stop = interrupt::stop_flag();
-        let CampaignOutcome { tally, seeds, mut recheck, end, failed } =
-            campaign::run(job, &self.options, stop, progress);
+        let early = EarlyFindings::new(job, self.failures, progress);
+        let CampaignOutcome { tally, seeds, recheck, end, failed } = campaign::run(job, &self.options, stop, &early);
         let mut errors: Vec<CliError> = failed.into_iter().map(CliError::from).collect();
         let mut interrupted = end == StopReason::Interrupted;
-        if !interrupted {
-            errors.extend(self.compare_with_subprocess(job, &mut recheck).err());
-        }
         if self.options.deadline.is_none() {
             let all = &self.options.seeds;
             progress.skip((all.end - all.start).saturating_sub(tally.runs));
@@ -73,8 +71,17 @@ impl ScenarioCampaign<'_> {
         if !self.is_shard && !interrupted {
             errors.extend(self.compare_with_usual(job, &mut results).err());
         }
+        let saved = self.failures.save_reproducers(job, &mut results).map_err(|error| errors.push(error));
+        early.remove_replaced(&results);
         found(&results);
-        errors.extend(self.failures.save_failures(job, &mut results, (stop, progress)).err());
+        if !interrupted {
+            errors.extend(self.compare_with_subprocess(job, &mut results.recheck).err());
+            if self.saves_frequencies && !stop.load(Ordering::Relaxed) {
+                errors.extend(save_frequencies(job, &results).err());
+            }
+            let (saved, control) = (saved.unwrap_or_default(), (stop, progress as _, self.options.jobs));
+            errors.extend(self.failures.explain_all(job, &mut results, &saved, control).err());
+        }
         // Those of shrinking say nothing about the next scenario.
         job.runner.take_slowdowns();
         interrupted |= stop.load(Ordering::Relaxed);
@@ -94,20 +101,20 @@ impl ScenarioCampaign<'_> {
         })
     }
 
-    /// Finds what the runs did not test, or records their frequencies as what is usual.
+    /// Finds what the runs did not test. Runs that become what is usual are not compared with earlier ones.
     fn compare_with_usual(&self, job: &Job<'_>, results: &mut ScenarioResults) -> Result<(), CliError> {
-        if !self.saves_frequencies {
-            let usual = Frequencies::load(&job.document);
-            results.find_coverage_gaps(job, usual.as_ref().ok().and_then(Option::as_ref));
-            return usual.map(|_| ()).map_err(CliError::input);
-        }
-        results.find_coverage_gaps(job, None);
-        if results.verdict() == CampaignVerdict::Holds
-            && let Some(frequencies) = Frequencies::of(&job.document, &results.tally)
-        {
-            frequencies.save(&job.document).map_err(CliError::input)?;
-        }
-        Ok(())
+        let usual = if self.saves_frequencies { Ok(None) } else { Frequencies::load(&job.document) };
+        results.find_coverage_gaps(job, usual.as_ref().ok().and_then(Option::as_ref));
+        usual.map(|_| ()).map_err(CliError::input)
+    }
+}
+
+/// Records the frequencies of a scenario that holds as what is usual.
+fn save_frequencies(job: &Job<'_>, results: &ScenarioResults) -> Result<(), CliError> {
+    let frequencies = Frequencies::of(&job.document, &results.tally);
+    match frequencies.filter(|_| results.verdict() == CampaignVerdict::Holds) {
+        Some(frequencies) => frequencies.save(&job.document).map_err(CliError::input),
+        None => Ok(()),
     }
 }
 

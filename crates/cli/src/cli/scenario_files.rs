@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::console::Console;
 use crate::sweep::is_sweep;
-use seedstorm_campaign::campaign::UnusableFile;
+use seedstorm_campaign::campaign::{FREQUENCIES_FILE, UnusableFile};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
@@ -49,11 +49,30 @@ pub(super) fn load_or_read(path: &Path) -> Result<Document, ScenarioError> {
 
 const STANDARD_INPUT: &str = "standard input";
 
-/// Says which of these paths stand for built-in directories. In CI, a missing directory may be a mistake.
+/// Says which of these paths stand for built-in directories, and which files in the others are left out. In CI, either
+/// may be a mistake.
 pub(super) fn note_built_in(paths: &[PathBuf], console: &Console) {
     for path in paths.iter().filter(|path| !shipped::directory(path).is_empty()) {
         console.print_note(&format!("{} does not exist here, so the built-in directory is used", path.display()));
     }
+    for path in paths {
+        let left_out = Listing::of(path).map(|listing| listing.left_out).unwrap_or_default();
+        let is_named = |file: &PathBuf| paths.contains(file);
+        note_left_out(path, &left_out.into_iter().filter(|file| !is_named(file)).collect::<Vec<_>>(), console);
+    }
+}
+
+/// Names the entries of a directory that are not run.
+pub(super) fn note_left_out(folder: &Path, left_out: &[PathBuf], console: &Console) {
+    const SHOWN: usize = 20;
+    if left_out.is_empty() {
+        return;
+    }
+    let name = |file: &PathBuf| file.strip_prefix(folder).unwrap_or(file).display().to_string();
+    let more = (left_out.len() > SHOWN).then(|| format!("and {} more", left_out.len() - SHOWN));
+    let names: Vec<String> = left_out.iter().take(SHOWN).map(name).chain(more).collect();
+    let folder = folder.display();
+    console.print_note(&format!("{folder}: only files that end in .json are run; left out: {}", names.join(", ")));
 }
 
 /// The scenario files of these paths, without duplicates. A directory stands for all files that end in `.json` in it
@@ -94,35 +113,58 @@ fn all_files(paths: &[PathBuf]) -> Vec<Result<PathBuf, UnusableFile>> {
             files.push(Ok(path.clone()));
             continue;
         }
-        let mut found = Vec::new();
-        match collect_json_files(path, &mut found) {
+        match Listing::of(path).map(|listing| listing.files) {
             Err(error) => files.push(Err(refuse(error.to_string()))),
-            Ok(()) if found.is_empty() => {
+            Ok(found) if found.is_empty() => {
                 let built_in = shipped::scenario(path).map(|(name, _)| format!("; {name} is built in"));
                 files.push(Err(refuse(format!(
                     "the directory contains no scenario (*.json){}",
                     built_in.unwrap_or_default()
                 ))));
             }
-            Ok(()) => files.extend(found.into_iter().map(Ok)),
+            Ok(found) => files.extend(found.into_iter().map(Ok)),
         }
     }
     files
 }
 
-pub(super) fn collect_json_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
-    let mut entries: Vec<PathBuf> =
-        std::fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path())).collect::<Result<_, _>>()?;
-    entries.sort();
-    for path in entries {
-        if path.is_dir() {
-            // Symbolic links to directories could form a cycle.
-            if !path.is_symlink() {
-                collect_json_files(&path, files)?;
-            }
-        } else if path.extension().is_some_and(|extension| extension == "json") && path.is_file() {
-            files.push(path);
-        }
+/// What is in a directory and its subdirectories.
+#[derive(Default)]
+pub(super) struct Listing {
+    /// The files that end in `.json`, in order.
+    pub(super) files: Vec<PathBuf>,
+    /// The other entries, except for hidden ones and those that seedstorm writes itself. Those that look most like
+    /// scenarios come first.
+    pub(super) left_out: Vec<PathBuf>,
+}
+
+impl Listing {
+    pub(super) fn of(folder: &Path) -> io::Result<Self> {
+        let mut listing = Self::default();
+        listing.add(folder)?;
+        let looks_like_scenario = |path: &PathBuf| {
+            let ending = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
+            ["json", "jsonc", "json5", "yaml", "yml", "toml"].contains(&ending.as_str()) || path.is_dir()
+        };
+        listing.left_out.sort_by_cached_key(|path| !looks_like_scenario(path));
+        Ok(listing)
     }
-    Ok(())
+
+    fn add(&mut self, folder: &Path) -> io::Result<()> {
+        let mut entries: Vec<PathBuf> =
+            std::fs::read_dir(folder)?.map(|entry| entry.map(|entry| entry.path())).collect::<Result<_, _>>()?;
+        entries.sort();
+        for path in entries {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            // Symbolic links to directories could form a cycle.
+            if path.is_dir() && !path.is_symlink() {
+                self.add(&path)?;
+            } else if path.extension().is_some_and(|extension| extension == "json") && path.is_file() {
+                self.files.push(path);
+            } else if !name.starts_with('.') && name != FREQUENCIES_FILE && !name.ends_with(".report.html") {
+                self.left_out.push(path);
+            }
+        }
+        Ok(())
+    }
 }

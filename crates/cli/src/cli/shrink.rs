@@ -1,10 +1,10 @@
 //! `shrink`: finds the smallest scenario that still reproduces a failure.
 
-use std::io::IsTerminal;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
 
 use super::console::Console;
@@ -13,15 +13,18 @@ use super::exit::Exit;
 use super::interrupt;
 use super::replay;
 use super::run_output::check_overwrite;
+use super::scenario_campaign::all_cores;
 use super::shell::{command, quote};
+use super::spinner::Spinner;
+use super::stop_timer::StopTimer;
 use crate::report;
 use crate::report::files::{REPRODUCER_SUFFIX, is_same_file};
-use crate::report::terminal::{TextStyle, count, plural};
+use crate::report::terminal::{TextStyle, plural};
 use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
-use seedstorm_campaign::runner::{RunOptions, Runner, prepare, runner_for};
+use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare, runner_for};
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario};
 use seedstorm_kernel::scenario::{Document, FORMAT, Reproducer};
 use seedstorm_kernel::sim::Failure;
@@ -43,6 +46,9 @@ pub(super) struct Args {
     /// Stop after this time, such as 30s or 5min, with the best result so far
     #[arg(long, value_name = "TIME")]
     time: Option<Span>,
+    /// Number of parallel runs; the result does not depend on it [default: number of cores]
+    #[arg(long, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
     /// File for the scenario [default: NAME.shrunk.json, in the directory of the reproducer]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -71,25 +77,27 @@ struct ShrinkDocument<'a> {
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let (reproducer, runner, notes) = replay::load_checked(&args.file, runners)?;
-    notes.iter().for_each(|note| console.print_note(note));
+    let start = Instant::now();
+    let (reproducer, runner, notes) = replay::load_to_run(&args.file, runners, console)?;
     let out = args.out.clone().unwrap_or_else(|| default_output(&args.file));
     args.check(&out)?;
-    let start = Instant::now();
     let budget = ShrinkBudget {
         deadline: args.time.and_then(|time| start.checked_add(Duration::from_nanos(time.0))),
         runs: args.budget,
         events: u64::MAX,
         ..ShrinkBudget::default()
     };
-    let progress = Progress::new();
-    let shrunk = shrink::shrink(runner, &reproducer, budget, interrupt::stop_flag(), &progress);
-    drop(progress);
+    let (stop, spinner) = (interrupt::stop_flag(), Spinner::start("shrinking"));
+    let jobs = args.jobs.unwrap_or_else(all_cores);
+    let shrunk = shrink::shrink_with_jobs(runner, &reproducer, budget, jobs, (stop, &spinner));
+    drop(spinner);
     let shrunk = shrunk.map_err(|why| shrink_error(&args.file, &reproducer, &why))?;
     let took = start.elapsed().as_secs_f64();
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
     write_atomically(&out, shrink::text(&shrunk.scenario)).map_err(|error| CliError::unwritable(&out, &error))?;
-    verify_output(runner, &out, &shrunk)?;
+    if shrunk.runs < budget.runs {
+        verify_output(runner, &out, &shrunk, budget.deadline)?;
+    }
     let exit = if shrunk.is_certified { Exit::Holds } else { Exit::Unknown };
     let file = out.display().to_string();
     let run = command(&format!("run {}", quote(&file)));
@@ -161,6 +169,10 @@ fn shrink_error(file: &Path, reproducer: &Reproducer, error: &ShrinkError) -> Cl
         ShrinkError::NoFailure => {
             CliError::input(format!("{file}: it records no violation (\"verdict\"); only a failing run can be shrunk"))
         }
+        ShrinkError::Interrupted if !interrupt::stop_flag().load(Ordering::Relaxed) => CliError::new(
+            Exit::Unknown,
+            format!("{file}: --time was over before the failure was reproduced; nothing was written"),
+        ),
         ShrinkError::Interrupted => CliError::new(
             Exit::Interrupted,
             format!("{file}: interrupted before anything was found; nothing was written"),
@@ -174,46 +186,30 @@ fn shrink_error(file: &Path, reproducer: &Reproducer, error: &ShrinkError) -> Cl
     }
 }
 
-/// Runs the scenario from its file, as `run` does, and checks that it gives the run that the search found.
-fn verify_output(runner: &dyn Runner, out: &Path, shrunk: &ShrunkScenario) -> Result<(), CliError> {
+/// Runs the scenario from its file, as `run` does, and checks that it gives the run that the search found, unless the
+/// deadline or an interrupt comes first.
+fn verify_output(
+    runner: &dyn Runner,
+    out: &Path,
+    shrunk: &ShrunkScenario,
+    deadline: Option<Instant>,
+) -> Result<(), CliError> {
+    let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
+    let _spinner = Spinner::start("verifying the shrunk scenario");
     let document = Document::load(out)?;
     runner_for(&[runner], &document)?;
     let (scenario, plan) = prepare(runner, &document, Seed(0))?;
-    let outcome = runner.run(&scenario, plan, RunOptions::default())?.outcome;
-    if outcome.failure().as_ref() == Some(&shrunk.failure) && outcome.digest == shrunk.digest {
+    let options = RunOptions { stop: Some(timer.flag()), ..RunOptions::default() };
+    let RunResult { outcome, interrupted, .. } = runner.run(&scenario, plan, options)?;
+    if interrupted || outcome.failure().as_ref() == Some(&shrunk.failure) && outcome.digest == shrunk.digest {
         return Ok(());
     }
     let message = format!("{}: it does not reproduce the run of the search; this is a bug in seedstorm", out.display());
     Err(CliError::new(Exit::Nondeterministic, message))
 }
 
-/// The progress of the search, on a terminal.
-struct Progress(Option<ProgressBar>);
-
-impl Progress {
-    fn new() -> Self {
-        Self(std::io::stderr().is_terminal().then(|| {
-            let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
-            let spinner = ProgressBar::new_spinner().with_message("shrinking");
-            spinner.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-            spinner.enable_steady_tick(Duration::from_millis(120));
-            spinner
-        }))
-    }
-}
-
-impl ShrinkListener for Progress {
+impl ShrinkListener for Spinner {
     fn shrunk(&self, faults: usize, runs: u64) {
-        if let Some(spinner) = &self.0 {
-            spinner.set_message(format!("{} left after {} runs", plural(faults as u64, "fault"), count(runs)));
-        }
-    }
-}
-
-impl Drop for Progress {
-    fn drop(&mut self) {
-        if let Some(spinner) = &self.0 {
-            spinner.finish_and_clear();
-        }
+        self.set_text(format!("shrinking: {} left after {}", plural(faults as u64, "fault"), plural(runs, "run")));
     }
 }

@@ -1,45 +1,49 @@
-//! A spinner on the terminal for runs that take long.
+//! Shows that a task goes on: with a spinner on a terminal, and in progress lines elsewhere.
 
 use std::io::IsTerminal;
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::thread::JoinHandle;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{ProgressBar, ProgressDrawTarget};
 
-/// The spinner appears after this time.
+use super::heartbeat::{self, Task};
+use super::ticker::Ticker;
+
+/// The spinner appears after this time, and then moves at this interval.
 const DELAY: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_millis(120);
 
-/// Shows a spinner on standard error until it is dropped. It has no access to the run, so it cannot influence it.
+/// Shows a task on standard error until it is dropped. It has no access to the run, so it cannot influence it.
 #[derive(Debug)]
-pub(super) struct Spinner(Option<(Sender<()>, JoinHandle<()>)>);
+pub(super) struct Spinner {
+    bar: ProgressBar,
+    ticker: Option<Ticker>,
+    _task: Task,
+}
 
 impl Spinner {
     pub(super) fn start(text: &str) -> Self {
-        if !std::io::stderr().is_terminal() {
-            return Self(None);
-        }
-        let text = text.to_owned();
-        let (done, wait) = channel::<()>();
-        let thread = std::thread::spawn(move || {
-            if wait.recv_timeout(DELAY) == Err(RecvTimeoutError::Timeout) {
-                let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
-                let spinner = ProgressBar::new_spinner().with_message(text);
-                spinner.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
-                spinner.enable_steady_tick(Duration::from_millis(120));
-                let _ = wait.recv();
-                spinner.finish_and_clear();
+        let style = heartbeat::style("{spinner} {msg} ({elapsed}){slow}");
+        let bar = ProgressBar::hidden().with_style(style).with_message(text.to_owned());
+        let (shown, described) = (bar.clone(), bar.clone());
+        let tick = move || {
+            if shown.is_hidden() {
+                shown.set_draw_target(ProgressDrawTarget::stderr());
             }
-        });
-        Self(Some((done, thread)))
+            shown.tick();
+            INTERVAL
+        };
+        let ticker = std::io::stderr().is_terminal().then(|| Ticker::start(DELAY, tick));
+        Self { bar, ticker, _task: Task::begin(move || described.message()) }
+    }
+
+    pub(super) fn set_text(&self, text: String) {
+        self.bar.set_message(text);
     }
 }
 
 impl Drop for Spinner {
     fn drop(&mut self) {
-        if let Some((done, thread)) = self.0.take() {
-            drop(done);
-            let _ = thread.join();
-        }
+        self.ticker = None;
+        self.bar.finish_and_clear();
     }
 }

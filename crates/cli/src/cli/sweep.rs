@@ -91,7 +91,7 @@ pub(super) struct Args {
 const CELLS_MAX: usize = 10_000;
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let design = args.design()?;
+    let design = args.design()?.with_probabilities(runners);
     let cells = args.check(&design, runners)?;
     let tolerance = tolerance(&args.tolerance)?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
@@ -111,6 +111,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     journal.finish().map_err(|error| CliError::unwritable(&folder, &error))?;
     if console.is_json() && charts.iter().any(|chart| chart.svg.is_none()) {
         console.print_note(&ChartError::NotBuilt.to_string());
+    }
+    for name in results.without_value().into_iter().filter(|_| console.is_json()) {
+        console.print_note(&format!("{name} was requested, but has no value in any cell"));
     }
     console.print(&text::text(&results, &charts, &folder.display().to_string(), console.format()));
     let comparison = before.map(|before| compare_with_baseline(&results, &before, &tolerance, console)).transpose()?;

@@ -7,9 +7,10 @@ use crate::report::chart;
 use crate::report::sweep::charts::chart_specs;
 use crate::report::sweep::page::{self, RenderedChart};
 use crate::sweep::journal::{CELLS, FinishedCell, JournalError};
-use crate::sweep::results::merge_metrics;
+use crate::sweep::results::{failing_scenario, merge_metrics};
 use crate::sweep::{Header, Results};
 use seedstorm_base::atomic_file::write_atomically;
+use seedstorm_base::json;
 use seedstorm_campaign::runner::Runner;
 
 /// Writes the files of a sweep.
@@ -46,6 +47,10 @@ impl SweepFiles<'_> {
         self.save(results)?;
         let csv = results.csv().map_err(|error| CliError::input(format!("cells.csv: {error}")))?;
         self.write_file("cells.csv", &csv)?;
+        for cell in results.cells.iter().filter(|cell| !cell.failing_seeds.is_empty()) {
+            let text = json::to_string_pretty(results.header.design.scenario(cell.cell)?.value()) + "\n";
+            self.write_file(&failing_scenario(cell.cell), text.as_bytes())?;
+        }
         let mut charts = Vec::new();
         for spec in chart_specs(results) {
             let drawn = spec.draw(results, self.runners).map_err(CliError::input)?;

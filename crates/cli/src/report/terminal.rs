@@ -370,10 +370,10 @@ pub fn plural(n: u64, thing: &str) -> String {
     format!("{} {thing}{}", count(n), if n == 1 { "" } else { "s" })
 }
 
-/// Says how often a check of a property was given up because it would have taken too long; empty if never.
+/// Says how often a property had no verdict; empty if never.
 #[must_use]
 pub fn unknown_note(unknown: u64) -> String {
-    if unknown == 0 { String::new() } else { format!("(unknown {}: search limit reached)", plural(unknown, "time")) }
+    if unknown == 0 { String::new() } else { format!("(unknown {})", plural(unknown, "time")) }
 }
 
 /// Formats a duration, rounded to three significant digits.

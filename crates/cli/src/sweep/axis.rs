@@ -78,6 +78,15 @@ impl Axis {
         Ok(Self::over(path.trim(), values))
     }
 
+    /// Returns the axis with its numbers written as probabilities, if it varies one setting and all of them can be.
+    pub(super) fn as_probabilities(&self) -> Option<Self> {
+        let convert = |point: &Point| match point.set.get(&self.name).filter(|_| point.set.len() == 1)? {
+            Value::Number(number) => Some(number.as_f64()?.to_string().parse::<Ratio>().ok()?.to_string().into()),
+            other => Some(other.clone()),
+        };
+        Some(Self::over(&self.name, self.points.iter().map(convert).collect::<Option<_>>()?))
+    }
+
     /// Returns the position of a label, in its unit. Returns `None` if the label is a name.
     #[must_use]
     pub fn position_of(label: &str) -> Option<f64> {

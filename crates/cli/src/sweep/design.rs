@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::axis::Axis;
 use super::chart_spec::{ChartSpec, Kind};
+use super::node_settings::{inherit, own_setting};
 use super::precision::PrecisionTarget;
 use super::sample::{VIOLATIONS, Wanted};
 use seedstorm_base::atomic_file::parent_directory;
@@ -274,11 +275,31 @@ impl Design {
         let mut scenario = self.scenario.clone();
         let (named, settings): (Vec<_>, Vec<_>) =
             settings.flatten().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
-        for (path, value) in settings {
-            set(&mut scenario, path, value.clone()).map_err(|why| ScenarioError::new("", format!("--vary {why}")))?;
+        // A node's own setting starts from the shared one, which another axis may change.
+        let (own, shared): (Vec<_>, Vec<_>) = settings.into_iter().partition(|(path, _)| own_setting(path).is_some());
+        for (path, value) in shared.into_iter().chain(own) {
+            let changed = inherit(&mut scenario, path).and_then(|()| set(&mut scenario, path, value.clone()));
+            changed.map_err(|why| ScenarioError::new("", format!("--vary {why}")))?;
         }
         substitute_variables(&mut scenario, &named);
         Document::parse(&json::to_string_pretty(&scenario))
+    }
+
+    /// Writes the numbers of an axis over a probability, as in `network.loss=0,0.1`, in the form that scenarios take.
+    #[must_use]
+    pub fn with_probabilities(mut self, runners: &[&dyn Runner]) -> Self {
+        for place in 0..self.vary.len() {
+            let Some(converted) = self.vary[place].as_probabilities() else { continue };
+            let is_valid = |axis: &Axis, point: usize| {
+                let document = self.with(std::iter::once(&axis.points[point].set));
+                document.and_then(|document| Job::new(runners, document)).is_ok()
+            };
+            let number = self.vary[place].points.iter().position(|point| point.set.values().all(Value::is_number));
+            if number.is_some_and(|point| !is_valid(&self.vary[place], point) && is_valid(&converted, point)) {
+                self.vary[place] = converted;
+            }
+        }
+        self
     }
 
     /// Returns what the other sweep measures differently, or `None` if both measure the same.
@@ -384,10 +405,13 @@ impl Design {
                 Err("neither the scenario nor an axis uses this variable as a value".to_owned())
             };
         }
-        if known.is_none_or(|known| known.contains(&without_indices(path))) || get(&self.scenario, path).is_some() {
+        let shared = own_setting(path).map(|(_, setting)| format!("params.{setting}"));
+        let is_known = |known: &BTreeSet<String>| known.contains(&without_indices(shared.as_deref().unwrap_or(path)));
+        let is_stated = shared.as_ref().is_some_and(|shared| get(&self.scenario, shared).is_some());
+        if known.is_none_or(is_known) || is_stated || get(&self.scenario, path).is_some() {
             return Ok(());
         }
-        let near = closest_name(path, known.into_iter().flatten().map(String::as_str));
+        let near = closest_name(shared.as_deref().unwrap_or(path), known.into_iter().flatten().map(String::as_str));
         let near = near.map_or_else(String::new, |near| format!("; did you mean {near}?"));
         Err(format!("scenarios have no such setting{near} (`schema` shows them all)"))
     }

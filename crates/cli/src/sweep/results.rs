@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cell::Cell;
 use super::design::{Design, is_violation};
-use super::sample::{Metric, Unit, VIOLATIONS};
+use super::sample::{Metric, Unit, VIOLATIONS, metric_of};
 use seedstorm_base::json;
 use seedstorm_campaign::campaign::Shard;
 use seedstorm_campaign::revision::revision;
@@ -185,23 +185,31 @@ impl Results {
         figures.chain(broken).collect::<BTreeSet<String>>().into_iter().collect()
     }
 
+    /// Returns the requested metrics and figures that no cell has a value of.
+    #[must_use]
+    pub fn without_value(&self) -> Vec<&str> {
+        let figures = self.figures();
+        let has_value = |name: &str| is_violation(name) || figures.iter().any(|it| it == name || metric_of(it) == name);
+        self.header.design.metrics.iter().map(String::as_str).filter(|name| !has_value(name)).collect()
+    }
+
     /// Returns the results as CSV, with one line for each figure of each cell.
     ///
     /// # Errors
     /// A record cannot be written.
     pub fn csv(&self) -> Result<Vec<u8>, csv::Error> {
         let mut out = csv::Writer::from_writer(Vec::new());
-        let axes = self.header.design.vary.iter().map(|axis| axis.name.as_str());
+        let axes = self.header.design.vary.iter().map(|axis| as_text(&axis.name));
         let rest = ["seeds", "figure", "unit", "value", "low", "high", "runs", "open", "above"];
-        out.write_record(std::iter::once("cell").chain(axes).chain(rest))?;
+        out.write_record(std::iter::once("cell".to_owned()).chain(axes).chain(rest.map(str::to_owned)))?;
         let names = self.figures();
         for cell in &self.cells {
             for name in &names {
                 let (Some(figure), Some(metric)) = (cell.figure(name), self.metric(name)) else { continue };
                 let end = |end: Option<f64>| end.map_or_else(String::new, |end| end.to_string());
-                let start = [cell.cell.to_string()].into_iter().chain(cell.at.iter().cloned());
+                let start = [cell.cell.to_string()].into_iter().chain(cell.at.iter().map(|label| as_text(label)));
                 let unit = metric.unit.name().to_owned();
-                let rest = [cell.seeds.to_string(), name.clone(), unit, figure.value.to_string()];
+                let rest = [cell.seeds.to_string(), as_text(name), unit, figure.value.to_string()];
                 let ends = [end(figure.low), end(figure.high), figure.runs.to_string()];
                 // Durations that had not ended, and whether the value is only a lower bound for that reason.
                 let open = [figure.open.to_string(), figure.above.to_string()];
@@ -210,6 +218,19 @@ impl Results {
         }
         out.into_inner().map_err(|error| error.into_error().into())
     }
+}
+
+/// A label as a field of CSV. An apostrophe before it keeps a spreadsheet from taking it for a formula. Numbers, such as
+/// `-5`, stay as they are.
+fn as_text(label: &str) -> String {
+    let is_formula = label.trim_start().starts_with(['=', '+', '-', '@']) || label.starts_with(['\t', '\r']);
+    if is_formula && !label.parse().is_ok_and(f64::is_finite) { format!("'{label}") } else { label.to_owned() }
+}
+
+/// The name of the file with the scenario of a cell in which a run has failed.
+#[must_use]
+pub fn failing_scenario(cell: usize) -> String {
+    format!("cell-{cell}.json")
 }
 
 /// Returns the metrics sorted by name, each of them once.

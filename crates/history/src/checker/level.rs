@@ -13,6 +13,8 @@ use crate::{ReadError, Value};
 /// An isolation level; weaker ones first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
+    /// Transactions may read what others have not committed, but do not overwrite each other in a cycle.
+    ReadUncommitted,
     /// Transactions read only what others have committed.
     ReadCommitted,
     /// Each transaction reads a snapshot, and no two that run side by side write the same.
@@ -26,7 +28,8 @@ pub enum Level {
 
 impl Level {
     /// All levels by name, weaker ones first.
-    pub const ALL: [(&'static str, Self); 4] = [
+    pub const ALL: [(&'static str, Self); 5] = [
+        ("read-uncommitted", Self::ReadUncommitted),
         ("read-committed", Self::ReadCommitted),
         ("snapshot-isolation", Self::SnapshotIsolation),
         ("serializable", Self::Serializable),
@@ -37,10 +40,11 @@ impl Level {
     #[must_use]
     pub fn forbids(self, anomaly: &str) -> bool {
         let weakest = match anomaly {
+            "G1a" | "G1b" | "G1c" => Self::ReadCommitted,
             "G-single" | "G-nonadjacent" | "lost-update" | "internal" | "no-snapshots" => Self::SnapshotIsolation,
             "G2-item" | "no-serial-order" => Self::Serializable,
             name if name.ends_with("-realtime") => Self::StrictSerializable,
-            _ => Self::ReadCommitted,
+            _ => Self::ReadUncommitted,
         };
         self >= weakest
     }
@@ -73,7 +77,7 @@ pub struct Transactions<'a> {
     pub operations: &'a [Operation],
     /// The limits of all searches together.
     pub limits: Limits<'a>,
-    /// Whether to search for an order even if the verdict does not need one. Read committed has none.
+    /// Whether to search for an order even if the verdict does not need one. Levels up to read committed have none.
     pub wants_order: bool,
 }
 
@@ -90,7 +94,8 @@ impl Transactions<'_> {
         check(self, level)
     }
 
-    /// The strongest level that they have, if they have one, with the anomalies that forbid the next one.
+    /// The strongest level that they have, if they are at least read committed, with the anomalies that forbid the next
+    /// one.
     ///
     /// # Errors
     /// As those of [`check`](Self::check).
@@ -103,7 +108,8 @@ impl Transactions<'_> {
                 check.result.anomalies = anomalies;
                 return Ok((Some(level), check));
             }
-            let Some((_, weaker)) = Level::ALL.into_iter().rfind(|&(_, other)| other < level) else {
+            let is_weaker = |(_, other): &(&str, Level)| (Level::ReadCommitted..level).contains(other);
+            let Some((_, weaker)) = Level::ALL.into_iter().rfind(is_weaker) else {
                 return Ok((None, check));
             };
             (level, anomalies) = (weaker, check.result.anomalies);

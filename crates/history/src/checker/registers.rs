@@ -12,7 +12,7 @@ use super::interpret::parse_steps;
 use super::level::{TransactionCheck, Transactions, transactions};
 use super::list_append::ListAppendResult;
 use super::ordering::{find_order, order_of_time};
-use super::{HistoryModel, Initial, Level, Operation};
+use super::{HistoryModel, Initial, Level, Operation, write_cycle};
 use crate::linearizability::Limits;
 use crate::linearizability::models::Micro;
 use crate::serial_order::{Footprint, Found};
@@ -253,7 +253,14 @@ impl<'a> Accesses<'a> {
                         }
                         Source::Written(_) => transaction.reads.push((key, Some(value))),
                         Source::Unknown => {
-                            let sentence = format!("{who} read {value} in {key}, which no transaction wrote");
+                            let first = match self.initial.of(Some(key)) {
+                                Value::Nil => "null".to_owned(),
+                                first => first.to_string(),
+                            };
+                            let sentence = format!(
+                                "{who} read {value} in key {key}, which no transaction wrote; a key that nobody has \
+                                 written reads as {first}"
+                            );
                             let about = "a value was read that no transaction wrote";
                             anomalies.report("garbage-read", about, sentence, vec![place]);
                         }
@@ -319,11 +326,18 @@ pub(super) fn check_registers(all: &mut Transactions<'_>, level: Level) -> Resul
     let mut anomalies = anomalies.0;
     anomalies.extend(analysis.findings.into_iter().map(anomaly_from_finding));
     anomalies.retain(|anomaly| level.forbids(anomaly.name));
+    if anomalies.is_empty() {
+        let writer = |reader, key: &Value, value: &Value| match accesses.source(reader, key, value) {
+            Source::Written(by) => Some(by),
+            _ => None,
+        };
+        anomalies.extend(write_cycle::find(operations, &steps, &writer));
+    }
     let keys: BTreeSet<&Value> = accesses.all.iter().flat_map(|all| all.keys().copied()).collect();
     let keys: Vec<&Value> = keys.into_iter().collect();
     let (appends, reads) = (accesses.writers.len(), accesses.reads);
     // Without cycles between writers and readers, some order of the versions fits to all of them.
-    let is_whole = is_whole && analysis.is_whole || level == Level::ReadCommitted;
+    let is_whole = is_whole && analysis.is_whole || level <= Level::ReadCommitted;
     let mut check = TransactionCheck::from(ListAppendResult { anomalies, is_whole, keys: keys.len(), appends, reads });
     if check.result.anomalies.is_empty() && level > Level::ReadCommitted && (wants_order || !is_whole) {
         check.add(accesses.order(&keys, &mut all.limits), &keys, level);

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::any_sim::AnySim;
 use super::{RunOptions, RunResult, observe};
+use crate::activity;
 use crate::panics::{self, CaughtPanic, catch_panic};
 use crate::scenario::ScenarioError;
 use seedstorm_base::time::Time;
@@ -17,8 +18,12 @@ pub(super) fn run_to_end(mut sim: Box<dyn AnySim>, options: RunOptions<'_>) -> R
         Some(watcher) => observe::run_observed(sim, until, stop, watcher),
         None => run_until_stopped(sim, until, stop),
     };
+    let drive = || activity::cancellable(stop, || activity::watched(drive));
     let driven = if print_panics { panics::catch_and_print_panic(drive) } else { catch_panic(drive) };
-    let interrupted = unless_panicked(sim, driven)?;
+    let interrupted = match unless_panicked(sim, driven) {
+        Err(_) if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) => true,
+        ended => ended?,
+    };
     let nodes = nodes.iter().filter(|node| node.0 < sim.node_count());
     let nodes = nodes.map(|&node| sim.dump(node)).collect();
     let history = if history { sim.history_events() } else { Vec::new() };
@@ -41,6 +46,7 @@ fn run_until_stopped(sim: &mut dyn AnySim, until: Option<Time>, stop: Option<&At
     // Number of events between two checks of `stop`, high enough that the checks cost nothing.
     const STRIDE: u32 = 4_096;
     while sim.advance(STRIDE, until.unwrap_or(Time::MAX)) {
+        activity::reach(sim.now());
         if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
             return true;
         }

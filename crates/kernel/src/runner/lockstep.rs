@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::activity;
 use crate::panics::catch_panic;
 use crate::runner::any_sim::AnySim;
 use crate::runner::drive::unless_panicked;
@@ -50,7 +51,10 @@ pub(super) fn run_lockstep(
 /// Processes one event of each. Returns whether the runs continue. A panic ends its run, as any other.
 fn step_both(twins: &mut [Box<dyn AnySim>; 2]) -> Result<[bool; 2], ScenarioError> {
     let [first, second] = twins.each_mut().map(|sim| {
-        let stepped = catch_panic(|| sim.advance(1, Time::MAX));
+        let stepped = catch_panic(|| {
+            activity::check_cancelled();
+            sim.advance(1, Time::MAX)
+        });
         unless_panicked(&mut **sim, stepped)
     });
     Ok([first?, second?])

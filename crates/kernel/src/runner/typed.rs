@@ -231,6 +231,9 @@ impl<P: Protocol> ProtocolSetup<P> {
             sim.limit_repeats(most);
         }
         sim.configure(&settings::fault_kinds(scenario));
+        if scenario.faults.at_least_once {
+            sim.require_faults();
+        }
         Ok(sim)
     }
 }

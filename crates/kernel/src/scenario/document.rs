@@ -19,7 +19,7 @@ use seedstorm_model::process::ClusterLayout;
 /// Checks those parts of a concrete scenario that depend on the protocol.
 pub type ProtocolCheck<'a> = &'a mut dyn FnMut(&Scenario, &ClusterLayout) -> Result<(), ScenarioError>;
 
-/// A scenario file, in which some settings may be open.
+/// A scenario file, in which some settings may be open. Its JSON may have comments and trailing commas.
 #[derive(Clone, Debug)]
 pub struct Document {
     file: Option<String>,
@@ -55,8 +55,19 @@ impl Document {
     }
 
     fn read(file: Option<String>, text: String) -> Result<Self, ScenarioError> {
-        let mut value = json::parse(&text).map_err(|error| {
-            let error = ScenarioError::not_json(&text, &error);
+        let (text, parsed) = match json::parse(&text) {
+            Ok(value) => (text, Ok(value)),
+            Err(_) => {
+                let text = without_comments(text);
+                let parsed = json::parse(&text);
+                (text, parsed)
+            }
+        };
+        let mut value = parsed.map_err(|error| {
+            let mut error = ScenarioError::not_json(&text, &error);
+            if file.as_deref().is_some_and(|file| [".yaml", ".yml", ".toml"].iter().any(|end| file.ends_with(end))) {
+                error.message += "; scenarios are written in JSON, which may have comments and trailing commas";
+            }
             ScenarioError { file: file.clone(), ..error }
         })?;
         // This field is only for editors, which use it to find the schema.
@@ -217,6 +228,17 @@ impl Document {
             }
         }
     }
+}
+
+/// Replaces comments and trailing commas with spaces, so that everything else keeps its line and column.
+fn without_comments(text: String) -> String {
+    // The line break ends a comment in the last line.
+    let mut stripped = format!("{text}\n").into_bytes();
+    if json_strip_comments::strip_slice(&mut stripped).is_err() {
+        return text;
+    }
+    let in_place = |(at, old): (usize, char)| if stripped[at] == b' ' && old != '\n' { ' ' } else { old };
+    text.char_indices().map(in_place).collect()
 }
 
 /// The text of a file, without a byte order mark.

@@ -130,8 +130,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if cold.disk_epoch != epoch {
             return;
         }
-        // A crashed process leaves its writes to the operating system. If their sync fails, the machine crashes too.
+        // A crashed process leaves its writes to the operating system. If their sync fails, the machine crashes too,
+        // unless its processes are told of such errors: then the failure waits for a sync of the next one.
         if slot.status != Status::Removed
+            && (slot.is_up() || !slot.cold().handled_disk_errors)
             && let Some(entry) = slot.cold().next_sync_failure()
         {
             if !slot.state.as_ref().is_some_and(P::handles_disk_errors) || !slot.is_up() {
@@ -204,6 +206,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn take_down(&mut self, node: NodeId, crash: CrashEffect) {
         self.counters.crashes += 1;
         let was_up = self.nodes.0[node.index()].is_up();
+        if let Some(handles) = self.nodes.0[node.index()].state.as_ref().map(P::handles_disk_errors) {
+            self.nodes.0[node.index()].cold().handled_disk_errors = handles;
+        }
         let state = self.nodes.0[node.index()].state.as_mut();
         let last_messages = match state.filter(|_| P::OUTLIVED_BY_MACHINE && crash.machine.is_none()) {
             Some(state) => state.last_messages(),

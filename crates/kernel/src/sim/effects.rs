@@ -110,12 +110,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.trace(RecordKind::Refuse, Endpoint::Node(node), None, || why.to_owned());
         self.log.record(self.now, RecordKind::Refuse, node.0.into(), content_hash(why), 0);
         self.counters.refused += 1;
+        let described = self.nodes.0[node.index()].state.as_ref().and_then(P::refusal);
         self.stop_node(node);
         self.world_event(&WorldEvent::Refused { node });
         let cold = self.nodes.0[node.index()].cold.as_ref();
         if !cold.is_some_and(|cold| cold.has_lost_disk) {
-            let evidence = Evidence::new("a node refused to run, although no fault had damaged or wiped its disk");
-            self.end_early(Ending::Safety, "clean_boot", evidence.node(node).value("reason", why));
+            let kind = "a node refused to run, although no fault had damaged or wiped its disk";
+            let evidence = described.unwrap_or_else(|| Evidence::new(kind).value("reason", why));
+            self.end_early(Ending::Safety, "clean_boot", evidence.node(node));
         }
     }
 }

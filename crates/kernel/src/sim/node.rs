@@ -82,6 +82,8 @@ pub(crate) struct ColdState<P: Process> {
     pub(crate) has_lost_disk: bool,
     /// While the node is down: whether only its process crashed and its machine is still up.
     pub(crate) machine_is_up: bool,
+    /// Whether its last process was told of errors of the disk.
+    pub(crate) handled_disk_errors: bool,
     /// What the operating system has sent for killed processes, until it has arrived: their boot numbers, and to whom.
     pub(crate) last_messages: Vec<(u32, NodeId, P::Msg)>,
     /// While the node is down: the earliest time of its restart.
@@ -161,6 +163,7 @@ impl<P: Process> Default for ColdState<P> {
             latent_error: None,
             has_lost_disk: false,
             machine_is_up: false,
+            handled_disk_errors: false,
             last_messages: Vec::new(),
             down_until: Time::ZERO,
             boot_when_synced: false,

@@ -41,6 +41,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.forbidden_facts = kinds.to_vec();
     }
 
+    /// Lets the report warn of each configured kind of fault that takes no effect.
+    pub fn require_faults(&mut self) {
+        self.requires_faults = true;
+    }
+
     /// Counts the messages between nodes by kind from now on.
     pub fn count_messages(&mut self) {
         self.message_counter.get_or_insert_with(|| MessageCounter::new(self.layout.len()));

@@ -62,6 +62,12 @@ pub struct Outcome {
     pub report: Report,
     /// Number of answered client operations; without clients, the highest progress of a node that is up at the end.
     pub operations: u64,
+    /// What came of the clients' operations in the whole run, by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub by_operation: BTreeMap<String, OperationCounts>,
+    /// Number of client operations that succeeded after the faults had stopped.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub answered_after_heal: u64,
     /// Messages between nodes, by kind, if they were counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub traffic: Option<MessageStats>,
@@ -80,6 +86,18 @@ pub struct Outcome {
     pub undrawn: Vec<DrawOverride>,
     /// Omitted operations that no client reached.
     pub unasked: Vec<OpId>,
+}
+
+/// What came of the operations with one name.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OperationCounts {
+    /// They succeeded.
+    pub ok: u64,
+    /// They certainly had no effect.
+    pub fail: u64,
+    /// Their outcome is unknown.
+    pub info: u64,
 }
 
 /// How a run ended.
@@ -165,6 +183,8 @@ impl Outcome {
             measures: Vec::new(),
             report: Report::default(),
             operations: 0,
+            by_operation: BTreeMap::new(),
+            answered_after_heal: 0,
             traffic: None,
             facts: Vec::new(),
             clients: Availability::default(),
@@ -174,6 +194,34 @@ impl Outcome {
             undrawn: Vec::new(),
             unasked: Vec::new(),
         }
+    }
+
+    /// Counts operations, each of which is given by its name and its end.
+    fn count_operations(&mut self, heal: Time, all: &mut dyn Iterator<Item = (&'static str, Option<(Time, Answer)>)>) {
+        let mut by_name: Vec<(&str, OperationCounts)> = Vec::new();
+        for (name, returned) in all {
+            let place = by_name.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
+                by_name.push((name, OperationCounts::default()));
+                by_name.len() - 1
+            });
+            let counts = &mut by_name[place].1;
+            match returned {
+                Some((at, Answer::Ok)) => {
+                    counts.ok += 1;
+                    self.answered_after_heal += u64::from(at >= heal);
+                }
+                Some((_, Answer::Fail)) => counts.fail += 1,
+                _ => counts.info += 1,
+            }
+        }
+        self.by_operation = by_name.into_iter().map(|(name, counts)| (name.to_owned(), counts)).collect();
+    }
+
+    /// Warns of the configured kinds of fault that had no effect in a whole run.
+    fn note_idle_faults(&mut self) {
+        let idle = self.ledger.used().filter(|line| line.took_effect == 0 && self.ending == Ending::Completed);
+        let notes: Vec<String> = idle.map(|line| format!("no {} took effect", line.kind)).collect();
+        self.report.notes.extend(notes);
     }
 
     /// The properties that were violated without a failure, because the settings give them up.
@@ -206,7 +254,7 @@ impl Outcome {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Liveness {
-    /// The scenario has no liveness phase.
+    /// The scenario has no liveness phase, or nothing in that phase could show a recovery.
     NotAsked,
     /// The run ended before the liveness phase.
     NotReached,
@@ -234,7 +282,7 @@ pub struct PropertyCounts {
     pub info: PropertyInfo,
     /// How often it was evaluated non-vacuously.
     pub evaluated: u64,
-    /// How often the result is unknown, because the check would have taken too long.
+    /// How often it had no verdict, for example because the check would have taken too long.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unknown: u64,
 }
@@ -350,6 +398,15 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         outcome.clients = self.availability();
         outcome.course = self.course();
         outcome.unasked.retain(|&op| !self.clients.has_reached(op));
+        let heal = Time::ZERO + self.world.run_for;
+        let operations = self.clients.history.operations.iter();
+        outcome.count_operations(heal, &mut operations.filter_map(|it| Some((W::name_of(&it.op)?, it.returned))));
+        if P::IS_OPAQUE && outcome.answered_after_heal == 0 && matches!(outcome.liveness, Liveness::Converged { .. }) {
+            outcome.liveness = Liveness::NotAsked;
+        }
+        if self.requires_faults {
+            outcome.note_idle_faults();
+        }
         outcome
     }
 

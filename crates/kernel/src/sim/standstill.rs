@@ -11,6 +11,9 @@ use seedstorm_model::workload::Workload;
 /// differ between runs that fail for one reason.
 pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "since the heal", "nodes"];
 
+/// The name of one more such value, which only nodes with a [last error](Process::last_error) have.
+pub const LAST_ERROR: &str = "last error";
+
 /// At most this many nodes are described.
 const LISTED: usize = 7;
 
@@ -48,7 +51,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             request: self.clients.oldest_request(),
             waiting: self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results),
         };
-        standstill.add_to(evidence)
+        let errors: Vec<String> = core.iter().filter_map(|node| self.node(node)?.last_error()).take(LISTED).collect();
+        let evidence = standstill.add_to(evidence);
+        if errors.is_empty() { evidence } else { evidence.text(LAST_ERROR, errors.join("; ")) }
     }
 }
 

@@ -144,6 +144,9 @@ impl Kv {
                 let differs = history::Value::Keyword("differs".into());
                 HistoryOp { refused: Some(history::Value::List(vec![differs, value_or_nil(found)])), ..history_op }
             }
+            Some(Reply::Answer(Answer::Mismatch)) => {
+                HistoryOp { refused: Some(history::Value::Keyword("differs".into())), ..history_op }
+            }
             _ => history_op,
         }
     }
@@ -194,6 +197,10 @@ impl<P: Process<Op = Op, Reply = Reply>> Workload<P> for Kv {
 
     fn to_history_op(op: &Op, reply: Option<&Reply>) -> HistoryOp {
         Self::history_op_of(op, reply)
+    }
+
+    fn name_of(op: &Op) -> Option<&'static str> {
+        Some(op.name())
     }
 
     /// Sessions make every attempt repeatable.

@@ -43,22 +43,18 @@ impl Workload {
         let mut options = Options::default();
         // Knossos takes a read of nil as one that says nothing.
         (options.model, options.has_exact_types, options.nil_is_unknown) = (Some(model), true, true);
-        let mut allowed: &[&str] = &[];
         if matches!(model, HistoryModel::Lists | HistoryModel::Registers) {
             // Each of these levels forbids all that those before it do, as far as these transactions can show.
             let asked = &self.load.consistency_models;
             options.question = Some(Question::Has(match asked.iter().max() {
-                Some(Consistency::ReadUncommitted) => {
-                    allowed = &["G1a", "G1b", "G1c"];
-                    Level::ReadCommitted
-                }
+                Some(Consistency::ReadUncommitted) => Level::ReadUncommitted,
                 Some(Consistency::ReadCommitted) => Level::ReadCommitted,
                 Some(Consistency::SnapshotIsolation) => Level::SnapshotIsolation,
                 Some(Consistency::RepeatableRead | Consistency::Serializable) => Level::Serializable,
                 Some(Consistency::StrictSerializable) | None => Level::StrictSerializable,
             }));
         }
-        Judge::new(options, allowed)
+        Judge::new(options, &[])
     }
 }
 

@@ -95,7 +95,13 @@ pub fn draw_after(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, conte
     let swarm = faults.swarm.then(|| Swarm::new(seed, context));
     let specs = swarm.map_or_else(|| faults.kind_specs(), |swarm| swarm.subset(faults.kind_specs()));
     for spec in &specs {
-        EntryGenerator { seed, start, context, targets: &targets, spec, swarm }.draw_entries(&mut plan.timeline);
+        let generator = EntryGenerator { seed, start, context, targets: &targets, spec, swarm, strikes_early: false };
+        let before = plan.timeline.len();
+        generator.draw_entries(&mut plan.timeline);
+        if faults.at_least_once && !plan.timeline[before..].iter().any(|entry| generator.is_early(entry)) {
+            plan.timeline.truncate(before);
+            EntryGenerator { strikes_early: true, ..generator }.draw_entries(&mut plan.timeline);
+        }
     }
     plan.timeline.sort_by_key(|entry| entry.at.unwrap_or(Time::MAX));
     plan
@@ -135,9 +141,41 @@ struct EntryGenerator<'a> {
     targets: &'a Targets<'a>,
     spec: &'a KindSpec,
     swarm: Option<Swarm<'a>>,
+    /// Whether the first entry of each sequence must be [early](Self::is_early).
+    strikes_early: bool,
 }
 
+/// In percent of the time in which faults can begin: the earliest and the latest start of an early entry, and its latest
+/// end. Clients then have operations before it, during it and after it.
+const EARLY: [u64; 3] = [10, 50, 75];
+
 impl EntryGenerator<'_> {
+    fn early_limits(&self) -> [Time; 3] {
+        let window = self.context.horizon.0.saturating_sub(self.start.0);
+        EARLY.map(|percent| self.start + Span(window / 100 * percent))
+    }
+
+    fn is_early(&self, entry: &FaultEntry) -> bool {
+        let [first, last, end] = self.early_limits();
+        entry.at.is_some_and(|at| (first..=last).contains(&at) && at + entry.lasts.unwrap_or_default() <= end)
+    }
+
+    /// When the entry with this number and key begins, if the one before it ends at `free`.
+    fn start_of(&self, number: u64, key: RngKey, free: Time) -> Time {
+        let mut rng = key.fold_in_str("gap").stream();
+        if self.strikes_early && number == 1 {
+            let [first, last, _] = self.early_limits();
+            return first + Span(rng.below(last.since(first).0 + 1));
+        }
+        free + exponential(self.spec.every, &mut rng)
+    }
+
+    /// How long the entry with this number and key lasts, if it begins `at`.
+    fn length_of(&self, number: u64, key: RngKey, at: Time) -> Option<Span> {
+        let is_limited = self.strikes_early && number == 1;
+        self.lasts(key).map(|lasts| if is_limited { lasts.min(self.early_limits()[2].since(at)) } else { lasts })
+    }
+
     fn draw_entries(&self, timeline: &mut Vec<FaultEntry>) {
         match (&self.spec.form, self.spec.per) {
             (FaultForm::Start(at_most), _) => {
@@ -174,11 +212,11 @@ impl EntryGenerator<'_> {
         for number in 1.. {
             let id = self.id(node, number);
             let key = entry_rng_key(self.seed, &id);
-            let at = free + exponential(self.spec.every, &mut key.fold_in_str("gap").stream());
+            let at = self.start_of(number, key, free);
             if at.0 >= self.context.horizon.0 {
                 return;
             }
-            let lasts = self.lasts(key);
+            let lasts = self.length_of(number, key, at);
             free = at + lasts.unwrap_or_default();
             let who = node.map_or_else(|| self.who(key), Target::node);
             let kind = self.fault(key, lasts);
@@ -201,12 +239,12 @@ impl EntryGenerator<'_> {
         for (&node, number) in order.iter().take(count).zip(1..) {
             let id = self.id(None, number);
             let key = entry_rng_key(self.seed, &id);
-            at = at + exponential(self.spec.every, &mut key.fold_in_str("gap").stream());
+            at = self.start_of(number, key, at);
             if at.0 >= self.context.horizon.0 {
                 return;
             }
             let who = if late { self.spec.who.clone() } else { Target::node(node) };
-            let lasts = self.lasts(key);
+            let lasts = self.length_of(number, key, at);
             let kind = self.fault(key, lasts);
             timeline.push(FaultEntry { id, at: Some(at), after: None, lasts, kind, who });
             at = at + lasts.unwrap_or_default();

@@ -33,6 +33,10 @@ pub struct Faults {
     /// restarts, and of crashes and pauses inside turns.
     #[serde(skip_serializing_if = "is_false")]
     pub swarm: bool,
+    /// Makes each kind that is listed here strike in the first half of every run, however short the run is. A run in
+    /// which one of them has no effect gets a warning, and a gate in which one never has is vacuous.
+    #[serde(skip_serializing_if = "is_false")]
+    pub at_least_once: bool,
     /// Limits on simultaneous faults and on data loss.
     #[serde(skip_serializing_if = "Budget::is_unlimited")]
     pub budget: Budget,

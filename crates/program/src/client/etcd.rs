@@ -35,8 +35,11 @@ fn value_in(answer: &Json) -> Option<Value> {
 pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
     line.send(&request(op).ok_or(NO_SUCH_OPERATION)?).await?;
     let (status, body) = line.receive(http::response).await?;
-    // Also a failure may have taken effect.
-    let (200, Ok(body)) = (status, serde_json::from_slice::<Json>(&body)) else { return Err(Failed::Unclear) };
+    let (200, Ok(body)) = (status, serde_json::from_slice::<Json>(&body)) else {
+        line.note_error(&format!("HTTP {status} {}", String::from_utf8_lossy(&body)));
+        // A request that fails may still take effect.
+        return Err(Failed::Unclear);
+    };
     Ok(match op {
         Op::Get(_) => Answer::Value(value_in(&body)),
         Op::Put(..) | Op::Append(..) => Answer::Done,

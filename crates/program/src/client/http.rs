@@ -20,7 +20,8 @@ pub struct Requests {
     pub put: String,
     /// Appends to a key. The answer's body is the new length.
     pub append: String,
-    /// Sets a key if it has a value, such as `PUT /kv/{key}?if={old} {new}`. With 409 or 412, it had another one.
+    /// Sets a key if it has a value, such as `PUT /kv/{key}?if={old} {new}`. With 409 or 412, it had another
+    /// one, which is checked like a read.
     pub cas: String,
     /// Headers of each request.
     pub headers: BTreeMap<String, String>,
@@ -97,14 +98,24 @@ impl Requests {
         let text = String::from_utf8_lossy(&body).trim_end_matches('\n').to_owned();
         Ok(match (status, op) {
             (404, Op::Get(_)) => Answer::Value(None),
+            // The server has accepted the request, and may carry it out later or never.
+            (202, _) => return Err(failure(line, status, &text)),
             (200..300, Op::Get(_)) => Answer::Value(Some(text.into())),
             (200..300, Op::Put(..)) => Answer::Done,
             (200..300, Op::Cas { .. }) => Answer::Swapped,
             (200..300, Op::Append(..)) => Answer::Length(text.trim().parse().map_err(|_| Failed::Unclear)?),
-            (409 | 412, Op::Cas { .. }) => return Err(Failed::Refused("the key has another value")),
-            // The request itself is refused, so it has no effect.
-            (400..500, _) => return Err(Failed::Refused("the server refuses it")),
-            _ => return Err(Failed::Unclear),
+            (409 | 412, Op::Cas { .. }) => Answer::Mismatch,
+            _ => return Err(failure(line, status, &text)),
         })
     }
+}
+
+/// The statuses with which a server refuses to carry out a request (RFC 9110, section 15.5, and RFC 6585). Among the
+/// others are 408 and 409, which proxies and databases also send when they have given up waiting for an outcome.
+const NO_EFFECT: [u16; 21] =
+    [400, 401, 402, 403, 404, 405, 406, 407, 410, 411, 412, 413, 414, 415, 416, 417, 421, 422, 428, 429, 431];
+
+fn failure(line: &Line, status: u16, body: &str) -> Failed {
+    line.note_error(&format!("HTTP {status} {body}"));
+    if NO_EFFECT.contains(&status) { Failed::Refused("the server refuses it") } else { Failed::Unclear }
 }

@@ -9,6 +9,7 @@ use std::task::Poll;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, Sockets, address_of};
+use seedstorm_operations::excerpt;
 
 use super::Failed;
 
@@ -25,12 +26,20 @@ pub(super) struct Network {
     opened: Cell<i32>,
     /// Connections that wait for another operation.
     idle: RefCell<Vec<(Port, i32)>>,
+    /// Errors with which servers have answered.
+    pub(super) errors: RefCell<Vec<(NodeId, String)>>,
 }
 
 impl Network {
     pub(super) fn new(sockets: Sockets, seed: u64) -> Self {
         let random = RngKey::new(Seed(seed)).stream().into();
-        Self { sockets: sockets.into(), random, opened: Cell::new(0), idle: RefCell::default() }
+        Self {
+            sockets: sockets.into(),
+            random,
+            opened: Cell::new(0),
+            idle: RefCell::default(),
+            errors: RefCell::default(),
+        }
     }
 
     pub(super) fn draw(&self) -> u64 {
@@ -62,10 +71,6 @@ pub(super) struct Line {
     /// Whether no earlier operation has used it.
     pub(super) is_new: bool,
     is_kept: bool,
-}
-
-fn failed(error: i32) -> Failed {
-    if error == libc::ECONNREFUSED { Failed::Busy } else { Failed::Unclear }
 }
 
 impl Line {
@@ -102,6 +107,20 @@ impl Line {
         self.network.draw()
     }
 
+    /// Records an error of the server, which is quoted if that never serves.
+    pub(super) fn note_error(&self, error: &str) {
+        self.network.errors.borrow_mut().push((self.to.0, excerpt(error.trim())));
+    }
+
+    /// What an error of the connection means for its operation.
+    fn failed(&self, error: i32) -> Failed {
+        if error != libc::ECONNREFUSED {
+            return Failed::Unclear;
+        }
+        self.note_error("connection refused");
+        Failed::Busy
+    }
+
     /// Leaves it to the next operation.
     pub(super) fn keep(&mut self) {
         self.is_kept = self.received.is_empty();
@@ -114,7 +133,7 @@ impl Line {
                 match sockets.write(self.socket, bytes) {
                     Ok(count) => bytes = &bytes[count..],
                     Err(Failure::Wait) => {}
-                    Err(Failure::Error(error)) => return Poll::Ready(Err(failed(error))),
+                    Err(Failure::Error(error)) => return Poll::Ready(Err(self.failed(error))),
                 }
             }
             if bytes.is_empty() { Poll::Ready(Ok(())) } else { Poll::Pending }
@@ -156,7 +175,7 @@ impl Line {
                     Poll::Ready(Ok(count))
                 }
                 Err(Failure::Wait) => Poll::Pending,
-                Err(Failure::Error(error)) => Poll::Ready(Err(failed(error))),
+                Err(Failure::Error(error)) => Poll::Ready(Err(self.failed(error))),
             }
         })
         .await

@@ -44,7 +44,9 @@ impl Session<'_> {
 
     async fn receive(&mut self) -> Result<Vec<u8>, Failed> {
         let length = |[a, b, c, _]: [u8; 4]| 4 + u32::from_le_bytes([a, b, c, 0]) as usize;
-        Ok(self.0.receive_sized(length).await?.split_off(4))
+        let packet = self.0.receive_sized(length).await?.split_off(4);
+        error(&packet).into_iter().for_each(|(number, message)| self.0.note_error(&format!("{number} {message}")));
+        Ok(packet)
     }
 
     async fn receive_greeting(&mut self) -> Result<Vec<u8>, Failed> {

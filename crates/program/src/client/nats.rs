@@ -28,6 +28,7 @@ fn parse(bytes: &[u8], _: bool) -> Parsed<(String, Vec<u8>)> {
 struct Session<'a> {
     line: &'a mut Line,
     replicas: usize,
+    plain_reads: bool,
 }
 
 impl Session<'_> {
@@ -44,7 +45,11 @@ impl Session<'_> {
         loop {
             let (head, body) = self.line.receive(parse).await?;
             match head.split(' ').next() {
-                Some("MSG") => return serde_json::from_slice(&body).map_err(|_| Failed::Unclear),
+                Some("MSG") => {
+                    let answer: Json = serde_json::from_slice(&body).map_err(|_| Failed::Unclear)?;
+                    answer["error"]["description"].as_str().into_iter().for_each(|error| self.line.note_error(error));
+                    return Ok(answer);
+                }
                 // The subject has no subscriber.
                 Some("HMSG") if body.starts_with(b"NATS/1.0 503") => return Err(Failed::Busy),
                 Some("PING") => self.line.send(b"PONG\r\n").await?,
@@ -68,7 +73,8 @@ impl Versioned for Session<'_> {
             Some(NO_STREAM) => {
                 let stream = json!({ "name": "seedstorm", "subjects": ["seedstorm.>"], "num_replicas": self.replicas });
                 self.request("$JS.API.STREAM.CREATE.seedstorm", "", &stream.to_string()).await?;
-                Ok(None)
+                // A server that has not heard of the stream yet says so too. Only a write would show which it is.
+                if self.plain_reads { Err(Failed::Busy) } else { Ok(None) }
             }
             _ => {
                 let data = answer["message"]["data"].as_str().and_then(|data| BASE64_STANDARD.decode(data).ok());
@@ -88,10 +94,10 @@ impl Versioned for Session<'_> {
     }
 }
 
-pub(super) async fn ask(line: &mut Line, replicas: usize, op: &Op) -> Result<Answer, Failed> {
+pub(super) async fn ask(line: &mut Line, replicas: usize, plain_reads: bool, op: &Op) -> Result<Answer, Failed> {
     if line.is_new {
         let greeting = json!({ "verbose": false, "protocol": 1, "headers": true, "no_responders": true });
         line.send(format!("CONNECT {greeting}\r\n").as_bytes()).await.map_err(Failed::harmless)?;
     }
-    versions::ask(Session { line, replicas }, op).await
+    versions::ask(Session { line, replicas, plain_reads }, plain_reads, op).await
 }

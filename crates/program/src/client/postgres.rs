@@ -19,6 +19,15 @@ fn field(error: &[u8], letter: u8) -> String {
     String::from_utf8_lossy(found.unwrap_or_default()).into_owned()
 }
 
+/// Whether an error with this SQLSTATE says that the statement was refused or rolled back (PostgreSQL's manual, appendix
+/// A). A lost connection (class 08), a cancellation (57) and a failure of the system (58, XX) can also interrupt a commit
+/// on another server, and 40003 says that the outcome is unknown.
+fn is_rolled_back(code: &str) -> bool {
+    const CLASSES: [&str; 17] =
+        ["0A", "21", "22", "23", "25", "28", "2B", "2D", "3D", "3F", "40", "42", "44", "53", "54", "55", "P0"];
+    code != "40003" && CLASSES.iter().any(|class| code.starts_with(class))
+}
+
 /// The first column of a row.
 fn first_column(row: &[u8]) -> Option<String> {
     let (length, rest) = row.get(2..)?.split_first_chunk()?;
@@ -33,7 +42,11 @@ impl Session<'_> {
     async fn receive(&mut self) -> Result<(u8, Vec<u8>), Failed> {
         let length = |[_, length @ ..]: [u8; 5]| 1 + u32::from_be_bytes(length) as usize;
         let mut message = self.0.receive_sized(length).await?;
-        Ok((message[0], message.split_off(5)))
+        let (letter, content) = (message[0], message.split_off(5));
+        if letter == b'E' {
+            self.0.note_error(&format!("{} {}", field(&content, b'C'), field(&content, b'M')));
+        }
+        Ok((letter, content))
     }
 }
 
@@ -96,9 +109,8 @@ impl Database for Session<'_> {
             Some((code, message)) if matches!(&*code, "42601" | "42703" | "42883") => {
                 Err(misspelt(statement, &message))
             }
-            // The outcome of a transaction or a statement is not known.
-            Some((code, _)) if has_committed || matches!(&*code, "08007" | "40003") => Err(Failed::Unclear),
-            Some(_) => Err(Failed::Busy),
+            Some((code, _)) if !has_committed && is_rolled_back(&code) => Err(Failed::Busy),
+            Some(_) => Err(Failed::Unclear),
         }
     }
 }

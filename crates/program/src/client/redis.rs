@@ -13,10 +13,37 @@ const PATIENCE: u32 = 1000;
 /// How deep lists may be in lists.
 const DEPTH: u32 = 4;
 
+/// How the errors begin with which Redis refuses a command before it runs it. A proxy reports a timeout or a lost
+/// connection with `ERR`, and the command may still run then.
+const NO_EFFECT: [&str; 18] = [
+    "ASK ",
+    "BUSY ",
+    "CLUSTERDOWN ",
+    "CROSSSLOT ",
+    "DENIED ",
+    "ERR max number of clients",
+    "ERR unknown command",
+    "EXECABORT ",
+    "LOADING ",
+    "MASTERDOWN ",
+    "MISCONF ",
+    "MOVED ",
+    "NOAUTH ",
+    "NOPERM ",
+    "NOREPLICAS ",
+    "OOM ",
+    "READONLY ",
+    "TRYAGAIN ",
+];
+
+fn failure(error: &str) -> Failed {
+    if NO_EFFECT.iter().any(|start| error.starts_with(start)) { Failed::Busy } else { Failed::Unclear }
+}
+
 #[derive(Debug, PartialEq)]
 enum Said {
     Status,
-    Error,
+    Error(String),
     Number(i64),
     Text(Option<String>),
     List(Vec<Said>),
@@ -28,7 +55,7 @@ fn parse(bytes: &[u8], depth: u32) -> Parsed<Said> {
     let mut length = bytes.len() - rest.len();
     let said = match (kind, number.parse::<i64>()) {
         ("+", _) => Said::Status,
-        ("-", _) => Said::Error,
+        ("-", _) => Said::Error(number.to_owned()),
         (":", Ok(number)) => Said::Number(number),
         ("$" | "*", Ok(..0)) => Said::Text(None),
         ("$", Ok(count)) => {
@@ -70,7 +97,11 @@ async fn exchange(line: &mut Line, commands: &[String]) -> Result<Vec<Said>, Fai
     line.send(commands.concat().as_bytes()).await?;
     let mut answers = Vec::new();
     for _ in commands {
-        answers.push(line.receive(|bytes, _| parse(bytes, 0)).await?);
+        let said = line.receive(|bytes, _| parse(bytes, 0)).await?;
+        if let Said::Error(error) = &said {
+            line.note_error(error);
+        }
+        answers.push(said);
     }
     Ok(answers)
 }
@@ -82,8 +113,7 @@ fn answer(op: &Op, said: &[Said]) -> Result<Answer, Failed> {
         ([Said::Status, ..], Op::Put(..)) => Answer::Done,
         ([Said::Number(length), ..], Op::Append(..)) => Answer::Length(length.cast_unsigned()),
         ([Said::Number(_), ..], Op::Cas { .. }) => Answer::Swapped,
-        // An error says that nothing was done.
-        ([Said::Error, ..], _) => return Err(Failed::Busy),
+        ([Said::Error(error), ..], _) => return Err(failure(error)),
         _ => return Err(Failed::Unclear),
     })
 }
@@ -116,7 +146,7 @@ pub(super) async fn ask_primary(sentinel: &mut Line, replicas: u32, op: &Op) -> 
     let wait = command(&["WAIT", &replicas.to_string(), &PATIENCE.to_string()]);
     let commands = [command(&["MULTI"]), command_for(op), command(&["INCR", "operations"]), command(&["EXEC"]), wait];
     match &exchange(&mut line, &commands).await?[..] {
-        [.., Said::Error, _] => Err(Failed::Busy),
+        [.., Said::Error(error), _] => Err(failure(error)),
         [.., Said::List(said), Said::Number(confirmed)] if *confirmed >= replicas.into() => {
             answer(op, said).inspect(|_| line.keep())
         }

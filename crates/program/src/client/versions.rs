@@ -1,7 +1,7 @@
 //! Operations on a store whose reads may be stale, and whose writes can depend on a version.
 //!
 //! Each operation reads, and writes its result unless the version has changed. So does a `get`: its write shows that
-//! what it has read was the latest.
+//! what it has read was the latest. With plain reads, a `get` only reads.
 
 use seedstorm_kv::kv::{Answer, Key, Op, Value};
 
@@ -18,7 +18,7 @@ pub(super) trait Versioned {
     async fn write(&mut self, key: Key, version: Option<u64>, data: &str) -> Result<bool, Failed>;
 }
 
-pub(super) async fn ask(mut store: impl Versioned, op: &Op) -> Result<Answer, Failed> {
+pub(super) async fn ask(mut store: impl Versioned, plain_reads: bool, op: &Op) -> Result<Answer, Failed> {
     for _ in 0..TRIES {
         let (version, data) = store.read(op.key()).await.map_err(Failed::harmless)?.unzip();
         // Damaged data becomes a value that no client has written.
@@ -27,7 +27,7 @@ pub(super) async fn ask(mut store: impl Versioned, op: &Op) -> Result<Answer, Fa
         };
         let mut held: Option<Value> = data.and_then(parse);
         let answer = op.step(&mut held);
-        if store.write(op.key(), version, &serde_json::json!(held).to_string()).await? {
+        if plain_reads && op.is_read() || store.write(op.key(), version, &serde_json::json!(held).to_string()).await? {
             return Ok(answer);
         }
     }

@@ -45,7 +45,11 @@ impl Session<'_> {
         let path = sized(format!("/{key}").as_bytes());
         // It begins with the number of the request, and that of the latest transaction.
         let mut answer = self.exchange(&[number(1), number(kind), path, rest.concat()]).await?;
-        Ok((number_at(&answer, 12)?, answer.split_off(16)))
+        let error = number_at(&answer, 12)?;
+        if ![0, NO_NODE, BAD_VERSION, NODE_EXISTS].contains(&error) {
+            self.0.note_error(&format!("ZooKeeper's error {error}"));
+        }
+        Ok((error, answer.split_off(16)))
     }
 }
 
@@ -77,12 +81,12 @@ impl Versioned for Session<'_> {
     }
 }
 
-pub(super) async fn ask(line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+pub(super) async fn ask(line: &mut Line, plain_reads: bool, op: &Op) -> Result<Answer, Failed> {
     let mut session = Session(line);
     if session.0.is_new {
         // The version and the latest transaction; no earlier session or password; not only for reading.
         let greeting = [vec![0; 12], number(SESSION), vec![0; 8], sized(&[0; 16]), vec![0]];
         session.exchange(&greeting).await.map_err(Failed::harmless)?;
     }
-    versions::ask(session, op).await
+    versions::ask(session, plain_reads, op).await
 }

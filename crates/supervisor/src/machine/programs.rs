@@ -8,6 +8,7 @@ use seedstorm_machine::files::UMASK;
 
 use super::{Alarm, Descriptor, Machine, Process};
 use crate::command::{Command, StartError};
+use crate::exit::Exit;
 use crate::guest;
 use crate::object::{Channel, Kind, Parcel};
 use crate::world::World;
@@ -30,13 +31,8 @@ pub struct Talk {
 }
 
 impl Process {
-    pub(super) fn how_ended(&self) -> Option<String> {
-        let status = self.ended?;
-        Some(if libc::WIFSIGNALED(status) {
-            format!("was ended by signal {}", libc::WTERMSIG(status))
-        } else {
-            format!("has ended with code {}", libc::WEXITSTATUS(status))
-        })
+    pub(super) fn how_ended(&self) -> Option<Exit> {
+        self.ended.map(Exit::of_status)
     }
 }
 
@@ -134,7 +130,7 @@ impl<W: World> Machine<W> {
 
     /// How the program has ended, if it has.
     #[must_use]
-    pub fn end_of(&self, talk: Talk) -> Option<String> {
+    pub fn end_of(&self, talk: Talk) -> Option<Exit> {
         self.processes[talk.process].how_ended()
     }
 

@@ -95,7 +95,7 @@ pub(crate) fn finish(
         let clocks = Clocks { wall: 1_767_225_600_000_000_000 + now, boot: 3_600_000_000_000 + now };
         assert!(now < LONGEST, "the program does not end: {}", String::from_utf8_lossy(&machine.world.printed));
         let wakes_at = machine.turn(now, clocks)?;
-        if let Some(ended) = machine.ended() {
+        if let Some(ended) = machine.ended().map(|exit| exit.to_string()) {
             let printed = String::from_utf8_lossy(&machine.world.printed).into_owned();
             return Ok(Ran { printed, ended, at: now, fingerprint: machine.fingerprint() });
         }

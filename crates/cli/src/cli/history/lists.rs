@@ -64,8 +64,8 @@ impl Judge<'_> {
             (Some(order), Some(level)) if wants_order => {
                 self.explain_orders(&level.to_string(), &[KeyOrder::of_transactions(order)], &mut notes)?
             }
-            (_, Some(Level::ReadCommitted)) if exit == Exit::Holds => {
-                self.write_page(Err("read-committed has no order"))?
+            (_, Some(level)) if level <= Level::ReadCommitted && exit == Exit::Holds => {
+                self.write_page(Err(&format!("{level} has no order")))?
             }
             _ => self.write_page(Err("no order of the transactions was found, and their anomalies have no diagram"))?,
         };

@@ -48,7 +48,7 @@ pub(super) struct Test {
     /// How latencies are distributed
     #[arg(long, value_name = "KIND", default_value = "constant")]
     latency_dist: Distribution,
-    /// Faults, with commas between. Maelstrom has the first
+    /// Faults, with commas between; each strikes in the first half of every run. Maelstrom has the first
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Vec<Nemesis>,
     /// Mean time between the beginnings and ends of faults
@@ -251,6 +251,7 @@ impl Test {
     /// The text of the scenario, with a line for each part.
     pub(super) fn scenario(&self) -> Result<String, CliError> {
         let faults = self.nemesis.iter().map(|nemesis| nemesis.fault(seconds(self.nemesis_interval)));
+        let faults = faults.chain((!self.nemesis.is_empty()).then(|| ("at_least_once", json!(true))));
         let parts = [
             ("seedstorm", json!(FORMAT)),
             ("protocol", json!("maelstrom")),

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::report::terminal::{TextReport, TextStyle, count, plural};
-use seedstorm_campaign::campaign::{MissingPair, ScenarioResults};
+use seedstorm_campaign::campaign::{MissingPair, RunWarning, ScenarioResults};
+use seedstorm_kernel::sim::NO_QUORUM;
 
 /// Adds the fault points that no run of any scenario has hit, and what no run can show.
 pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
@@ -13,6 +14,7 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     if !idle.is_empty() {
         out.row_in(TextStyle::Warning, "note", &format!("fault points that were never hit: {}", idle.join(", ")));
     }
+    add_warnings(out, scenarios);
     add_missing_pairs(out, scenarios);
     for scenario in scenarios {
         let file = if scenarios.len() > 1 { format!("{}: ", scenario.file) } else { String::new() };
@@ -36,6 +38,35 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     blind_spots.into_iter().for_each(|text| out.row_in(TextStyle::Aside, "note", text));
 }
 
+/// Adds the warnings of runs. One that several scenarios have is given once.
+fn add_warnings(out: &mut TextReport, scenarios: &[ScenarioResults]) {
+    let mut by_kind: BTreeMap<String, Vec<(&ScenarioResults, &RunWarning)>> = BTreeMap::new();
+    for scenario in scenarios {
+        scenario.tally.warnings.iter().for_each(|it| by_kind.entry(it.kind()).or_default().push((scenario, it)));
+    }
+    for all in by_kind.into_values() {
+        let (first, warning) = all[0];
+        let place = match (scenarios.len(), all.len() - 1) {
+            // The report of a single scenario counts these runs in rows of its own.
+            (1, _) if warning.text == NO_QUORUM => continue,
+            (1, _) => String::new(),
+            (_, 0) => format!("{}: ", first.file),
+            (_, others) => format!("{} (and {}): ", first.file, plural(others as u64, "other scenario")),
+        };
+        out.row_in(TextStyle::Warning, "note", &format!("{place}{}", warning_text(warning, first)));
+    }
+}
+
+/// A warning, and the runs that had it.
+pub(super) fn warning_text(RunWarning { text, seed, runs }: &RunWarning, scenario: &ScenarioResults) -> String {
+    let others = if *runs > 1 {
+        format!(" and {} more of {}", count(runs - 1), count(scenario.tally.runs))
+    } else {
+        String::new()
+    };
+    format!("seed {seed}{others}: {text}")
+}
+
 /// Names the first few pairs that no run had. Runs that fail end early, and say little about that.
 fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     const SHOWN: usize = 4;
@@ -54,18 +85,28 @@ fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     }
 }
 
-/// What follows a verdict if checks have given up, or if violations were only counted; otherwise nothing.
+/// What follows a verdict if checks had no result, if violations were only counted, or if all runs have a warning.
 pub(super) fn undecided(scenarios: &[ScenarioResults]) -> String {
     let unknown = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.unknown));
-    let sentence = |(name, times)| format!("; but {name} gave up {}, and says nothing there", plural(times, "time"));
+    let sentence = |(name, times)| format!("; but {name} had no verdict {}", plural(times, "time"));
     let counted = sums(scenarios.iter().flat_map(|scenario| &scenario.tally.counted));
     let counted: Vec<String> =
         counted.into_iter().map(|(name, runs)| format!("{name} in {}", plural(runs, "run"))).collect();
     let counted = (!counted.is_empty()).then(|| format!("; violated, as the settings allow: {}", counted.join(", ")));
-    unknown.into_iter().map(sentence).chain(counted).collect()
+    let warnings = scenarios.iter().flat_map(|scenario| scenario.tally.warnings.iter().map(move |it| (it, scenario)));
+    // A warning of a few runs is usual. One of all runs limits what the verdict shows.
+    let is_everywhere = |(warning, scenario): &(&RunWarning, &ScenarioResults)| warning.runs == scenario.tally.runs;
+    let everywhere = warnings.filter(is_everywhere).filter_map(|(warning, _)| warning.text.split(':').next());
+    let everywhere: BTreeSet<String> = everywhere.map(|warning| format!("; in every run, {warning}")).collect();
+    unknown
+        .into_iter()
+        .map(sentence)
+        .chain(counted)
+        .chain(everywhere.into_iter().filter(|_| scenarios.len() == 1))
+        .collect()
 }
 
-/// Adds to a verdict how often checks have given up.
+/// Adds to a verdict what [limits](undecided) it.
 pub(super) fn with_undecided((style, line): (TextStyle, String), scenarios: &[ScenarioResults]) -> (TextStyle, String) {
     let caveat = undecided(scenarios);
     (if style == TextStyle::Good && !caveat.is_empty() { TextStyle::Warning } else { style }, line + &caveat)

@@ -1,5 +1,6 @@
 //! The report of a campaign for GitHub Actions: annotations of the scenario files, and a step summary.
 
+use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use seedstorm_campaign::campaign::CorpusCase;
 use seedstorm_campaign::campaign::Finding;
@@ -110,6 +111,7 @@ pub fn summary(results: &Results) -> String {
     for scenario in results.scenarios.iter().filter(|scenario| scenario.verdict() != CampaignVerdict::Holds) {
         text += &problems(scenario);
     }
+    text += &warnings(results);
     let failing: Vec<&CorpusCase> = results.corpus.iter().filter(|case| case.is_bad()).collect();
     if !results.corpus.is_empty() {
         text += &format!("\n{} of {} corpus cases failed\n", failing.len(), results.corpus.len());
@@ -121,6 +123,17 @@ pub fn summary(results: &Results) -> String {
         text += &format!("\n- {}\n", escape_cell(&unusable.error));
     }
     text
+}
+
+/// The section with the warnings of runs; empty if there are none.
+fn warnings(results: &Results) -> String {
+    let of = |scenario: &ScenarioResults| -> String {
+        let line = |warning| format!("{}: {}", scenario_name(scenario), warning_text(warning, scenario));
+        scenario.tally.warnings.iter().map(|warning| format!("- {}\n", escape_cell(&line(warning)))).collect()
+    };
+    let skipped = results.all_skipped.then(|| "- every file was skipped or left out\n".to_owned());
+    let lines: String = results.scenarios.iter().map(of).chain(skipped).collect();
+    if lines.is_empty() { lines } else { format!("\n### Warnings\n\n{lines}") }
 }
 
 /// The section about a scenario that does not hold.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
+use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -25,8 +26,12 @@ pub fn xml(results: &Results) -> Result<String, String> {
         );
         report.add_test_suite(suite);
     }
-    if !results.unusable.is_empty() {
+    if !results.unusable.is_empty() || results.all_skipped {
         let mut suite = TestSuite::new("files");
+        if results.all_skipped {
+            let status = failure_status(NonSuccessKind::Failure, "vacuous", "every file was skipped or left out", "");
+            suite.add_test_case(file_case("files", "scenarios", status));
+        }
         for unusable in &results.unusable {
             let status = failure_status(NonSuccessKind::Error, "unusable", &unusable.error, "");
             suite.add_test_case(file_case("files", &unusable.file, status));
@@ -74,7 +79,12 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
         cases.push(TestCase::new(name, property_status(scenario, name).unwrap_or_else(TestCaseStatus::success)));
     }
     cases.push(TestCase::new("determinism", determinism_status(scenario)));
-    cases.push(TestCase::new("seen", coverage_status(scenario)));
+    let mut seen = TestCase::new("seen", coverage_status(scenario));
+    let warnings: Vec<String> = scenario.tally.warnings.iter().map(|it| warning_text(it, scenario)).collect();
+    if !warnings.is_empty() {
+        seen.set_system_out(warnings.join("\n"));
+    }
+    cases.push(seen);
     for mut case in cases {
         // GitLab tells cases apart by class and name, and ignores their suite.
         case.set_classname(suite.name.clone());
@@ -127,6 +137,8 @@ fn finding_text(scenario: &ScenarioResults, finding: &Finding) -> String {
             format!("shortest: seed {}, {} events", finding.cheapest.seed, finding.cheapest.events),
         ]),
     }
+    let others = finding.failing_seeds.iter().filter(|failing| failing.seed != first.seed);
+    lines.extend(others.map(|failing| format!("seed {}: {}", failing.seed, failing.reason)));
     if let Some(artifacts) = &finding.kept {
         lines.push(format!("replay it: {}", artifacts.replay));
         lines.extend(artifacts.report.iter().map(|page| format!("report: {page}")));

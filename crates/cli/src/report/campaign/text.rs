@@ -1,12 +1,13 @@
 //! The report of a campaign as text.
 
+use std::collections::BTreeSet;
 use std::slice::from_ref;
 
 use super::{caveats, explored};
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, ledger};
 use seedstorm_campaign::campaign::stats::interval;
-use seedstorm_campaign::campaign::{Artifacts, Finding};
+use seedstorm_campaign::campaign::{Artifacts, CoverageGap, Finding};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_kernel::sim::FailureKind;
@@ -22,6 +23,7 @@ pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> Strin
     add_runs(&mut out, scenario);
     ledger::add_faults(&mut out, scenario.tally.ledger.used());
     ledger::add_points(&mut out, &scenario.tally.points);
+    add_operations(&mut out, scenario);
     add_checks(&mut out, scenario);
     add_determinism(&mut out, scenario);
     scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
@@ -44,6 +46,9 @@ pub fn scenario_summary(scenario: &ScenarioResults, format: TextFormat) -> Strin
     out.heading(&scenario_title(scenario));
     for difference in &scenario.recheck.differed {
         add_difference(&mut out, difference);
+    }
+    if scenario.missing.iter().any(|gap| matches!(gap, CoverageGap::Operation { .. })) {
+        add_operations(&mut out, scenario);
     }
     scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
     add_findings(&mut out, scenario);
@@ -184,6 +189,17 @@ fn seed_range(from: u64, to: u64) -> String {
     if to == from + 1 { from.to_string() } else { format!("{from} to {}", to - 1) }
 }
 
+fn add_operations(out: &mut TextReport, scenario: &ScenarioResults) {
+    let mut table = Table::new(&["<", "ok", "fail", "unknown"]);
+    for (name, counts) in &scenario.tally.by_operation {
+        let style = if counts.ok == 0 { TextStyle::Warning } else { TextStyle::Plain };
+        table.row(style, vec![name.clone(), count(counts.ok), count(counts.fail), count(counts.info)]);
+    }
+    if !table.is_empty() {
+        out.table("operations", &table);
+    }
+}
+
 fn add_checks(out: &mut TextReport, scenario: &ScenarioResults) {
     let mut table = Table::new(&["<", "evaluated", "<"]);
     for (name, &evaluated) in &scenario.tally.evaluated {
@@ -243,11 +259,39 @@ fn add_finding(out: &mut TextReport, finding: &Finding, runs: u64) {
     for (name, value) in &first.evidence.values {
         out.row("", &format!("{name} {}", clipped(value, 200)));
     }
+    add_other_seeds(out, finding);
     if cheapest.seed != first.seed {
         out.row(
             "shortest",
             &format!("seed {}, at {}, {}", cheapest.seed, cheapest.at, plural(cheapest.events, "event")),
         );
+    }
+}
+
+/// Lists the other seeds of a finding. If there are many, only some get their reason: first those that say something new.
+fn add_other_seeds(out: &mut TextReport, finding: &Finding) {
+    const WITH_REASON: usize = 7;
+    const WITHOUT_REASON: usize = 12;
+    let mut known = BTreeSet::new();
+    let mut is_new =
+        |reason: &str| known.insert(reason.chars().filter(|char| char.is_alphabetic()).collect::<String>());
+    let all = finding.failing_seeds.iter().map(|failing| (!is_new(&failing.reason), failing.seed, &failing.reason));
+    let mut others: Vec<_> = all.filter(|(_, seed, _)| *seed != finding.first.seed).collect();
+    let shown = if others.len() <= WITH_REASON { others.len() } else { WITH_REASON / 2 };
+    others.sort();
+    let (explained, rest) = others.split_at_mut(shown);
+    explained.sort_by_key(|&(_, seed, _)| seed);
+    rest.sort_by_key(|&(_, seed, _)| seed);
+    for (place, (_, seed, reason)) in explained.iter().enumerate() {
+        out.row(if place == 0 { "also" } else { "" }, &format!("seed {seed}: {}", clipped(reason, 200)));
+    }
+    if !rest.is_empty() {
+        let seeds: Vec<String> = rest.iter().take(WITHOUT_REASON).map(|(_, seed, _)| seed.to_string()).collect();
+        let more = match finding.count.saturating_sub((1 + shown + seeds.len()) as u64) {
+            0 => String::new(),
+            more => format!(" and {} more", count(more)),
+        };
+        out.row("", &format!("seeds {}{more}; --json has the reasons of up to 100", seeds.join(", ")));
     }
 }
 
@@ -293,6 +337,13 @@ fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
                 TextStyle::Good,
                 format!("VIOLATED AS EXPECTED: {} in {often}, and no other failure", expected.shape.property),
             );
+        }
+        (CampaignVerdict::Vacuous, _) => {
+            let gaps = scenario.missing.iter().map(|gap| gap.to_string());
+            let first = gaps.take(1).map(|gap| gap.split([':', ';']).next().unwrap_or_default().to_owned());
+            let more = (scenario.missing.len() > 1).then(|| format!("and {} more", scenario.missing.len() - 1));
+            let gaps: Vec<String> = first.chain(more).collect();
+            return (style, format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", ")));
         }
         (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
         _ => format!("{word}: {}", confidence_text(tally.failures(), tally.runs)),
@@ -373,7 +424,9 @@ fn campaign_verdict(results: &Results) -> (TextStyle, String) {
         parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));
     }
     let mut line = format!("{word}: {}", parts.join(", "));
-    if results.verdict() == CampaignVerdict::Vacuous && failures == 0 {
+    if results.all_skipped {
+        line += "; every file was skipped or left out";
+    } else if results.verdict() == CampaignVerdict::Vacuous && failures == 0 {
         line += "; no failures, but a required fault, event or check never happened";
     }
     if !results.unusable.is_empty() {

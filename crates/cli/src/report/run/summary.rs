@@ -43,6 +43,7 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
     let (style, mut line) = liveness_text(outcome);
     if let Liveness::Converged { core, .. } | Liveness::Failed { core } = &outcome.liveness
         && (core.len() as u64) < scenario.nodes.total()
+        && outcome.report.notes.is_empty()
     {
         line += "; for this test, seedstorm had cut the others off";
     }
@@ -57,27 +58,7 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
 /// Returns warnings about a run, such as reasons why a pass is weak evidence.
 #[must_use]
 pub fn notes(outcome: &Outcome) -> Vec<String> {
-    let mut notes = outcome.report.notes.clone();
-    if let Some(why) = &outcome.empty {
-        notes.push(format!("the run was empty: {why}"));
-    }
-    if outcome.liveness == Liveness::Excused {
-        notes.push("liveness was not checked: too few healthy nodes left for a quorum".to_owned());
-    }
-    // A run that ended early had no time for the rest of its plan.
-    let idle = outcome.ledger.used().filter(|line| line.planned > 0 && line.took_effect == 0);
-    if outcome.ending == Ending::Completed {
-        notes.extend(idle.map(|line| format!("{} was planned but never took effect", line.kind)));
-    }
-    if !outcome.unmatched.is_empty() {
-        let fates = plural(outcome.unmatched.len() as u64, "fixed message fate");
-        notes.push(format!("{fates} in the plan matched no message"));
-    }
-    let rest = [(outcome.undrawn.len(), "fixed random draw"), (outcome.unasked.len(), "omitted operation")];
-    for (count, what) in rest.into_iter().filter(|(count, _)| *count > 0) {
-        notes.push(format!("{} in the plan matched nothing in this run", plural(count as u64, what)));
-    }
-    notes
+    outcome.warnings()
 }
 
 fn add_facts(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
@@ -335,6 +316,9 @@ fn liveness_text(outcome: &Outcome) -> (TextStyle, String) {
         Liveness::NotAsked => (TextStyle::Plain, "not checked".to_owned()),
         Liveness::NotReached => (TextStyle::Plain, "not reached: the run ended before the heal".to_owned()),
         Liveness::Excused => (TextStyle::Warning, "skipped: too few healthy nodes left for a quorum".to_owned()),
+        Liveness::Converged { .. } if outcome.answered_after_heal > 0 && !outcome.report.notes.is_empty() => {
+            (TextStyle::Warning, "clients were answered after the faults stopped; see the notes".to_owned())
+        }
         Liveness::Converged { core, after } => (
             TextStyle::Plain,
             format!("the core {} converged {} after the heal", phrases::node_set(core), short_duration(*after)),

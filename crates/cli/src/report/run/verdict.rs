@@ -94,12 +94,7 @@ pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (T
         RunVerdict::Holds if outcome.empty.is_some() => {
             (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults were healed".to_owned())
         }
-        RunVerdict::Holds => match outcome.properties.iter().find(|line| line.unknown > 0) {
-            Some(line) => {
-                (TextStyle::Warning, format!("HOLDS as far as it was checked: {} gave up its search", line.info.name))
-            }
-            None => (TextStyle::Good, format!("HOLDS: {}", success_text(outcome))),
-        },
+        RunVerdict::Holds => passing_headline(outcome),
         RunVerdict::Broke { kind: FailureKind::Safety, property } => {
             (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
         }
@@ -139,12 +134,39 @@ pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (T
     }
 }
 
-fn success_text(outcome: &Outcome) -> &'static str {
-    match outcome.liveness {
-        Liveness::Converged { .. } => "every invariant held, and the healed core converged",
-        Liveness::Excused => "every invariant held; liveness was not checked: too few healthy nodes left for a quorum",
-        _ => "every invariant held; liveness was not checked",
+/// Says what a run without a violation has shown, and what it has not.
+fn passing_headline(outcome: &Outcome) -> (TextStyle, String) {
+    let undecided = outcome.properties.iter().filter(|line| line.unknown > 0);
+    let failing = outcome.by_operation.iter().filter(|(_, counts)| counts.ok == 0);
+    let mut caveats: Vec<String> = undecided.map(|line| format!("{} had no verdict", line.info.name)).collect();
+    caveats.extend(failing.map(|(name, _)| format!("no {name} succeeded")));
+    caveats.extend(outcome.report.notes.iter().filter_map(|note| note.split(':').next().map(str::to_owned)));
+    let evaluated = outcome.properties.iter().filter(|line| line.evaluated > 0).count();
+    if evaluated == 0 && !outcome.properties.is_empty() {
+        let unchecked =
+            outcome.properties.iter().all(|line| line.unknown == 0).then(|| "no invariant was evaluated".into());
+        let reasons: Vec<String> = unchecked.into_iter().chain(caveats).collect();
+        return (TextStyle::Warning, format!("HOLDS VACUOUSLY: {}", reasons.join("; ")));
     }
+    if !caveats.is_empty() {
+        return (TextStyle::Warning, format!("HOLDS as far as it was checked: {}", caveats.join("; ")));
+    }
+    let held = match evaluated {
+        0 => "nothing failed",
+        _ if evaluated < outcome.properties.len() => "every invariant that was evaluated held",
+        _ => "every invariant held",
+    };
+    let has_faults = outcome.has_faults();
+    let then = match outcome.liveness {
+        Liveness::Converged { .. } | Liveness::NotAsked if !has_faults => "; no fault took effect",
+        Liveness::Converged { .. } if outcome.answered_after_heal == 0 && !outcome.by_operation.is_empty() => {
+            "; clients sent no requests after the faults stopped"
+        }
+        Liveness::Converged { .. } => ", and the system recovered after the faults stopped",
+        Liveness::Excused => "; liveness was not checked: too few healthy nodes left for a quorum",
+        _ => "; liveness was not checked",
+    };
+    (TextStyle::Good, format!("HOLDS: {held}{then}"))
 }
 
 /// Maximum number of nodes that are listed one by one.

@@ -15,7 +15,7 @@ use crate::report::html::Escaped;
 use crate::report::terminal::{count, plural};
 use crate::sweep::cell::Cell;
 use crate::sweep::design::Design;
-use crate::sweep::results::Results;
+use crate::sweep::results::{Results, failing_scenario};
 use crate::sweep::sample::{Metric, VIOLATIONS, metric_of};
 use seedstorm_base::json;
 
@@ -73,6 +73,9 @@ impl Page<'_> {
         writeln!(page, "<p class=\"dim\">{}. {verdict}</p>", Escaped(size))?;
         for sentence in super::promises::sentences(self.results) {
             writeln!(page, "<p class=\"dim\">{}.</p>", Escaped(sentence))?;
+        }
+        for name in self.results.without_value() {
+            writeln!(page, "<p class=\"dim\">{} was requested, but has no value in any cell.</p>", Escaped(name))?;
         }
         let [featured, rest] = featured_and_rest(self.results, self.charts);
         self.write_charts(page, &featured, &rest)?;
@@ -168,11 +171,16 @@ impl Page<'_> {
         for axis in &self.results.header.design.vary {
             write!(page, "<th>{}", Escaped(&axis.name))?;
         }
-        writeln!(page, "<th>property<th>runs<th>of</tr>")?;
+        writeln!(page, "<th>property<th>runs<th>of<th>first seed<th>scenario</tr>")?;
         for cell in broken {
             let at: String = cell.at.iter().map(|label| format!("<td>{}", Escaped(label))).collect();
             for (property, runs) in &cell.broke {
-                writeln!(page, "<tr>{at}<td>{}<td>{}<td>{}</tr>", Escaped(property), count(*runs), count(cell.seeds))?;
+                write!(page, "<tr>{at}<td>{}<td>{}<td>{}", Escaped(property), count(*runs), count(cell.seeds))?;
+                let file = failing_scenario(cell.cell);
+                match cell.failing_seeds.get(property) {
+                    Some(seed) => writeln!(page, "<td>{seed}<td><a href=\"{file}\">{file}</a></tr>")?,
+                    None => writeln!(page, "<td>–<td>–</tr>")?,
+                }
             }
         }
         writeln!(page, "</table></div>")

@@ -10,7 +10,8 @@ use crate::report::chart::ChartError;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural};
 use crate::sweep::axis::Axis;
 use crate::sweep::baseline::Comparison;
-use crate::sweep::results::Results;
+use crate::sweep::cell::Cell;
+use crate::sweep::results::{Results, failing_scenario};
 
 /// Maximum number of rows of a table. Longer ones are only on the page.
 const ROWS_MAX: usize = 40;
@@ -46,11 +47,13 @@ pub fn text(results: &Results, charts: &[RenderedChart], folder: &str, format: T
     }
     let broken: u64 = results.cells.iter().flat_map(|cell| cell.broke.values()).sum();
     if broken > 0 {
-        out.row_in(
-            TextStyle::Warning,
-            "violations",
-            &format!("in {}; the page lists them by cell", plural(broken, "run")),
-        );
+        out.row_in(TextStyle::Warning, "violations", &format!("in {}", plural(broken, "run")));
+        add_failing_seeds(&mut out, results, folder);
+    }
+    for name in results.without_value() {
+        let note =
+            format!("{name} was requested, but has no value in any cell: nothing that it measures happened in a run");
+        out.row_in(TextStyle::Warning, "note", &note);
     }
     for drawn in charts.iter().map(|chart| &chart.drawn).filter(|drawn| drawn.has_prediction()) {
         let style = if drawn.mismatches.len() * 10 > drawn.compared { TextStyle::Warning } else { TextStyle::Plain };
@@ -64,6 +67,25 @@ pub fn text(results: &Results, charts: &[RenderedChart], folder: &str, format: T
     };
     out.row("written", &format!("{folder}/index.html, cells.json, cells.csv, {pictures}"));
     out.into_text()
+}
+
+/// Names a failing seed for each cell that has one, and the command that runs the first of them.
+fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str) {
+    let failing: Vec<&Cell> = results.cells.iter().filter(|cell| !cell.failing_seeds.is_empty()).collect();
+    for cell in failing.iter().take(ROWS_MAX) {
+        let seeds: Vec<String> =
+            cell.failing_seeds.iter().map(|(name, seed)| format!("{name} in seed {seed}")).collect();
+        out.row("", &format!("cell {} ({}): {}", cell.cell, cell.at.join(", "), seeds.join(", ")));
+    }
+    if failing.len() > ROWS_MAX {
+        out.row("", &format!("and {}, which the page lists", plural((failing.len() - ROWS_MAX) as u64, "more cell")));
+    }
+    if let Some((cell, seed)) = failing.first().and_then(|cell| Some((cell.cell, cell.failing_seeds.values().next()?)))
+    {
+        let file = format!("{folder}/{}", failing_scenario(cell));
+        let file = shlex::try_quote(&file).unwrap_or_default();
+        out.row_to_copy("run one:", &format!("seedstorm run {file} --seed {seed}"));
+    }
 }
 
 /// Returns a table with a row for each cell. Up to two figures are shown with their intervals.

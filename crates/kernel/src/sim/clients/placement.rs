@@ -36,7 +36,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Handles the heal: closes all operations in progress, moves the clients to the core, and gives each client new
     /// operations that the core must answer. If the protocol has no leader, there are none in a quarter of the runs,
-    /// and the core must finish by itself what was begun. (A new leader may need a request to learn what is committed.)
+    /// and the core must finish by itself what was begun. (A new leader may need a request to learn what is committed,
+    /// and only requests show whether [opaque](Process::IS_OPAQUE) nodes have recovered.)
     pub(in crate::sim) fn move_clients(&mut self, core: &NodeSet) {
         if self.clients.workload.has_finale() {
             return self.begin_finale();
@@ -61,7 +62,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             // None of the nodes asked so far is in the core. Any node of the core must be able to help.
             self.clients.askable_nodes = core.iter().collect();
         }
-        let is_quiet = self.hooks.leader.is_none() && self.plan.entry_rng("quiet").stream().below(4) == 0;
+        let may_be_quiet = self.hooks.leader.is_none() && !P::IS_OPAQUE;
+        let is_quiet = may_be_quiet && self.plan.entry_rng("quiet").stream().below(4) == 0;
         let members: Vec<NodeId> = core.iter().take(self.clients.list.len()).collect();
         for place in 0..self.clients.list.len() {
             let it = &mut self.clients.list[place];

@@ -41,8 +41,12 @@ impl Model for StoreModel {
         }
     }
 
+    fn fits(seen: &Answer, correct: &Answer) -> bool {
+        seen == correct || matches!((seen, correct), (Answer::Mismatch, Answer::Differs(_)))
+    }
+
     fn is_read(op: &Op, answer: Option<&Answer>) -> bool {
-        op.is_read() || matches!(answer, Some(Answer::Differs(_)))
+        op.is_read() || matches!(answer, Some(Answer::Differs(_) | Answer::Mismatch))
     }
 
     fn may_become(held: &Option<Value>, answer: &Answer) -> bool {
@@ -53,7 +57,7 @@ impl Model for StoreModel {
     fn may_lose_state(op: &Op, answer: Option<&Answer>) -> bool {
         match op {
             Op::Put(..) => true,
-            Op::Cas { .. } => !matches!(answer, Some(Answer::Differs(_))),
+            Op::Cas { .. } => !matches!(answer, Some(Answer::Differs(_) | Answer::Mismatch)),
             Op::Get(_) | Op::Append(..) => false,
         }
     }
@@ -64,6 +68,8 @@ impl Model for StoreModel {
         let has_it = |value: &Value| value.text().contains(written.text());
         match (other, answer) {
             (_, Some(Answer::Value(found) | Answer::Differs(found))) => found.as_ref().is_some_and(has_it),
+            // Any write may be the reason why the expected value was gone.
+            (_, Some(Answer::Mismatch)) => true,
             (Op::Cas { old, .. }, _) => has_it(old),
             (_, answer) => matches!(answer, Some(Answer::Length(_))),
         }

@@ -57,7 +57,7 @@ impl<'a, S: Model> linearizability::Model for PartModel<'a, S> {
     fn step(&self, held: &S::State, &(op, seen): &Observed<'a, S>) -> Option<S::State> {
         let mut after = held.clone();
         let answer = S::execute(&mut after, op);
-        seen.is_none_or(|seen| *seen == answer).then(|| match self.0 {
+        seen.is_none_or(|seen| S::fits(seen, &answer)).then(|| match self.0 {
             Some(blur) => blur.state(after),
             None => after,
         })

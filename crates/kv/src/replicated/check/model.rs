@@ -39,6 +39,11 @@ pub trait Model: Debug + 'static {
     /// Changes the content of the part as the operation does, and returns the correct answer.
     fn execute(state: &mut Self::State, op: &ModelOp<Self>) -> ModelAnswer<Self>;
 
+    /// Whether an answer that a client saw agrees with the correct one. It may say less.
+    fn fits(seen: &ModelAnswer<Self>, correct: &ModelAnswer<Self>) -> bool {
+        seen == correct
+    }
+
     /// Changes the content of the part as the time does, for machines [whose operations depend on
     /// it](StateMachine::IS_TIMED).
     fn pass_time(_state: &mut Self::State, _now: Span) {}

@@ -1,0 +1,122 @@
+//! The threads on which the runs of a search take place.
+//!
+//! The search starts a few runs ahead of the one that it waits for, takes their results in order, and cancels those that
+//! it no longer needs. So its result does not depend on the number of threads.
+
+use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use crate::runner::{RunOptions, Runner};
+use seedstorm_base::rng::{Seed, Seeds};
+use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::fault::{FaultPlan, MessageOverride, Reseed};
+
+/// A run that the search asks for.
+pub(super) struct Trial {
+    pub(super) scenario: Scenario,
+    pub(super) reseed: Option<Reseed>,
+    /// Whether to record the fate of every message.
+    pub(super) records_fates: bool,
+}
+
+impl From<Scenario> for Trial {
+    fn from(scenario: Scenario) -> Self {
+        Self { scenario, reseed: None, records_fates: false }
+    }
+}
+
+/// A trial that has run to its end.
+pub(super) struct Finished {
+    pub(super) scenario: Scenario,
+    pub(super) outcome: Outcome,
+    pub(super) fates: Vec<MessageOverride>,
+}
+
+struct Task {
+    trial: Trial,
+    is_cancelled: Arc<AtomicBool>,
+    result: Sender<Finished>,
+}
+
+/// A trial that has been started. Dropping it cancels the run.
+pub(super) struct Started {
+    is_cancelled: Arc<AtomicBool>,
+    result: Receiver<Finished>,
+}
+
+/// Threads that run trials in the order in which they are started.
+pub(super) struct Pool {
+    tasks: Sender<Task>,
+    jobs: NonZeroUsize,
+}
+
+impl Pool {
+    /// Gives `act` a pool of this many threads.
+    pub(super) fn with<T>(runner: &dyn Runner, jobs: NonZeroUsize, act: impl FnOnce(&Self) -> T) -> T {
+        let (tasks, queue) = mpsc::channel::<Task>();
+        let queue = Mutex::new(queue);
+        let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
+        thread::scope(|scope| {
+            for _ in 0..jobs.get() {
+                scope.spawn(|| std::iter::from_fn(next).for_each(|task| task.run(runner)));
+            }
+            act(&Self { tasks, jobs })
+        })
+    }
+
+    /// How many trials must be started at a time to keep all threads busy.
+    pub(super) fn window(&self) -> usize {
+        2 * self.jobs.get() - 1
+    }
+
+    pub(super) fn start(&self, trial: Trial) -> Started {
+        let ((sender, result), is_cancelled) = (mpsc::channel(), Arc::new(AtomicBool::new(false)));
+        // The threads end only after the pool is dropped.
+        let _ = self.tasks.send(Task { trial, is_cancelled: Arc::clone(&is_cancelled), result: sender });
+        Started { is_cancelled, result }
+    }
+}
+
+impl Task {
+    /// Sends no result if the scenario cannot be run.
+    fn run(self, runner: &dyn Runner) {
+        let Self { trial: Trial { scenario, reseed, records_fates }, is_cancelled, result } = self;
+        if is_cancelled.load(Ordering::Relaxed) {
+            return;
+        }
+        let ran = catch_panic(|| {
+            let plan = runner.plan(&scenario, scenario.faults.seeds.over(Seeds::derive(Seed(0))))?;
+            let options = RunOptions { stop: Some(&is_cancelled), fates: records_fates, ..RunOptions::default() };
+            runner.run(&scenario, FaultPlan { reseed, ..plan }, options)
+        });
+        if let Ok(Ok(ran)) = ran {
+            // The search may have gone on without it.
+            let _ = result.send(Finished { scenario, outcome: ran.outcome, fates: ran.fates });
+        }
+    }
+}
+
+impl Started {
+    /// Waits for the end of the run. Returns `None` if it cannot be run, or as soon as `gives_up` says so.
+    pub(super) fn wait(self, gives_up: impl Fn() -> bool) -> Option<Finished> {
+        const POLL_INTERVAL: Duration = Duration::from_millis(10);
+        loop {
+            match self.result.recv_timeout(POLL_INTERVAL) {
+                Err(RecvTimeoutError::Timeout) if !gives_up() => {}
+                received => return received.ok(),
+            }
+        }
+    }
+}
+
+impl Drop for Started {
+    fn drop(&mut self) {
+        self.is_cancelled.store(true, Ordering::Relaxed);
+    }
+}

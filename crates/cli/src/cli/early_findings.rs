@@ -1,0 +1,62 @@
+//! Reports each finding of a campaign as soon as its first run has failed, and writes a reproducer for it. The campaign
+//! may go on for long, and may be killed before it ends.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+
+use super::failure_files::FailureArgs;
+use super::progress::Progress;
+use super::scenario_campaign::scenario_path;
+use crate::report::terminal::clipped;
+use seedstorm_campaign::campaign::{FailureSignature, Finding, Job, ProgressListener, ScenarioResults, SeedResult};
+
+/// Listens to a campaign.
+pub(super) struct EarlyFindings<'a> {
+    job: &'a Job<'a>,
+    failures: &'a FailureArgs,
+    progress: &'a Progress,
+    reported: Mutex<BTreeSet<FailureSignature>>,
+    /// The reproducers that it has written and that were not there before.
+    written: Mutex<Vec<PathBuf>>,
+}
+
+impl<'a> EarlyFindings<'a> {
+    pub(super) fn new(job: &'a Job<'a>, failures: &'a FailureArgs, progress: &'a Progress) -> Self {
+        Self { job, failures, progress, reported: Mutex::default(), written: Mutex::default() }
+    }
+
+    /// Removes the reproducers that those of shorter runs have replaced. Which run fails first depends on the speed of
+    /// the threads, and the files of a campaign must not.
+    pub(super) fn remove_replaced(self, results: &ScenarioResults) {
+        let kept = results.tally.findings.iter().map(|finding| Some(PathBuf::from(&finding.kept.as_ref()?.reproducer)));
+        let Some(kept) = kept.collect::<Option<Vec<PathBuf>>>().filter(|kept| !kept.is_empty()) else { return };
+        for path in self.written.into_inner().unwrap_or_else(PoisonError::into_inner) {
+            if !kept.contains(&path) {
+                // One that stays does no harm.
+                let _ = std::fs::remove_file(path);
+            }
+        }
+    }
+}
+
+impl ProgressListener for EarlyFindings<'_> {
+    fn run_finished(&self, failed: bool) {
+        self.progress.run_finished(failed);
+    }
+
+    fn run_failed(&self, run: &SeedResult) {
+        let Some(finding) = Finding::of(run) else { return };
+        if !self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(finding.shape.anonymous()) {
+            return;
+        }
+        let evidence = clipped(&finding.first.evidence.to_string(), 300);
+        let mut line = format!("found: {}: seed {}: {}: {evidence}", scenario_path(self.job), run.seed, finding.name());
+        // An error comes again, and is reported, when the files of the finding are saved.
+        if let Ok(saved) = self.failures.save_reproducer(self.job, &finding) {
+            line += &format!("; until a shorter run replaces it, the reproducer is {}", saved.path.display());
+            self.written.lock().unwrap_or_else(PoisonError::into_inner).extend(saved.is_new.then_some(saved.path));
+        }
+        self.progress.print_line(&line);
+    }
+}

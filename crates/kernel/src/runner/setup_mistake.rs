@@ -1,0 +1,78 @@
+//! Tells a program that cannot start at all, which is a mistake in the scenario, from one that fails in a certain run.
+
+use super::{RunOptions, RunResult};
+use crate::scenario::{Expect, Scenario, ScenarioError};
+use crate::sim::Outcome;
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{Seed, Seeds};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::{FaultPlan, SharedBoot};
+use seedstorm_model::property::{Evidence, Violation};
+
+/// The value of the evidence that marks an exit with an error before the program has served anything.
+const MARK: (&str, &str) = ("when", "before it had answered any request");
+
+/// The seeds of the runs that must fail in the same way.
+const OTHER_SEEDS: [u64; 3] = [0x5e70_0001, 0x5e70_0002, 0x5e70_0003];
+
+/// Marks the evidence of a program that exited with an error before it had served anything.
+#[must_use]
+pub fn before_serving(evidence: Evidence) -> Evidence {
+    evidence.text(MARK.0, MARK.1.to_owned())
+}
+
+/// Runs a plan with `run`. `groups` are those of the protocol; clients send their requests to the first two.
+///
+/// # Errors
+/// Those of `run`. Also, a program exits with an error [before serving](before_serving), without any fault, and does so
+/// under other seeds too.
+pub fn run_checked(
+    (scenario, groups): (&Scenario, &[&str]),
+    plan: FaultPlan,
+    options: RunOptions<'_>,
+    run: &dyn Fn(FaultPlan, RunOptions<'_>) -> Result<RunResult, ScenarioError>,
+) -> Result<RunResult, ScenarioError> {
+    let (stop, is_suspect) = (options.stop, |outcome: &Outcome| is_suspect(outcome, scenario, groups));
+    let result = run(plan, options)?;
+    let Outcome { violation, plan, ended_at, .. } = &result.outcome;
+    let Some(violation) = violation.as_ref().filter(|_| is_suspect(&result.outcome)) else { return Ok(result) };
+    if matches!(&scenario.expect, Expect::Violates(property) if *property == violation.property) {
+        return Ok(result);
+    }
+    for seed in OTHER_SEEDS.map(Seed) {
+        let boot = plan.boot.map(|boot| SharedBoot { seed, ..boot });
+        let other = FaultPlan { boot, clients: plan.clients.clone(), ..FaultPlan::without_faults(Seeds::derive(seed)) };
+        let until = Some(Time(ended_at.0.saturating_mul(2)) + Span::secs(1));
+        let again = crate::logs::read_during(None, || run(other, RunOptions { until, stop, ..RunOptions::default() }))?;
+        if again.interrupted {
+            return Ok(RunResult { interrupted: true, ..result });
+        }
+        if !is_suspect(&again.outcome) {
+            return Ok(result);
+        }
+    }
+    Err(error(&violation.evidence))
+}
+
+/// Whether a program has exited before serving, and before any fault. A program that clients do not talk to, such as a
+/// worker, may serve without answering anybody; it counts only as long as no operation has succeeded.
+fn is_suspect(outcome: &Outcome, scenario: &Scenario, groups: &[&str]) -> bool {
+    let Some(Violation { evidence, .. }) = &outcome.violation else { return false };
+    let is_asked = |node: &NodeId| scenario.nodes.layout(groups).is_ok_and(|layout| layout.group_of(*node) <= 1);
+    evidence.values.iter().any(|(name, text)| (name.as_str(), text.as_str()) == MARK)
+        && !outcome.has_faults()
+        && (evidence.nodes.iter().all(is_asked) || outcome.by_operation.values().all(|counts| counts.ok == 0))
+}
+
+fn error(evidence: &Evidence) -> ScenarioError {
+    let details = evidence.values.iter().filter(|(name, _)| name != MARK.0);
+    let details: Vec<String> = details.map(|(name, text)| format!("{name}: {text}")).collect();
+    let message = format!(
+        "{}; {}. It did so before it had answered any request, without any fault, and under {} other seeds too, so \
+         check its command and its files",
+        evidence.kind,
+        details.join("; "),
+        OTHER_SEEDS.len()
+    );
+    ScenarioError::new("", message)
+}

@@ -1,0 +1,116 @@
+//! Verdicts on programs that go wrong in ways that are easy to misjudge.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod causes;
+mod control;
+mod exits;
+mod false_alarms;
+mod files;
+mod unchecked;
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::lab::{ProgramOutput, Sandbox};
+
+const PYTHON: &str = "/usr/bin/python3";
+
+/// A directory with `s.json`: one idle server and no clients, unless `changes` says otherwise.
+fn with_scenario(changes: &Value) -> Sandbox {
+    let mut scenario = json!({
+        "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 },
+        "params": { "command": "sleep infinity", "port": 80 }, "run_for": "3s",
+    });
+    merge(&mut scenario, changes);
+    let lab = Sandbox::new();
+    lab.write("s.json", &scenario.to_string());
+    lab
+}
+
+fn merge(into: &mut Value, changes: &Value) {
+    match changes.as_object().filter(|_| into.is_object()) {
+        Some(fields) => fields.iter().for_each(|(name, value)| merge(&mut into[name], value)),
+        None => *into = changes.clone(),
+    }
+}
+
+/// The same with a client that is this `case` statement of a shell, in which `ok` and `fail` answer. It sends orders and
+/// a final audit, which this command checks.
+fn with_shell_client(cases: &str, checker: &str, changes: &Value) -> Sandbox {
+    let client = [
+        r#"ok() { echo '{"type": "done"}'; }; fail() { echo '{"type": "failed"}'; }"#,
+        &format!("while read line; do case $line in {cases};; esac; done"),
+    ];
+    let operations = json!({ "order": { "value": "$unique" }, "audit": { "final": true, "weight": 0 } });
+    let mut scenario = json!({
+        "params": { "client": { "program": "/bin/sh /root/client" }, "files": { "/root/client": client } },
+        "workload": { "clients": 1, "ops": 4, "attempts": 1, "operations": operations, "checker": checker },
+    });
+    merge(&mut scenario, changes);
+    with_scenario(&scenario)
+}
+
+/// The same with a server in Python, and one client. `None` if Python is not installed.
+fn with_python_server(program: &str, changes: &Value) -> Option<Sandbox> {
+    if !Path::new(PYTHON).exists() {
+        println!("skipped: there is no {PYTHON}");
+        return None;
+    }
+    let mut scenario = json!({
+        "params": { "command": format!("{PYTHON} -SI /root/server.py {{index}}"), "files": { "/root/server.py": program } },
+        "workload": { "clients": 1, "ops": 30, "keys": 1, "appends": 0, "cas": 0, "timeout": "1s", "attempts": 1 },
+    });
+    merge(&mut scenario, changes);
+    Some(with_scenario(&scenario))
+}
+
+/// A store with the HTTP client. `rules` runs for each request, and can return an answer in place of the store.
+fn with_http_store(rules: &str, changes: &Value) -> Option<Sandbox> {
+    let program = format!(
+        r#"
+import _socket, sys
+listener = _socket.socket(); listener.bind(("", 80)); listener.listen(); held = None
+def handle(method, old, body):
+    global held
+    {rules}
+    if method == "GET": return (404, "") if held is None else (200, held)
+    if method == "POST" and held != old: return 412, ""
+    held = body
+    return 200, ""
+while True:
+    peer = _socket.socket(fileno=listener._accept()[0])
+    head, _, body = peer.recv(9999).decode().partition("\r\n\r\n")
+    if head:
+        method, path = head.split()[:2]
+        status, text = handle(method, path.partition("=")[2].replace('%23', '#'), body)
+        peer.send(("HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text)).encode())
+    peer.close()
+"#
+    );
+    let requests = json!({ "get": "GET /k", "put": "PUT /k {value}", "cas": "POST /k?if={old} {new}" });
+    let mut scenario = json!({ "params": { "client": { "http": requests } } });
+    merge(&mut scenario, changes);
+    with_python_server(&program, &scenario)
+}
+
+fn run(lab: &Sandbox, command: &str) -> ProgramOutput {
+    lab.run(&command.split(' ').collect::<Vec<_>>())
+}
+
+/// Runs a command, and checks its exit code and that it prints all of these texts.
+#[track_caller]
+fn expect(lab: &Sandbox, command: &str, code: i32, texts: &[&str]) -> ProgramOutput {
+    let said = run(lab, command);
+    let all = format!("{} {}", said.unwrapped(), said.err);
+    let missing: Vec<_> = texts.iter().filter(|text| !all.contains(**text)).collect();
+    assert!(
+        said.code == code && missing.is_empty(),
+        "exit {}, without {missing:?}:\n{}{}",
+        said.code,
+        said.out,
+        said.err
+    );
+    said
+}

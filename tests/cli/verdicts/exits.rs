@@ -1,0 +1,48 @@
+//! Programs that exit, or die by a signal.
+
+use serde_json::json;
+
+use super::{expect, with_http_store, with_scenario};
+
+fn with_worker(command: &str) -> crate::lab::Sandbox {
+    with_scenario(&json!({ "nodes": { "worker": 1 }, "params_of": { "worker": { "command": command } } }))
+}
+
+#[test]
+fn a_program_that_cannot_start_is_a_mistake_in_the_scenario() {
+    let lab = with_scenario(&json!({ "params": { "command": "ls /nowhere" } }));
+    let said = "server0 exited with code 2; last output: ls: cannot access '/nowhere'";
+    expect(&lab, "run s.json", 2, &[said]);
+    expect(&lab, "gate s.json --seeds 2", 2, &["server0 exited with code 2"]);
+    assert_eq!(lab.files(), ["s.json"]);
+}
+
+#[test]
+fn a_signal_and_a_successful_exit_violate_clean_boot() {
+    let crashes = with_worker("sh -c 'echo so far so good; kill -SEGV $$'");
+    let said =
+        expect(&crashes, "run s.json", 1, &["clean_boot", "worker0 crashed with SIGSEGV", "output so far so good"]);
+    assert!(!said.out.contains("damaged"), "{}", said.out);
+    expect(&with_worker("echo migrated"), "run s.json", 1, &["worker0 exited with code 0", "last output migrated"]);
+}
+
+#[test]
+fn an_exit_after_serving_or_after_a_fault_is_a_violation() {
+    let crash =
+        json!([{ "id": "k", "at": "1s", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } }]);
+    let command = "sh -c 'mkdir /root/lock && exec sleep infinity'";
+    let locked = with_scenario(&json!({ "params": { "command": command }, "faults": { "timeline": crash } }));
+    expect(&locked, "run s.json", 1, &["server0 exited with code 1", "File exists"]);
+    let Some(lab) = with_http_store("if held: sys.exit('out of memory')", &json!({})) else { return };
+    expect(&lab, "run s.json", 1, &["server0 exited with code 1", "last output out of memory"]);
+}
+
+#[test]
+fn an_exit_under_some_seeds_only_is_a_violation_and_one_finding_for_all_servers() {
+    let command = "sh -c '[ $(head -c1 /dev/urandom | od -An -tu1) -ge 32 ] && exec sleep infinity'";
+    let changes = json!({ "nodes": { "server": 2 }, "params": { "command": command }, "settle": "0s" });
+    let said =
+        expect(&with_scenario(&changes), "gate s.json --seeds 30 --no-shrink --no-reports --json", 1, &[]).json();
+    let findings = said["scenarios"][0]["findings"].as_array().unwrap();
+    assert!(findings.len() == 1 && findings[0]["count"].as_u64() > Some(3), "{findings:?}");
+}

@@ -1,0 +1,95 @@
+//! Programs that are right, and must not be reported.
+
+use serde_json::json;
+
+use super::{expect, with_http_store, with_python_server};
+
+/// Every other write takes effect, but gets an answer that does not say so.
+#[test]
+fn an_ambiguous_http_status_leaves_the_outcome_unknown() {
+    for status in [408, 409, 499, 504] {
+        let rules = format!("if method == 'PUT' and ord(body[-1]) % 2: held = body; return {status}, ''");
+        let Some(lab) = with_http_store(&rules, &json!({})) else { return };
+        expect(&lab, "run s.json", 0, &["0 fail"]);
+    }
+}
+
+#[test]
+fn an_accepted_request_need_not_be_done() {
+    let Some(lab) = with_http_store("if method == 'PUT' and ord(body[-1]) % 2: return 202, ''", &json!({})) else {
+        return;
+    };
+    expect(&lab, "run s.json", 0, &[]);
+}
+
+/// A store that speaks Redis' protocol, and answers every other write with this error after it has taken effect.
+const REDIS: &str = r#"
+import _socket
+listener = _socket.socket(); listener.bind(("", 80)); listener.listen(); held = None
+while True:
+    peer = _socket.socket(fileno=listener._accept()[0])
+    while words := peer.recv(9999).decode().split()[2::2]:
+        if words[0] == "SET":
+            held = words[2]
+            answer = "-ERROR" if ord(held[-1]) % 2 else "+OK"
+        else:
+            answer = "$-1" if held is None else "$%d\r\n%s" % (len(held), held)
+        peer.send((answer + "\r\n").encode())
+"#;
+
+#[test]
+fn only_documented_errors_of_redis_mean_that_nothing_was_done() {
+    for (error, code) in [("ERR Connection timed out", 0), ("READONLY You can't write", 1)] {
+        let Some(lab) = with_python_server(&REDIS.replace("ERROR", error), &json!({})) else { return };
+        expect(&lab, "run s.json", code, &[]);
+    }
+}
+
+/// The same with PostgreSQL's protocol.
+const POSTGRES: &str = r#"
+import _socket
+listener = _socket.socket(); listener.bind(("", 80)); listener.listen(); held = None
+def message(letter, content): return letter + (len(content) + 4).to_bytes(4, "big") + content
+while True:
+    peer = _socket.socket(fileno=listener._accept()[0])
+    while request := peer.recv(9999):
+        answer = b""
+        if b"INSERT" in request:
+            held = request.split(b"'")[1]
+            answer = message(b"E", b"CSTATE\0Mit went wrong\0\0") if held[-1] % 2 else b""
+        elif b"SELECT" in request and held:
+            answer = message(b"D", b"\0\1" + len(held).to_bytes(4, "big") + held)
+        peer.send(answer + message(b"Z", b"I"))
+"#;
+
+#[test]
+fn only_documented_errors_of_postgresql_mean_a_rollback() {
+    for (state, code) in [("08006", 0), ("57014", 0), ("XX000", 0), ("40001", 1)] {
+        let changes = json!({ "params": { "client": "postgres" } });
+        let Some(lab) = with_python_server(&POSTGRES.replace("STATE", state), &changes) else { return };
+        expect(&lab, "run s.json", code, &[]);
+    }
+}
+
+/// It never syncs, so only a power failure can lose a line.
+#[test]
+fn a_kill_with_a_pending_sync_failure_is_no_power_failure() {
+    let diary = r#"
+import os, time
+diary = os.open("/root/diary", os.O_RDWR | os.O_CREAT | os.O_APPEND)
+print("found", os.fstat(diary).st_size, flush=True)
+while True:
+    os.write(diary, b"x")
+    time.sleep(0.001)
+"#;
+    let faults = json!({
+        "kill": { "every": "100ms", "down": "1ms", "strike": "between", "who": 1 },
+        "timeline": [{ "id": "bad", "at": "50ms", "lasts": "1ms", "who": 1, "kind": { "sync_fail": {} } }],
+    });
+    let changes = json!({ "faults": faults, "run_for": "1s", "settle": "0s", "workload": { "clients": 0, "ops": 0 },
+                          "disk": { "sync": "20ms" } });
+    let Some(lab) = with_python_server(diary, &changes) else { return };
+    let said = expect(&lab, "run s.json --logs", 0, &["sync_fail was planned but never took effect"]);
+    let sizes: Vec<u64> = said.err.lines().filter_map(|line| line.split_once("found ")?.1.parse().ok()).collect();
+    assert!(sizes.len() > 1 && sizes.is_sorted() && sizes[sizes.len() - 1] > 0, "{sizes:?}");
+}
