@@ -24,7 +24,7 @@
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
 # ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, which
-# is more than the margins of `install` and `report`. So these rows always measure both sides, at the same time.
+# is more than the margins of `first`, `install` and `report`. So these rows always measure both sides, at the same time.
 # shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
@@ -44,7 +44,9 @@ declare -A limits=([first]=0.85 [install]=0.65 [supervisor]=0.35 [tests]=0.6 [ga
 
 baseline=$(git -C "$root" rev-parse --verify "$baseline^{commit}")
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+# Each background job gets a process group, so that its compilers end with this script.
+set -m
+trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null || true; done; rm -rf "$work"' EXIT
 declare -A results=([current]=$work/results [baseline]=${XDG_CACHE_HOME:-$HOME/.cache}/seedstorm/build-$baseline-$(date +%F))
 mkdir -p "${results[@]}"
 export CARGO_BUILD_JOBS=2 RUST_TEST_THREADS=2
@@ -201,9 +203,13 @@ for row in "${rows[@]}"; do
     continue
   fi
   running=()
+  # Neither side may be timed while the other is still being built.
+  if [ "$row" = report ]; then
+    for side in "${sides[@]}"; do (cd "$work/$side" && log=${results[$side]}/$row.log && installed); done
+  fi
   for side in "${sides[@]}"; do
     result=${results[$side]}/$row log=${results[$side]}/$row.log
-    if [[ $row == install || $row == report ]]; then
+    if [[ $row == first || $row == install || $row == report ]]; then
       record &
       running+=($!)
     elif [ ! -s "$result" ]; then

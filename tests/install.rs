@@ -136,7 +136,7 @@ fn the_repository_installs_one_program() {
 
 /// A workspace with these crates and their dependencies. `ring` gets the sources of the example.
 fn write_users(users: &Path, crates: &[(&str, &str)]) {
-    // With the same profiles and versions, what was built for the program is not built again.
+    // The same profiles and versions let Cargo reuse the crates that it has built for seedstorm.
     let manifest = fs::read_to_string(root().join("Cargo.toml")).unwrap();
     let profiles = &manifest[manifest.find("[profile.").unwrap()..manifest.find("[workspace.lints.").unwrap()];
     write(&users.join("Cargo.toml"), &format!("[workspace]\nmembers = [\"*\"]\nresolver = \"3\"\n\n{profiles}"));

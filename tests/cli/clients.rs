@@ -111,7 +111,7 @@ fn a_checker_has_a_verdict_or_is_named() {
     };
     assert_says(with(r#"grep -q '"type":"ok","f":"ping"' && echo thinking && echo '{"valid": true}'"#), 0, "1 held");
     assert_says(with(r#"echo '{"valid": false, "why": "too many pings"}'"#), 1, "why too many pings");
-    assert_says(with(r#"echo '{"valid": "unknown"}'"#), 0, "gave up");
+    assert_says(with(r#"echo '{"valid": "unknown"}'"#), 0, "had no verdict");
     assert_says(with("echo broken >&2; exit 1"), 2, r#"without a verdict, after printing "broken""#);
     assert_says(with("exec yes"), 2, "prints more than 16 MiB");
 }

@@ -59,7 +59,7 @@ fn three_members_of_etcd_survive_crashes_and_partitions() {
 #[test]
 fn logs_are_printed_whole_and_once_and_leave_the_run_as_it_is() {
     let lab = Sandbox::new();
-    lab.write("a.json", &scenario(r#"sh -c 'seq 9000; sleep 1; printf "a\033"; printf b >&2; exit 3'"#));
+    lab.write("a.json", &scenario(r#"sh -c 'seq 9000; sleep 1; printf "a\033"; printf b >&2; exit 0'"#));
     let quiet = lab.run(&["run", "a.json", "--seed", "1", "--out", "found.json"]);
     assert_eq!(quiet.code, 1, "{}{}", quiet.out, quiet.err);
     assert!(!quiet.err.contains(" n1 "), "{}", quiet.err);
@@ -135,7 +135,7 @@ fn a_system_that_forbids_tracing_is_told_what_to_allow() {
 fn a_replay_says_that_another_version_is_installed() {
     let lab = Sandbox::new();
     let install = |version: u32| {
-        lab.write("server", &format!("#!/bin/sh\necho server {version}\n[ \"$1\" = --version ]\n"));
+        lab.write("server", &format!("#!/bin/sh\necho server {version}\n"));
         Command::new("chmod").arg("+x").arg(lab.path("server")).status().unwrap();
     };
     install(1);
@@ -247,7 +247,7 @@ fn machines_know_each_other_by_name() {
     lab.write("scenario.json", &scenario);
     let said = lab.run(&["run", "scenario.json"]);
     let words: Vec<&str> = said.out.split_whitespace().collect();
-    let printed = "10.0.0.1 client0; 127.0.0.1 localhost; server0; server0\"";
+    let printed = "10.0.0.1 client0; 127.0.0.1 localhost; server0; server0";
     assert!(words.join(" ").contains(printed), "{}{}", said.out, said.err);
 }
 

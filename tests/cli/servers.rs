@@ -25,7 +25,8 @@ fn holds(name: &str, seeds: u64) {
     assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
 }
 
-/// One of these seeds violates the property. They all run only if the first failure is of another property.
+/// Checks that one of these seeds violates the property. Stops at the first failure. If that violates another
+/// property, runs all seeds.
 fn breaks(name: &str, bug: &str, seeds: u32, property: &str) {
     let run = |more: &str| {
         gate(&Sandbox::new(), name, &format!("--bug {bug} --seeds {seeds} --no-shrink --recheck-every 0{more}"))

@@ -36,8 +36,8 @@ fn merge(into: &mut Value, changes: &Value) {
     }
 }
 
-/// The same with a client that is this `case` statement of a shell, in which `ok` and `fail` answer. It sends orders and
-/// a final audit, which this command checks.
+/// The same with a client that is this `case` statement of a shell, in which `ok` and `fail` answer. It sends orders
+/// and a final audit, which this command checks.
 fn with_shell_client(cases: &str, checker: &str, changes: &Value) -> Sandbox {
     let client = [
         r#"ok() { echo '{"type": "done"}'; }; fail() { echo '{"type": "failed"}'; }"#,

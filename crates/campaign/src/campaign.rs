@@ -23,7 +23,7 @@ mod verdict;
 mod warnings;
 
 pub use corpus::{CorpusCase, CorpusStatus};
-pub use coverage::{Coverage, CoverageGap, TooFewRuns};
+pub use coverage::{Coverage, CoverageGap, TooFewRuns, holds_unless_seen};
 pub use determinism::{DeterminismCheck, Nondeterminism, RecheckSample};
 pub use engine::{CampaignOptions, CampaignOutcome, ProgressListener, StopReason, run};
 pub use explored::Explored;

@@ -76,6 +76,8 @@ pub struct Sockets {
     /// Connections that may owe the other side a message at the end of the turn.
     touched: Vec<Key>,
     has_served: bool,
+    /// Until it has served: the nodes and ports from which a socket has taken a datagram.
+    requesters: Vec<(NodeId, u16)>,
     /// Sockets with something new for `epoll`.
     changed: VecDeque<c_int>,
     next_port: u16,
@@ -121,6 +123,7 @@ impl Sockets {
             streams: BTreeMap::new(),
             touched: Vec::new(),
             has_served: false,
+            requesters: Vec::new(),
             changed: VecDeque::new(),
             next_port: EPHEMERAL_PORTS.start,
             has_news: false,
@@ -240,12 +243,17 @@ impl Sockets {
                 }
             }
         }
-        let is_answer = |(to, segment): &(NodeId, Segment)| *to != self.me && segment.may_be_answer();
+        let is_answer = |(to, segment): &(NodeId, Segment)| match segment {
+            _ if *to == self.me => false,
+            Segment::Data { link, bytes, .. } => link.is_back && !bytes.0.is_empty(),
+            Segment::Datagram { ports: [_, port], .. } => self.requesters.contains(&(*to, *port)),
+            _ => false,
+        };
         self.has_served = self.has_served || self.sent.iter().any(is_answer);
         std::mem::take(&mut self.sent)
     }
 
-    /// Whether the machine has sent another one a datagram, or data on a connection that it has accepted.
+    /// Whether the machine has answered another one: with a datagram, or with data on a connection that it accepted.
     #[must_use]
     pub fn has_served(&self) -> bool {
         self.has_served

@@ -18,7 +18,7 @@ mod turn_rng;
 use std::fmt::{self, Debug, Write};
 use std::hash::Hash;
 
-use crate::property::Evidence;
+use crate::evidence::Evidence;
 pub use damage::Damage;
 pub use elide::ElidedList;
 pub use embed::{Embed, WriteOf};
@@ -212,8 +212,8 @@ pub trait Process: Sized + Debug + 'static {
         None
     }
 
-    /// Whether nodes are programs whose state no property can inspect. Only answers to clients then show that the system
-    /// has recovered after the faults.
+    /// Whether nodes are programs whose state no property can inspect. Only answers to clients then show that the
+    /// system has recovered after the faults.
     const IS_OPAQUE: bool = false;
 
     /// Describes why the node has just [refused](Io::refuse) to run, if it knows more than the reason that it gave.

@@ -19,6 +19,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::evidence::Evidence;
 pub use crate::fault::FaultKind;
 pub use crate::process::{ClusterLayout, NodeId, Process};
 pub use fork::Fork;
@@ -303,60 +304,6 @@ pub enum Convergence {
     Done,
     /// Not yet, for this reason.
     Waiting(String),
-}
-
-/// The evidence of a violation. Findings are grouped by the kind and the names of the values; the values distinguish
-/// the violations of one group.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Evidence {
-    /// The kind of violation, in a phrase without details: "two leaders in one term".
-    pub kind: String,
-    /// The nodes concerned.
-    pub nodes: Vec<NodeId>,
-    /// The details, by name.
-    pub values: Vec<(String, String)>,
-}
-
-impl Evidence {
-    /// Evidence of this kind, without nodes and values.
-    #[must_use]
-    #[cold]
-    pub fn new(kind: &str) -> Self {
-        Self { kind: kind.to_owned(), nodes: Vec::new(), values: Vec::new() }
-    }
-
-    /// Adds a node concerned.
-    #[must_use]
-    pub fn node(mut self, node: NodeId) -> Self {
-        if !self.nodes.contains(&node) {
-            self.nodes.push(node);
-        }
-        self
-    }
-
-    /// Adds a detail.
-    #[must_use]
-    #[cold]
-    pub fn value(self, name: &str, value: impl fmt::Debug) -> Self {
-        self.text(name, format!("{value:?}"))
-    }
-
-    /// Adds a detail in words.
-    #[must_use]
-    pub fn text(mut self, name: &str, text: String) -> Self {
-        self.values.push((name.to_owned(), text));
-        self
-    }
-}
-
-impl fmt::Display for Evidence {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.kind)?;
-        for (place, (name, value)) in self.values.iter().enumerate() {
-            write!(f, "{} {name} {value}", if place == 0 { ":" } else { "," })?;
-        }
-        Ok(())
-    }
 }
 
 /// A violated property.

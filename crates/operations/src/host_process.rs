@@ -5,7 +5,7 @@ use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-use crate::checker::{CheckerCommand, CheckerOutput};
+use crate::checker_command::{CheckerCommand, CheckerOutput};
 
 /// Runs a checker with this standard input. The error says why it did not end by itself.
 pub(crate) fn run(checker: &CheckerCommand, input: &str) -> Result<CheckerOutput, String> {

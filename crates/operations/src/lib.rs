@@ -3,6 +3,7 @@
 
 mod call;
 mod checker;
+mod checker_command;
 mod host_process;
 mod judge;
 mod params;
@@ -11,7 +12,7 @@ mod template;
 mod workload;
 
 pub use call::{Call, Completion};
-pub use checker::{CheckerCommand, CheckerOutput, Confinement};
+pub use checker_command::{CheckerCommand, CheckerOutput, Confinement};
 pub use judge::{Judge, excerpt, unanswered_finals};
 pub use params::{Definition, Params};
 pub use property::{Judged, Judgement, Linearizable, ValidHistory};

@@ -15,7 +15,8 @@ use seedstorm_model::property::{Evaluation, Property, Report};
 use seedstorm_model::protocol::ParamError;
 
 use crate::call::{Call, history_op};
-use crate::checker::{Checker, Confinement};
+use crate::checker::Checker;
+use crate::checker_command::Confinement;
 use crate::judge::{Judge, excerpt, unanswered_finals};
 use crate::params::Params;
 

@@ -1,10 +1,12 @@
 //! Runs a checker in a simulated machine. It can read its own files there, but it cannot change the real machine or
 //! reach the network. So a reproducer that someone else has written is safe to replay.
 
-use std::path::{Path, PathBuf};
+use std::env;
+use std::fs::{self, Metadata};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Component, Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Instant;
-use std::{env, fs};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::Tree;
@@ -34,6 +36,9 @@ const SEARCH_PATHS: [&str; 9] = [
     "LD_LIBRARY_PATH",
 ];
 
+/// How many bytes of the working directory are copied into the machine.
+const MOST_COPIED: u64 = 8 << 20;
+
 fn new_machine() -> Surroundings {
     Surroundings::new((NodeId(0), 1), 0, Tree::default())
 }
@@ -50,8 +55,9 @@ pub fn can_simulate() -> bool {
 /// # Errors
 /// It cannot start, or it does not end by itself.
 pub fn run_confined(checker: &CheckerCommand, input: &str) -> Result<CheckerOutput, String> {
-    let command = launcher(checker)?;
+    let mut command = launcher(checker)?;
     let mut world = new_machine();
+    copy_working_files(&mut command, &mut world);
     world.may_stay_busy = true;
     world.provide(HISTORY, input);
     let mut machine = Machine::idle(world, &command).map_err(|why| why.to_string())?;
@@ -73,6 +79,19 @@ pub fn run_confined(checker: &CheckerCommand, input: &str) -> Result<CheckerOutp
     }
 }
 
+/// Replaces the small text files of the working directory with copies, so that a checker can overwrite its own reports.
+fn copy_working_files(command: &mut Command, world: &mut Surroundings) {
+    let (here, mut left) = (env::current_dir().ok(), MOST_COPIED);
+    command.read_only.retain(|path| {
+        let is_small = |file: Metadata| file.is_file() && file.mode() & 0o111 == 0 && file.len() <= left.min(1 << 20);
+        let is_copied = Path::new(path).parent() == here.as_deref() && fs::symlink_metadata(path).is_ok_and(is_small);
+        let Some(text) = is_copied.then(|| fs::read_to_string(path).ok()).flatten() else { return true };
+        left = left.saturating_sub(text.len() as u64);
+        world.provide(path, &text);
+        false
+    });
+}
+
 /// The command that starts the checker in the working directory, with the real files that it may read.
 fn launcher(CheckerCommand { program, args }: &CheckerCommand) -> Result<Command, String> {
     let find = |program: &str| Command { program: program.to_owned(), ..Command::default() }.find();
@@ -86,9 +105,13 @@ fn launcher(CheckerCommand { program, args }: &CheckerCommand) -> Result<Command
     let words = args.iter().flat_map(|arg| arg.split(|c: char| c.is_whitespace() || "=:;<'\"()".contains(c)));
     for named in args.iter().map(String::as_str).chain(words).map(Path::new).chain([program.as_path()]) {
         let Ok(path) = fs::canonicalize(named) else { continue };
-        // A script imports the modules beside it.
-        readable.extend(contents(if path.is_dir() { &path } else { path.parent().unwrap_or(&path) }));
-        readable.extend(path.is_file().then_some(path));
+        // The path may lead through symbolic links.
+        let as_written = Some(named.to_owned()).filter(|path| path.components().all(|it| it != Component::ParentDir));
+        for path in as_written.filter(|path| path.is_absolute()).into_iter().chain([path]) {
+            // A script imports the modules beside it.
+            readable.extend(contents(if path.is_dir() { &path } else { path.parent().unwrap_or(&path) }));
+            readable.extend(path.is_file().then_some(path));
+        }
     }
     let is_virtual = |path: &PathBuf| ["/dev", "/proc", "/sys"].iter().any(|own| path.starts_with(own));
     readable.retain(|path| path.is_absolute() && !is_shared(path) && !is_virtual(path));

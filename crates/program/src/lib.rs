@@ -30,6 +30,7 @@ mod log;
 mod node;
 mod program;
 mod protocol;
+mod records;
 mod remembered;
 mod runner;
 mod served;

@@ -1,129 +1,173 @@
-//! Notices servers that never serve. A cluster can answer its clients although only one of its servers works.
+//! Notices servers that never serve, or never again after a restart. A cluster can answer its clients although only one
+//! of its servers works.
 
 use std::collections::BTreeMap;
 
-use seedstorm_base::ids::{ClientId, OpId};
+use seedstorm_base::time::Span;
 use seedstorm_history::operations::History;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_model::property::{
     ClusterLayout, ClusterView, Evaluation, EventContext, Evidence, NodeId, NodeView, Process, Property, Report, Time,
+    WorldEvent,
 };
 
 use crate::node::{Config, Node};
+use crate::records::Record;
 use crate::settings::servers;
 
-/// How many requests must have gone to a server before it counts as one that never serves.
+/// How many requests must have gone to a server before it counts as one that does not serve.
 const ENOUGH_REQUESTS: u64 = 3;
 
-/// What the clients on one node know about a server.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Record {
-    pub(crate) host: String,
-    requests: u64,
-    has_served: bool,
-    /// The last error with which it answered.
-    pub(crate) error: Option<String>,
+/// How long a server may take to serve again after a fault, in addition to twice the time until its first answer.
+const RECOVERY: Span = Span::secs(1);
+
+/// What all clients together know about a server.
+#[derive(Default)]
+struct Server {
+    record: Record,
+    first_served: Option<Time>,
+    last_served: Option<Time>,
+    /// When it restarted, if it has not served since, and the requests that it got after it had time to recover.
+    restart: Option<(Time, u64)>,
+    /// The last error in its log.
+    logged: Option<String>,
 }
 
-/// What the clients on one node know about all servers.
-#[derive(Debug, Default)]
-pub(crate) struct Records {
-    pub(crate) by_server: BTreeMap<NodeId, Record>,
-    /// The latest operation of each client, and the server that it went to.
-    latest: BTreeMap<ClientId, (OpId, NodeId)>,
-}
-
-impl Records {
-    pub(crate) fn request(&mut self, id: OpId, server: NodeId, host: &str) {
-        let new = || Record { host: host.to_owned(), ..Record::default() };
-        self.by_server.entry(server).or_insert_with(new).requests += 1;
-        self.latest.insert(id.client, (id, server));
-    }
-
-    pub(crate) fn reply(&mut self, id: OpId, reply: &Reply) {
-        let server = self.latest.get(&id.client).filter(|(latest, _)| *latest == id).map(|(_, server)| server);
-        if let (Reply::Answer(_), Some(record)) = (reply, server.and_then(|server| self.by_server.get_mut(server))) {
-            (record.has_served, record.error) = (true, None);
-        }
-    }
-
-    pub(crate) fn error(&mut self, server: NodeId, error: String) {
-        self.by_server.entry(server).and_modify(|record| record.error = Some(error));
-    }
+/// How a server fails to serve.
+#[derive(Clone, Copy, PartialEq)]
+enum Idle {
+    Always,
+    SinceRestart,
 }
 
 /// Each server answers some request successfully. Unless a scenario names this property, it only warns.
 pub(crate) struct AllServersServe {
-    servers: usize,
-    /// By the node of the clients and its boot number.
-    seen: BTreeMap<(NodeId, u32), BTreeMap<NodeId, Record>>,
-    /// What idle servers have logged.
-    logged: BTreeMap<NodeId, String>,
+    count: usize,
+    servers: BTreeMap<NodeId, Server>,
+    /// The requests and answers that are counted already, by the node of the clients, its boot number, and the server.
+    counted: BTreeMap<(NodeId, u32, NodeId), [u64; 2]>,
+    /// The number of partitions in effect. The liveness phase counts as one, because it may cut servers off.
+    partitions: u32,
+    /// The nodes that are down or paused.
+    unavailable: Vec<NodeId>,
+    last_disturbed: Time,
 }
 
 impl AllServersServe {
-    /// The servers that have never served, although others have.
-    fn idle(&self) -> BTreeMap<NodeId, Record> {
-        let mut all: BTreeMap<NodeId, Record> = BTreeMap::new();
-        for (&server, record) in self.seen.values().flatten() {
-            let sum = all.entry(server).or_default();
-            sum.host.clone_from(&record.host);
-            sum.requests += record.requests;
-            sum.has_served |= record.has_served;
-            sum.error = record.error.clone().or(sum.error.take());
-        }
-        let has_any_served = all.values().any(|record| record.has_served);
-        all.retain(|_, record| has_any_served && !record.has_served && record.requests >= ENOUGH_REQUESTS);
-        all
+    /// The servers that do not serve, although others do.
+    fn idle(&self, how: Idle) -> impl Iterator<Item = (NodeId, &Server)> {
+        let last_answer = self.servers.values().filter_map(|server| server.last_served).max();
+        let is_idle = move |server: &Server| match (how, server.first_served, server.restart) {
+            (Idle::Always, None, _) => last_answer.is_some() && server.record.requests >= ENOUGH_REQUESTS,
+            (Idle::SinceRestart, Some(_), Some((at, requests))) => {
+                last_answer > Some(at) && requests >= ENOUGH_REQUESTS
+            }
+            _ => false,
+        };
+        self.servers.iter().map(|(&node, server)| (node, server)).filter(move |(_, server)| is_idle(server))
     }
 
-    fn describe(&self, idle: &BTreeMap<NodeId, Record>) -> String {
-        let describe = |(server, Record { host, requests, error, .. }): (&NodeId, &Record)| {
-            let error = error.iter().map(|error| format!(", last error: {error}"));
-            let details: String = error.chain(self.logged.get(server).map(|line| format!(", {line}"))).collect();
-            format!("{host} ({requests} requests{details})")
+    /// Describes the idle servers, if there are any.
+    fn describe(&self, how: Idle) -> Option<String> {
+        let describe = |(_, Server { record, restart, logged, .. }): (NodeId, &Server)| {
+            let requests = match restart.filter(|_| how == Idle::SinceRestart) {
+                Some((at, requests)) => format!("restarted at {at}, {requests} requests"),
+                None => format!("{} requests", record.requests),
+            };
+            let error = record.error.iter().map(|error| format!(", last error: {error}"));
+            let details: String = error.chain(logged.iter().map(|line| format!(", {line}"))).collect();
+            format!("{} ({requests}{details})", record.host)
         };
-        idle.iter().map(describe).collect::<Vec<_>>().join("; ")
+        Some(self.idle(how).map(describe).collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
     }
 }
 
+const WAYS: [(Idle, &str); 2] =
+    [(Idle::Always, "never served a request"), (Idle::SinceRestart, "never served again after a restart")];
+
 impl Property<Node> for AllServersServe {
     const NAME: &'static str = "all_servers_serve";
-    const ABOUT: &'static str = "each server that clients send requests to answers at least one of them successfully";
+    const ABOUT: &'static str =
+        "each server that clients send requests to answers at least one of them successfully, also after a restart";
     const OPTIONAL: bool = true;
 
     fn new(_: &Config, layout: &ClusterLayout) -> Self {
-        Self { servers: servers(layout).len(), seen: BTreeMap::new(), logged: BTreeMap::new() }
+        Self {
+            count: servers(layout).len(),
+            servers: BTreeMap::new(),
+            counted: BTreeMap::new(),
+            partitions: 0,
+            unavailable: Vec::new(),
+            last_disturbed: Time::ZERO,
+        }
     }
 
     fn on_turn(&mut self, at: EventContext, view: NodeView<'_, Node>) -> Evaluation {
-        if !view.state.records.by_server.is_empty() {
-            self.seen.entry((at.node, at.life)).or_default().clone_from(&view.state.records.by_server);
+        let is_calm = self.partitions == 0 && self.unavailable.is_empty();
+        for (&node, record) in &view.state.records.by_server {
+            let totals = [record.requests, record.served];
+            let before = self.counted.insert((at.node, at.life, node), totals).unwrap_or_default();
+            let (server, requests) = (self.servers.entry(node).or_default(), record.requests - before[0]);
+            server.record.host.clone_from(&record.host);
+            server.record.requests += requests;
+            if record.error.is_some() {
+                server.record.error.clone_from(&record.error);
+            }
+            if record.served > before[1] {
+                server.first_served.get_or_insert(at.now);
+                (server.last_served, server.restart, server.record.error) = (Some(at.now), None, None);
+            } else if let (Some((_, since)), Some(first)) = (&mut server.restart, server.first_served)
+                && is_calm
+                && at.now >= self.last_disturbed + first.since(Time::ZERO).times(2) + RECOVERY
+            {
+                *since += requests;
+            }
         }
+        Evaluation::Skip
+    }
+
+    fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
+        match *event {
+            WorldEvent::Cut => self.partitions += 1,
+            WorldEvent::Phase(_) if now > Time::ZERO => self.partitions += 1,
+            WorldEvent::Mend => self.partitions = self.partitions.saturating_sub(1),
+            WorldEvent::Crash { node, .. } | WorldEvent::Pause { node } | WorldEvent::Retire { node } => {
+                self.unavailable.push(node);
+            }
+            WorldEvent::Resume { node } => self.unavailable.retain(|&other| other != node),
+            WorldEvent::Boot { node, .. } => {
+                self.unavailable.retain(|&other| other != node);
+                self.servers.entry(node).and_modify(|server| server.restart = Some((now, 0)));
+            }
+            _ => return Evaluation::Skip,
+        }
+        self.last_disturbed = now;
         Evaluation::Skip
     }
 
     fn on_checkpoint(&mut self, _: Time, nodes: ClusterView<'_, Node>) -> Evaluation {
-        let logged = |server: NodeId| Some((server, nodes.get(server)?.state.last_error()?));
-        self.logged.extend(self.idle().into_keys().filter_map(logged));
+        let idle: Vec<NodeId> = WAYS.iter().flat_map(|&(how, _)| self.idle(how)).map(|(node, _)| node).collect();
+        for (node, error) in idle.into_iter().filter_map(|node| Some((node, nodes.get(node)?.state.last_error()?))) {
+            self.servers.entry(node).and_modify(|server| server.logged = Some(error));
+        }
         Evaluation::Skip
     }
 
     fn on_history(&mut self, now: Time, _: &History<Op, Reply>) -> (Time, Evaluation) {
-        let idle = self.idle();
-        if idle.is_empty() {
-            let has_any_served = self.seen.values().flatten().any(|(_, record)| record.has_served);
-            return (now, if has_any_served { Evaluation::Held } else { Evaluation::Skip });
+        for (how, what) in WAYS {
+            if let Some(servers) = self.describe(how) {
+                let evidence = Evidence::new(&format!("a server {what}")).text("servers", servers);
+                return (now, self.idle(how).map(|(node, _)| node).fold(evidence, Evidence::node).into());
+            }
         }
-        let evidence = Evidence::new("a server never served a request").text("servers", self.describe(&idle));
-        (now, idle.into_keys().fold(evidence, Evidence::node).into())
+        let has_any_served = self.servers.values().any(|server| server.first_served.is_some());
+        (now, if has_any_served { Evaluation::Held } else { Evaluation::Skip })
     }
 
     fn report(&self, report: &mut Report) {
-        let idle = self.idle();
-        if !idle.is_empty() {
-            let (count, all) = (idle.len(), self.servers);
-            report.notes.push(format!("{count} of {all} servers never served a request: {}", self.describe(&idle)));
+        for (how, what) in WAYS {
+            let (idle, all) = (self.idle(how).count(), self.count);
+            report.notes.extend(self.describe(how).map(|servers| format!("{idle} of {all} servers {what}: {servers}")));
         }
     }
 }

@@ -32,7 +32,8 @@ const LIBRARIES: &[&str] = &[
 pub(crate) fn in_service() -> String {
     // Reading the program's debug information must not use the files of the node.
     let _outside = Inside::of(None);
-    of_service(&Backtrace::force_capture().to_string()).unwrap_or_else(|| "an unknown place".to_owned())
+    of_service(&Backtrace::force_capture().to_string())
+        .unwrap_or_else(|| "an unknown place (build with debug information to see it)".to_owned())
 }
 
 fn of_service(backtrace: &str) -> Option<String> {

@@ -70,8 +70,9 @@ fn a_service_without_requests_can_hold() {
     let check = |text: &str| Check::new(seedstorm_tokio::runner(idle), Document::parse(text).unwrap()).unwrap();
     assert_eq!(check(text).seeds(3).evaluated["all_run"], 3);
     let silent = || Service::new("test", "nothing is checked").server(|_| pending::<()>()).invariant::<Silent>();
-    let unchecked = Check::new(seedstorm_tokio::runner(silent), Document::parse(text).unwrap()).unwrap().seeds(3);
-    assert_eq!(unchecked.evaluated["silent"], 0);
+    let unchecked = || Check::new(seedstorm_tokio::runner(silent), Document::parse(text).unwrap()).unwrap().seeds(3);
+    let unchecked = catch_unwind(unchecked).unwrap_err();
+    assert!(unchecked.downcast_ref::<String>().unwrap().contains("no invariant was evaluated"), "{unchecked:?}");
     // With clients that ask, their answers must be judged.
     let asking = text.replace("\"run_for\"", r#""workload": { "clients": 1, "ops": 5 }, "run_for""#);
     let vacuous = catch_unwind(|| check(&asking).seeds(3)).unwrap_err();

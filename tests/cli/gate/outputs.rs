@@ -101,5 +101,5 @@ fn a_verdict_says_what_was_not_looked_at() {
     lab.write("part.json", &results.to_string());
     let said = lab.run(&["merge", "part.json"]).out;
     assert!(said.contains("fault points that were never hit: \"idle\"\n"), "{said}");
-    assert!(said.replace('\n', " ").contains("confidence; but linearizable gave up 2 times"), "{said}");
+    assert!(said.replace('\n', " ").contains("confidence; but linearizable had no verdict 2 times"), "{said}");
 }

@@ -24,6 +24,19 @@ fn shrinking_keeps_the_last_node_of_a_group() {
 }
 
 #[test]
+fn shrinking_keeps_the_only_node_with_a_command() {
+    let lab = with_scenario(&json!({
+        "nodes": { "service": 3 }, "never": ["lost"], "run_for": "1s",
+        "params": { "command": "sh -c 'echo LOST; exec sleep infinity'", "facts": { "lost": "^LOST" } },
+        "params_of": { "service": { "command": "sleep infinity" }, "4": { "command": "sleep 999" } },
+    }));
+    expect(&lab, "run s.json --out r.json", 1, &[]);
+    expect(&lab, "shrink r.json", 0, &[]);
+    let shrunk = lab.json("r.shrunk.json");
+    assert!(shrunk["nodes"]["service"] == 2 && shrunk["params_of"]["3"]["command"] == "sleep 999", "{shrunk}");
+}
+
+#[test]
 fn no_fault_is_needed_if_the_original_fails_without_faults() {
     let faults = json!({ "pause": { "every": "500ms", "lasts": "100ms", "who": 1 } });
     let lab = with_shell_client("*) ok", r#"/bin/echo '{"valid": false}'"#, &json!({ "faults": faults }));
@@ -34,13 +47,13 @@ fn no_fault_is_needed_if_the_original_fails_without_faults() {
 #[test]
 fn findings_are_grouped_by_the_property_that_a_checker_names() {
     let lab = with_shell_client("*) ok", "sh check.sh", &json!({}));
-    let verdict = r#"{\"valid\": false, \"property\": \"rule_$((sum % 2))\", \"why\": \"order $sum is wrong\"}"#;
+    let verdict = r#"{\"valid\": false, \"property\": \"rule c$((sum % 2))\", \"why\": \"order $sum is wrong\"}"#;
     lab.write("check.sh", &format!("sum=$(cksum | cut -d' ' -f1); echo \"{verdict}\""));
     let gate = "gate s.json --seeds 8 --no-shrink --no-reports";
     let results = expect(&lab, &format!("{gate} --json"), 1, &[]).json();
     let findings = results["scenarios"][0]["findings"].as_array().unwrap();
     let kinds: Vec<_> = findings.iter().map(|finding| finding["kind"].as_str().unwrap()).collect();
-    assert_eq!(kinds, ["the checker reports a violation of rule_0", "the checker reports a violation of rule_1"]);
+    assert_eq!(kinds, ["the checker reports a violation of rule c0", "the checker reports a violation of rule c1"]);
     let seeds: Vec<_> = findings.iter().flat_map(|finding| finding["failing_seeds"].as_array().unwrap()).collect();
     assert_eq!(seeds.len(), 8);
     let reasons: Vec<&str> = seeds.iter().map(|failing| failing["reason"].as_str().unwrap()).collect();

@@ -30,6 +30,26 @@ fn the_checker_of_a_saved_file_runs_in_a_simulated_machine() {
     assert!(!lab.path("ran-outside").exists());
 }
 
+#[test]
+fn a_confined_checker_follows_links_and_overwrites_its_files_and_a_changed_verdict_is_explained() {
+    let (lab, elsewhere) = (Sandbox::new(), Sandbox::new());
+    std::fs::create_dir(elsewhere.path("real")).unwrap();
+    std::os::unix::fs::symlink("real", elsewhere.path("link")).unwrap();
+    let script = r#"set -e; cat >report; echo '{"valid": false}'"#;
+    elsewhere.write("real/check.sh", script);
+    let checker = format!("sh {}", elsewhere.path("link/check.sh").display());
+    lab.write("s.json", &with_shell_client("*) ok", &checker, &json!({})).read("s.json"));
+    std::fs::create_dir(lab.path("corpus")).unwrap();
+    expect(&lab, "run s.json --out corpus/r.json", 1, &[]);
+    lab.write("report", "mine");
+    expect(&lab, "replay corpus/r.json", 1, &["Replayed exactly"]);
+    assert_eq!(lab.read("report"), "mine");
+    elsewhere.write("real/check.sh", r#"echo '{"valid": true}'"#);
+    let why = "the events are the same, but the checker's verdict is not";
+    expect(&lab, "replay corpus/r.json", 4, &[why]);
+    expect(&lab, "gate --corpus corpus", 0, &[why]);
+}
+
 /// Waits until something is true. The limit only keeps a failing test from hanging.
 #[track_caller]
 fn wait_until(mut is_true: impl FnMut() -> bool) {
@@ -55,9 +75,17 @@ fn line_with(child: &mut Child, text: &str) -> String {
 
 #[test]
 fn no_child_of_a_checker_outlives_seedstorm() {
-    for (name, code) in [("-TERM", Some(130)), ("-KILL", None)] {
-        let lab = with_shell_client("*) ok", "sh -c 'sleep 999 & echo $! >id; mv id pid; wait'", &json!({}));
-        let mut child = start(&lab, "run s.json");
+    let hangs = "sleep 999 & echo $! >id; mv id pid; wait";
+    let in_another_process =
+        format!(r#"grep -q digests /proc/$PPID/cmdline && {{ {hangs}; }}; echo '{{"valid": true}}'"#);
+    for (command, checker, name, code) in [
+        ("run s.json", hangs, "-TERM", Some(130)),
+        ("run s.json", hangs, "-KILL", None),
+        ("gate s.json --seeds 1", &in_another_process, "-KILL", None),
+    ] {
+        let lab = with_shell_client("*) ok", "sh check.sh", &json!({}));
+        lab.write("check.sh", checker);
+        let mut child = start(&lab, command);
         wait_until(|| lab.path("pid").exists());
         signal(&child, name);
         assert_eq!(child.wait().unwrap().code(), code);

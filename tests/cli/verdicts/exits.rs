@@ -18,6 +18,17 @@ fn a_program_that_cannot_start_is_a_mistake_in_the_scenario() {
 }
 
 #[test]
+fn neither_unrelated_faults_nor_a_datagram_hide_that_a_program_cannot_start() {
+    let kill =
+        json!({ "id": "k", "at": "500ms", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } });
+    let command = "bash -c 'echo starting >/dev/udp/client0/8125; sleep 1; echo bad flag; exit 1'";
+    for (faults, loss) in [(json!({}), "0%"), (json!({ "timeline": [kill] }), "0%"), (json!({}), "90%")] {
+        let changes = json!({ "params": { "command": command }, "faults": faults, "network": { "loss": loss } });
+        expect(&with_scenario(&changes), "run s.json", 2, &["server0 exited with code 1; last output: bad flag"]);
+    }
+}
+
+#[test]
 fn a_signal_and_a_successful_exit_violate_clean_boot() {
     let crashes = with_worker("sh -c 'echo so far so good; kill -SEGV $$'");
     let said =

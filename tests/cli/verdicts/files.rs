@@ -28,7 +28,7 @@ fn a_gate_names_the_files_that_it_leaves_out() {
         lab.write(name, HEARTBEAT);
     }
     lab.write("grid.json", r#"{ "seedstorm": 1, "scenario": "a.json", "vary": [{ "path": "nodes", "values": [3] }] }"#);
-    expect(&lab, "gate . --seeds 2", 0, &["left out: C.JSON, b.yaml, d.jsonc\n", "`sweep` runs them: ./grid.json"]);
+    expect(&lab, "gate . --seeds 2", 5, &["left out: C.JSON, b.yaml, d.jsonc\n", "`sweep` runs them: ./grid.json"]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{expect, with_http_store, with_scenario, with_shell_client};
+use super::{PYTHON, expect, with_http_store, with_scenario, with_shell_client};
 use crate::lab::Sandbox;
 
 const ACCEPTS: &str = r#"/bin/echo '{"valid": true}'"#;
@@ -19,7 +19,11 @@ fn a_gate_that_evaluates_nothing_is_vacuous_unless_it_names_something_else_to_ch
     let lab = with_scenario(&json!({}));
     expect(&lab, "gate s.json --seeds 1", 5, &["no invariant was evaluated in any run"]);
     expect(&lab, "run s.json", 0, &["HOLDS VACUOUSLY: no invariant was evaluated", "liveness not checked"]);
-    expect(&with_scenario(&json!({ "checks": ["clean_boot"] })), "gate s.json --seeds 1", 0, &[]);
+    let named = with_scenario(&json!({ "checks": ["clean_boot"] }));
+    expect(&named, "gate s.json --seeds 1", 0, &[]);
+    expect(&named, "run s.json", 0, &["HOLDS: clean_boot held"]);
+    let forbids = with_scenario(&json!({ "params": { "facts": { "lost": "^LOST" } }, "never": ["lost"] }));
+    expect(&forbids, "run s.json", 0, &["HOLDS: lost never happened"]);
 }
 
 #[test]
@@ -33,7 +37,12 @@ fn an_operation_that_never_succeeds_makes_a_gate_vacuous() {
 #[test]
 fn final_operations_are_repeated_until_the_system_has_recovered() {
     let hangs = with_shell_client("*audit*) echo 'ERROR: no leader' >&2; fail;; *) ok", ACCEPTS, &json!({}));
-    expect(&hangs, "run s.json", 3, &["VIOLATED: convergence", "client0 logged: ERROR: no leader"]);
+    expect(
+        &hangs,
+        "run s.json",
+        3,
+        &["VIOLATED: convergence", "for a final operation to succeed", "client0 logged: ERROR: no leader"],
+    );
     let late = with_shell_client("*audit*) n=$((n + 1)); [ $n -ge 3 ] && ok || fail;; *) ok", ACCEPTS, &json!({}));
     let warning = "2 of 3 final operations have not succeeded";
     expect(&late, "run s.json", 0, &[warning]);
@@ -53,13 +62,32 @@ fn a_server_that_never_serves_fails_every_seed_and_its_error_is_quoted() {
 #[test]
 fn servers_that_never_serve_are_named() {
     let rules = r#"if sys.argv[1] != "0": return 503, "not synced""#;
-    let Some(lab) = with_http_store(rules, &json!({ "nodes": { "server": 3 } })) else { return };
+    let mut changes = json!({ "nodes": { "server": 3 }, "workload": { "timeout": "100ms" } });
+    let Some(lab) = with_http_store(rules, &changes) else { return };
     let warning = "2 of 3 servers never served a request";
     let said = expect(&lab, "run s.json", 0, &[&format!("HOLDS as far as it was checked: {warning}"), "not synced"]);
-    assert!(!said.out.contains("converged"), "{}", said.out);
+    assert!(!said.out.contains("recovered"), "{}", said.out);
     expect(&lab, "gate s.json --seeds 1", 0, &[&format!("in every run, {warning}")]);
-    let strict = with_http_store(rules, &json!({ "nodes": { "server": 3 }, "checks": ["all_servers_serve"] })).unwrap();
+    changes["checks"] = json!(["all_servers_serve"]);
+    let strict = with_http_store(rules, &changes).unwrap();
     expect(&strict, "run s.json", 1, &["VIOLATED: all_servers_serve", "server1", "server2"]);
+}
+
+#[test]
+fn a_server_that_does_not_serve_again_after_a_restart_is_named() {
+    let kill =
+        json!({ "id": "k", "at": "1s", "lasts": "100ms", "who": 2, "kind": { "kill": { "strike": "between" } } });
+    let with = |after_restart: &str| {
+        let command = format!("sh -c 'mkdir /root/booted || {after_restart}; exec {PYTHON} -SI /root/server.py'");
+        let changes = json!({
+            "nodes": { "server": 2 }, "params": { "command": command }, "faults": { "timeline": [kill] }, "run_for": "5s",
+            "workload": { "ops": 100, "writes": 0 }, "checks": ["all_servers_serve"],
+        });
+        with_http_store("pass", &changes)
+    };
+    let Some(hangs) = with("sleep infinity") else { return };
+    expect(&hangs, "run s.json", 1, &["never served again after a restart", "server1 (restarted at 1.1s"]);
+    expect(&with("sleep 2").unwrap(), "run s.json", 0, &[]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use super::frequencies::{Frequencies, Share};
 use super::run::Job;
 use super::seen;
 use super::tally::Tally;
-use crate::runner::KERNEL_PROPERTIES;
+use crate::runner::{KERNEL_PROPERTIES, Runner};
 use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
@@ -191,7 +191,7 @@ impl fmt::Display for CoverageGap {
             Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
             Self::AnyCheck => write!(
                 f,
-                "no invariant was evaluated in any run; add clients (\"workload\"), or name what to check under \
+                "no invariant was evaluated in any run; add clients or faults, or name what to check under \
                  \"never\", \"sometimes\" or \"checks\""
             ),
         }
@@ -337,12 +337,19 @@ fn failing_operations(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
     failing.map(|(name, counts)| CoverageGap::Operation { name: name.clone(), fail: counts.fail, info: counts.info })
 }
 
+/// Returns whether this property forbids an event, such as an exit or a wrong suspicion. A run without that event has
+/// passed the check, although it counts no evaluation.
+#[must_use]
+pub fn holds_unless_seen(runner: &dyn Runner, property: &str) -> bool {
+    KERNEL_PROPERTIES.iter().any(|info| info.name == property)
+        || runner.properties().iter().any(|info| info.name == property && !info.after.is_empty())
+}
+
 /// Returns whether no invariant was evaluated, and the scenario names nothing else to check either.
 fn checks_nothing(job: &Job<'_>, tally: &Tally) -> bool {
     let list = |field: &str| job.document.value()[field].as_array().map_or(&[][..], Vec::as_slice);
-    let is_of_kernel = |name: &serde_json::Value| KERNEL_PROPERTIES.iter().any(|info| name == info.name);
-    let has_others =
-        !list("never").is_empty() || !list("sometimes").is_empty() || list("checks").iter().any(is_of_kernel);
+    let can_fail = |name: &serde_json::Value| name.as_str().is_some_and(|name| holds_unless_seen(job.runner, name));
+    let has_others = !list("never").is_empty() || !list("sometimes").is_empty() || list("checks").iter().any(can_fail);
     // A protocol without invariants is checked for convergence alone.
     !job.runner.properties().is_empty() && tally.evaluated.values().all(|&count| count == 0) && !has_others
 }

@@ -122,6 +122,10 @@ impl FailureSignature {
         // Whether a node has an error to quote does not make another failure.
         let names = self.names.iter().filter(|name| *name != LAST_ERROR);
         let names: BTreeSet<String> = names.map(|name| without_nodes(name)).collect();
+        // A checker has named the rule, and `c1` in that name is no client.
+        if self.property == "valid_history" && self.kind.starts_with("the checker ") {
+            return self.clone();
+        }
         let kind = match self.kind.split_once(' ') {
             // It begins with the name of a machine, which is that of its group and a number.
             Some((host, rest)) if self.property == "clean_boot" => {

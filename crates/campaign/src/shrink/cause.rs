@@ -1,5 +1,5 @@
-//! Keeps the cause of a failure the same. It is easy to break a system by taking away nodes or requests that it needs, and
-//! the failure may then look like the original one.
+//! Keeps the cause of a failure the same. It is easy to break a system by taking away nodes or requests that it needs,
+//! and the failure may then look like the original one.
 
 use std::collections::BTreeSet;
 

@@ -208,11 +208,16 @@ fn keep_only_operations(scenario: &mut Scenario, mut policy: ClientPolicy, kept:
 }
 
 /// Returns the scenario without one node. The numbers of later nodes decrease by one. What concerns only this node is
-/// removed as well. The last member of a group stays: without it, a whole service would be missing.
+/// removed as well. The last member of a group stays, and so does the last node that runs a certain command: without
+/// them, a whole service would be missing.
 fn without_node(scenario: &Scenario, gone: NodeId, groups: &[&str]) -> Option<Scenario> {
     let mut without = scenario.clone();
     let layout = scenario.nodes.layout(groups).ok()?;
     let group = &layout.groups()[layout.group_of(gone)];
+    let service = |node: NodeId| {
+        (layout.group_of(node), scenario.params_of.get(&node.0.to_string()).and_then(|own| own.get("command")))
+    };
+    (0..layout.len()).map(NodeId).find(|&node| node != gone && service(node) == service(gone))?;
     match &mut without.nodes {
         Nodes::Count(count) => *count = count.checked_sub(1).filter(|&count| count > 0)?,
         Nodes::Groups(sizes) => {

@@ -1,7 +1,7 @@
 //! The threads on which the runs of a search take place.
 //!
-//! The search starts a few runs ahead of the one that it waits for, takes their results in order, and cancels those that
-//! it no longer needs. So its result does not depend on the number of threads.
+//! The search starts a few runs ahead of the one that it waits for, takes their results in order, and cancels those
+//! that it no longer needs. So its result does not depend on the number of threads.
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};

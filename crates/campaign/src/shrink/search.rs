@@ -310,8 +310,8 @@ impl<'a> Search<'a> {
 }
 
 /// The scenario of the trial with this number, after `used` fresh seeds. Number 0 keeps its seeds. The others get fresh
-/// ones for the network and the nodes and, every other time, for the workload; every fourth time, for a shared boot. The
-/// seed of the plan stays, because the placement of clients depends on it.
+/// ones for the network and the nodes and, every other time, for the workload; every fourth time, for a shared boot.
+/// The seed of the plan stays, because the placement of clients depends on it.
 pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -> Scenario {
     if number == 0 {
         return scenario;

@@ -12,8 +12,8 @@ use seedstorm_kernel::scenario::Scenario;
 /// The setting that moves a checker into a simulated machine.
 const CONFINE: &str = "confine_checker";
 
-/// Lets the checker of a scenario, if it has one, run in a simulated machine. Where there can be none, shows its command
-/// and, on a terminal, asks before it runs.
+/// Lets the checker of a scenario, if it has one, run in a simulated machine. Where there can be none, shows its
+/// command and, on a terminal, asks before it runs.
 pub(super) fn confine(
     scenario: &mut Scenario,
     runner: &dyn Runner,

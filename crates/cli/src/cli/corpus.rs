@@ -10,8 +10,9 @@ use super::replay;
 use super::scenario_files::{Listing, note_left_out};
 use super::spinner::Spinner;
 use crate::report::campaign::text;
+use crate::report::run::replay_diff::{CHECKER_DIFFERS, has_confined_checker};
 use crate::report::run::summary;
-use seedstorm_base::rng::Seed;
+use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_campaign::runner::{RunOptions, Runner, prepare, runner_for};
 use seedstorm_kernel::panics::catch_panic;
@@ -57,6 +58,8 @@ struct SavedCase<'a> {
     plan: FaultPlan,
     /// The property, if the file names one.
     was: Option<String>,
+    /// The digest of the run that violated it.
+    digest: Option<Digest>,
     /// The violation that the scenario expects, which is therefore no failure.
     expected: Option<String>,
 }
@@ -76,7 +79,7 @@ impl<'a> SavedCase<'a> {
                 Expect::Violates(property) => Some(property.clone()),
                 Expect::Holds => None,
             };
-            return Ok(Self { runner, scenario, plan, was: None, expected });
+            return Ok(Self { runner, scenario, plan, was: None, digest: None, expected });
         }
         let (reproducer, runner, _) = replay::load_to_run(file, runners, console)?;
         let was = reproducer.verdict.map(|verdict| verdict.property);
@@ -85,7 +88,8 @@ impl<'a> SavedCase<'a> {
             Expect::Violates(property) if was.as_ref() != Some(property) => Some(property.clone()),
             _ => None,
         };
-        Ok(Self { runner, scenario: reproducer.scenario, plan: reproducer.plan, was, expected })
+        let digest = reproducer.digest.filter(|_| was.is_some());
+        Ok(Self { runner, scenario: reproducer.scenario, plan: reproducer.plan, was, digest, expected })
     }
 
     /// Runs the case as it was saved and, if it holds, with other random draws: after any change of the code the same
@@ -110,6 +114,10 @@ impl<'a> SavedCase<'a> {
                 // Parts of the saved plan may no longer take effect.
                 let stale = summary::notes(&result.outcome);
                 stale.iter().for_each(|note| console.print_note(&format!("{}: {note}", file.display())));
+                let is_same_run = self.digest == Some(result.outcome.digest);
+                if is_same_run && result.outcome.failure().is_none() && has_confined_checker(&self.scenario) {
+                    console.print_warning(&format!("{}: {CHECKER_DIFFERS}", file.display()));
+                }
             }
             let failure = result.outcome.failure();
             if let Some(Failure { property, kind, .. }) =

@@ -27,6 +27,8 @@ pub(super) struct Args {
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    #[cfg(unix)]
+    let _watch = exit_with_parent();
     let mut document = shipped::load(&args.scenario)?;
     args.bug.iter().for_each(|bug| document.inject_bug(bug));
     let job = Job::new(runners, document)?;
@@ -35,4 +37,18 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.write_stdout(&format!("{}\n", run.digest));
     }
     Ok(Exit::Holds)
+}
+
+/// Ends this process when `gate` has ended, even by SIGKILL. Otherwise its checkers would go on.
+#[cfg(unix)]
+fn exit_with_parent() -> super::ticker::Ticker {
+    use std::os::unix::process::parent_id;
+    const INTERVAL: std::time::Duration = std::time::Duration::from_millis(50);
+    let parent = parent_id();
+    super::ticker::Ticker::start(INTERVAL, move || {
+        if parent_id() != parent {
+            std::process::exit(Exit::Interrupted.code().into());
+        }
+        INTERVAL
+    })
 }

@@ -13,7 +13,7 @@ use super::reproducer_file::{FAILURES, file_name, reproducer_of};
 use super::run_page::{self, ReplayCommands};
 use super::shell::{command, quote};
 use super::shrink::{default_output, with_ending};
-use crate::report::files::{save_without_overwriting, unused_path};
+use crate::report::files::{save_if_new, unused_path};
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::run::verdict::run_verdict;
 use crate::report::terminal::plural;
@@ -112,10 +112,8 @@ impl FailureArgs {
         std::fs::create_dir_all(&self.out).map_err(|error| CliError::unwritable(&self.out, &error))?;
         let stem = scenario_name(job.document.file().unwrap_or_default());
         let place = self.out.join(format!("{stem}-{}", file_name(&reproducer)));
-        let was_free = !place.exists();
-        let path =
-            save_without_overwriting(&reproducer, &place).map_err(|error| CliError::unwritable(&place, &error))?;
-        Ok(Saved { reproducer, path, is_new: was_free })
+        let (path, is_new) = save_if_new(&reproducer, &place).map_err(|error| CliError::unwritable(&place, &error))?;
+        Ok(Saved { reproducer, path, is_new })
     }
 
     /// Repeats the run of each saved reproducer, writes its page, and shrinks it.

@@ -136,7 +136,13 @@ fn merge_sweep(
     let (journal, _) = Journal::open(folder, &results.header, args.outputs.force).map_err(journal_error)?;
     let charts = SweepFiles { folder, runners }.write(&results)?;
     journal.finish().map_err(unwritable)?;
-    console.print(&report::sweep::text::text(&results, &charts, &folder.display().to_string(), console.format()));
+    console.print(&report::sweep::text::text_for(
+        &results,
+        &charts,
+        &folder.display().to_string(),
+        console.format(),
+        super::shell::command,
+    ));
     if console.is_json() {
         console.print_json(&report::sweep::text::document(&results, &charts, None, Exit::Holds.code()));
     }

@@ -264,7 +264,8 @@ fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>
         console.print(&summary::text(request.runner, request.scenario, outcome, format));
     }
     console.print(&nodes::text(&run_result.nodes, outcome.ended_at, format));
-    console.print(&verdict::text(request.runner, verdict, outcome, format));
+    let absences = verdict::absences(request.runner, request.scenario);
+    console.print(&verdict::text_with(request.runner, &absences, verdict, outcome, format));
 }
 
 fn print_details(found: &ReplayResult<'_>, console: &mut Console) {

@@ -216,7 +216,7 @@ fn report(
         console.print(&setup::configuration(&prepared.run_setup(), format));
         console.print(&summary::text(*runner, scenario, outcome, format));
     }
-    console.print(&verdict::text(*runner, &verdict, outcome, format));
+    console.print(&verdict::text_with(*runner, &verdict::absences(*runner, scenario), &verdict, outcome, format));
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
     let (excerpt, saved) = if args.reproducer_args.should_write(outcome) {

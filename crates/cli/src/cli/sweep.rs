@@ -92,10 +92,10 @@ const CELLS_MAX: usize = 10_000;
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let design = args.design()?.with_probabilities(runners);
-    let cells = args.check(&design, runners)?;
     let tolerance = tolerance(&args.tolerance)?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
     let header = Header::new(args.command(), args.shard, design);
+    let cells = args.check(&header, runners)?;
     let before = args.baseline.as_deref().map(|file| load_baseline(file, &header)).transpose()?;
     let folder = args.folder();
     let files = SweepFiles { folder: &folder, runners };
@@ -115,7 +115,13 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     for name in results.without_value().into_iter().filter(|_| console.is_json()) {
         console.print_note(&format!("{name} was requested, but has no value in any cell"));
     }
-    console.print(&text::text(&results, &charts, &folder.display().to_string(), console.format()));
+    console.print(&text::text_for(
+        &results,
+        &charts,
+        &folder.display().to_string(),
+        console.format(),
+        super::shell::command,
+    ));
     let comparison = before.map(|before| compare_with_baseline(&results, &before, &tolerance, console)).transpose()?;
     if let Some(comparison) = &comparison {
         console.print(&text::comparison(&results, comparison, console.format()));
@@ -296,8 +302,10 @@ impl Args {
     }
 
     /// Checks the design as far as possible without running it. Returns the number of cells.
-    fn check(&self, design: &Design, runners: &[&dyn Runner]) -> Result<usize, CliError> {
-        design.check(runners)?;
+    fn check(&self, header: &Header, runners: &[&dyn Runner]) -> Result<usize, CliError> {
+        let design = &header.design;
+        // A finished sweep is drawn again even where its scenario cannot run.
+        design.check(runners).or_else(|error| if self.is_finished(header) { Ok(()) } else { Err(error) })?;
         let cells = design.cells().ok_or_else(|| CliError::input("--vary: the grid has too many cells"))?;
         if let Some(shard) = self.shard.filter(|shard| shard.of > cells as u64) {
             return Err(CliError::input(format!("--shard: {cells} cells are too few for {} shards", shard.of)));
@@ -341,7 +349,6 @@ impl Args {
             return Ok(());
         }
         let known = match metrics::KnownMetrics::of(design, runners, interrupt::stop_flag()) {
-            // A finished sweep is drawn again even where its scenario cannot run.
             Err(_) if before.is_none() && self.is_finished(header) => return Ok(()),
             known => known?,
         };

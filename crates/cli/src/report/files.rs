@@ -147,9 +147,14 @@ pub fn save_history(events: &[Event], path: &Path, format: Format) -> io::Result
 /// # Errors
 /// The directory does not exist or is not writable.
 pub fn save_without_overwriting(reproducer: &Reproducer, path: &Path) -> io::Result<PathBuf> {
+    save_if_new(reproducer, path).map(|(path, _)| path)
+}
+
+/// As [`save_without_overwriting`]. Also returns whether it has created the file.
+pub(crate) fn save_if_new(reproducer: &Reproducer, path: &Path) -> io::Result<(PathBuf, bool)> {
     match unused_path(path, |text| is_same_reproducer(text, reproducer))? {
-        (place, true) => Ok(place),
-        (place, false) => reproducer.save(&place).map(|()| place),
+        (place, true) => Ok((place, false)),
+        (place, false) => reproducer.save(&place).map(|()| (place, true)),
     }
 }
 

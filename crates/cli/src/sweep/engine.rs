@@ -108,25 +108,34 @@ pub fn verify_cells<'c>(
 ) -> Result<Option<usize>, SweepError> {
     let cells: Vec<&Cell> = cells.into_iter().collect();
     let next = AtomicUsize::new(0);
+    let has_changed = |cell: &Cell| {
+        let document = sweep.design.scenario(cell.cell).map_err(SweepError::Scenario)?;
+        let job = Job::new(sweep.runners, document).map_err(SweepError::Scenario)?;
+        let wanted = Wanted { metrics: &["".to_owned()], course: false };
+        let done = measure_run(&job, sweep.design.seeds[0], wanted, stop).map_err(SweepError::Scenario)?;
+        done.map(|(sample, _)| sample.digest != cell.digest).ok_or(SweepError::Interrupted)
+    };
+    // A cell that cannot run must not hide one that has changed.
     let work = || {
+        let mut result = Ok(None);
         while let Some(cell) = cells.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let document = sweep.design.scenario(cell.cell).map_err(SweepError::Scenario)?;
-            let job = Job::new(sweep.runners, document).map_err(SweepError::Scenario)?;
-            let wanted = Wanted { metrics: &["".to_owned()], course: false };
-            let done = measure_run(&job, sweep.design.seeds[0], wanted, stop).map_err(SweepError::Scenario)?;
-            let Some((sample, _)) = done else { return Err(SweepError::Interrupted) };
-            if sample.digest != cell.digest {
-                return Ok(Some(cell.cell));
+            match has_changed(cell) {
+                Ok(true) => return Ok(Some(cell.cell)),
+                Ok(false) => {}
+                Err(error @ SweepError::Scenario(_)) => result = result.and(Err(error)),
+                Err(error) => return Err(error),
             }
         }
-        Ok(None)
+        result
     };
     let all: Vec<Result<Option<usize>, SweepError>> = thread::scope(|scope| {
         let threads: Vec<_> = (0..sweep.jobs.get()).map(|_| scope.spawn(work)).collect();
         threads.into_iter().map(|thread| thread.join().unwrap_or(Err(SweepError::Panicked))).collect()
     });
-    let found: Result<Vec<Option<usize>>, SweepError> = all.into_iter().collect();
-    Ok(found?.into_iter().flatten().min())
+    match all.iter().filter_map(|found| *found.as_ref().ok()?).min() {
+        None => all.into_iter().find(Result::is_err).unwrap_or(Ok(None)),
+        changed => Ok(changed),
+    }
 }
 
 /// Runs all unfinished cells, and adds them to the finished ones.

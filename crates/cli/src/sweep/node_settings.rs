@@ -9,8 +9,8 @@ pub(super) fn own_setting(path: &str) -> Option<(&str, &str)> {
     path.strip_prefix("params_of.")?.split_once('.')
 }
 
-/// Prepares a scenario for a change of one part of a node's setting. A setting under `params_of` replaces the shared one
-/// as a whole, so the node first gets a copy of that.
+/// Prepares a scenario for a change of one part of a node's setting. A setting under `params_of` replaces the shared
+/// one as a whole, so the node first gets a copy of that.
 pub(super) fn inherit(scenario: &mut Value, path: &str) -> Result<(), String> {
     let Some((owner, setting)) = own_setting(path) else { return Ok(()) };
     let whole = setting.split(['.', '[']).next().unwrap_or(setting);

@@ -220,8 +220,8 @@ impl Results {
     }
 }
 
-/// A label as a field of CSV. An apostrophe before it keeps a spreadsheet from taking it for a formula. Numbers, such as
-/// `-5`, stay as they are.
+/// A label as a field of CSV. An apostrophe before it keeps a spreadsheet from taking it for a formula. Numbers, such
+/// as `-5`, stay as they are.
 fn as_text(label: &str) -> String {
     let is_formula = label.trim_start().starts_with(['=', '+', '-', '@']) || label.starts_with(['\t', '\r']);
     if is_formula && !label.parse().is_ok_and(f64::is_finite) { format!("'{label}") } else { label.to_owned() }

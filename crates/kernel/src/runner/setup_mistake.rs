@@ -4,16 +4,19 @@ use super::{RunOptions, RunResult};
 use crate::scenario::{Expect, Scenario, ScenarioError};
 use crate::sim::Outcome;
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::rng::{Seed, Seeds};
+use seedstorm_base::rng::{Ratio, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::fault::{FaultPlan, SharedBoot};
+use seedstorm_model::fault::{FaultPlan, Noise, SharedBoot};
 use seedstorm_model::property::{Evidence, Violation};
 
 /// The value of the evidence that marks an exit with an error before the program has served anything.
-const MARK: (&str, &str) = ("when", "before it had answered any request");
+const MARK: (&str, &str) = ("exited", "before it had answered any request");
 
 /// The seeds of the runs that must fail in the same way.
 const OTHER_SEEDS: [u64; 3] = [0x5e70_0001, 0x5e70_0002, 0x5e70_0003];
+
+/// The delay of each message in those runs, if the network must not lose any.
+const CALM_DELAY: Span = Span::ms(1);
 
 /// Marks the evidence of a program that exited with an error before it had served anything.
 #[must_use]
@@ -39,37 +42,43 @@ pub fn run_checked(
     if matches!(&scenario.expect, Expect::Violates(property) if *property == violation.property) {
         return Ok(result);
     }
+    let is_lossy =
+        scenario.network.loss != Ratio::NEVER || result.outcome.counters.lost + result.outcome.counters.doubled > 0;
     for seed in OTHER_SEEDS.map(Seed) {
         let boot = plan.boot.map(|boot| SharedBoot { seed, ..boot });
-        let other = FaultPlan { boot, clients: plan.clients.clone(), ..FaultPlan::without_faults(Seeds::derive(seed)) };
+        let mut other =
+            FaultPlan { boot, clients: plan.clients.clone(), ..FaultPlan::without_faults(Seeds::derive(seed)) };
+        if is_lossy {
+            other.noise = Noise::Calm { from: Time::ZERO, delay: CALM_DELAY };
+        }
         let until = Some(Time(ended_at.0.saturating_mul(2)) + Span::secs(1));
         let again = crate::logs::read_during(None, || run(other, RunOptions { until, stop, ..RunOptions::default() }))?;
         if again.interrupted {
             return Ok(RunResult { interrupted: true, ..result });
         }
-        if !is_suspect(&again.outcome) {
+        if again.outcome.has_faults() || !is_suspect(&again.outcome) {
             return Ok(result);
         }
     }
     Err(error(&violation.evidence))
 }
 
-/// Whether a program has exited before serving, and before any fault. A program that clients do not talk to, such as a
-/// worker, may serve without answering anybody; it counts only as long as no operation has succeeded.
+/// Whether a program has exited before serving. Once an operation has succeeded, that counts only before any fault, and
+/// only for programs that clients talk to: a worker may serve without answering anybody.
 fn is_suspect(outcome: &Outcome, scenario: &Scenario, groups: &[&str]) -> bool {
     let Some(Violation { evidence, .. }) = &outcome.violation else { return false };
     let is_asked = |node: &NodeId| scenario.nodes.layout(groups).is_ok_and(|layout| layout.group_of(*node) <= 1);
     evidence.values.iter().any(|(name, text)| (name.as_str(), text.as_str()) == MARK)
-        && !outcome.has_faults()
-        && (evidence.nodes.iter().all(is_asked) || outcome.by_operation.values().all(|counts| counts.ok == 0))
+        && (!outcome.has_faults() && evidence.nodes.iter().all(is_asked)
+            || outcome.by_operation.values().all(|counts| counts.ok == 0))
 }
 
 fn error(evidence: &Evidence) -> ScenarioError {
     let details = evidence.values.iter().filter(|(name, _)| name != MARK.0);
     let details: Vec<String> = details.map(|(name, text)| format!("{name}: {text}")).collect();
     let message = format!(
-        "{}; {}. It did so before it had answered any request, without any fault, and under {} other seeds too, so \
-         check its command and its files",
+        "{}; {}. The program exits before it answers any request, also without faults under {} other seeds, so check \
+         its command and its files",
         evidence.kind,
         details.join("; "),
         OTHER_SEEDS.len()

@@ -342,7 +342,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let core = self.phase_state.core.as_ref()?;
         let owed = self.clients.clients_awaiting_core();
         if owed > 0 {
-            return Some(("convergence".to_owned(), format!("{owed} clients wait for an answer from the healed core")));
+            let waits = || format!("{owed} clients wait for an answer from the healed core");
+            return Some(("convergence".to_owned(), self.clients.unfinished_finale().unwrap_or_else(waits)));
         }
         let waiting = self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results);
         let has_no_leader = || self.phase_state.needs_leader && self.leader_of_core().is_none();

@@ -38,6 +38,12 @@ impl Sockets {
         if socket.waiting.len() < DATAGRAMS_WAITING {
             socket.waiting.push_back((address, bytes));
             self.note_news(fd);
+            if !self.has_served
+                && self.requesters.len() < DATAGRAMS_WAITING
+                && !self.requesters.contains(&(from, source))
+            {
+                self.requesters.push((from, source));
+            }
         }
     }
 

@@ -131,14 +131,6 @@ pub enum Segment {
 }
 
 impl Segment {
-    /// Whether it carries data that may answer a request.
-    pub(super) fn may_be_answer(&self) -> bool {
-        match self {
-            Self::Data { link, bytes, .. } => link.is_back && !bytes.0.is_empty(),
-            other => matches!(other, Self::Datagram { .. }),
-        }
-    }
-
     /// The names of the variants in snake case.
     pub const KINDS: &'static [&'static str] = &["open", "data", "end", "read", "reset", "datagram", "unreachable"];
 

@@ -145,8 +145,8 @@ struct EntryGenerator<'a> {
     strikes_early: bool,
 }
 
-/// In percent of the time in which faults can begin: the earliest and the latest start of an early entry, and its latest
-/// end. Clients then have operations before it, during it and after it.
+/// In percent of the time in which faults can begin: the earliest and the latest start of an early entry, and its
+/// latest end. Clients then have operations before it, during it and after it.
 const EARLY: [u64; 3] = [10, 50, 75];
 
 impl EntryGenerator<'_> {

@@ -112,6 +112,7 @@ impl Requests {
 
 /// The statuses with which a server refuses to carry out a request (RFC 9110, section 15.5, and RFC 6585). Among the
 /// others are 408 and 409, which proxies and databases also send when they have given up waiting for an outcome.
+/// Only for `cas` does the scenario promise what 409 means.
 const NO_EFFECT: [u16; 21] =
     [400, 401, 402, 403, 404, 405, 406, 407, 410, 411, 412, 413, 414, 415, 416, 417, 421, 422, 428, 429, 431];
 

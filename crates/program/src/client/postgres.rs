@@ -19,9 +19,9 @@ fn field(error: &[u8], letter: u8) -> String {
     String::from_utf8_lossy(found.unwrap_or_default()).into_owned()
 }
 
-/// Whether an error with this SQLSTATE says that the statement was refused or rolled back (PostgreSQL's manual, appendix
-/// A). A lost connection (class 08), a cancellation (57) and a failure of the system (58, XX) can also interrupt a commit
-/// on another server, and 40003 says that the outcome is unknown.
+/// Whether an error with this SQLSTATE says that the statement was refused or rolled back (PostgreSQL's manual,
+/// appendix A). A lost connection (class 08), a cancellation (57) and a failure of the system (58, XX) can also
+/// interrupt a commit on another server, and 40003 says that the outcome is unknown.
 fn is_rolled_back(code: &str) -> bool {
     const CLASSES: [&str; 17] =
         ["0A", "21", "22", "23", "25", "28", "2B", "2D", "3D", "3F", "40", "42", "44", "53", "54", "55", "P0"];

@@ -227,7 +227,7 @@ impl Test {
             "stands": "beside",
             "attempts": 1,
             "ops": (self.rate * self.time_limit).ceil() as u64,
-            "timeout": if is_register { seconds(self.latency / 100.0).max(Span::secs(1)) } else { Span::secs(5) },
+            "timeout": self.timeout(is_register),
             "topology": self.topology,
             "availability": self.availability,
             "consistency_models": self.consistency_models.as_ref().map(|all| all.iter().map(|it| it.trim()).collect::<Vec<_>>()),
@@ -235,6 +235,15 @@ impl Test {
             "max_txn_length": self.max_txn_length,
             "max_writes_per_key": self.max_writes_per_key,
         }))
+    }
+
+    /// How long a client waits for an answer.
+    fn timeout(&self, is_register: bool) -> Span {
+        let ten_latencies = seconds(self.latency / 100.0);
+        let usual = if is_register { ten_latencies.max(Span::secs(1)) } else { Span::secs(5) };
+        // The client of a node that has crashed must not wait for the rest of a short run.
+        let crashes = self.nemesis.iter().any(|it| matches!(it, Nemesis::Kill | Nemesis::Crash | Nemesis::Power));
+        if crashes { usual.min(seconds(self.time_limit / 10.0).max(ten_latencies).max(Span::ms(500))) } else { usual }
     }
 
     fn network(&self) -> Value {
@@ -251,7 +260,7 @@ impl Test {
     /// The text of the scenario, with a line for each part.
     pub(super) fn scenario(&self) -> Result<String, CliError> {
         let faults = self.nemesis.iter().map(|nemesis| nemesis.fault(seconds(self.nemesis_interval)));
-        let faults = faults.chain((!self.nemesis.is_empty()).then(|| ("at_least_once", json!(true))));
+        let faults = faults.chain((!self.nemesis.is_empty()).then_some(("at_least_once", json!(true))));
         let parts = [
             ("seedstorm", json!(FORMAT)),
             ("protocol", json!("maelstrom")),

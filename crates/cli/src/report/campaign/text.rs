@@ -178,10 +178,8 @@ fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
         out.row("", &format!("{} {why}", plural(runs, "run")));
     }
     if let Some(slowest) = tally.slowest {
-        out.row(
-            "slowest core",
-            &format!("converged {} after the heal, seed {}", short_duration(slowest.after), slowest.seed),
-        );
+        let after = short_duration(slowest.after);
+        out.row("recovery", &format!("at most {after} after the faults stopped (seed {})", slowest.seed));
     }
 }
 
@@ -268,7 +266,8 @@ fn add_finding(out: &mut TextReport, finding: &Finding, runs: u64) {
     }
 }
 
-/// Lists the other seeds of a finding. If there are many, only some get their reason: first those that say something new.
+/// Lists the other seeds of a finding. If there are many, only some get their reason: first those that say something
+/// new.
 fn add_other_seeds(out: &mut TextReport, finding: &Finding) {
     const WITH_REASON: usize = 7;
     const WITHOUT_REASON: usize = 12;
@@ -328,7 +327,7 @@ fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
     let (style, word) = verdict_word(scenario.verdict());
     let style = if style == TextStyle::Plain { TextStyle::Good } else { style };
     let line = match (scenario.verdict(), &tally.expected) {
-        (CampaignVerdict::Holds, _) if tally.runs == 0 => {
+        (CampaignVerdict::Holds | CampaignVerdict::Vacuous, _) if tally.runs == 0 => {
             return (TextStyle::Warning, format!("NO RESULT: {}", confidence_text(0, 0)));
         }
         (CampaignVerdict::Holds, Some(expected)) => {

@@ -83,7 +83,8 @@ impl Page<'_> {
     }
 
     fn headline(&self) -> String {
-        let (style, line) = verdict::headline(self.verdict, self.outcome);
+        let absences = verdict::absences(self.run.runner, self.run.scenario);
+        let (style, line) = verdict::headline(&absences, self.verdict, self.outcome);
         format!("<h1 class=\"{}\">{}</h1>", format!("{style:?}").to_lowercase(), Escaped(line))
     }
 

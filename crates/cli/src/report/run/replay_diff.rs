@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
 use seedstorm_campaign::revision::revision;
-use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
 
 /// The differences between a replay and its reproducer.
@@ -80,7 +80,7 @@ pub fn text(comparison: &ReplayDiff, reproducer: &Reproducer, outcome: &Outcome,
     } else if comparison.differences.is_empty() {
         out.line(TextStyle::Warning, "The file has no digest, so the replay cannot be verified.");
     } else {
-        out.line(TextStyle::Bad, &format!("NOT THE SAME RUN: {}.", likely_reason(reproducer)));
+        out.line(TextStyle::Bad, &format!("NOT THE SAME RUN: {}.", likely_reason(reproducer, outcome)));
         for difference in &comparison.differences {
             out.row_in(TextStyle::Bad, "differs", difference);
         }
@@ -88,8 +88,21 @@ pub fn text(comparison: &ReplayDiff, reproducer: &Reproducer, outcome: &Outcome,
     out.into_text()
 }
 
+/// Why a run with the recorded digest can have another verdict.
+pub(crate) const CHECKER_DIFFERS: &str = "the events are the same, but the checker's verdict is not; either the checker has \
+    changed, or it needs something that its simulated machine lacks, such as your environment variables or a file that \
+    its command does not name";
+
+/// Whether the checker of this scenario runs in a simulated machine.
+pub(crate) fn has_confined_checker(scenario: &Scenario) -> bool {
+    scenario.workload.get("confine_checker").is_some_and(|is_on| is_on == true)
+}
+
 /// Returns the most likely reason for a difference.
-fn likely_reason(reproducer: &Reproducer) -> String {
+fn likely_reason(reproducer: &Reproducer, outcome: &Outcome) -> String {
+    if reproducer.digest == Some(outcome.digest) && has_confined_checker(&reproducer.scenario) {
+        return CHECKER_DIFFERS.to_owned();
+    }
     let ours = env!("CARGO_PKG_VERSION");
     let theirs = reproducer.revision.as_deref();
     if reproducer.version == ours

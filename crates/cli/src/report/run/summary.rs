@@ -40,12 +40,15 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
 
 /// Adds how the run ended, and notes about it.
 pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
-    let (style, mut line) = liveness_text(outcome);
+    let (style, mut line) = liveness_text(runner, outcome);
     if let Liveness::Converged { core, .. } | Liveness::Failed { core } = &outcome.liveness
         && (core.len() as u64) < scenario.nodes.total()
-        && outcome.report.notes.is_empty()
     {
-        line += "; for this test, seedstorm had cut the others off";
+        line += if is_opaque(runner, outcome) {
+            "; for this test, seedstorm had cut some servers off"
+        } else {
+            "; for this test, seedstorm had cut the others off"
+        };
     }
     out.row_in(style, "liveness", &line);
     out.row("length", &format!("{} of virtual time, {}", outcome.ended_at, plural(outcome.events, "event")));
@@ -311,25 +314,30 @@ fn reason_not_evaluated(scenario: &Scenario, line: &PropertyCounts) -> String {
     }
 }
 
-fn liveness_text(outcome: &Outcome) -> (TextStyle, String) {
+/// Whether answers to clients are all that is known of a recovery. The state of a program cannot be inspected.
+fn is_opaque(runner: &dyn Runner, outcome: &Outcome) -> bool {
+    runner.event_cost() > 1 && outcome.answered_after_heal > 0
+}
+
+fn liveness_text(runner: &dyn Runner, outcome: &Outcome) -> (TextStyle, String) {
     match &outcome.liveness {
         Liveness::NotAsked => (TextStyle::Plain, "not checked".to_owned()),
-        Liveness::NotReached => (TextStyle::Plain, "not reached: the run ended before the heal".to_owned()),
+        Liveness::NotReached => (TextStyle::Plain, "not reached: the run ended before the faults stopped".to_owned()),
         Liveness::Excused => (TextStyle::Warning, "skipped: too few healthy nodes left for a quorum".to_owned()),
-        Liveness::Converged { .. } if outcome.answered_after_heal > 0 && !outcome.report.notes.is_empty() => {
-            (TextStyle::Warning, "clients were answered after the faults stopped; see the notes".to_owned())
+        Liveness::Converged { core, after } => {
+            let (core, after) = (phrases::node_set(core), short_duration(*after));
+            let what = if is_opaque(runner, outcome) {
+                "clients were answered".to_owned()
+            } else {
+                format!("{core} recovered")
+            };
+            (TextStyle::Plain, format!("{what} {after} after the faults stopped"))
         }
-        Liveness::Converged { core, after } => (
-            TextStyle::Plain,
-            format!("the core {} converged {} after the heal", phrases::node_set(core), short_duration(*after)),
-        ),
-        Liveness::Failed { core } if outcome.ending == Ending::Liveness => (
-            TextStyle::Bad,
-            format!("the core {} was healed but made no progress within the bound", phrases::node_set(core)),
-        ),
-        Liveness::Failed { core } => (
-            TextStyle::Plain,
-            format!("the core {} was healed; the run ended before the bound", phrases::node_set(core)),
-        ),
+        Liveness::Failed { core } if outcome.ending == Ending::Liveness => {
+            (TextStyle::Bad, format!("{} did not recover in time after the faults stopped", phrases::node_set(core)))
+        }
+        Liveness::Failed { core } => {
+            (TextStyle::Plain, format!("the run ended while {} still had time to recover", phrases::node_set(core)))
+        }
     }
 }

@@ -5,8 +5,9 @@ use serde::Serialize;
 use crate::report::phrases;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
 use seedstorm_base::time::Span;
+use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
-use seedstorm_kernel::scenario::Expect;
+use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
 use seedstorm_model::property::{PropertyInfo, Violation};
 
@@ -74,9 +75,27 @@ pub fn property_description(runner: &dyn Runner, property: &str) -> &'static str
 /// Formats the headline, and the evidence if there was a violation.
 #[must_use]
 pub fn text(runner: &dyn Runner, verdict: &RunVerdict, outcome: &Outcome, format: TextFormat) -> String {
+    text_with(runner, &[], verdict, outcome, format)
+}
+
+/// Says what a passing run of this scenario shows even if it has evaluated no invariant.
+pub(crate) fn absences(runner: &dyn Runner, scenario: &Scenario) -> Vec<String> {
+    let facts = scenario.never.iter().map(|fact| format!("{fact} never happened"));
+    let checks = scenario.checks.iter().filter(|name| holds_unless_seen(runner, name));
+    facts.chain(checks.map(|name| format!("{name} held"))).collect()
+}
+
+/// As [`text`], for a scenario with these [`absences`].
+pub(crate) fn text_with(
+    runner: &dyn Runner,
+    absences: &[String],
+    verdict: &RunVerdict,
+    outcome: &Outcome,
+    format: TextFormat,
+) -> String {
     let mut out = TextReport::new(format);
     out.raw("");
-    let (style, line) = headline(verdict, outcome);
+    let (style, line) = headline(absences, verdict, outcome);
     out.line(style, &line);
     if let Some(violation) = &outcome.violation {
         add_evidence(&mut out, property_description(runner, &violation.property), violation);
@@ -88,13 +107,13 @@ pub fn text(runner: &dyn Runner, verdict: &RunVerdict, outcome: &Outcome, format
 const BUSY: u64 = 2_000;
 
 /// Returns the verdict in one line, and its style.
-pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (TextStyle, String) {
+pub(in crate::report) fn headline(absences: &[String], verdict: &RunVerdict, outcome: &Outcome) -> (TextStyle, String) {
     let at = outcome.violation.as_ref().map_or(outcome.ended_at, |violation| violation.at);
     match verdict {
         RunVerdict::Holds if outcome.empty.is_some() => {
             (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults were healed".to_owned())
         }
-        RunVerdict::Holds => passing_headline(outcome),
+        RunVerdict::Holds => passing_headline(absences, outcome),
         RunVerdict::Broke { kind: FailureKind::Safety, property } => {
             (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
         }
@@ -135,14 +154,14 @@ pub(in crate::report) fn headline(verdict: &RunVerdict, outcome: &Outcome) -> (T
 }
 
 /// Says what a run without a violation has shown, and what it has not.
-fn passing_headline(outcome: &Outcome) -> (TextStyle, String) {
+fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, String) {
     let undecided = outcome.properties.iter().filter(|line| line.unknown > 0);
     let failing = outcome.by_operation.iter().filter(|(_, counts)| counts.ok == 0);
     let mut caveats: Vec<String> = undecided.map(|line| format!("{} had no verdict", line.info.name)).collect();
     caveats.extend(failing.map(|(name, _)| format!("no {name} succeeded")));
     caveats.extend(outcome.report.notes.iter().filter_map(|note| note.split(':').next().map(str::to_owned)));
     let evaluated = outcome.properties.iter().filter(|line| line.evaluated > 0).count();
-    if evaluated == 0 && !outcome.properties.is_empty() {
+    if evaluated == 0 && !outcome.properties.is_empty() && absences.is_empty() {
         let unchecked =
             outcome.properties.iter().all(|line| line.unknown == 0).then(|| "no invariant was evaluated".into());
         let reasons: Vec<String> = unchecked.into_iter().chain(caveats).collect();
@@ -151,7 +170,9 @@ fn passing_headline(outcome: &Outcome) -> (TextStyle, String) {
     if !caveats.is_empty() {
         return (TextStyle::Warning, format!("HOLDS as far as it was checked: {}", caveats.join("; ")));
     }
+    let absences = absences.join(", ");
     let held = match evaluated {
+        0 if !absences.is_empty() => &absences,
         0 => "nothing failed",
         _ if evaluated < outcome.properties.len() => "every invariant that was evaluated held",
         _ => "every invariant held",

@@ -19,6 +19,17 @@ const ROWS_MAX: usize = 40;
 /// Formats the results of a sweep: the figures of its charts, and how far they agree with theory.
 #[must_use]
 pub fn text(results: &Results, charts: &[RenderedChart], folder: &str, format: TextFormat) -> String {
+    text_for(results, charts, folder, format, |arguments| format!("seedstorm {arguments}"))
+}
+
+/// As [`text`]. `command` turns arguments into a command of the program that is running.
+pub(crate) fn text_for(
+    results: &Results,
+    charts: &[RenderedChart],
+    folder: &str,
+    format: TextFormat,
+    command: fn(&str) -> String,
+) -> String {
     let mut out = TextReport::new(format);
     let design = &results.header.design;
     out.heading(&heading(design));
@@ -48,11 +59,10 @@ pub fn text(results: &Results, charts: &[RenderedChart], folder: &str, format: T
     let broken: u64 = results.cells.iter().flat_map(|cell| cell.broke.values()).sum();
     if broken > 0 {
         out.row_in(TextStyle::Warning, "violations", &format!("in {}", plural(broken, "run")));
-        add_failing_seeds(&mut out, results, folder);
+        add_failing_seeds(&mut out, results, folder, command);
     }
     for name in results.without_value() {
-        let note =
-            format!("{name} was requested, but has no value in any cell: nothing that it measures happened in a run");
+        let note = format!("{name} was requested, but has no value in any cell: no run measured it; {WHY_NO_VALUE}");
         out.row_in(TextStyle::Warning, "note", &note);
     }
     for drawn in charts.iter().map(|chart| &chart.drawn).filter(|drawn| drawn.has_prediction()) {
@@ -69,8 +79,10 @@ pub fn text(results: &Results, charts: &[RenderedChart], folder: &str, format: T
     out.into_text()
 }
 
+const WHY_NO_VALUE: &str = "check that what it measures happens, and that runs are long enough for it";
+
 /// Names a failing seed for each cell that has one, and the command that runs the first of them.
-fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str) {
+fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str, command: fn(&str) -> String) {
     let failing: Vec<&Cell> = results.cells.iter().filter(|cell| !cell.failing_seeds.is_empty()).collect();
     for cell in failing.iter().take(ROWS_MAX) {
         let seeds: Vec<String> =
@@ -84,7 +96,7 @@ fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str) {
     {
         let file = format!("{folder}/{}", failing_scenario(cell));
         let file = shlex::try_quote(&file).unwrap_or_default();
-        out.row_to_copy("run one:", &format!("seedstorm run {file} --seed {seed}"));
+        out.row_to_copy("run one:", &command(&format!("run {file} --seed {seed}")));
     }
 }
 

@@ -19,4 +19,10 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
             attempt.id, attempt.op, attempt.to
         ))
     }
+
+    /// Says so if clients still wait for a final operation to succeed.
+    pub(in crate::sim) fn unfinished_finale(&self) -> Option<String> {
+        let is_unfinished = self.workload.has_finale() && self.clients_awaiting_core() > 0;
+        is_unfinished.then(|| "clients still wait for a final operation to succeed".to_owned())
+    }
 }

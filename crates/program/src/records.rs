@@ -1,0 +1,44 @@
+//! Counts the requests that clients send to each server, and the answers.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::{ClientId, NodeId, OpId};
+use seedstorm_kv::kv::Reply;
+
+/// What the clients on one node know about a server.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Record {
+    pub(crate) host: String,
+    pub(crate) requests: u64,
+    /// The number of successful answers.
+    pub(crate) served: u64,
+    /// The last error with which it answered.
+    pub(crate) error: Option<String>,
+}
+
+/// What the clients on one node know about all servers.
+#[derive(Debug, Default)]
+pub(crate) struct Records {
+    pub(crate) by_server: BTreeMap<NodeId, Record>,
+    /// The latest operation of each client, and the server that it went to.
+    latest: BTreeMap<ClientId, (OpId, NodeId)>,
+}
+
+impl Records {
+    pub(crate) fn request(&mut self, id: OpId, server: NodeId, host: &str) {
+        let new = || Record { host: host.to_owned(), ..Record::default() };
+        self.by_server.entry(server).or_insert_with(new).requests += 1;
+        self.latest.insert(id.client, (id, server));
+    }
+
+    pub(crate) fn reply(&mut self, id: OpId, reply: &Reply) {
+        let server = self.latest.get(&id.client).filter(|(latest, _)| *latest == id).map(|(_, server)| server);
+        if let (Reply::Answer(_), Some(record)) = (reply, server.and_then(|server| self.by_server.get_mut(server))) {
+            (record.served, record.error) = (record.served + 1, None);
+        }
+    }
+
+    pub(crate) fn error(&mut self, server: NodeId, error: String) {
+        self.by_server.entry(server).and_modify(|record| record.error = Some(error));
+    }
+}
