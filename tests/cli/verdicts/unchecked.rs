@@ -35,6 +35,11 @@ fn an_operation_that_never_succeeds_makes_a_gate_vacuous() {
 }
 
 #[test]
+fn a_script_may_be_meant_to_make_an_operation_fail() {
+    expect(&Sandbox::new(), "gate raft/lease-end --seeds 2", 0, &["get 0 2 0", "HOLDS"]);
+}
+
+#[test]
 fn final_operations_are_repeated_until_the_system_has_recovered() {
     let hangs = with_shell_client("*audit*) echo 'ERROR: no leader' >&2; fail;; *) ok", ACCEPTS, &json!({}));
     expect(

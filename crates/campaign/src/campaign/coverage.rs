@@ -226,7 +226,7 @@ impl CoverageGap {
             // A failing run ends early too.
             if tally.failures() == 0 {
                 missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
-                missing.extend(failing_operations(tally));
+                missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
                 missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(Self::AnyCheck));
             }
         }
@@ -329,6 +329,12 @@ fn required_facts(job: &Job<'_>) -> Vec<String> {
 /// Returns the properties whose result was unknown whenever they were checked.
 fn never_decided(tally: &Tally) -> Vec<String> {
     tally.unknown.keys().filter(|name| tally.evaluated.get(*name) == Some(&0)).cloned().collect()
+}
+
+/// Returns whether the scenario lists every operation itself. Such a script may be meant to make one fail.
+fn is_scripted(job: &Job<'_>) -> bool {
+    let workload = &job.document.value()["workload"];
+    workload["ops"] == 0 && workload["script"].is_array()
 }
 
 /// Returns the operations that were requested, and never succeeded.
