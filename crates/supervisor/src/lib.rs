@@ -38,4 +38,4 @@ mod world;
 pub use command::{Command, StartError};
 pub use exit::Exit;
 pub use machine::{Clocks, Errand, Machine, Snapshot, Talk};
-pub use world::World;
+pub use world::{COMPUTE_LIMIT, World};

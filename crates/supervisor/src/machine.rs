@@ -255,6 +255,7 @@ impl<W: World> Machine<W> {
 
     fn run_threads(&mut self) -> Result<Option<u64>, String> {
         self.turn_ends = self.now + SLICE;
+        let mut last_process = 0;
         loop {
             while let Some(&Reverse((time, _, event))) = self.events.peek()
                 && time <= self.now
@@ -273,13 +274,14 @@ impl<W: World> Machine<W> {
                     return Err(format!(
                         "{} works without ever waiting, which never ends in virtual time; turn off its busy polling, \
                          or look for an endless loop",
-                        self.processes[self.threads[self.ready[0]].process].name()
+                        self.processes[last_process].name()
                     ));
                 }
                 return Ok(Some(self.now));
             }
             let choice = (self.world.random() % self.ready.len() as u64) as usize;
             let thread = self.ready.swap_remove(choice);
+            last_process = self.threads[thread].process;
             self.run_thread(thread);
             if let Some(unknown) = self.unknown.take() {
                 return Err(unknown);

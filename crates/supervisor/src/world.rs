@@ -1,8 +1,12 @@
 //! What reaches the programs of a machine from outside.
 
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Span;
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::net::Sockets;
+
+/// The default of [`World::compute_limit`].
+pub const COMPUTE_LIMIT: Span = Span::secs(20);
 
 /// Chance, network and disk of a machine. The machine asks nothing else, so equal answers give equal runs.
 pub trait World {
@@ -63,6 +67,16 @@ pub trait World {
 
     /// Whether programs may work for any time without waiting. Otherwise that is taken as an endless loop.
     fn may_stay_busy(&self) -> bool {
+        false
+    }
+
+    /// How much real processor time a thread may use between two system calls. Beyond it, the run ends with an error.
+    fn compute_limit(&self) -> Span {
+        COMPUTE_LIMIT
+    }
+
+    /// Whether the user has cancelled the run. A long computation then ends it with an error.
+    fn is_cancelled(&self) -> bool {
         false
     }
 
