@@ -27,6 +27,7 @@ pub use coverage::{Coverage, CoverageGap, TooFewRuns, holds_unless_seen};
 pub use determinism::{DeterminismCheck, Nondeterminism, RecheckSample};
 pub use engine::{CampaignOptions, CampaignOutcome, ProgressListener, StopReason, run};
 pub use explored::Explored;
+pub(crate) use finding::BACKGROUND;
 pub use finding::{Artifacts, FailingRun, FailingSeed, FailureSignature, Finding};
 pub use frequencies::{FREQUENCIES_FILE, Frequencies, Share};
 pub use pairs::{MissingPair, Together};

@@ -18,8 +18,10 @@ use seedstorm_model::process::Durable;
 
 pub use change::Change;
 pub use data::{DISK, Data, LARGEST};
-pub use inode::{BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, OWNER, Status, Times, UMASK, inode_of, timespec};
-pub use resolve::{Found, Last};
+pub use inode::{
+    BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, OWNER, Status, Times, UMASK, User, inode_of, timespec,
+};
+pub use resolve::{Found, Last, Mounted};
 pub use tree::{Tree, folder_of, is_in, renamed};
 
 /// The files of a node.
@@ -64,7 +66,9 @@ impl Files {
         let holds = |path: &str| self.seen.at(folder_of(path)) == Some(file);
         match change {
             Change::Create { path, file: it, .. } | Change::Link { path, file: it, .. } => *it == file || holds(path),
-            Change::SetMode { file: it, .. } => *it == file,
+            Change::SetMode { file: it, .. }
+            | Change::SetOwner { file: it, .. }
+            | Change::SetAttribute { file: it, .. } => *it == file,
             Change::SetTimes { file: it, .. } => *it == file && self.seen.is_folder(file),
             Change::Remove { path, .. } => holds(path),
             Change::Rename { from, to, .. } => {

@@ -5,8 +5,10 @@ mod address;
 mod calls;
 mod connection;
 mod datagrams;
+mod dns;
 mod incoming;
 mod keep_alive;
+mod listing;
 mod options;
 mod outgoing;
 mod round_trip;
@@ -24,6 +26,7 @@ use seedstorm_base::ids::NodeId;
 pub use address::{Family, Way, address_of, address6_of};
 pub use connection::Sent;
 use connection::{Connection, Ends};
+pub use listing::Listed;
 pub use segment::Segment;
 use segment::{Link, Progress};
 use socket::{Datagrams, Kind, Socket};
@@ -75,6 +78,8 @@ pub struct Sockets {
     streams: BTreeMap<Key, c_int>,
     /// Connections that may owe the other side a message at the end of the turn.
     touched: Vec<Key>,
+    /// The lines of `/etc/hosts` that the name server of the machine answers from. Without them there is none.
+    pub hosts: Option<std::rc::Rc<str>>,
     has_served: bool,
     /// Until it has served: the nodes and ports from which a socket has taken a datagram.
     requesters: Vec<(NodeId, u16)>,
@@ -122,6 +127,7 @@ impl Sockets {
             connections: BTreeMap::new(),
             streams: BTreeMap::new(),
             touched: Vec::new(),
+            hosts: None,
             has_served: false,
             requesters: Vec::new(),
             changed: VecDeque::new(),

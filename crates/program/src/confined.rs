@@ -15,7 +15,7 @@ use seedstorm_supervisor::{Clocks, Command, Machine};
 
 use crate::local::{entries, interpreter_name, is_shared};
 use crate::server::{START, UPTIME};
-use crate::world::Surroundings;
+use crate::world::NodeWorld;
 
 /// The file from which the checker reads its standard input.
 const HISTORY: &str = "/run/history.jsonl";
@@ -39,8 +39,8 @@ const SEARCH_PATHS: [&str; 9] = [
 /// How many bytes of the working directory are copied into the machine.
 const MOST_COPIED: u64 = 8 << 20;
 
-fn new_machine() -> Surroundings {
-    Surroundings::new((NodeId(0), 1), 0, Tree::default())
+fn new_machine() -> NodeWorld {
+    NodeWorld::new((NodeId(0), 1), 0, Tree::default())
 }
 
 /// Whether this system allows a machine to be simulated.
@@ -58,16 +58,16 @@ pub fn run_confined(checker: &CheckerCommand, input: &str) -> Result<CheckerOutp
     let mut command = launcher(checker)?;
     let mut world = new_machine();
     copy_working_files(&mut command, &mut world);
-    world.may_stay_busy = true;
+    (world.may_stay_busy, world.rules.compute_limit) = (true, Some(seedstorm_base::time::Span::secs(60)));
     world.provide(HISTORY, input);
     let mut machine = Machine::idle(world, &command).map_err(|why| why.to_string())?;
-    let talk = machine.begin_talk(&command).map_err(|why| why.to_string())?;
+    let talk = machine.start_session(&command).map_err(|why| why.to_string())?;
     let (mut now, mut stdout, started) = (0, Vec::new(), Instant::now());
     loop {
         machine.world.sockets.now = now;
         let wakes_at = machine.turn(now, Clocks { wall: START + now, boot: UPTIME + now })?;
-        stdout.extend(machine.hear(talk));
-        if let Some(exit) = machine.end_of(talk) {
+        stdout.extend(machine.read_output(talk));
+        if let Some(exit) = machine.exit_of(talk) {
             let stdout = String::from_utf8_lossy(&stdout).into_owned();
             return Ok(CheckerOutput { exit: exit.to_string(), stdout, stderr: machine.world.log.end() });
         }
@@ -80,7 +80,7 @@ pub fn run_confined(checker: &CheckerCommand, input: &str) -> Result<CheckerOutp
 }
 
 /// Replaces the small text files of the working directory with copies, so that a checker can overwrite its own reports.
-fn copy_working_files(command: &mut Command, world: &mut Surroundings) {
+fn copy_working_files(command: &mut Command, world: &mut NodeWorld) {
     let (here, mut left) = (env::current_dir().ok(), MOST_COPIED);
     command.read_only.retain(|path| {
         let is_small = |file: Metadata| file.is_file() && file.mode() & 0o111 == 0 && file.len() <= left.min(1 << 20);
@@ -126,6 +126,7 @@ fn launcher(CheckerCommand { program, args }: &CheckerCommand) -> Result<Command
         args: launcher.into_iter().chain(args.iter().cloned()).collect(),
         env: variables.chain([format!("PATH={first}:/usr/local/bin:/usr/bin:/bin")]).collect(),
         read_only: readable.iter().map(|path| text(path)).collect(),
+        user: None,
     })
 }
 

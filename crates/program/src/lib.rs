@@ -19,19 +19,20 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod boot_cache;
 mod check;
 mod client;
 mod client_programs;
 mod confined;
 mod exit;
 mod fact;
+mod kernel_settings;
 mod local;
 mod log;
 mod node;
 mod program;
 mod protocol;
 mod records;
-mod remembered;
 mod runner;
 mod served;
 mod server;
@@ -39,6 +40,7 @@ mod settings;
 mod start;
 mod status;
 mod talker;
+mod unsupported;
 mod version;
 mod world;
 

@@ -17,12 +17,12 @@ use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
 
+use crate::boot_cache::{CachedServer, Cause, Host, Shortcuts};
 use crate::client::{Clients, Manner};
 use crate::client_programs::ClientPrograms;
 use crate::fact::Fact;
 use crate::records::{Record, Records};
-use crate::remembered::{Cause, Host, Remembered, Shortcuts};
-use crate::server::{Outset, Server};
+use crate::server::{BootParams, Server};
 use crate::settings::{Settings, servers};
 use crate::talker::Talker;
 
@@ -51,7 +51,7 @@ pub enum Timer {
 enum Role {
     Clients(Clients),
     ClientPrograms(Box<Server>, ClientPrograms),
-    Server(Box<Remembered>),
+    Server(Box<CachedServer>),
 }
 
 /// A node of the cluster.
@@ -145,7 +145,7 @@ impl Process for Node {
             program.is_plain |= is_plain;
             // What a disk has after a crash is rarely the same in two runs.
             forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
-            Role::Server(Box::new(Remembered::new(Outset::new(program, hosts, io), &disk.seen, forks)))
+            Role::Server(Box::new(CachedServer::new(BootParams::new(program, hosts, io), &disk.seen, forks)))
         };
         let mut node = Self { role, alarm: Alarm::default(), records: Records::default() };
         node.turn(Cause::Boot, io);

@@ -7,6 +7,7 @@ use seedstorm_supervisor::Command;
 use crate::fact::Pattern;
 use crate::local;
 use crate::status::{Question, Way};
+use crate::world::KernelRules;
 
 /// How many processors programs see, unless told otherwise. With one, many runtimes would start one thread only.
 pub(crate) const PROCESSORS: u32 = 2;
@@ -29,6 +30,7 @@ pub struct Program {
     pub(crate) logs: Vec<String>,
     pub(crate) facts: Vec<(String, Pattern)>,
     pub(crate) questions: Vec<Question>,
+    pub(crate) rules: KernelRules,
 }
 
 impl Program {
@@ -46,6 +48,7 @@ impl Program {
             logs: Vec::new(),
             facts: Vec::new(),
             questions: Vec::new(),
+            rules: KernelRules::default(),
         }
     }
 
@@ -101,6 +104,13 @@ impl Program {
     #[must_use]
     pub fn shortcuts(mut self, are_taken: bool) -> Self {
         self.is_plain = !are_taken;
+        self
+    }
+
+    /// Lets it run as this user and group instead of 1000. The user 0 is root.
+    #[must_use]
+    pub fn user(mut self, user: u32, group: u32) -> Self {
+        self.command.user = Some([user, group]);
         self
     }
 

@@ -16,9 +16,10 @@ use seedstorm_supervisor::Command;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::boot_cache::{Shortcuts, take_slowdowns};
 use crate::confined::can_simulate;
 use crate::program::Program;
-use crate::remembered::{Shortcuts, take_slowdowns};
+use crate::unsupported;
 use crate::version::version_of;
 use crate::world::recorded;
 
@@ -121,7 +122,7 @@ impl Runner for ProgramRunner {
             let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
             let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
             let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
-            shortcuts.during(|| self.typed.run(scenario, plan, options))
+            unsupported::reported(|| shortcuts.during(|| self.typed.run(scenario, plan, options)))
         };
         run_checked((scenario, self.groups()), plan, options, &run)
     }
@@ -139,9 +140,10 @@ impl Runner for ProgramRunner {
         scenario: &Scenario,
         plan: &FaultPlan,
     ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
-        match first_call(self.typed, scenario, plan).filter(|_| !activity::is_cancelled()) {
+        let compare = || match first_call(self.typed, scenario, plan).filter(|_| !activity::is_cancelled()) {
             Some(difference) => Ok(Err(Box::new(difference))),
             None => self.typed.run_lockstep(scenario, plan),
-        }
+        };
+        unsupported::collected(compare).0
     }
 }

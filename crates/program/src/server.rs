@@ -14,7 +14,7 @@ use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
-use seedstorm_supervisor::{Clocks, Exit, Machine, Snapshot, Talk};
+use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot};
 
 use crate::exit::ProgramExit;
 use crate::fact::{Fact, RESTARTED};
@@ -22,7 +22,8 @@ use crate::log::{MOST_FACTS, last_words, reason};
 use crate::program::Program;
 use crate::start::start;
 use crate::status::Inquiry;
-use crate::world::Surroundings;
+use crate::unsupported::{self, Unsupported};
+use crate::world::NodeWorld;
 
 /// What clocks that count from boot show at the start, since programs subtract from it.
 pub(crate) const UPTIME: u64 = 3_600_000_000_000;
@@ -39,7 +40,7 @@ fn end_run(why: impl Into<String>) -> ! {
 
 /// What a machine is switched on with.
 #[derive(Clone, PartialEq)]
-pub(crate) struct Outset {
+pub(crate) struct BootParams {
     program: Program,
     /// Its node, and how many there are.
     place: (NodeId, u32),
@@ -49,7 +50,7 @@ pub(crate) struct Outset {
     now: u64,
 }
 
-impl Outset {
+impl BootParams {
     pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, io: &mut Io<'_, P>) -> Self {
         let (name, place) = (hosts.name_of(io.me()).to_owned(), (io.me(), io.layout().len()));
         Self { program, place, name, hosts: hosts.to_string(), seed: io.choose(u64::MAX), now: io.now().0 }
@@ -80,11 +81,14 @@ pub(crate) struct Written {
     was_refused: bool,
     /// Of a sync, also its number.
     changes: Vec<(Change, Option<u64>)>,
+    /// What they have used although it is not supported.
+    unsupported: Unsupported,
 }
 
 impl Written {
     /// Passes it on to the disk. Returns the syncs, each with its write.
     pub(crate) fn pass_on<P: Process<Disk = Files>>(self, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
+        unsupported::note(self.unsupported);
         if self.was_refused {
             io.write_refused();
         }
@@ -94,7 +98,7 @@ impl Written {
 
 /// What a server knows besides its machine.
 #[derive(Clone)]
-struct Care {
+struct ServerState {
     program: Program,
     /// The syncs that the disk has not finished.
     syncs: Syncs<u64>,
@@ -110,33 +114,42 @@ struct Care {
 
 /// A machine with its program.
 pub struct Server {
-    machine: Box<Machine<Surroundings>>,
-    care: Care,
+    machine: Box<Machine<NodeWorld>>,
+    state: ServerState,
 }
 
 /// A server as it was.
-pub(crate) struct ServerSnapshot(Snapshot<Surroundings>, Care);
+pub(crate) struct ServerSnapshot(Snapshot<NodeWorld>, ServerState);
 
 impl ServerSnapshot {
     pub(crate) fn restore(&self) -> Result<Server, String> {
-        Ok(Server { machine: Box::new(self.0.restore()?), care: self.1.clone() })
+        Ok(Server { machine: Box::new(self.0.restore()?), state: self.1.clone() })
     }
 }
 
 impl Server {
     /// Switches the machine on.
     pub fn boot<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
-        Self::switch_on(Outset::new(program, hosts, io), disk.seen.clone())
+        Self::switch_on(BootParams::new(program, hosts, io), disk.seen.clone())
     }
 
-    pub(crate) fn switch_on(Outset { program, place, name, hosts, seed, now }: Outset, files: Tree) -> Self {
-        let mut surroundings = Surroundings::new(place, seed, files);
-        (surroundings.name, surroundings.hosts) = (name, hosts);
-        let (machine, listens_by) = (start(&program, surroundings), program.port.map(|_| now + LISTENS_WITHIN));
+    pub(crate) fn switch_on(BootParams { program, place, name, hosts, seed, now }: BootParams, files: Tree) -> Self {
+        let mut world = NodeWorld::new(place, seed, files);
+        world.sockets.hosts = Some(hosts.as_str().into());
+        (world.name, world.hosts) = (name, hosts);
+        let (machine, listens_by) = (start(&program, world), program.port.map(|_| now + LISTENS_WITHIN));
         let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));
         Self {
             machine,
-            care: Care { program, syncs, restarts_at: None, has_restarted: false, listens_by, ended: None, inquiries },
+            state: ServerState {
+                program,
+                syncs,
+                restarts_at: None,
+                has_restarted: false,
+                listens_by,
+                ended: None,
+                inquiries,
+            },
         }
     }
 
@@ -144,26 +157,26 @@ impl Server {
         if self.machine.world.has_reached_point {
             return Err("a program reaches a fault point while it boots, which each seed decides anew".to_owned());
         }
-        Ok(ServerSnapshot(self.machine.snapshot()?, self.care.clone()))
+        Ok(ServerSnapshot(self.machine.snapshot()?, self.state.clone()))
     }
 
-    pub(crate) fn world(&mut self) -> &mut Surroundings {
+    pub(crate) fn world(&mut self) -> &mut NodeWorld {
         &mut self.machine.world
     }
 
-    pub(crate) fn machine(&mut self) -> &mut Machine<Surroundings> {
+    pub(crate) fn machine(&mut self) -> &mut Machine<NodeWorld> {
         &mut self.machine
     }
 
     /// Starts its program once more, to talk to it.
-    pub(crate) fn begin_talk(&mut self) -> Talk {
-        self.machine.begin_talk(&self.care.program.command).unwrap_or_else(|why| end_run(why.to_string()))
+    pub(crate) fn start_session(&mut self) -> Session {
+        self.machine.start_session(&self.state.program.command).unwrap_or_else(|why| end_run(why.to_string()))
     }
 
     /// Whether a program may end now because of what the disk has told it.
     #[must_use]
     pub fn excuses_end(&self, now: u64) -> bool {
-        self.care.syncs.excuses(now)
+        self.state.syncs.excuses(now)
     }
 
     /// Its sockets.
@@ -189,16 +202,16 @@ impl Server {
         activity::check_cancelled();
         activity::reach(Time(now));
         (self.machine.world.sockets.now, self.machine.world.has_full_disk) = (now, has_full_disk);
-        if self.care.restarts_at.is_some_and(|at| at <= now) {
+        if self.state.restarts_at.is_some_and(|at| at <= now) {
             self.restart(now);
         }
-        let mut wakes_at = self.care.restarts_at;
-        if self.care.restarts_at.is_none() {
+        let mut wakes_at = self.state.restarts_at;
+        if self.state.restarts_at.is_none() {
             std::mem::swap(points, &mut self.machine.world.points);
             wakes_at = self.run(now, Clocks { wall, boot: UPTIME + now });
             std::mem::swap(points, &mut self.machine.world.points);
-            self.care.ended = self.machine.ended().filter(|_| !self.care.program.is_idle);
-            if self.care.ended.is_some() {
+            self.state.ended = self.machine.ended().filter(|_| !self.state.program.is_idle);
+            if self.state.ended.is_some() {
                 let world = &mut self.machine.world;
                 world.log.close_lines((Time(now), world.sockets.me()));
             }
@@ -212,30 +225,33 @@ impl Server {
         }
         let was_refused = std::mem::take(&mut self.machine.world.has_refused_write);
         if was_refused {
-            self.care.syncs.refuse(now);
+            self.state.syncs.refuse(now);
         }
-        if self.care.ended.is_some() && self.care.syncs.excuses(now) {
-            self.care.restarts_at = Some(now + RESTARTS_AFTER);
-            (wakes_at, self.care.ended) = (self.care.restarts_at, None);
+        if self.state.ended.is_some() && self.state.syncs.excuses(now) {
+            self.state.restarts_at = Some(now + RESTARTS_AFTER);
+            (wakes_at, self.state.ended) = (self.state.restarts_at, None);
         }
-        (Written { was_refused, changes: std::mem::take(&mut self.machine.world.changes) }, wakes_at)
+        let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
+        (Written { was_refused, changes: std::mem::take(changes), unsupported: std::mem::take(unsupported) }, wakes_at)
     }
 
     /// A turn of the machine, between the steps of its inquiries. Returns when either goes on.
     fn run(&mut self, now: u64, clocks: Clocks) -> Option<u64> {
-        for inquiry in &mut self.care.inquiries {
+        for inquiry in &mut self.state.inquiries {
             inquiry.before(&mut self.machine, now).unwrap_or_else(|why| end_run(why.to_string()));
         }
         let wakes_at = self.machine.turn(now, clocks).unwrap_or_else(|unknown| self.end_for(&unknown));
         let next = |inquiry: &mut Inquiry| if inquiry.after(&mut self.machine, now) { now + 1 } else { inquiry.due };
-        self.care.inquiries.iter_mut().map(next).chain(wakes_at).min()
+        self.state.inquiries.iter_mut().map(next).chain(wakes_at).min()
     }
 
     /// Ends the run, since the machine can't go on.
     fn end_for(&self, why: &str) -> ! {
+        activity::check_cancelled();
+        unsupported::note(self.machine.world.unsupported.clone());
         let last = self.last_words();
         let last = if last.is_empty() { last } else { format!("; its last lines{last}") };
-        end_run(if self.care.program.is_idle {
+        end_run(if self.state.program.is_idle {
             format!("on {}, {why}{last}", self.machine.world.sockets.me())
         } else {
             why.to_owned()
@@ -244,7 +260,7 @@ impl Server {
 
     /// The disk has these syncs to do.
     pub(crate) fn await_syncs(&mut self, syncs: &[(WriteId, u64)]) {
-        syncs.iter().for_each(|&(write, sync)| self.care.syncs.add(write, sync));
+        syncs.iter().for_each(|&(write, sync)| self.state.syncs.add(write, sync));
     }
 
     /// Ends a turn, after all that was sent in it: a program that has ended refuses to run.
@@ -254,8 +270,8 @@ impl Server {
 
     /// How its program has ended in the last turn, if it has.
     pub(crate) fn exit(&self) -> Option<ProgramExit> {
-        let (exit, world) = (self.care.ended?, &self.machine.world);
-        let (host, program) = (world.name.clone(), self.care.program.command.program.clone());
+        let (exit, world) = (self.state.ended?, &self.machine.world);
+        let (host, program) = (world.name.clone(), self.state.program.command.program.clone());
         let (last_output, has_served) = (last_words(&self.printed()), world.sockets.has_served());
         Some(ProgramExit { host, program, exit, last_output, has_served })
     }
@@ -274,10 +290,10 @@ impl Server {
 
     /// Ends the run if the program listens elsewhere, because clients would get no answer.
     fn check_port(&mut self, now: u64) {
-        let Some((by, port)) = self.care.listens_by.zip(self.care.program.port) else { return };
+        let Some((by, port)) = self.state.listens_by.zip(self.state.program.port) else { return };
         let ports: Vec<(u16, bool)> = self.sockets().listened().collect();
         if ports.contains(&(port, true)) {
-            self.care.listens_by = None;
+            self.state.listens_by = None;
         } else if now > by && ports.contains(&(port, false)) {
             end_run(format!(
                 "the program listens on 127.0.0.1:{port}, which no client reaches: let it listen on {{address}} or 0.0.0.0"
@@ -294,7 +310,7 @@ impl Server {
     fn check_libraries(&self) {
         // What the loader of glibc says.
         const LACKS: &str = ": error while loading shared libraries: ";
-        let printed = self.care.ended.as_ref().map(|_| self.printed()).unwrap_or_default();
+        let printed = self.state.ended.as_ref().map(|_| self.printed()).unwrap_or_default();
         if let Some((program, why)) = printed.lines().last().and_then(|line| line.split_once(LACKS)) {
             let library = why.split(':').next().unwrap_or_default();
             end_run(format!(
@@ -306,29 +322,29 @@ impl Server {
 
     /// Starts the program again, on the same machine.
     fn restart(&mut self, now: u64) {
-        self.care.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
-        self.care.inquiries = Inquiry::all(&self.care.program.questions, now);
+        self.state.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
+        self.state.inquiries = Inquiry::all(&self.state.program.questions, now);
         // Children may have outlived it, with their sockets.
         self.machine.kill();
-        let empty = Surroundings::new((NodeId(0), 0), 0, Tree::default());
-        let surroundings = std::mem::replace(&mut self.machine.world, empty);
-        self.machine = start(&self.care.program, surroundings);
-        if !self.care.program.facts.is_empty() || !self.care.inquiries.is_empty() {
+        let empty = NodeWorld::new((NodeId(0), 0), 0, Tree::default());
+        let world = std::mem::replace(&mut self.machine.world, empty);
+        self.machine = start(&self.state.program, world);
+        if !self.state.program.facts.is_empty() || !self.state.inquiries.is_empty() {
             self.machine.world.log.facts.push(Fact::new(RESTARTED, Vec::new()));
         }
-        (self.care.restarts_at, self.care.syncs, self.care.has_restarted) = (None, Syncs::default(), true);
+        (self.state.restarts_at, self.state.syncs, self.state.has_restarted) = (None, Syncs::default(), true);
     }
 
     /// The disk has finished all writes up to this one.
     pub fn synced(&mut self, upto: WriteId) {
-        for sync in self.care.syncs.finish(upto) {
+        for sync in self.state.syncs.finish(upto) {
             self.machine.world.end_sync(sync, 0);
         }
     }
 
     /// A write has failed. The program gets an error for it.
     pub fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
-        if let Some((sync, error)) = self.care.syncs.fail(failed, error, now) {
+        if let Some((sync, error)) = self.state.syncs.fail(failed, error, now) {
             self.machine.world.end_sync(sync, error);
         }
     }
@@ -346,7 +362,7 @@ impl Server {
 
     /// Whether the program was started again since the last call.
     pub fn take_restart(&mut self) -> bool {
-        std::mem::take(&mut self.care.has_restarted)
+        std::mem::take(&mut self.state.has_restarted)
     }
 
     /// What its programs have printed for the simulation since the last call: texts behind
@@ -377,7 +393,7 @@ impl Server {
     /// Adds what it has answered and printed last, and its sockets.
     pub fn describe(&self, fields: &mut fmt::DebugStruct<'_, '_>) {
         const SHOWN: usize = 10;
-        self.care.inquiries.iter().for_each(|inquiry| inquiry.describe(fields));
+        self.state.inquiries.iter().for_each(|inquiry| inquiry.describe(fields));
         let text = self.printed();
         let lines: Vec<&str> = text.lines().collect();
         if !lines.is_empty() {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Span;
 use seedstorm_machine::net::{address_of, address6_of};
 use seedstorm_model::process::{ClusterLayout, Group};
 use seedstorm_model::protocol::{OwnFact, ParamError};
@@ -11,8 +12,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::client::{ClientKind, Sql};
 use crate::fact::{CLIENT_ENDED, Pattern, RESTARTED, unanswered};
+use crate::kernel_settings::{self, FixedResult};
 use crate::program::{PROCESSORS, Program};
 use crate::status::{Question, Status};
+use crate::world::KernelRules;
 
 /// How many kinds of facts a scenario may have.
 const MOST_FACTS: usize = 100;
@@ -104,6 +107,22 @@ pub struct Settings {
     /// threads with more processors.
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
     pub processors: u32,
+    /// The user that programs run as: "root", "nobody", a number, or `USER:GROUP`. By default it is 1000, which owns the
+    /// machine's files and may bind any port.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// Whether the run ends with an error if a program uses a system call, an option or a file in `/proc` that the
+    /// simulation lacks. By default the program gets Linux's error for something unknown, and the verdict says so.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
+    /// System calls that do nothing but return a fixed result, by their names: a number such as 0, or an error such as
+    /// "EPERM".
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub system_calls: BTreeMap<String, FixedResult>,
+    /// How much real processor time a thread may use without a system call and without reading a clock. Beyond it, the
+    /// run ends with an error. Default: 20s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compute_limit: Option<Span>,
     /// Whether runs may take shortcuts: snapshots, and calls that are answered inside programs, whose code is changed
     /// for that. Without them runs are the same, and slower.
     pub shortcuts: bool,
@@ -130,6 +149,10 @@ impl Default for Settings {
             logs: Vec::new(),
             status: BTreeMap::new(),
             processors: PROCESSORS,
+            user: None,
+            strict: false,
+            system_calls: BTreeMap::new(),
+            compute_limit: None,
             shortcuts: true,
             installed: None,
             bugs: BTreeMap::new(),
@@ -269,6 +292,8 @@ impl Settings {
         let expand = |field: &str, text: &str| filled(text).map_err(|why| ParamError::new(field, why));
         let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));
         let env: Vec<String> = env.collect::<Result<_, ParamError>>()?;
+        let user = self.user.as_deref().map(kernel_settings::user).transpose()?;
+        let fixed = kernel_settings::fixed_results(&self.system_calls)?;
         let command_of = |text: &str, missing: &str| {
             let words = shlex::split(&filled(text)?).ok_or("a quotation mark has no partner")?;
             let (program, args) = words.split_first().ok_or(missing)?;
@@ -277,6 +302,7 @@ impl Settings {
                 args: args.to_vec(),
                 env: env.clone(),
                 read_only: self.read_only.clone(),
+                user,
             })
         };
         let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
@@ -308,6 +334,7 @@ impl Settings {
             logs: self.logs.clone(),
             facts,
             questions,
+            rules: KernelRules { is_strict: self.strict, fixed, compute_limit: self.compute_limit },
         })
     }
 }

@@ -9,21 +9,27 @@ use seedstorm_machine::files::Tree;
 use seedstorm_supervisor::{Machine, Snapshot};
 
 use crate::program::Program;
-use crate::world::Surroundings;
+use crate::world::NodeWorld;
 
 /// How many programs a thread remembers.
 const KEPT: usize = 16;
 
 thread_local! {
     /// The programs that were started, the latest last. Each has a snapshot from its second start on.
-    static STARTED: RefCell<Vec<(Program, Option<Snapshot<Surroundings>>)>> = const { RefCell::new(Vec::new()) };
+    static STARTED: RefCell<Vec<(Program, Option<Snapshot<NodeWorld>>)>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Gives a world the files and the rules of a program.
+fn furnish(world: &mut NodeWorld, program: &Program) {
+    (world.rules, world.owner) = (program.rules.clone(), program.command.owner());
+    program.files.iter().for_each(|(path, text)| world.provide(path, text));
 }
 
 /// A machine that is the same whenever and wherever the program starts.
-fn loaded(program: &Program) -> Machine<Surroundings> {
+fn loaded(program: &Program) -> Machine<NodeWorld> {
     let start = || {
-        let mut nowhere = Surroundings::new((NodeId(0), 0), 0, Tree::default());
-        program.files.iter().for_each(|(path, text)| nowhere.provide(path, text));
+        let mut nowhere = NodeWorld::new((NodeId(0), 0), 0, Tree::default());
+        furnish(&mut nowhere, program);
         Machine::start(nowhere, &program.command).unwrap_or_else(|why| give_up(ScenarioError::new("", why.to_string())))
     };
     let mut machine = start();
@@ -31,7 +37,7 @@ fn loaded(program: &Program) -> Machine<Surroundings> {
 }
 
 /// The same, by a snapshot if there is one.
-fn remembered(program: &Program) -> Machine<Surroundings> {
+fn remembered(program: &Program) -> Machine<NodeWorld> {
     let known = STARTED.with_borrow_mut(|started| {
         started.iter().position(|(known, _)| known == program).map(|place| started.remove(place).1)
     });
@@ -49,12 +55,12 @@ fn remembered(program: &Program) -> Machine<Surroundings> {
     machine
 }
 
-pub(crate) fn start(program: &Program, mut surroundings: Surroundings) -> Box<Machine<Surroundings>> {
-    program.files.iter().for_each(|(path, text)| surroundings.provide(path, text));
-    surroundings.processors = program.processors;
-    (surroundings.log.files, surroundings.log.patterns) = (program.logs.clone(), program.facts.clone());
+pub(crate) fn start(program: &Program, mut world: NodeWorld) -> Box<Machine<NodeWorld>> {
+    furnish(&mut world, program);
+    world.processors = program.processors;
+    (world.log.files, world.log.patterns) = (program.logs.clone(), program.facts.clone());
     if program.is_idle {
-        let idle = Machine::idle(surroundings, &program.command);
+        let idle = Machine::idle(world, &program.command);
         let mut machine = idle.unwrap_or_else(|why| give_up(ScenarioError::new("", why.to_string())));
         if program.is_plain {
             machine.stop_at_each_call();
@@ -65,6 +71,6 @@ pub(crate) fn start(program: &Program, mut surroundings: Surroundings) -> Box<Ma
     if program.is_plain {
         machine.stop_at_each_call();
     }
-    machine.move_to(surroundings);
+    machine.move_to(world);
     Box::new(machine)
 }

@@ -7,12 +7,12 @@ use std::net::Ipv4Addr;
 use seedstorm_base::time::Span;
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, address_of};
 use seedstorm_model::protocol::ParamError;
-use seedstorm_supervisor::{Command, Errand, Machine, StartError, World};
+use seedstorm_supervisor::{Command, Helper, Machine, StartError, World};
 use serde::{Deserialize, Serialize};
 
 use crate::client::http;
 use crate::fact::{Fact, Pattern, shortened, unanswered};
-use crate::world::Surroundings;
+use crate::world::NodeWorld;
 
 /// How many bytes an answer may have. A longer one counts as none.
 const LONGEST: usize = 1 << 20;
@@ -120,7 +120,7 @@ impl Question {
 enum Open {
     /// With the number of bytes that were sent.
     Socket(usize),
-    Errand(Errand),
+    Helper(Helper),
 }
 
 /// A question, and what has come of it.
@@ -137,7 +137,7 @@ pub(crate) struct Inquiry {
     state: Vec<Fact>,
 }
 
-type Own = Machine<Surroundings>;
+type Own = Machine<NodeWorld>;
 
 impl Inquiry {
     /// The inquiries of a program that starts now.
@@ -164,7 +164,7 @@ impl Inquiry {
         }
         self.due = now.saturating_add(self.question.timeout.0);
         self.open = Some(match &self.question.way {
-            Way::Command(command) => Open::Errand(machine.begin_errand(command)?),
+            Way::Command(command) => Open::Helper(machine.start_helper(command)?),
             &Way::Port { port, .. } => {
                 let (drawn, sockets) = (machine.world.random(), &mut machine.world.sockets);
                 let is_near = sockets.listened().any(|listener| listener == (port, false));
@@ -184,13 +184,13 @@ impl Inquiry {
         let is_answered = match self.open {
             None => return false,
             Some(Open::Socket(sent)) => self.talk(machine, sent),
-            Some(Open::Errand(errand)) => {
-                let (printed, has_succeeded) = machine.look_at(errand);
+            Some(Open::Helper(helper)) => {
+                let (printed, has_succeeded) = machine.poll_helper(helper);
                 self.received.extend(printed);
                 has_succeeded
             }
         };
-        let (has_read, is_errand) = (self.received.len() > before, matches!(self.open, Some(Open::Errand(_))));
+        let (has_read, is_errand) = (self.received.len() > before, matches!(self.open, Some(Open::Helper(_))));
         match is_answered {
             _ if self.received.len() > LONGEST => self.end(machine, now, false),
             Some(is_answered) => self.end(machine, now, is_answered),
@@ -248,7 +248,7 @@ impl Inquiry {
     pub(crate) fn withdraw(&mut self, machine: &mut Own) {
         match self.open.take() {
             Some(Open::Socket(_)) => _ = machine.world.sockets.close(self.socket),
-            Some(Open::Errand(errand)) => machine.end_errand(errand),
+            Some(Open::Helper(helper)) => machine.stop_helper(helper),
             None => {}
         }
     }

@@ -4,17 +4,17 @@ use seedstorm_machine::files::Files;
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_model::process::{Io, Process};
 use seedstorm_operations::excerpt;
-use seedstorm_supervisor::{Exit, Talk};
+use seedstorm_supervisor::{Exit, Session};
 
+use crate::boot_cache::Shortcuts;
 use crate::log::reason;
 use crate::program::Program;
-use crate::remembered::Shortcuts;
 use crate::server::Server;
 
 /// A process of a [server's](Self::machine) program.
 #[derive(Debug)]
 pub struct Talker {
-    talk: Talk,
+    talk: Session,
     /// The line that has no end yet.
     begun: Vec<u8>,
 }
@@ -35,18 +35,18 @@ impl Talker {
 
     /// Starts the program. It runs from the server's next turn on.
     pub fn start(server: &mut Server) -> Self {
-        Self { talk: server.begin_talk(), begun: Vec::new() }
+        Self { talk: server.start_session(), begun: Vec::new() }
     }
 
     /// Gives it a line to read.
     pub fn tell(&self, server: &mut Server, line: &str) {
-        server.machine().tell(self.talk, &[line.as_bytes(), b"\n"].concat());
+        server.machine().write_input(self.talk, &[line.as_bytes(), b"\n"].concat());
     }
 
     /// The lines that it has finished since the last call.
     pub fn lines(&mut self, server: &mut Server) -> Vec<String> {
         let mut lines = Vec::new();
-        for part in server.machine().hear(self.talk).split_inclusive(|&byte| byte == b'\n') {
+        for part in server.machine().read_output(self.talk).split_inclusive(|&byte| byte == b'\n') {
             self.begun.extend(part);
             if let Some(line) = self.begun.strip_suffix(b"\n") {
                 lines.push(String::from_utf8_lossy(line).into_owned());
@@ -64,7 +64,7 @@ impl Talker {
 
     /// How it has ended, if it has.
     pub fn exit(&self, server: &mut Server) -> Option<Exit> {
-        server.machine().end_of(self.talk)
+        server.machine().exit_of(self.talk)
     }
 
     /// How it has ended, if it has, with the line of the machine's log that most likely says why.
@@ -75,6 +75,6 @@ impl Talker {
 
     /// Ends it, with all that it has started.
     pub fn stop(self, server: &mut Server) {
-        server.machine().end_talk(self.talk);
+        server.machine().stop_session(self.talk);
     }
 }

@@ -6,7 +6,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::Tree;
 use seedstorm_supervisor::{Clocks, Command, Exit, Machine};
 
-use crate::world::Surroundings;
+use crate::world::NodeWorld;
 
 /// How many turns a program may take to tell its version.
 const TURNS: u64 = 100;
@@ -24,7 +24,7 @@ pub(crate) fn version_of(command: &Command) -> Option<String> {
 
 /// The first line that a program prints before it ends well.
 fn said_by(command: &Command) -> Option<String> {
-    let mut machine = Machine::start(Surroundings::new((NodeId(0), 1), 0, Tree::default()), command).ok()?;
+    let mut machine = Machine::start(NodeWorld::new((NodeId(0), 1), 0, Tree::default()), command).ok()?;
     let mut now = 0;
     for _ in 0..TURNS {
         now = machine.turn(now, Clocks { wall: now, boot: now }).ok()?.unwrap_or(now);

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::activity;
 use seedstorm_machine::alarm::outgoing;
-use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, Tree};
+use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, OWNER, Tree};
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
-use seedstorm_supervisor::World;
+use seedstorm_supervisor::{COMPUTE_LIMIT, World};
 
 use crate::log::Log;
+use crate::unsupported::{self, Unsupported};
 
 /// With these bytes begins what a program prints for the simulation, in one system call.
 pub const REPORT_PREFIX: &[u8] = b"\0seedstorm ";
@@ -37,8 +38,18 @@ pub(crate) fn recorded(run: impl FnOnce()) -> Calls {
     CALLS.take().unwrap_or_default()
 }
 
+/// What a scenario changes about how the kernel of a machine answers.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct KernelRules {
+    /// Whether anything that is not supported ends the run.
+    pub(crate) is_strict: bool,
+    /// The numbers of system calls, each with the result that it always has.
+    pub(crate) fixed: Vec<(i64, i64)>,
+    pub(crate) compute_limit: Option<Span>,
+}
+
 #[derive(Clone)]
-pub(crate) struct Surroundings {
+pub(crate) struct NodeWorld {
     random: Stream,
     pub(crate) sockets: Sockets,
     files: Tree,
@@ -64,9 +75,14 @@ pub(crate) struct Surroundings {
     pub(crate) has_reached_point: bool,
     /// Whether programs may compute for any time without waiting.
     pub(crate) may_stay_busy: bool,
+    pub(crate) rules: KernelRules,
+    /// The user and the group that own the files which the machine is given.
+    pub(crate) owner: [u32; 2],
+    /// What programs have used in this turn although it is not supported.
+    pub(crate) unsupported: Unsupported,
 }
 
-impl Surroundings {
+impl NodeWorld {
     pub(crate) fn new((me, nodes): (NodeId, u32), seed: u64, files: Tree) -> Self {
         Self {
             random: RngKey::new(Seed(seed)).stream(),
@@ -85,6 +101,9 @@ impl Surroundings {
             points: FaultPoints::default(),
             has_reached_point: false,
             may_stay_busy: false,
+            rules: KernelRules::default(),
+            owner: [OWNER; 2],
+            unsupported: Unsupported::new(),
         }
     }
 
@@ -120,12 +139,15 @@ impl Surroundings {
             }
             self.change(Change::Remove { path: path.to_owned(), time: INSTALLED_AT });
         }
+        // A program that starts as root may become another user, who must still read them.
+        let [folder_mode, file_mode] = if self.owner[0] == 0 { [0o755, 0o644] } else { [0o700, 0o600] };
         for (end, _) in path.match_indices('/').skip(1) {
             if self.files.at(&path[..end]).is_none() {
-                self.create(&path[..end], FileKind::Folder, 0o700);
+                let is_shared = self.owner[0] == 0 && ["/tmp", "/var/tmp"].contains(&&path[..end]);
+                self.create(&path[..end], FileKind::Folder, if is_shared { 0o1777 } else { folder_mode });
             }
         }
-        let file = self.create(path, FileKind::File, 0o600);
+        let file = self.create(path, FileKind::File, file_mode);
         self.change(Change::Write { file, at: 0, data: text.as_bytes().into(), time: INSTALLED_AT });
         self.sync(Change::Sync { file: Some(file) });
     }
@@ -133,11 +155,14 @@ impl Surroundings {
     fn create(&mut self, path: &str, kind: FileKind, mode: u32) -> FileId {
         let file = self.files.new_file();
         self.change(Change::Create { path: path.to_owned(), file, kind, mode, time: INSTALLED_AT });
+        if self.owner != [OWNER; 2] {
+            self.change(Change::SetOwner { file, owner: self.owner, time: INSTALLED_AT });
+        }
         file
     }
 }
 
-impl World for Surroundings {
+impl World for NodeWorld {
     fn random(&mut self) -> u64 {
         self.random.next()
     }
@@ -207,6 +232,26 @@ impl World for Surroundings {
 
     fn may_stay_busy(&self) -> bool {
         self.may_stay_busy
+    }
+
+    fn tolerates(&mut self, program: &str, what: &str) -> bool {
+        let tolerates = !self.rules.is_strict && unsupported::are_collected();
+        if tolerates && self.unsupported.len() < unsupported::MOST {
+            self.unsupported.entry(what.to_owned()).or_insert_with(|| program.to_owned());
+        }
+        tolerates
+    }
+
+    fn fixed_result(&self, number: i64) -> Option<i64> {
+        self.rules.fixed.iter().find(|&&(fixed, _)| fixed == number).map(|&(_, result)| result)
+    }
+
+    fn compute_limit(&self) -> Span {
+        self.rules.compute_limit.unwrap_or(COMPUTE_LIMIT)
+    }
+
+    fn is_cancelled(&self) -> bool {
+        activity::is_cancelled()
     }
 
     fn answer(&mut self, printed: &[u8]) -> Option<usize> {

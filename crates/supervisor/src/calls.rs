@@ -1,175 +1,130 @@
-//! The system calls, by what they are about. Each module answers those that it knows.
+//! The handlers of system calls, by subject. The [table](crate::table) says which call goes to which handler.
 
+mod aio;
 mod descriptors;
+mod directories;
+mod exec;
+mod fifo;
 mod files;
-mod folders;
 mod futex;
+mod identity;
 mod info;
-mod links;
-mod mapped;
+mod inotify;
+mod locks;
+mod mmap;
 mod names;
-mod pairs;
-mod passing;
+mod netlink;
+mod open;
+mod overlay;
 mod paths;
+mod pipes;
+mod poll;
+mod prctl;
 mod process;
-mod shared;
+mod procfs;
+mod sched;
+mod scm_rights;
 mod signals;
 mod sockets;
-mod status;
+mod splice;
+mod stat;
+mod sysv_shm;
 mod time;
 mod timers;
+mod trace;
 mod transfer;
 mod unix;
-mod waiting;
-mod watching;
+mod wait;
+mod xattr;
 
-use libc::c_long;
 use syscalls::Sysno;
 
-use crate::guest;
-use crate::machine::{Answer, Machine, Thread};
+pub(crate) use poll::POLLS_WITHOUT_DELAY;
+
+use crate::abi::{Errno, Fd, Ptr, SECOND, TIMESPEC, TIMEVAL, encode_time};
+use crate::credentials::IdKind;
+use crate::machine::{Answer, Machine, Wait};
+use crate::object::Channel;
+use crate::table;
 use crate::world::World;
+use paths::Target;
+use poll::milliseconds;
+use sched::priorities;
+use transfer::Io;
 
-/// A system call: its number and its arguments.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Call {
-    pub(crate) number: c_long,
-    pub(crate) args: [u64; 6],
+/// What a handler returns.
+type CallResult = Result<Answer, Errno>;
+
+const DONE: CallResult = Ok(Answer::Return(0));
+/// The real kernel executes the call as it was made.
+const NATIVE: CallResult = Ok(Answer::Native);
+
+fn value(result: u64) -> CallResult {
+    Ok(Answer::Return(result.cast_signed()))
 }
 
-impl Call {
-    fn name(self) -> String {
-        match Sysno::new(self.number as usize) {
-            Some(number) => format!("the system call {}", number.name()),
-            None => format!("system call {}", self.number),
+/// Converts a register to the Rust type of a [`Type`](table::Type).
+#[rustfmt::skip]
+macro_rules! decode {
+    (Int, $register:expr) => { $register as i32 };
+    (Flags, $register:expr) => { $register as i32 };
+    (Uint, $register:expr) => { $register as u32 };
+    (Mode, $register:expr) => { $register as u32 };
+    (Size, $register:expr) => { $register };
+    (Offset, $register:expr) => { $register as i64 };
+    (Fd, $register:expr) => { Fd($register as i32) };
+    (Ptr, $register:expr) => { Ptr($register) };
+    (Str, $register:expr) => { Ptr($register) };
+}
+
+macro_rules! define_dispatch {
+    (|$machine:ident, $thread:ident|
+        emulated { $($name:ident($($arg:ident: $type:ident),*) $([$($trait:ident),*])? $($note:literal)? => $handler:expr;)* }
+        native { $($native:tt)* }
+        refused { $($($refused:ident)|+ => $errno:ident, $why:literal;)* }
+    ) => {
+        #[expect(unused_variables, reason = "a row names all arguments, also those that only traces show")]
+        fn dispatch<W: World>($machine: &mut Machine<W>, $thread: usize, number: i64) -> CallResult {
+            let registers = $machine.threads[$thread].call_arguments();
+            match table::row(number).map(|row| row.number) {
+                $(Some(Sysno::$name) => {
+                    let [$($arg,)* ..] = registers;
+                    $(let $arg = decode!($type, $arg);)*
+                    $handler
+                })*
+                $(Some($(Sysno::$refused)|+) => Err(libc::$errno),)*
+                _ => Err($machine.unknown_call($thread, number)),
+            }
         }
-    }
+    };
 }
 
-/// Calls that programs try, and for which they have another way if there is none.
-const REFUSED: &[c_long] = &[
-    libc::SYS_clone3,
-    libc::SYS_rseq,
-    libc::SYS_io_uring_setup,
-    libc::SYS_openat2,
-    libc::SYS_epoll_pwait2,
-    libc::SYS_pidfd_open,
-    libc::SYS_pidfd_send_signal,
-    libc::SYS_landlock_create_ruleset,
-    libc::SYS_perf_event_open,
-    libc::SYS_pkey_alloc,
-    libc::SYS_get_mempolicy,
-    libc::SYS_mbind,
-    libc::SYS_set_mempolicy,
-    libc::SYS_futex_waitv,
-];
-
-pub(crate) fn failure(error: i32) -> Answer {
-    Answer::Return(-i64::from(error))
-}
-
-pub(crate) const DONE: Answer = Answer::Return(0);
+table::with_rows!(define_dispatch);
 
 impl<W: World> Machine<W> {
-    /// Answers the system call that a thread makes.
+    /// Answers the system call that a thread has made.
     pub(crate) fn call(&mut self, thread: usize) -> Answer {
-        let r = &self.threads[thread].registers;
-        let call = Call { number: r.orig_rax as c_long, args: [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9] };
-        if REFUSED.contains(&call.number) {
-            return failure(libc::ENOSYS);
+        let number = self.threads[thread].call_number();
+        if let Some(result) = self.world.fixed_result(number) {
+            return Answer::Return(result);
         }
-        self.call_descriptor(thread, call)
-            .or_else(|| self.call_waiting(thread, call))
-            .or_else(|| self.call_time(thread, call))
-            .or_else(|| self.call_process(thread, call))
-            .or_else(|| self.call_signal(thread, call))
-            .or_else(|| self.call_path(thread, call))
-            .or_else(|| self.call_name(thread, call))
-            .or_else(|| self.call_status(thread, call))
-            .or_else(|| self.call_timer(thread, call))
-            .or_else(|| self.call_watching(thread, call))
-            .or_else(|| self.call_info(thread, call))
-            .or_else(|| self.call_limits(thread, call))
-            .unwrap_or_else(|| Answer::Unknown(call.name()))
+        let answer = dispatch(self, thread, number).unwrap_or_else(|errno| Answer::Return(-i64::from(errno)));
+        if self.fatal.is_some() { Answer::End } else { answer }
     }
 
-    fn fold(&mut self, word: u64) {
-        self.fingerprint = (self.fingerprint ^ word).wrapping_mul(0x0100_0000_01b3).rotate_left(23);
+    fn unknown_call(&mut self, thread: usize, number: i64) -> Errno {
+        let name = table::name_of(number).map_or_else(|| number.to_string(), str::to_owned);
+        self.unsupported(thread, &format!("the system call {name}"), libc::ENOSYS)
     }
 
-    /// Notes the system call that a thread has made, and its answer.
-    pub(crate) fn note_call(&mut self, thread: usize, answer: Option<&Answer>) {
-        let result = match answer {
-            Some(Answer::Return(value)) => Some(*value),
-            Some(Answer::Real) => None,
-            _ => return,
-        };
-        let Thread { id, process, registers: r, .. } = &self.threads[thread];
-        let (id, args) = (*id, [r.rdi, r.rsi, r.rdx, r.r10]);
-        let number = r.orig_rax;
-        let program = self.processes[*process].name();
-        let name = Sysno::new(number as usize).map_or("?", |number| number.name());
-        self.world.count_work(program, Some(name), 1);
-        if !self.is_loading && self.world.records_calls() {
-            let args = args.map(|arg| format!("{arg:x}")).join(", ");
-            let result = result.map_or_else(String::new, |result| format!(" = {result}"));
-            self.world.record_call(self.now, format!("{program}, thread {id}: {name}({args}){result}"));
+    /// Reports something that the simulation does not support, and returns the error that the program gets for it. The
+    /// run ends unless the world tolerates it.
+    #[cold]
+    fn unsupported(&mut self, thread: usize, what: &str, errno: Errno) -> Errno {
+        if !self.world.tolerates(self.processes[self.threads[thread].process].name(), what) {
+            self.give_up(thread, &format!("uses {what}, which the simulation does not know yet"));
         }
-        let words = [self.now, id.into(), number, result.unwrap_or_default() as u64];
-        words.into_iter().chain(args).for_each(|word| self.fold(word));
-    }
-
-    /// Notes data that a thread has read or written. Each byte takes a nanosecond, so a flood ends its turn, too.
-    fn note_data(&mut self, thread: usize, what: &str, bytes: &[u8]) {
-        self.now += bytes.len() as u64;
-        self.threads[thread].naps = 0;
-        if !self.is_loading && self.world.records_calls() {
-            let id = self.threads[thread].id;
-            let shown = bytes[..bytes.len().min(80)].escape_ascii();
-            self.world.record_call(self.now, format!("thread {id} {what} {} bytes: \"{shown}\"", bytes.len()));
-        }
-        for chunk in bytes.chunks(8) {
-            let mut word = [0; 8];
-            word[..chunk.len()].copy_from_slice(chunk);
-            self.fold(u64::from_le_bytes(word));
-        }
-    }
-
-    /// Reads memory of a thread. What is not there reads as zeros.
-    pub(crate) fn load(&self, thread: usize, from: u64, length: usize) -> Vec<u8> {
-        if let Some(lent) = &self.lent_memory {
-            return lent.clone();
-        }
-        let mut bytes = vec![0; length];
-        let read = guest::read(self.threads[thread].real, from, &mut bytes);
-        bytes[read..].fill(0);
-        bytes
-    }
-
-    pub(crate) fn store(&self, thread: usize, to: u64, bytes: &[u8]) {
-        if self.lent_memory.is_none() {
-            guest::write(self.threads[thread].real, to, bytes);
-        }
-    }
-
-    /// Reads a text that ends with a zero byte.
-    pub(crate) fn text(&self, thread: usize, from: u64) -> String {
-        let (mut text, mut at) = (Vec::new(), from);
-        while text.len() < 4096 {
-            // Up to the end of the page: the next one may not exist.
-            let mut part = vec![0; (4096 - at % 4096) as usize];
-            let read = guest::read(self.threads[thread].real, at, &mut part);
-            if let Some(end) = part[..read].iter().position(|&byte| byte == 0) {
-                text.extend(&part[..end]);
-                break;
-            }
-            if read == 0 {
-                break;
-            }
-            text.extend(&part[..read]);
-            at += read as u64;
-        }
-        String::from_utf8_lossy(&text).into_owned()
+        errno
     }
 
     pub(crate) fn random_bytes(&mut self, length: usize) -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! What a machine runs, and why it can't.
+//! The command that starts a program, and the reasons why it may not start.
 
 use std::ffi::CString;
 use std::fmt;
@@ -7,8 +7,8 @@ use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use crate::affinity::Affinity;
 use crate::guest::{self, Failure, Stop};
-use crate::seat::Seat;
 
 /// A program with its arguments and environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -19,8 +19,10 @@ pub struct Command {
     pub args: Vec<String>,
     /// `NAME=VALUE`, in addition to what every program gets, or instead.
     pub env: Vec<String>,
-    /// Real files and folders that it can read besides the installed system, by their absolute paths.
+    /// Real files and directories that it can read besides the installed system, by their absolute paths.
     pub read_only: Vec<String>,
+    /// The user and the group that it runs as, if they are not 1000.
+    pub user: Option<[u32; 2]>,
 }
 
 /// Why a program can't run here.
@@ -68,7 +70,18 @@ const PLACES: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/u
 /// Hides `rdrand` and `rdseed` from OpenSSL and its descendants, which then ask the system.
 const NO_CHANCE: &str = "OPENSSL_ia32cap=~0x4000000000000000:~0x40000";
 
+/// Whether a file with these first bytes is an ELF program for 64-bit x86.
+pub(crate) fn is_native(head: &[u8]) -> bool {
+    head.starts_with(b"\x7fELF\x02") && head.get(18) == Some(&62)
+}
+
 impl Command {
+    /// The user and the group that it runs as.
+    #[must_use]
+    pub fn owner(&self) -> [u32; 2] {
+        self.user.unwrap_or([seedstorm_machine::files::OWNER; 2])
+    }
+
     /// The file of the program.
     ///
     /// # Errors
@@ -81,8 +94,8 @@ impl Command {
             Some(name.to_owned()).filter(|path| is_program(path))
         } else {
             let own = std::env::var_os("PATH").unwrap_or_default();
-            let folders = std::env::split_paths(&own).chain(PLACES.map(PathBuf::from));
-            folders.map(|folder| folder.join(name)).find(|path| is_program(path))
+            let directories = std::env::split_paths(&own).chain(PLACES.map(PathBuf::from));
+            directories.map(|folder| folder.join(name)).find(|path| is_program(path))
         };
         let found = found.ok_or_else(|| StartError::Missing(self.program.clone()))?;
         // Without `..`, but with its own name: some programs are links, and do what their name says.
@@ -93,9 +106,7 @@ impl Command {
         let mut start = [0; 20];
         // A shorter file is no program either.
         let _ = File::open(&found).and_then(|mut file| file.read(&mut start));
-        // 64 bits, and the number of the processor. A script begins with `#!`.
-        let is_native = start[..5] == [0x7f, b'E', b'L', b'F', 2] && start[18] == 62;
-        if !is_native && start[..2] != *b"#!" {
+        if !is_native(&start) && !start.starts_with(b"#!") {
             return Err(StartError::Foreign(found));
         }
         Ok(found)
@@ -107,7 +118,7 @@ impl Command {
     /// # Errors
     /// It can't run here.
     pub fn only_trace(&self) -> Result<(), StartError> {
-        let _seat = Seat::take();
+        let _affinity = Affinity::take();
         let (process, _) = self.start()?;
         guest::go(process, 0);
         loop {

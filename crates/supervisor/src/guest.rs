@@ -1,5 +1,5 @@
-//! The only module, with `pages`, `copy` and `seat`, that talks to the real kernel about guests: it starts them, stops
-//! them at system calls, and reads and writes their registers and memory.
+//! Controls guest threads with ptrace: resumes them, waits for their stops, and reads and writes their registers and
+//! memory.
 
 pub(crate) mod library;
 mod memory;
@@ -140,6 +140,22 @@ fn wait_patiently(thread: pid_t, mut tick: impl FnMut()) -> Stop {
             reap_followers(thread);
         }
     }
+    stop_of(thread, status)
+}
+
+/// The next stop of this thread, if it has happened already.
+pub(crate) fn try_wait(thread: pid_t) -> Option<Stop> {
+    let mut status = 0;
+    // SAFETY: `status` is valid.
+    match unsafe { libc::waitpid(thread, &raw mut status, libc::__WALL | libc::WNOHANG) } {
+        0 => None,
+        ..0 => Some(Stop::Gone(0)),
+        _ => Some(stop_of(thread, status)),
+    }
+}
+
+/// Decodes a status of `waitpid`.
+fn stop_of(thread: pid_t, status: i32) -> Stop {
     if !libc::WIFSTOPPED(status) {
         return Stop::Gone(status);
     }
@@ -383,6 +399,11 @@ pub(crate) fn prepare() {
             libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
         }
     });
+}
+
+/// The file that a process executes.
+pub(crate) fn executable(process: pid_t) -> Vec<u8> {
+    std::fs::read_link(format!("/proc/{process}/exe")).unwrap_or_default().into_os_string().into_encoded_bytes()
 }
 
 /// Forgets a thread that has ended.

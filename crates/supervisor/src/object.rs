@@ -1,6 +1,7 @@
-//! What a descriptor stands for.
+//! Open file descriptions: the objects that file descriptors refer to.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs::File;
 
 use seedstorm_machine::files::FileId;
 use seedstorm_machine::net::FIRST_DESCRIPTOR;
@@ -54,6 +55,8 @@ pub(crate) struct Identity {
     pub(crate) name: Vec<u8>,
     /// The id of the process that has connected it, or has let it listen.
     pub(crate) process: u32,
+    /// The user and the group of that process.
+    pub(crate) owner: [u32; 2],
 }
 
 /// One end of a pipe, or a Unix socket. What arrives is in `inbox`.
@@ -77,6 +80,8 @@ pub(crate) struct Pipe {
     pub(crate) backlog: Option<(VecDeque<usize>, usize)>,
     /// For how long reading and writing may wait; 0 stands for ever.
     pub(crate) timeouts: [u64; 2],
+    /// The other socket options that were set, with their values.
+    pub(crate) options: Vec<(i32, Vec<u8>)>,
 }
 
 impl Pipe {
@@ -94,7 +99,13 @@ impl Pipe {
             file: None,
             backlog: None,
             timeouts: [0; 2],
+            options: Vec::new(),
         }
+    }
+
+    /// The type of the Unix socket, unless it is a pipe.
+    pub(crate) fn socket_type(&self) -> Option<i32> {
+        if let Channel::Sockets(kind) = self.channel { Some(kind) } else { None }
     }
 
     /// How many bytes there are to read.
@@ -147,11 +158,34 @@ impl Pipe {
 
 /// What `inotify` watches, and the events that were not read.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Watcher {
+pub(crate) struct Inotify {
     /// By their numbers: a file, or the path of one that is not on the disk, and the events that are asked for.
     pub(crate) watches: BTreeMap<i32, (Result<FileId, String>, u32)>,
     pub(crate) latest: i32,
     pub(crate) events: VecDeque<Vec<u8>>,
+}
+
+/// The state of a named pipe.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Fifo {
+    pub(crate) data: VecDeque<u8>,
+    /// How many readers and how many writers it has.
+    pub(crate) users: [u32; 2],
+    /// How often it has been opened for reading and for writing.
+    pub(crate) opens: [u64; 2],
+    /// Counts the events that an edge-triggered `epoll` reports.
+    pub(crate) changes: u64,
+}
+
+/// An open named pipe.
+#[derive(Clone, Debug)]
+pub(crate) struct FifoEnd {
+    pub(crate) file: FileId,
+    pub(crate) path: String,
+    /// Whether it reads, and whether it writes.
+    pub(crate) access: [bool; 2],
+    /// How many writers had come and gone when it was opened. Their end is no hang-up for it.
+    pub(crate) earlier_writers: u64,
 }
 
 /// An open file of the machine.
@@ -169,9 +203,9 @@ pub(crate) struct OpenFile {
     pub(crate) is_direct: bool,
 }
 
-/// An open folder, with what is in it: names, and the type of each.
+/// An open directory, with what is in it: names, and the type of each.
 #[derive(Clone, Debug)]
-pub(crate) struct OpenFolder {
+pub(crate) struct OpenDirectory {
     pub(crate) path: String,
     pub(crate) entries: Vec<(String, u8)>,
     pub(crate) next: usize,
@@ -180,45 +214,50 @@ pub(crate) struct OpenFolder {
 #[derive(Clone, Debug)]
 pub(crate) enum Kind {
     /// `/dev/null`.
-    Nothing,
-    /// What the program prints.
+    Null,
+    /// The log of the machine.
     Output,
-    /// What a program says in a [`Talk`](crate::Talk), and was not heard yet.
-    Said(Vec<u8>),
+    /// The unread standard output of a [`Session`](crate::Session).
+    Captured(Vec<u8>),
     File(OpenFile),
-    Folder(OpenFolder),
+    Directory(OpenDirectory),
     /// A file that is installed. The real kernel reads it.
     Installed(String),
-    /// A file that the real kernel would fill differently each time.
+    /// A generated file, such as those in `/proc`.
     Text {
+        path: String,
         bytes: Vec<u8>,
         position: usize,
     },
     Random,
     /// `/dev/zero`.
-    Zeros,
+    Zero,
     /// A socket of the machine.
     Socket,
-    /// A socket that asks about the network, with the answers that wait.
-    Links(VecDeque<Vec<u8>>),
+    /// A netlink socket, with its unread replies.
+    Netlink(VecDeque<Vec<u8>>),
     Pipe(Box<Pipe>),
     Epoll(BTreeMap<(i32, usize), Watch>),
-    Counter {
+    EventFd {
         value: u64,
         is_semaphore: bool,
     },
-    Timer {
+    TimerFd {
         is_wall: bool,
         next: u64,
         interval: u64,
         expired: u64,
         set: u64,
     },
-    Signals {
+    SignalFd {
         mask: u64,
         waiting: VecDeque<i32>,
     },
-    Watcher(Watcher),
+    Inotify(Inotify),
+    /// One end of a named pipe. Its data is in [`Fifo`].
+    Fifo(FifoEnd),
+    /// A pidfd of the process with this index.
+    PidFd(usize),
     Closed,
 }
 
@@ -227,9 +266,11 @@ pub(crate) struct Object {
     pub(crate) kind: Kind,
     pub(crate) users: u32,
     /// Whether calls wait for it.
-    pub(crate) is_patient: bool,
+    pub(crate) is_blocking: bool,
     /// The process that gets `SIGIO` when something happens to it.
-    pub(crate) told: Option<usize>,
+    pub(crate) async_owner: Option<usize>,
+    /// The lock that `flock` has taken, unless the real kernel keeps it: whether it is exclusive.
+    pub(crate) flock: Option<bool>,
     /// Counts the events that an edge-triggered `epoll` reports.
     pub(crate) changes: u64,
 }
@@ -237,4 +278,49 @@ pub(crate) struct Object {
 /// The number by which the machine's sockets know an object.
 pub(crate) fn socket_of(object: usize) -> i32 {
     FIRST_DESCRIPTOR + object as i32
+}
+
+/// A finished or pending operation of Linux AIO.
+#[derive(Clone, Debug)]
+pub(crate) struct AioEvent {
+    /// The `aio_data` and the address of its control block.
+    pub(crate) identity: [u64; 2],
+    pub(crate) result: i64,
+    /// The sync that it still waits for.
+    pub(crate) sync: Option<u64>,
+    /// The eventfd that is notified when it finishes.
+    pub(crate) notifies: Option<usize>,
+}
+
+/// What the kernel of a machine knows about files, beyond what is on the disk.
+#[derive(Default)]
+pub(crate) struct FileState {
+    /// A memfd with the data of each file that has been opened, so that programs can map and lock it.
+    pub(crate) contents: BTreeMap<FileId, File>,
+    /// The files that programs can change through memory.
+    pub(crate) mapped: BTreeSet<FileId>,
+    /// The files that were written with `O_DIRECT` since the last sync.
+    pub(crate) direct: BTreeSet<FileId>,
+    /// The inotify objects.
+    pub(crate) watchers: Vec<usize>,
+    pub(crate) fifos: BTreeMap<FileId, Fifo>,
+    /// The AIO contexts, by address space and address.
+    pub(crate) aio: BTreeMap<(usize, u64), Vec<AioEvent>>,
+    /// Decides the order of directory entries. It is drawn when the first directory is listed.
+    pub(crate) order: Option<u64>,
+}
+
+impl FileState {
+    /// A copy for a snapshot. Its memfds are made again from the disk.
+    pub(crate) fn without_contents(&self) -> Self {
+        Self {
+            contents: BTreeMap::new(),
+            mapped: self.mapped.clone(),
+            direct: self.direct.clone(),
+            watchers: self.watchers.clone(),
+            fifos: self.fifos.clone(),
+            aio: self.aio.clone(),
+            order: self.order,
+        }
+    }
 }

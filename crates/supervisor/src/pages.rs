@@ -7,6 +7,7 @@ use std::ptr;
 
 use libc::c_long;
 
+use crate::abi::{Errno, encode_path};
 use crate::guest;
 
 pub(crate) const PAGE: usize = 4096;
@@ -14,10 +15,10 @@ pub(crate) const PAGE: usize = 4096;
 pub(crate) const PLACE: u64 = 0x10_0000_0000;
 
 /// Where each part begins. The clock has the first page; programs can write up to the code.
-pub(crate) const BOARD: usize = PAGE;
+pub(crate) const BUFFER: usize = PAGE;
 pub(crate) const CLOCK_CODE: usize = 64 * PAGE;
-pub(crate) const BOARD_CODE: usize = CLOCK_CODE + 1024;
-pub(crate) const COPY_CODE: usize = CLOCK_CODE + 3072;
+pub(crate) const BUFFER_CODE: usize = CLOCK_CODE + 1024;
+pub(crate) const REMOTE_CODE: usize = CLOCK_CODE + 3072;
 pub(crate) const ENTRIES: usize = CLOCK_CODE + PAGE;
 const END: usize = ENTRIES + PAGE;
 
@@ -25,13 +26,9 @@ const END: usize = ENTRIES + PAGE;
 /// the others, and above libraries. The kernel gives none of these out by itself.
 pub(crate) const NEAR: [u64; 3] = [0x18_0000, 0x5555_5500_0000, 0x7fff_f800_0000];
 
-/// Room for one lent text.
-const LENT: usize = 2000;
-
-/// Where bytes are lent to guests. There are two such places.
-pub(crate) const fn lent(place: usize) -> u64 {
-    PLACE + (64 + place * LENT) as u64
-}
+/// Where the supervisor puts the arguments of calls that it injects, and how many bytes fit there.
+pub(crate) const SCRATCH: u64 = PLACE + 64;
+pub(crate) const SCRATCH_BYTES: usize = PAGE - 64;
 
 pub(crate) struct Pages {
     start: *mut u8,
@@ -51,7 +48,7 @@ impl Pages {
     /// New pages with the same time and the same code.
     pub(crate) fn copy(&self) -> Self {
         let copy = Self::new();
-        for part in [0..BOARD, CLOCK_CODE..END] {
+        for part in [0..BUFFER, CLOCK_CODE..END] {
             copy.write(part.start, &self.read(part.start, part.len()));
         }
         copy
@@ -82,11 +79,14 @@ impl Pages {
         self.write(offset, &word.to_le_bytes());
     }
 
-    /// Puts bytes where all guests can read them, and returns the address.
-    pub(crate) fn lend(&self, place: usize, bytes: &[u8]) -> u64 {
-        assert!(bytes.len() <= LENT, "a path is too long");
-        self.write((lent(place) - PLACE) as usize, bytes);
-        lent(place)
+    /// Puts a path where all guests can read it, and returns its address.
+    pub(crate) fn scratch_path(&self, path: &str) -> Result<u64, Errno> {
+        let bytes = [&encode_path(path)[..], &[0]].concat();
+        if bytes.len() > SCRATCH_BYTES {
+            return Err(libc::ENAMETOOLONG);
+        }
+        self.write((SCRATCH - PLACE) as usize, &bytes);
+        Ok(SCRATCH)
     }
 
     /// Whether this address of a guest is in the pages.

@@ -1,4 +1,4 @@
-//! What reaches the programs of a machine from outside.
+//! The interface through which a machine gets random numbers, its network and its disk.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
@@ -68,6 +68,17 @@ pub trait World {
     /// Whether programs may work for any time without waiting. Otherwise that is taken as an endless loop.
     fn may_stay_busy(&self) -> bool {
         false
+    }
+
+    /// A program has used something that the simulation does not support, such as `the system call acct`. Returns
+    /// whether it gets an error and continues. Otherwise the run ends.
+    fn tolerates(&mut self, _program: &str, _what: &str) -> bool {
+        false
+    }
+
+    /// The result that the user has fixed for a system call, if any: a negative one is an error.
+    fn fixed_result(&self, _number: i64) -> Option<i64> {
+        None
     }
 
     /// How much real processor time a thread may use between two system calls. Beyond it, the run ends with an error.

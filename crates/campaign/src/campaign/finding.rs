@@ -119,8 +119,7 @@ impl FailureSignature {
     /// The signature without the names of nodes and clients. It is the same wherever one bug strikes.
     #[must_use]
     pub fn anonymous(&self) -> Self {
-        // Whether a node has an error to quote does not make another failure.
-        let names = self.names.iter().filter(|name| *name != LAST_ERROR);
+        let names = self.names.iter().filter(|name| !BACKGROUND.contains(&name.as_str()));
         let names: BTreeSet<String> = names.map(|name| without_nodes(name)).collect();
         // A checker has named the rule, and `c1` in that name is no client.
         if self.property == "valid_history" && self.kind.starts_with("the checker ") {
@@ -136,6 +135,9 @@ impl FailureSignature {
         Self { kind: without_nodes(&kind), names: names.into_iter().collect(), ..self.clone() }
     }
 }
+
+/// The values of evidence that only give background. Whether a failure has them does not make it another one.
+pub(crate) const BACKGROUND: [&str; 2] = [LAST_ERROR, "unsupported"];
 
 /// Takes the numbers out of `n3`, `c0`, `NodeId(3)` and `node 3`. A list of nodes becomes one.
 fn without_nodes(text: &str) -> String {

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 
 use super::Element;
 use super::search::{Search, Trials, with_fresh_seeds};
+use crate::campaign::BACKGROUND;
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_kernel::sim::{DIAGNOSIS, Failure, FailureKind, LAST_ERROR};
+use seedstorm_kernel::sim::{DIAGNOSIS, Failure, FailureKind};
 
 /// Whether two failures with one signature say the same about what is missing, apart from nodes and numbers. Whatever
 /// keeps a cluster from converging has the same signature.
@@ -15,7 +16,7 @@ pub(super) fn has_same_reason(one: &Failure, other: &Failure) -> bool {
 }
 
 fn words(failure: &Failure) -> BTreeSet<&str> {
-    let is_reason = |name: &str| !DIAGNOSIS.contains(&name) && name != LAST_ERROR;
+    let is_reason = |name: &str| !DIAGNOSIS.contains(&name) && !BACKGROUND.contains(&name);
     let reasons = failure.evidence.values.iter().filter(|(name, _)| is_reason(name));
     let words = reasons.flat_map(|(_, text)| text.split(|char: char| !char.is_alphanumeric()));
     words.filter(|word| !word.is_empty() && word.chars().all(char::is_alphabetic)).collect()

@@ -30,10 +30,11 @@ impl Tree {
         };
         match self.kind(file).ok_or(ENOENT)? {
             FileKind::Folder if rights != R_OK || has(libc::O_CREAT) => return Err(EISDIR),
-            FileKind::File | FileKind::Symlink(_) | FileKind::Socket if has(libc::O_DIRECTORY) => return Err(ENOTDIR),
+            kind if *kind != FileKind::Folder && has(libc::O_DIRECTORY) => return Err(ENOTDIR),
             FileKind::Socket => return Err(libc::ENXIO),
             FileKind::Symlink(_) => return Err(ELOOP),
-            FileKind::File | FileKind::Folder => self.allow(file, rights)?,
+            FileKind::Fifo => return self.allow_as(&at.user, file, rights).map(|()| (file, None)),
+            FileKind::File | FileKind::Folder => self.allow_as(&at.user, file, rights)?,
         }
         Ok((file, has(libc::O_TRUNC).then_some(Change::SetLength { file, length: 0, time })))
     }
@@ -101,7 +102,7 @@ impl Tree {
         if at.has_slash && !self.is_folder(file) {
             return Err(ENOTDIR);
         }
-        self.allow_in(folder_of(&at.path), W_OK)?;
+        self.allow_in(&at.user, folder_of(&at.path), W_OK)?;
         match (is_folder, self.is_folder(file)) {
             (true, false) => Err(ENOTDIR),
             (false, true) => Err(EISDIR),
@@ -127,7 +128,7 @@ impl Tree {
             Some(other) if other == file => return Ok(None),
             _ if is_in(&to.path, &from.path) => return Err(EINVAL),
             _ if is_in(&from.path, &to.path) => return Err(ENOTEMPTY),
-            _ => self.allow_in(folder_of(&from.path), W_OK)?,
+            _ => self.allow_in(&from.user, folder_of(&from.path), W_OK)?,
         }
         match to.file {
             Some(_) => _ = self.remove(to, is_folder, time)?,
@@ -135,12 +136,16 @@ impl Tree {
         }
         if is_folder && folder_of(&from.path) != folder_of(&to.path) {
             // Its `..` changes.
-            self.allow(file, W_OK)?;
+            self.allow_as(&from.user, file, W_OK)?;
         }
         Ok(Some(Change::Rename { from: from.path.clone(), to: to.path.clone(), time }))
     }
 
-    fn create(&self, at: &Found, kind: FileKind, mode: u32, time: FileTime) -> Result<Change, c_int> {
+    /// `mknod`.
+    ///
+    /// # Errors
+    /// The name is taken, or its folder cannot be written.
+    pub fn create(&self, at: &Found, kind: FileKind, mode: u32, time: FileTime) -> Result<Change, c_int> {
         self.allow_new(at, kind == FileKind::Folder)?;
         Ok(Change::Create { path: at.path.clone(), file: self.new_file(), kind, mode, time })
     }
@@ -149,7 +154,7 @@ impl Tree {
         match at.file {
             Some(_) => Err(EEXIST),
             None if at.has_dots || at.has_slash && !is_folder => Err(ENOENT),
-            None => self.allow_in(folder_of(&at.path), W_OK),
+            None => self.allow_in(&at.user, folder_of(&at.path), W_OK),
         }
     }
 }

@@ -94,6 +94,26 @@ pub enum Change {
     },
     /// Makes all earlier changes durable.
     SyncAll,
+    /// Sets the owner.
+    SetOwner {
+        /// The file.
+        file: FileId,
+        /// The user and the group.
+        owner: [u32; 2],
+        /// When it happens.
+        time: FileTime,
+    },
+    /// Sets or removes an extended attribute.
+    SetAttribute {
+        /// The file.
+        file: FileId,
+        /// The name of the attribute.
+        name: String,
+        /// Its value; `None` removes it.
+        value: Option<Vec<u8>>,
+        /// When it happens.
+        time: FileTime,
+    },
 }
 
 impl Debug for Change {
@@ -103,6 +123,11 @@ impl Debug for Change {
             Self::Create { path, kind: FileKind::Folder, .. } => write!(f, "create folder {path}"),
             Self::Create { path, kind: FileKind::Symlink(to), .. } => write!(f, "create {path} as a link to {to}"),
             Self::Create { path, kind: FileKind::Socket, .. } => write!(f, "create socket {path}"),
+            Self::Create { path, kind: FileKind::Fifo, .. } => write!(f, "create named pipe {path}"),
+            Self::SetOwner { file, owner: [user, group], .. } => {
+                write!(f, "set the owner of file {file} to {user}:{group}")
+            }
+            Self::SetAttribute { file, name, .. } => write!(f, "change the attribute {name} of file {file}"),
             Self::Link { path, file, .. } => write!(f, "give file {file} the name {path}"),
             Self::Remove { path, .. } => write!(f, "remove {path}"),
             Self::Rename { from, to, .. } => write!(f, "rename {from} to {to}"),

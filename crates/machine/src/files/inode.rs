@@ -8,7 +8,7 @@ pub type FileId = u32;
 /// What the wall clock of a node shows, in nanoseconds since 1970.
 pub type FileTime = i64;
 
-/// The user and the group that own all files, and whom all programs run as. It is not root, so permissions count.
+/// The user and the group of programs and files, unless a scenario names others. It is not root, so permissions count.
 pub const OWNER: u32 = 1000;
 /// The permissions that new files do not get, unless a program says otherwise.
 pub const UMASK: u32 = 0o022;
@@ -44,6 +44,8 @@ pub enum FileKind {
     Symlink(String),
     /// The name of a Unix socket.
     Socket,
+    /// A named pipe.
+    Fifo,
 }
 
 /// The times of a file.
@@ -67,17 +69,58 @@ impl Times {
     }
 }
 
+/// Whose permissions an access has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct User {
+    /// The user and the group.
+    pub ids: [u32; 2],
+    /// The supplementary groups.
+    pub groups: Vec<u32>,
+    /// Whether it has `CAP_DAC_OVERRIDE`, as root does.
+    pub overrides: bool,
+}
+
+impl Default for User {
+    fn default() -> Self {
+        Self { ids: [OWNER; 2], groups: Vec::new(), overrides: false }
+    }
+}
+
+impl User {
+    /// Whether it belongs to this group.
+    #[must_use]
+    pub fn is_in_group(&self, group: u32) -> bool {
+        self.ids[1] == group || self.groups.contains(&group)
+    }
+
+    /// Checks that it has these rights (any of `R_OK`, `W_OK` and `X_OK`) for a file with this mode and owner.
+    ///
+    /// # Errors
+    /// `EACCES` if one is missing.
+    pub fn allow(&self, mode: u32, is_folder: bool, [user, group]: [u32; 2], rights: c_int) -> Result<(), c_int> {
+        let granted = match () {
+            () if self.overrides => 6 | u32::from(is_folder || mode & 0o111 != 0),
+            () if self.ids[0] == user => mode >> 6,
+            () if self.is_in_group(group) => mode >> 3,
+            () => mode,
+        };
+        if granted as c_int & rights == rights { Ok(()) } else { Err(EACCES) }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Inode {
     pub(super) kind: FileKind,
     pub(super) mode: u32,
     pub(super) times: Times,
+    pub(super) owner: [u32; 2],
+    /// The extended attributes, with their values.
+    pub(super) attributes: Vec<(String, Vec<u8>)>,
 }
 
 impl Inode {
-    /// Checks that its owner has these rights, as for `access`.
-    pub(super) fn allow(&self, rights: c_int) -> Result<(), c_int> {
-        if (self.mode >> 6) as c_int & rights == rights { Ok(()) } else { Err(EACCES) }
+    pub(super) fn new(kind: FileKind, mode: u32, time: FileTime) -> Self {
+        Self { kind, mode: mode & PERMISSIONS, times: Times::all(time), owner: [OWNER; 2], attributes: Vec::new() }
     }
 }
 

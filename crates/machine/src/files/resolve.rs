@@ -2,7 +2,7 @@
 
 use libc::{ELOOP, ENAMETOOLONG, ENOENT, ENOTDIR, O_CREAT, O_EXCL, O_NOFOLLOW, X_OK, c_int};
 
-use super::inode::{FileId, FileKind};
+use super::inode::{FileId, FileKind, User};
 use super::tree::{Tree, folder_of};
 
 /// Through how many symbolic links a path may lead.
@@ -36,6 +36,19 @@ impl Last {
     }
 }
 
+/// What another file system has at a path that is not on the disk.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Mounted {
+    /// Nothing.
+    Absent,
+    /// A folder.
+    Folder,
+    /// A symbolic link to this path.
+    Symlink(String),
+    /// Any other file.
+    File,
+}
+
 /// A place in a folder that exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
@@ -47,13 +60,15 @@ pub struct Found {
     pub(super) has_slash: bool,
     /// Whether it has ended with `.` or `..`, which cannot be removed.
     pub(super) has_dots: bool,
+    /// Who wants to use it.
+    pub user: User,
 }
 
 impl Found {
     /// A place that is known without a search.
     #[must_use]
     pub fn new(path: &str, file: Option<FileId>) -> Self {
-        Self { path: path.to_owned(), file, has_slash: false, has_dots: false }
+        Self { path: path.to_owned(), file, has_slash: false, has_dots: false, user: User::default() }
     }
 
     /// What is there.
@@ -74,8 +89,8 @@ pub(super) fn check_length(path: &str) -> Result<(), c_int> {
 }
 
 /// The names of a path, the last one first.
-fn names(path: &str) -> impl Iterator<Item = &str> {
-    path.rsplit('/').filter(|name| !name.is_empty())
+fn names(path: &str) -> impl Iterator<Item = String> {
+    path.rsplit('/').filter(|name| !name.is_empty()).map(str::to_owned)
 }
 
 impl Tree {
@@ -91,14 +106,30 @@ impl Tree {
         last: Last,
         is_mounted: impl Fn(&str) -> bool,
     ) -> Result<Found, c_int> {
+        let mounted = |path: &str| if is_mounted(path) { Mounted::Folder } else { Mounted::Absent };
+        self.resolve_as(User::default(), from, path, last, &mounted)
+    }
+
+    /// The same for any user, and through the symbolic links of other file systems.
+    ///
+    /// # Errors
+    /// Those of [`resolve`](Self::resolve).
+    pub fn resolve_as(
+        &self,
+        user: User,
+        from: &str,
+        path: &str,
+        last: Last,
+        mounted: &dyn Fn(&str) -> Mounted,
+    ) -> Result<Found, c_int> {
         check_length(path)?;
         let mut here = if path.starts_with('/') { "/" } else { from }.to_owned();
-        let mut left: Vec<&str> = names(path).collect();
+        let mut left: Vec<String> = names(path).collect();
         let (mut links, mut has_slash, mut has_dots) = (0, path.ends_with('/'), false);
         while let Some(name) = left.pop() {
-            self.allow_in(&here, X_OK)?;
-            has_dots = matches!(name, "." | "..");
-            let next = match name {
+            self.allow_in(&user, &here, X_OK)?;
+            has_dots = matches!(&*name, "." | "..");
+            let next = match &*name {
                 "." => continue,
                 ".." => folder_of(&here).to_owned(),
                 _ if name.len() > LONGEST_NAME => return Err(ENAMETOOLONG),
@@ -106,8 +137,14 @@ impl Tree {
             };
             let is_last = left.is_empty();
             let needs_folder = !is_last || has_slash && last != Last::Name;
-            match self.at(&next).and_then(|file| self.kind(file)) {
-                Some(FileKind::Symlink(target)) if needs_folder || last == Last::Target => {
+            let found = match self.at(&next).and_then(|file| self.kind(file)) {
+                Some(FileKind::Symlink(target)) => Mounted::Symlink(target.clone()),
+                Some(FileKind::Folder) => Mounted::Folder,
+                Some(_) => Mounted::File,
+                None => mounted(&next),
+            };
+            match found {
+                Mounted::Symlink(target) if needs_folder || last == Last::Target => {
                     links += 1;
                     if links > MOST_LINKS {
                         return Err(ELOOP);
@@ -116,13 +153,13 @@ impl Tree {
                         here = "/".to_owned();
                     }
                     has_slash |= is_last && target.ends_with('/');
-                    left.extend(names(target));
+                    left.extend(names(&target));
                 }
-                Some(FileKind::File | FileKind::Socket) if needs_folder => return Err(ENOTDIR),
-                None if !is_last && !is_mounted(&next) => return Err(ENOENT),
+                Mounted::File if needs_folder => return Err(ENOTDIR),
+                Mounted::Absent if !is_last => return Err(ENOENT),
                 _ => here = next,
             }
         }
-        Ok(Found { file: self.at(&here), path: here, has_slash, has_dots })
+        Ok(Found { file: self.at(&here), path: here, has_slash, has_dots, user })
     }
 }

@@ -6,7 +6,9 @@ use libc::{ENOENT, c_int};
 
 use super::change::Change;
 use super::data::Data;
-use super::inode::{BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, Inode, PERMISSIONS, Status, Times, inode_of};
+use super::inode::{
+    BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, Inode, OWNER, PERMISSIONS, Status, User, inode_of,
+};
 
 /// Whether a path is in this folder, or is the folder itself. The folder is not the root.
 #[must_use]
@@ -41,7 +43,7 @@ pub struct Tree {
 impl Default for Tree {
     /// Only the root.
     fn default() -> Self {
-        let root = Inode { kind: FileKind::Folder, mode: 0o755, times: Times::all(INSTALLED_AT) };
+        let root = Inode::new(FileKind::Folder, 0o755, INSTALLED_AT);
         Self { names: [("/".to_owned(), 0)].into(), inodes: [(0, root)].into(), data: BTreeMap::new() }
     }
 }
@@ -96,17 +98,38 @@ impl Tree {
         below.filter(|(name, _)| !name.is_empty() && !name.contains('/'))
     }
 
-    /// Checks that the owner of a file has these rights: any of `R_OK`, `W_OK` and `X_OK`.
+    /// Checks that the default user has these rights for a file: any of `R_OK`, `W_OK` and `X_OK`.
     ///
     /// # Errors
     /// `EACCES` if one is missing.
     pub fn allow(&self, file: FileId, rights: c_int) -> Result<(), c_int> {
-        self.inodes.get(&file).ok_or(ENOENT)?.allow(rights)
+        self.allow_as(&User::default(), file, rights)
     }
 
-    /// The same for the folder with this name. One that is not on the disk allows everything.
-    pub(super) fn allow_in(&self, folder: &str, rights: c_int) -> Result<(), c_int> {
-        self.at(folder).map_or(Ok(()), |folder| self.allow(folder, rights))
+    /// The same for any user.
+    ///
+    /// # Errors
+    /// `EACCES` if a right is missing.
+    pub fn allow_as(&self, user: &User, file: FileId, rights: c_int) -> Result<(), c_int> {
+        let inode = self.inodes.get(&file).ok_or(ENOENT)?;
+        user.allow(inode.mode, inode.kind == FileKind::Folder, inode.owner, rights)
+    }
+
+    /// The same for the folder with this name. The root, and a folder that is not on the disk, allow everything.
+    pub(super) fn allow_in(&self, user: &User, folder: &str, rights: c_int) -> Result<(), c_int> {
+        self.at(folder).filter(|_| folder != "/").map_or(Ok(()), |folder| self.allow_as(user, folder, rights))
+    }
+
+    /// The user and the group that own a file.
+    #[must_use]
+    pub fn owner(&self, file: FileId) -> [u32; 2] {
+        self.inodes.get(&file).map_or([OWNER; 2], |inode| inode.owner)
+    }
+
+    /// The extended attributes of a file, with their values.
+    #[must_use]
+    pub fn attributes(&self, file: FileId) -> &[(String, Vec<u8>)] {
+        self.inodes.get(&file).map_or(&[], |inode| &inode.attributes)
     }
 
     /// What `stat` tells about a file.
@@ -114,7 +137,7 @@ impl Tree {
     /// # Errors
     /// `ENOENT` if this disk has no such file.
     pub fn status(&self, file: FileId) -> Result<Status, c_int> {
-        let Inode { kind, mode, times } = self.inodes.get(&file).ok_or(ENOENT)?;
+        let Inode { kind, mode, times, .. } = self.inodes.get(&file).ok_or(ENOENT)?;
         let names = self.names_of(file);
         // A folder is also called `.`, and `..` in each of its folders.
         let of_folder = |path| 2 + self.entries(path).filter(|&(_, entry)| self.is_folder(entry)).count();
@@ -123,6 +146,7 @@ impl Tree {
             FileKind::Folder => (0o040_000, names.map(of_folder).sum(), BLOCK),
             FileKind::Symlink(target) => (0o120_000, names.count(), target.len() as u64),
             FileKind::Socket => (0o140_000, names.count(), 0),
+            FileKind::Fifo => (0o010_000, names.count(), 0),
         };
         Ok(Status { inode: inode_of(file), mode: format | mode, links: links as u64, length, times: *times })
     }
@@ -131,8 +155,7 @@ impl Tree {
     pub fn apply(&mut self, change: &Change) {
         match *change {
             Change::Create { ref path, file, ref kind, mode, time } => {
-                self.inodes
-                    .insert(file, Inode { kind: kind.clone(), mode: mode & PERMISSIONS, times: Times::all(time) });
+                self.inodes.insert(file, Inode::new(kind.clone(), mode, time));
                 if *kind == FileKind::File {
                     self.data.entry(file).or_default();
                 }
@@ -163,6 +186,11 @@ impl Tree {
                 self.data.entry(file).and_modify(|all| all.set_length(length));
                 self.modify(file, time);
             }
+            Change::SetOwner { file, owner, time } => self.change(file, time, |inode| inode.owner = owner),
+            Change::SetAttribute { file, ref name, ref value, time } => self.change(file, time, |inode| {
+                inode.attributes.retain(|(known, _)| known != name);
+                inode.attributes.extend(value.clone().map(|value| (name.clone(), value)));
+            }),
             Change::Sync { .. } | Change::SyncAll => {}
         }
     }

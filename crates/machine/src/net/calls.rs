@@ -124,6 +124,10 @@ impl Sockets {
             _ => return Err(EINVAL),
         };
         let port = bound.unwrap_or_else(|| self.free_port(true));
+        let socket = &self.sockets[&fd];
+        if self.users(port, true).any(|(other_fd, other)| other_fd != fd && socket.excludes(socket.address, other)) {
+            return Err(EADDRINUSE);
+        }
         self.socket(fd)?.kind = Kind::Listener { port, waiting: VecDeque::new(), backlog: most };
         Ok(())
     }
@@ -162,6 +166,11 @@ impl Sockets {
             }
             self.streams.remove(&key);
             self.connections.remove(&key);
+        }
+        if let Kind::Stream(key) = self.socket(fd)?.kind
+            && self.connections.get(&key).is_some_and(|it| !it.is_established() && !it.has_hung_up())
+        {
+            return Err(libc::EALREADY.into());
         }
         let is_own = node == self.me;
         let socket = self.socket(fd)?;
@@ -331,7 +340,7 @@ impl Sockets {
     }
 
     /// The address of this side or of the other.
-    pub fn address(&mut self, fd: c_int, of_peer: bool) -> Result<SocketAddr, c_int> {
+    pub fn address(&self, fd: c_int, of_peer: bool) -> Result<SocketAddr, c_int> {
         let me = self.me;
         let socket = self.sockets.get(&fd).ok_or(EBADF)?;
         let address = match &socket.kind {
@@ -389,23 +398,8 @@ impl Sockets {
 
     /// A `tcp_info` that tells the state, and whose statistics are zero. gRPC asks for it.
     fn tcp_info(&mut self, fd: c_int) -> Result<Vec<u8>, c_int> {
-        const ESTABLISHED: u8 = 1;
-        const SYN_SENT: u8 = 2;
-        const CLOSE: u8 = 7;
-        const CLOSE_WAIT: u8 = 8;
-        const LISTEN: u8 = 10;
         let mut info = vec![0; 104];
-        info[0] = match self.socket(fd)?.kind {
-            Kind::Datagrams(_) => return Err(libc::EOPNOTSUPP),
-            Kind::Listener { .. } => LISTEN,
-            Kind::Idle(_) => CLOSE,
-            Kind::Stream(key) => match self.connections.get(&key).filter(|connection| !connection.has_hung_up()) {
-                None => CLOSE,
-                Some(connection) if !connection.is_established() => SYN_SENT,
-                Some(connection) if connection.has_read_end() => CLOSE_WAIT,
-                Some(_) => ESTABLISHED,
-            },
-        };
+        info[0] = self.tcp_state(self.sockets.get(&fd).ok_or(EBADF)?).ok_or(libc::EOPNOTSUPP)?;
         Ok(info)
     }
 

@@ -6,6 +6,7 @@ use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, c_int};
 use seedstorm_base::ids::NodeId;
 
 use super::address::{Way, node_at};
+use super::dns;
 use super::segment::{Bytes, Segment};
 use super::socket::{Datagrams, Kind};
 use super::{Answer, Failure, Sockets};
@@ -33,7 +34,10 @@ impl Sockets {
     pub(super) fn receive_datagram(&mut self, from: NodeId, [source, target]: [u16; 2], way: Way, bytes: Bytes) {
         let address = way.address(from, source);
         let Some((fd, socket)) = self.receiver(target, address, way) else {
-            return self.sent.push((from, Segment::Unreachable { ports: [target, source], way }));
+            let hosts = self.hosts.as_ref().filter(|_| from == self.me && target == dns::PORT);
+            let (ports, response) = ([target, source], hosts.and_then(|hosts| dns::answer(hosts, &bytes.0)));
+            let reply = response.map(|bytes| Segment::Datagram { ports, way, bytes: Bytes(bytes.into()) });
+            return self.sent.push((from, reply.unwrap_or(Segment::Unreachable { ports, way })));
         };
         if socket.waiting.len() < DATAGRAMS_WAITING {
             socket.waiting.push_back((address, bytes));

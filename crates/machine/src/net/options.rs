@@ -76,6 +76,19 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
         // Java sets them on each socket for datagrams.
         (IPPROTO_IP, libc::IP_MULTICAST_ALL) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_ALL) => (Flag, 1),
         (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS) => (Number(0, 255), 1),
+        // These tune what is not simulated, or add control messages that may be absent.
+        (SOL_SOCKET, libc::SO_DEBUG | libc::SO_DONTROUTE | libc::SO_NO_CHECK)
+        | (IPPROTO_TCP, libc::TCP_THIN_LINEAR_TIMEOUTS)
+        | (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT) => (Flag, 0),
+        (SOL_SOCKET, libc::SO_RCVLOWAT) => (Number(0, c_int::MAX), 1),
+        (SOL_SOCKET, libc::SO_SNDLOWAT) => (Fixed, 1),
+        (SOL_SOCKET, libc::SO_MARK | libc::SO_BUSY_POLL)
+        | (IPPROTO_TCP, libc::TCP_NOTSENT_LOWAT | libc::TCP_WINDOW_CLAMP) => (Number(0, c_int::MAX), 0),
+        (SOL_SOCKET, libc::SO_INCOMING_CPU) => (Number(-1, c_int::MAX), 0),
+        (IPPROTO_TCP, libc::TCP_SYNCNT) => (Number(1, 127), 6),
+        (IPPROTO_TCP, libc::TCP_LINGER2) => (Number(-1, c_int::MAX), 60),
+        (IPPROTO_IP, libc::IP_MULTICAST_TTL) => (Number(0, 255), 1),
+        (IPPROTO_IP, libc::IP_MULTICAST_LOOP) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP) => (Flag, 1),
         _ => return None,
     })
 }
@@ -113,7 +126,7 @@ impl Options {
         match level {
             IPPROTO_TCP => self.is_stream,
             IPPROTO_IPV6 => self.family == Family::V6,
-            level => level != libc::IPPROTO_UDP,
+            level => level == SOL_SOCKET || level == IPPROTO_IP,
         }
     }
 

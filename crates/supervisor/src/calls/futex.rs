@@ -1,20 +1,20 @@
-//! What locks of all kinds are made of: waiting for a word of memory to change.
+//! Futexes: threads block until a word of memory changes.
 
-use super::{Call, failure};
-use crate::bytes::{half, nanoseconds};
+use super::{CallResult, value};
+use crate::abi::{Ptr, TIMESPEC};
 use crate::machine::{Answer, Machine, Memory, Next, State, Wait};
 use crate::world::World;
 
 /// A word: whose it is, and where.
 type Word = (Memory, u64);
 
-const COMMAND: u64 = 0x7f;
-const IS_PRIVATE: u64 = 128;
-const IS_WALL: u64 = 256;
+const COMMAND: i32 = 0x7f;
+const IS_PRIVATE: i32 = 128;
+const IS_WALL: i32 = 256;
 
 impl<W: World> Machine<W> {
     /// The word at an address. Other processes may know it by another one.
-    fn word_at(&self, thread: usize, address: u64, op: u64) -> Word {
+    fn word_at(&self, thread: usize, Ptr(address): Ptr, op: i32) -> Word {
         let process = &self.processes[self.threads[thread].process];
         if op & IS_PRIVATE != 0 {
             return (Memory::Own(process.memory), address);
@@ -22,51 +22,61 @@ impl<W: World> Machine<W> {
         process.shared_at(address).unwrap_or((Memory::Inherited, address))
     }
 
-    pub(super) fn futex(&mut self, thread: usize, call: Call) -> Answer {
-        let [address, op, value, time, other, last] = call.args;
+    /// `timeout` is a count for the operations that do not block.
+    pub(super) fn futex(
+        &mut self,
+        thread: usize,
+        op: i32,
+        [address, other]: [Ptr; 2],
+        [number, last]: [u32; 2],
+        timeout: Ptr,
+    ) -> CallResult {
+        if !address.0.is_multiple_of(4) {
+            return Err(libc::EINVAL);
+        }
         let word = self.word_at(thread, address, op);
-        let (value, last) = (value as u32, last as u32);
-        match (op & COMMAND) as i32 {
+        match op & COMMAND {
             command @ (libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET) => {
-                if half(&self.load(thread, address, 4), 0) != value {
-                    return failure(libc::EAGAIN);
+                if self.load_u32(thread, address)? != number {
+                    return Err(libc::EAGAIN);
                 }
-                let is_plain = command == libc::FUTEX_WAIT;
-                let timeout = (time != 0).then(|| nanoseconds(&self.load(thread, time, 16)));
-                // Only the plain one takes a span; the other takes an instant.
+                // The plain operation takes a duration, and the other one an instant.
+                let (is_plain, timeout) = (command == libc::FUTEX_WAIT, self.load_timeout(thread, timeout, TIMESPEC)?);
                 let timeout =
                     timeout.map(|time| if is_plain { time } else { self.until_clock(op & IS_WALL != 0, time) });
                 if self.has_expired(thread, timeout) {
-                    return failure(libc::ETIMEDOUT);
+                    return Err(libc::ETIMEDOUT);
                 }
-                Answer::Block(Wait::Futex {
-                    memory: word.0,
-                    address: word.1,
-                    bits: if is_plain { u32::MAX } else { last },
-                })
+                let bits = if is_plain { u32::MAX } else { last };
+                Ok(Answer::Block(Wait::Futex { memory: word.0, address: word.1, bits }))
             }
-            libc::FUTEX_WAKE => Answer::Return(self.wake_futex(word, value, u32::MAX)),
-            libc::FUTEX_WAKE_BITSET => Answer::Return(self.wake_futex(word, value, last)),
-            command @ (libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE) => {
-                if command == libc::FUTEX_CMP_REQUEUE && half(&self.load(thread, address, 4), 0) != last {
-                    return failure(libc::EAGAIN);
-                }
-                let woken = self.wake_futex(word, value, u32::MAX);
-                Answer::Return(woken + self.move_waiters(word, self.word_at(thread, other, op), time as i64))
+            libc::FUTEX_WAKE => value(self.wake_futex(word, number, u32::MAX)),
+            libc::FUTEX_WAKE_BITSET => value(self.wake_futex(word, number, last)),
+            libc::FUTEX_CMP_REQUEUE if self.load_u32(thread, address)? != last => Err(libc::EAGAIN),
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
+                let woken = self.wake_futex(word, number, u32::MAX);
+                value(woken + self.move_waiters(word, self.word_at(thread, other, op), timeout.0))
             }
-            libc::FUTEX_WAKE_OP => self.wake_by_operation(thread, call),
-            command => Answer::Unknown(format!("futex operation {command}")),
+            libc::FUTEX_WAKE_OP => {
+                self.wake_by_operation(thread, op, [address, other], [number, timeout.0 as u32], last)
+            }
+            command => Err(self.unsupported(thread, &format!("the operation {command} of futex"), libc::ENOSYS)),
         }
     }
 
-    /// Changes a word, wakes those who wait for another one, and perhaps those who wait for it.
-    fn wake_by_operation(&mut self, thread: usize, call: Call) -> Answer {
-        let [address, op, value, most, other, coded] = call.args;
-        let coded = coded as u32;
+    /// Changes the second word, wakes the waiters of the first, and perhaps those of the second.
+    fn wake_by_operation(
+        &mut self,
+        thread: usize,
+        op: i32,
+        [address, other]: [Ptr; 2],
+        most: [u32; 2],
+        coded: u32,
+    ) -> CallResult {
         let signed = |twelve_bits: u32| ((twelve_bits << 20) as i32 >> 20) as u32;
         let (argument, compared) = (signed(coded >> 12 & 0xfff), signed(coded & 0xfff));
         let argument = if coded >> 31 != 0 { 1 << (argument & 31) } else { argument };
-        let old = half(&self.load(thread, other, 4), 0);
+        let old = self.load_u32(thread, other)?;
         let new = match coded >> 28 & 7 {
             0 => argument,
             1 => old.wrapping_add(argument),
@@ -74,18 +84,18 @@ impl<W: World> Machine<W> {
             3 => old & !argument,
             _ => old ^ argument,
         };
-        self.store(thread, other, &new.to_le_bytes());
+        self.store(thread, other, &new.to_le_bytes())?;
         let (a, b) = (old as i32, compared as i32);
         let holds = [a == b, a != b, a < b, a <= b, a > b, a >= b].get((coded >> 24 & 0xf) as usize) == Some(&true);
-        let mut woken = self.wake_futex(self.word_at(thread, address, op), value as u32, u32::MAX);
+        let mut woken = self.wake_futex(self.word_at(thread, address, op), most[0], u32::MAX);
         if holds {
-            woken += self.wake_futex(self.word_at(thread, other, op), most as u32, u32::MAX);
+            woken += self.wake_futex(self.word_at(thread, other, op), most[1], u32::MAX);
         }
-        Answer::Return(woken)
+        value(woken)
     }
 
     /// Lets at most this number of waiters wait at another address.
-    fn move_waiters(&mut self, word: Word, other: Word, most: i64) -> i64 {
+    fn move_waiters(&mut self, word: Word, other: Word, most: u64) -> u64 {
         let mut moved = 0;
         for waiting in self.futex_waiters(word) {
             if moved < most
@@ -109,11 +119,11 @@ impl<W: World> Machine<W> {
         waiters
     }
 
-    fn wake_futex(&mut self, word: Word, most: u32, mask: u32) -> i64 {
+    fn wake_futex(&mut self, word: Word, most: u32, mask: u32) -> u64 {
         let mut woken = 0;
         for thread in self.futex_waiters(word) {
             let State::Blocked(Wait::Futex { bits, .. }) = self.threads[thread].state else { continue };
-            if woken < i64::from(most) && bits & mask != 0 {
+            if woken < u64::from(most) && bits & mask != 0 {
                 self.wake(thread, Next::Return(0));
                 woken += 1;
             }
@@ -124,8 +134,7 @@ impl<W: World> Machine<W> {
     /// A thread has ended: sets its word to 0, and wakes the thread that joins it.
     pub(super) fn clear_word(&mut self, thread: usize) {
         let address = self.threads[thread].clear_at_end;
-        if address != 0 {
-            self.store(thread, address, &[0; 4]);
+        if !address.is_null() && self.store(thread, address, &[0; 4]).is_ok() {
             for op in [0, IS_PRIVATE] {
                 self.wake_futex(self.word_at(thread, address, op), 1, u32::MAX);
             }

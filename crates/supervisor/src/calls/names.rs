@@ -1,150 +1,152 @@
-//! Calls that create, remove and rename names, and that read symbolic links.
+//! Creates, removes and renames directory entries, and reads symbolic links.
 
-use std::fs;
+use seedstorm_machine::files::{FileKind, Found, Last, renamed};
 
-use seedstorm_machine::files::{Found, Last, renamed};
-
-use super::paths::{HERE, PROGRAM, PathAt, Place};
-use super::{Call, DONE, failure};
-use crate::machine::{Answer, Machine};
-use crate::object::{Kind, OpenFile, OpenFolder};
+use super::paths::{Node, PathAt, is_of_kernel};
+use super::{CallResult, DONE, value};
+use crate::abi::{Errno, Ptr, encode_path};
+use crate::machine::Machine;
+use crate::object::{FifoEnd, Kind, OpenDirectory, OpenFile};
+use crate::root::Entry;
 use crate::world::World;
 
 impl<W: World> Machine<W> {
-    pub(super) fn call_name(&mut self, thread: usize, call: Call) -> Option<Answer> {
-        let [a, b, c, d, e, _] = call.args;
-        let answer = match call.number {
-            libc::SYS_mkdir => self.make_folder(thread, (HERE, a), b),
-            libc::SYS_mkdirat => self.make_folder(thread, (a, b), c),
-            libc::SYS_link => self.link(thread, (HERE, a), (HERE, b), 0),
-            libc::SYS_linkat => self.link(thread, (a, b), (c, d), e as i32),
-            libc::SYS_symlink => self.symlink(thread, a, (HERE, b)),
-            libc::SYS_symlinkat => self.symlink(thread, a, (b, c)),
-            libc::SYS_readlink => self.read_link(thread, (HERE, a), b, c as i32),
-            libc::SYS_readlinkat => self.read_link(thread, (a, b), c, d as i32),
-            libc::SYS_rmdir => self.remove(thread, (HERE, a), true),
-            libc::SYS_unlink => self.remove(thread, (HERE, a), false),
-            libc::SYS_unlinkat => self.remove(thread, (a, b), c as i32 & libc::AT_REMOVEDIR != 0),
-            libc::SYS_rename => self.rename(thread, (HERE, a), (HERE, b), true),
-            libc::SYS_renameat => self.rename(thread, (a, b), (c, d), true),
-            libc::SYS_renameat2 if e as u32 & !libc::RENAME_NOREPLACE == 0 => {
-                self.rename(thread, (a, b), (c, d), e as u32 == 0)
-            }
-            _ => return None,
+    /// Resolves a name that a call creates.
+    fn new_name(&mut self, thread: usize, path: PathAt) -> Result<Found, Errno> {
+        let located = self.locate(thread, path, Last::Name)?;
+        self.as_new(thread, located)
+    }
+
+    pub(super) fn as_new(&self, thread: usize, (found, node): (Found, Node)) -> Result<Found, Errno> {
+        if matches!(node, Node::Absent) { self.check_parent(thread, &found).map(|()| found) } else { Err(libc::EEXIST) }
+    }
+
+    /// Checks that a name can be removed, as far as the lower layer decides that.
+    fn check_removable(&self, thread: usize, (found, node): (&Found, &Node)) -> Result<(), Errno> {
+        match node {
+            Node::Absent => Err(libc::ENOENT),
+            _ if self.root.is_own_directory(&found.path) => Err(libc::EBUSY),
+            _ if is_of_kernel(&found.path) || matches!(node, Node::Device(_)) => Err(libc::EPERM),
+            _ => self.check_parent(thread, found),
+        }
+    }
+
+    /// Whether the lower layer has names in this directory that are still visible.
+    fn has_lower_entries(&self, thread: usize, path: &str) -> bool {
+        self.root.contains(path) && self.list(thread, path).len() > self.world.files().entries(path).count()
+    }
+
+    pub(super) fn mkdir(&mut self, thread: usize, path: PathAt, mode: u32) -> CallResult {
+        let at = self.new_name(thread, path)?;
+        self.change_as(at.user.ids, self.world.files().make_folder(&at, self.masked(thread, mode), self.file_time())?);
+        DONE
+    }
+
+    pub(super) fn mknod(&mut self, thread: usize, path: PathAt, mode: u32) -> CallResult {
+        let kind = match mode & libc::S_IFMT {
+            0 | libc::S_IFREG => FileKind::File,
+            libc::S_IFIFO => FileKind::Fifo,
+            libc::S_IFSOCK => FileKind::Socket,
+            libc::S_IFCHR | libc::S_IFBLK | libc::S_IFDIR => return Err(libc::EPERM),
+            _ => return Err(libc::EINVAL),
         };
-        Some(answer.unwrap_or_else(failure))
-    }
-
-    /// A name on the disk that nothing has.
-    fn new_name(&self, thread: usize, path: PathAt) -> Result<Found, i32> {
-        self.as_new(thread, self.find(thread, path, Last::Name)?)
-    }
-
-    pub(super) fn as_new(&self, thread: usize, found: Found) -> Result<Found, i32> {
-        match self.place(thread, &found) {
-            Place::Free if self.has_parent(thread, &found) => Ok(found),
-            Place::Free => Err(libc::ENOENT),
-            Place::Absent | Place::Unknown => Err(libc::EROFS),
-            _ => Err(libc::EEXIST),
-        }
-    }
-
-    /// A name on the disk that can be taken from what has it.
-    fn old_name(&self, thread: usize, path: PathAt) -> Result<Found, i32> {
-        let found = self.find(thread, path, Last::Name)?;
-        match self.place(thread, &found) {
-            _ if self.installed.has_own_folder(&found.path) => Err(libc::EBUSY),
-            Place::Disk(_) => Ok(found),
-            Place::Free | Place::Absent => Err(libc::ENOENT),
-            _ => Err(libc::EROFS),
-        }
-    }
-
-    fn make_folder(&mut self, thread: usize, path: PathAt, mode: u64) -> Result<Answer, i32> {
         let at = self.new_name(thread, path)?;
-        self.change_disk(self.world.files().make_folder(&at, self.masked(thread, mode), self.file_time())?);
-        Ok(DONE)
+        self.change_as(at.user.ids, self.world.files().create(&at, kind, self.masked(thread, mode), self.file_time())?);
+        DONE
     }
 
-    fn symlink(&mut self, thread: usize, target: u64, path: PathAt) -> Result<Answer, i32> {
-        let at = self.new_name(thread, path)?;
-        self.change_disk(self.world.files().symlink(&self.text(thread, target), &at, self.file_time())?);
-        Ok(DONE)
+    pub(super) fn symlink(&mut self, thread: usize, target: Ptr, path: PathAt) -> CallResult {
+        let (target, at) = (self.load_path(thread, target)?, self.new_name(thread, path)?);
+        self.change_as(at.user.ids, self.world.files().symlink(&target, &at, self.file_time())?);
+        DONE
     }
 
-    fn link(&mut self, thread: usize, from: PathAt, to: PathAt, flags: i32) -> Result<Answer, i32> {
+    pub(super) fn link(&mut self, thread: usize, from: PathAt, to: PathAt, flags: i32) -> CallResult {
         if flags & !(libc::AT_SYMLINK_FOLLOW | libc::AT_EMPTY_PATH) != 0 {
             return Err(libc::EINVAL);
         }
         let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { Last::Link } else { Last::Target };
-        let from = self.find(thread, from, last)?;
-        let to = match self.place(thread, &from) {
-            Place::Disk(_) => self.new_name(thread, to)?,
-            Place::Free | Place::Absent => return Err(libc::ENOENT),
-            Place::Folder => return Err(libc::EPERM),
+        let (from, to) = match self.locate(thread, from, last)? {
+            (from, Node::Disk(_)) => (from, self.new_name(thread, to)?),
+            (_, Node::Absent) => return Err(libc::ENOENT),
+            (_, Node::Lower(Entry::Directory { .. })) => return Err(libc::EPERM),
             _ => return Err(libc::EXDEV),
         };
         self.change_disk(self.world.files().link(&from, &to, self.file_time())?);
-        Ok(DONE)
+        DONE
     }
 
-    fn remove(&mut self, thread: usize, path: PathAt, is_folder: bool) -> Result<Answer, i32> {
-        let at = self.old_name(thread, path)?;
-        self.change_disk(self.world.files().remove(&at, is_folder, self.file_time())?);
-        self.forget_content(at.existing()?);
-        Ok(DONE)
-    }
-
-    fn rename(&mut self, thread: usize, from: PathAt, to: PathAt, replaces: bool) -> Result<Answer, i32> {
-        let from = self.old_name(thread, from)?;
-        let to = match self.new_name(thread, to) {
-            Err(libc::EEXIST) if replaces => self.old_name(thread, to)?,
-            new => new?,
-        };
-        let Some(change) = self.world.files().rename(&from, &to, self.file_time())? else { return Ok(DONE) };
-        self.change_disk(change);
-        if let Some(replaced) = to.file {
-            self.forget_content(replaced);
+    pub(super) fn unlink(&mut self, thread: usize, path: PathAt, flags: i32) -> CallResult {
+        let (at, node) = self.locate(thread, path, Last::Name)?;
+        let wants_directory = flags == libc::AT_REMOVEDIR;
+        self.check_removable(thread, (&at, &node))?;
+        match (wants_directory, self.is_directory(&node)) {
+            _ if flags & !libc::AT_REMOVEDIR != 0 => return Err(libc::EINVAL),
+            (true, true) if self.has_lower_entries(thread, &at.path) => return Err(libc::ENOTEMPTY),
+            _ if at.file.is_some() => {
+                self.change_disk(self.world.files().remove(&at, wants_directory, self.file_time())?);
+                self.forget_content(at.existing()?);
+            }
+            (true, true) if self.world.files().entries(&at.path).next().is_some() => return Err(libc::ENOTEMPTY),
+            (true, false) => return Err(libc::ENOTDIR),
+            (false, true) => return Err(libc::EISDIR),
+            _ => {}
         }
-        // What is open moves along, and so do working directories.
+        self.white_out(thread, &at.path);
+        DONE
+    }
+
+    pub(super) fn rename(&mut self, thread: usize, from: PathAt, to: PathAt, flags: u32) -> CallResult {
+        if flags & !libc::RENAME_NOREPLACE != 0 {
+            return Err(self.unsupported(thread, &format!("the flags {flags:#x} of renameat2"), libc::EINVAL));
+        }
+        let (mut from, source) = self.locate(thread, from, Last::Name)?;
+        self.check_removable(thread, (&from, &source))?;
+        let (to, replaced) = self.locate(thread, to, Last::Name)?;
+        match replaced {
+            Node::Absent => self.check_parent(thread, &to)?,
+            _ if flags != 0 => return Err(libc::EEXIST),
+            _ => self.check_removable(thread, (&to, &replaced))?,
+        }
+        match (self.is_directory(&source), self.is_directory(&replaced)) {
+            _ if from.file.is_none() && from.path == to.path => return DONE,
+            // As on overlayfs, programs then copy the directory.
+            (true, _) if self.is_directory(&self.lower(thread, &from.path)) => return Err(libc::EXDEV),
+            (true, true) if to.path != from.path && !self.list(thread, &to.path).is_empty() && to.file.is_none() => {
+                return Err(libc::ENOTEMPTY);
+            }
+            (true, true) if self.has_lower_entries(thread, &to.path) => return Err(libc::ENOTEMPTY),
+            (true, false) if !matches!(replaced, Node::Absent | Node::Disk(_)) => return Err(libc::ENOTDIR),
+            (false, true) if to.file.is_none() => return Err(libc::EISDIR),
+            _ => from.file = Some(self.copy_up(thread, (&from, &source))?),
+        }
+        let Some(change) = self.world.files().rename(&from, &to, self.file_time())? else { return DONE };
+        self.change_disk(change);
+        self.white_out(thread, &from.path);
+        to.file.into_iter().for_each(|replaced| self.forget_content(replaced));
+        // Open files and working directories move along.
         let open = self.objects.iter_mut().filter_map(|object| match &mut object.kind {
-            Kind::File(OpenFile { path, .. }) | Kind::Folder(OpenFolder { path, .. }) => Some(path),
+            Kind::File(OpenFile { path, .. })
+            | Kind::Directory(OpenDirectory { path, .. })
+            | Kind::Fifo(FifoEnd { path, .. }) => Some(path),
             _ => None,
         });
-        for path in open.chain(self.processes.iter_mut().map(|process| &mut process.folder)) {
+        for path in open.chain(self.processes.iter_mut().map(|process| &mut process.working_directory)) {
             *path = renamed(path, &from.path, &to.path);
         }
-        Ok(DONE)
+        DONE
     }
 
-    fn read_link(&mut self, thread: usize, path: PathAt, to: u64, room: i32) -> Result<Answer, i32> {
-        if room <= 0 {
-            return Err(libc::EINVAL);
-        }
-        let found = self.find(thread, path, Last::Link)?;
-        let target = match (found.path.as_str(), self.descriptor_at(thread, &found.path)) {
-            (_, Some(object)) => match &self.objects[object].kind {
-                Kind::File(open) => open.path.clone(),
-                Kind::Folder(open) => open.path.clone(),
-                Kind::Installed(path) => path.clone(),
-                Kind::Nothing => "/dev/null".to_owned(),
-                Kind::Socket => format!("socket:[{object}]"),
-                Kind::Pipe(_) | Kind::Output | Kind::Said(_) => format!("pipe:[{object}]"),
-                _ => "anon_inode:[other]".to_owned(),
-            },
-            (PROGRAM, _) => self.program_of(thread),
-            (path, _) => match self.place(thread, &found) {
-                Place::Disk(_) => self.world.files().read_link(&found)?.to_owned(),
-                Place::Unknown => return Ok(Answer::Unknown(format!("the file {path}"))),
-                Place::Free | Place::Absent => return Err(libc::ENOENT),
-                Place::Installed | Place::Folder if self.installed.has(path) => {
-                    fs::read_link(path).map_err(|_| libc::EINVAL)?.to_string_lossy().into_owned()
-                }
-                _ => return Err(libc::EINVAL),
-            },
+    pub(super) fn readlink(&mut self, thread: usize, path: PathAt, to: Ptr, room: i32) -> CallResult {
+        let room = usize::try_from(room).ok().filter(|&room| room > 0).ok_or(libc::EINVAL)?;
+        let text = match self.locate(thread, path, Last::Link)? {
+            (found, Node::Disk(_)) => self.world.files().read_link(&found)?.to_owned(),
+            (_, Node::Lower(Entry::Symlink { text, .. })) => text,
+            (_, Node::Absent) => return Err(libc::ENOENT),
+            _ => return Err(libc::EINVAL),
         };
-        let length = target.len().min(room as usize);
-        self.store(thread, to, &target.as_bytes()[..length]);
-        Ok(Answer::Return(length as i64))
+        let bytes = encode_path(&text);
+        let length = bytes.len().min(room);
+        self.store(thread, to, &bytes[..length]).and(value(length as u64))
     }
 }

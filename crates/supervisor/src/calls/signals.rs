@@ -1,190 +1,196 @@
-//! Signals: who gets them, and whom they interrupt. The real kernel runs the handlers.
+//! Sends signals, and interrupts the threads that receive them. The real kernel runs the handlers.
 
-use super::{Call, DONE, failure};
-use crate::bytes::{SECOND, half, nanoseconds, word};
+use std::collections::VecDeque;
+
+use super::wait::how_ended;
+use super::{CallResult, DONE, NATIVE, value};
+use crate::abi::{Errno, Fd, Ptr, TIMESPEC, encode_time, u32_at, u32s, u64_at, u64s};
 use crate::guest::{self, SignalInfo};
-use crate::machine::{Answer, Machine, Next, State, Thread, USER, Wait};
+use crate::machine::{Answer, INIT, Machine, Next, SIGNALS, State, Thread, Wait};
 use crate::object::Kind;
+use crate::table;
 use crate::world::World;
 
-/// The handler that stands for ignoring a signal.
-const IGNORED: u64 = 1;
-
-/// Calls that Linux begins again behind a signal's handler, if that was asked for.
-const BEGIN_AGAIN: &[i64] = &[
-    libc::SYS_read,
-    libc::SYS_readv,
-    libc::SYS_write,
-    libc::SYS_writev,
-    libc::SYS_recvfrom,
-    libc::SYS_recvmsg,
-    libc::SYS_sendto,
-    libc::SYS_sendmsg,
-    libc::SYS_accept,
-    libc::SYS_accept4,
-    libc::SYS_connect,
-    libc::SYS_wait4,
-    libc::SYS_waitid,
-    libc::SYS_flock,
-    libc::SYS_fcntl,
-    libc::SYS_futex,
-];
-
-/// Whether a call that sends a signal names one, or 0.
-fn is_signal(call: Call) -> bool {
-    let place = if call.number == libc::SYS_tgkill { 2 } else { 1 };
-    (0..=64).contains(&(call.args[place] as i32))
-}
-
 impl<W: World> Machine<W> {
-    pub(super) fn call_signal(&mut self, thread: usize, call: Call) -> Option<Answer> {
-        let [a, b, c, ..] = call.args;
-        let own = self.processes[self.threads[thread].process].id;
-        Some(match call.number {
-            libc::SYS_rt_sigaction => {
-                if b != 0 && (a as usize) < 65 {
-                    let action = self.load(thread, b, 16);
-                    let process = self.threads[thread].process;
-                    self.processes[process].handlers[a as usize] = word(&action, 0);
-                    self.processes[process].restarts[a as usize] = word(&action, 8) & libc::SA_RESTART as u64 != 0;
-                }
-                Answer::Real
-            }
-            libc::SYS_kill | libc::SYS_tgkill | libc::SYS_tkill if !is_signal(call) => failure(libc::EINVAL),
-            libc::SYS_kill if a as i32 > 0 => self.signal(own, (a as u32, None), b as i32),
-            libc::SYS_kill => self.signal_group(thread, a as i32, b as i32),
-            libc::SYS_tgkill => self.signal(own, (a as u32, Some(b as u32)), c as i32),
-            libc::SYS_tkill => self.signal(own, (0, Some(a as u32)), b as i32),
-            libc::SYS_pause => Answer::Block(Wait::Signal),
-            libc::SYS_rt_sigsuspend | libc::SYS_rt_sigtimedwait => self.await_signal(thread, call),
-            _ => return None,
-        })
+    pub(super) fn sigaction(&mut self, thread: usize, signal: i32, new: Ptr) -> CallResult {
+        if !new.is_null()
+            && (1..SIGNALS).contains(&(signal as usize))
+            && ![libc::SIGKILL, libc::SIGSTOP].contains(&signal)
+        {
+            let (action, signals) = (self.load(thread, new, 32)?, &mut self.process_mut(thread).signals);
+            signals.handlers[signal as usize] = u64_at(&action, 0);
+            signals.restarts[signal as usize] = u64_at(&action, 8) & libc::SA_RESTART as u64 != 0;
+        }
+        NATIVE
     }
 
-    /// Waits for certain signals. When one is there, the real kernel delivers it as the call asks for.
-    fn await_signal(&mut self, thread: usize, call: Call) -> Answer {
-        let given = word(&self.load(thread, call.args[0], 8), 0);
-        let suspends = call.number == libc::SYS_rt_sigsuspend;
-        let awaited = if suspends { !given } else { given };
-        if guest::pending_signals(self.threads[thread].real) & awaited != 0 {
-            return if suspends { Answer::Real } else { self.take_signal(thread, call) };
+    pub(super) fn signalfd(&mut self, thread: usize, fd: Fd, mask: Ptr, flags: i32) -> CallResult {
+        let mask = self.load_u64(thread, mask)?;
+        if fd == Fd(-1) {
+            return self.open_new(thread, Kind::SignalFd { mask, waiting: VecDeque::new() }, flags);
         }
-        let timeout = if suspends { 0 } else { call.args[2] };
-        if timeout != 0 {
-            let timeout = nanoseconds(&self.load(thread, timeout, 16));
-            if self.has_expired(thread, Some(timeout)) {
-                return failure(libc::EAGAIN);
-            }
+        let object = self.object(thread, fd)?;
+        let Kind::SignalFd { mask: old, .. } = &mut self.objects[object].kind else { return Err(libc::EINVAL) };
+        *old = mask;
+        value(fd.register())
+    }
+
+    /// The `signalfd_siginfo` of a signal that a thread reads.
+    pub(super) fn signalfd_info(&self, thread: usize, signal: i32) -> Vec<u8> {
+        let [sender, user, code, status] = self.origin_of(self.threads[thread].process, signal, libc::SI_USER);
+        let mut bytes = u32s(&[signal.cast_unsigned(), 0, code, sender, user, 0, 0, 0, 0, 0, status]);
+        bytes.resize(size_of::<libc::signalfd_siginfo>(), 0);
+        bytes
+    }
+
+    fn has_pending(&self, thread: usize, signals: u64) -> bool {
+        guest::pending_signals(self.threads[thread].real) & signals != 0
+    }
+
+    /// Once a signal is pending, the real kernel delivers it with this mask.
+    pub(super) fn sigsuspend(&mut self, thread: usize, mask: Ptr) -> CallResult {
+        let awaited = !self.load_u64(thread, mask)?;
+        if self.has_pending(thread, awaited) {
+            return NATIVE;
         }
         self.threads[thread].awaits = Some(awaited);
-        Answer::Block(Wait::Signal)
+        Ok(Answer::Block(Wait::Signal))
     }
 
-    /// `sigtimedwait`, when one of its signals is there.
-    fn take_signal(&mut self, thread: usize, call: Call) -> Answer {
-        let (result, to) = (self.real_call(thread, call.number, call.args), call.args[1]);
-        if result > 0 && to != 0 {
-            let mut info = self.load(thread, to, size_of::<SignalInfo>());
-            self.name_sender(self.threads[thread].process, &mut info);
-            self.store(thread, to, &info);
-        } else if result > 0 {
-            self.take_from_timer(self.threads[thread].process, result as i32);
+    pub(super) fn sigtimedwait(&mut self, thread: usize, set: Ptr, to: Ptr, timeout: Ptr) -> CallResult {
+        let (awaited, timeout) = (self.load_u64(thread, set)?, self.load_timeout(thread, timeout, TIMESPEC)?);
+        if !self.has_pending(thread, awaited) {
+            self.threads[thread].awaits = Some(awaited);
+            return if self.has_expired(thread, timeout) { Err(libc::EAGAIN) } else { Ok(Answer::Block(Wait::Signal)) };
         }
-        Answer::Return(result)
+        let (signal, process) = (self.repeat_natively(thread)?, self.threads[thread].process);
+        if to.is_null() {
+            self.take_from_timer(process, signal as i32);
+            return value(signal);
+        }
+        let mut info = self.load(thread, to, size_of::<SignalInfo>())?;
+        self.name_sender(process, &mut info);
+        self.store(thread, to, &info).and(value(signal))
     }
 
-    /// Waits for descriptors. Meanwhile, the thread blocks the signals at the address `mask`, unless that is 0.
-    pub(super) fn await_files(&mut self, thread: usize, mask: u64) -> Answer {
-        if mask != 0 {
-            let ignored = (1..=64).filter(|&signal| self.ignores(self.threads[thread].process, signal));
-            let awaited = !ignored.fold(word(&self.load(thread, mask, 8), 0), |all, signal| all | 1 << (signal - 1));
-            if guest::pending_signals(self.threads[thread].real) & awaited != 0 {
+    /// Blocks until something happens to a descriptor. Meanwhile the thread has the signal mask at `mask`, if any.
+    pub(super) fn await_files(&mut self, thread: usize, mask: Ptr) -> CallResult {
+        if !mask.is_null() {
+            let ignored = (1..=64).filter(|&signal| self.process(thread).signals.ignores(signal));
+            let awaited = !ignored.fold(self.load_u64(thread, mask)?, |all, signal| all | 1 << (signal - 1));
+            if self.has_pending(thread, awaited) {
                 // So the real kernel runs the handler, and then restores the mask.
-                self.real_call(thread, libc::SYS_rt_sigsuspend, [mask, 8, 0, 0, 0, 0]);
-                return failure(libc::EINTR);
+                let _ = self.native_call(thread, libc::SYS_rt_sigsuspend, &[mask.0, 8]);
+                return Err(libc::EINTR);
             }
             self.threads[thread].awaits = Some(awaited);
         }
-        Answer::Block(Wait::Files)
+        Ok(Answer::Block(Wait::Files))
     }
 
-    /// Replaces what the real kernel tells a process about the origin of a signal.
+    /// The id and the user of the process that has sent a signal, the signal's code, and the status of a child.
+    fn origin_of(&self, process: usize, signal: i32, code: i32) -> [u32; 4] {
+        let id = self.processes[process].signals.senders[signal as usize];
+        let sender = self.processes.iter().rfind(|sender| sender.id == id);
+        let ended = sender.filter(|it| signal == libc::SIGCHLD && it.parent == Some(process)).and_then(|it| it.ended);
+        let (code, status) = ended.map_or((code, 0), how_ended);
+        [id, sender.unwrap_or(&self.processes[process]).owner[0], code.cast_unsigned(), status.cast_unsigned()]
+    }
+
+    /// Replaces what the real kernel says in a `siginfo_t` about the origin of a signal.
     pub(crate) fn name_sender(&mut self, process: usize, info: &mut [u8]) {
-        // Places in a `siginfo_t`.
+        /// The offsets of `si_code` and of the fields that depend on it.
         const CODE: usize = 8;
-        const PROCESS: usize = 16;
-        const OWNER: usize = 20;
-        const STATUS: usize = 24;
-        let (signal, code) = (half(info, 0) as i32, half(info, CODE) as i32);
+        const DETAILS: usize = 16;
+        let (signal, code) = (u32_at(info, 0).cast_signed(), u32_at(info, CODE).cast_signed());
         if !matches!(code, libc::SI_USER | libc::SI_TKILL) {
             return;
         }
-        if let Some((id, overrun, value)) = self.take_from_timer(process, signal) {
-            info[CODE..][..4].copy_from_slice(&libc::SI_TIMER.to_le_bytes());
-            return info[PROCESS..][..16]
-                .copy_from_slice(&[u64::from(overrun) << 32 | id as u64, value].map(u64::to_le_bytes).concat());
-        }
-        let sender = self.processes[process].senders[signal as usize];
-        let child = || self.processes.iter().rfind(|child| child.id == sender && child.parent == Some(process));
-        if signal == libc::SIGCHLD
-            && let Some(status) = child().and_then(|child| child.ended)
-        {
-            let (code, status) = super::process::how_ended(status);
-            info[CODE..][..4].copy_from_slice(&code.to_le_bytes());
-            info[STATUS..][..4].copy_from_slice(&status.to_le_bytes());
-        }
-        info[PROCESS..][..4].copy_from_slice(&sender.to_le_bytes());
-        info[OWNER..][..4].copy_from_slice(&(USER as u32).to_le_bytes());
+        let (code, details) = match self.take_from_timer(process, signal) {
+            Some((id, overrun, value)) => {
+                (libc::SI_TIMER.cast_unsigned(), u64s(&[u64::from(overrun) << 32 | id as u64, value]))
+            }
+            None => {
+                let [sender, user, code, status] = self.origin_of(process, signal, code);
+                (code, u32s(&[sender, user, status]))
+            }
+        };
+        info[CODE..][..4].copy_from_slice(&code.to_le_bytes());
+        info[DETAILS..][..details.len()].copy_from_slice(&details);
     }
 
-    fn signal(&mut self, sender: u32, (process, thread): (u32, Option<u32>), signal: i32) -> Answer {
-        let found = (0..self.processes.len()).find_map(|index| {
-            let process_here = &self.processes[index];
-            let is_it = process_here.ended.is_none() && (process_here.id == process || thread.is_some());
-            let target = match thread {
-                None => None,
-                Some(id) => Some(process_here.threads.iter().copied().find(|&thread| self.threads[thread].id == id)?),
-            };
-            is_it.then_some((index, target))
-        });
-        match found {
-            None => failure(libc::ESRCH),
-            Some(_) if signal == 0 => DONE,
-            Some((process, target)) => Answer::Return(self.send_signal(sender, (process, target), signal)),
+    /// Sends a signal on behalf of a thread, if that is permitted. The signal 0 only checks that.
+    fn signal_from(
+        &mut self,
+        sender: usize,
+        (process, thread): (usize, Option<usize>),
+        signal: i32,
+    ) -> Result<(), Errno> {
+        let Some(&first) = self.processes[process].threads.first() else { return Ok(()) };
+        match signal {
+            _ if process != self.threads[sender].process
+                && !self.credentials(sender).may_signal(self.credentials(first)) =>
+            {
+                return Err(libc::EPERM);
+            }
+            0 => {}
+            // The supervisor needs it for itself.
+            libc::SIGSTOP => return Err(self.unsupported(sender, "SIGSTOP", libc::EPERM)),
+            1..=64 => self.send_signal(self.process(sender).id, (process, thread), signal),
+            _ => return Err(libc::EINVAL),
         }
+        Ok(())
     }
 
-    /// Sends a signal to a group, whose id is negated. 0 stands for the own one, and -1 for all other processes.
-    fn signal_group(&mut self, thread: usize, group: i32, signal: i32) -> Answer {
+    /// The result of a call that has sent a signal, which may have killed the caller.
+    fn after_signalling(&self, thread: usize, result: Result<(), Errno>) -> CallResult {
+        if self.threads[thread].state == State::Gone { Ok(Answer::End) } else { result.and(DONE) }
+    }
+
+    /// `which` is a process, or a process group if it is negative. 0 stands for the own group, and -1 for all others.
+    pub(super) fn kill_processes(&mut self, thread: usize, which: i32, signal: i32) -> CallResult {
         let own = self.threads[thread].process;
-        let is_in = |process: usize| match group {
+        let is_meant = |&process: &usize| match which {
             -1 => process != own,
             0 => self.processes[process].group == self.processes[own].group,
-            _ => self.processes[process].group == group.unsigned_abs(),
+            ..0 => self.processes[process].group == which.unsigned_abs(),
+            _ => self.processes[process].id == which.cast_unsigned(),
         };
-        let is_meant = |&process: &usize| self.processes[process].ended.is_none() && is_in(process);
-        let found: Vec<usize> = (0..self.processes.len()).filter(is_meant).collect();
-        if found.is_empty() {
-            return failure(libc::ESRCH);
+        let mut meant: Vec<usize> = self.processes.existing().filter(is_meant).collect();
+        // The caller may kill itself.
+        meant.sort_by_key(|&process| process == own);
+        let mut result = Err(if which.cast_unsigned() == INIT { libc::EPERM } else { libc::ESRCH });
+        for process in meant {
+            let sent = self.signal_from(thread, (process, None), signal);
+            result = result.or(sent);
         }
-        for process in found.into_iter().filter(|_| signal != 0) {
-            self.send_signal(self.processes[own].id, (process, None), signal);
-        }
-        DONE
+        self.after_signalling(thread, result)
+    }
+
+    pub(super) fn kill_thread(&mut self, thread: usize, process: Option<i32>, id: i32, signal: i32) -> CallResult {
+        let is_in_process = |&it: &usize| process.is_none_or(|id| self.process(it).id == id.cast_unsigned());
+        let target = self.thread_by_id(id.cast_unsigned()).filter(is_in_process).ok_or(libc::ESRCH)?;
+        let result = self.signal_from(thread, (self.threads[target].process, Some(target)), signal);
+        self.after_signalling(thread, result)
+    }
+
+    pub(super) fn pidfd_send_signal(&mut self, thread: usize, fd: Fd, signal: i32) -> CallResult {
+        let process =
+            Some(self.pidfd_process(thread, fd)?).filter(|&it| !self.processes[it].is_reaped).ok_or(libc::ESRCH)?;
+        let result = self.signal_from(thread, (process, None), signal);
+        self.after_signalling(thread, result)
     }
 
     /// Sends a signal to a process, or to one of its threads. `sender` is the id of a process, or 0 for the kernel.
-    pub(crate) fn send_signal(&mut self, sender: u32, (process, thread): (usize, Option<usize>), signal: i32) -> i64 {
-        self.processes[process].senders[signal as usize] = sender;
+    pub(crate) fn send_signal(&mut self, sender: u32, (process, thread): (usize, Option<usize>), signal: i32) {
+        self.processes[process].signals.senders[signal as usize] = sender;
         let taker = thread.or_else(|| self.taker(process, signal));
-        let Some(target) = taker.or(self.processes[process].threads.first().copied()) else {
-            return -i64::from(libc::ESRCH);
-        };
-        if self.tell_signal(process, target, signal) {
-            return 0;
+        let Some(target) = taker.or(self.processes[process].threads.first().copied()) else { return };
+        if self.queue_for_signalfd(process, target, signal) {
+            return;
         }
         let real = self.processes[process].real;
-        let result = match taker {
+        match taker {
             Some(taker) => guest::signal(real, self.threads[taker].real, signal),
             None => guest::signal_process(real, signal),
         };
@@ -193,7 +199,6 @@ impl<W: World> Machine<W> {
         } else {
             self.interrupt(process, target, signal);
         }
-        result
     }
 
     /// The thread of a process that takes a signal: one that waits for it, or else one that does not block it.
@@ -205,8 +210,8 @@ impl<W: World> Machine<W> {
 
     /// A signal has been sent to this thread: wakes it if it will notice.
     fn interrupt(&mut self, process: usize, thread: usize, signal: i32) {
-        let Thread { awaits, registers, .. } = &self.threads[thread];
-        let takes = registers.orig_rax as i64 == libc::SYS_rt_sigtimedwait;
+        let (awaits, number) = (self.threads[thread].awaits, self.threads[thread].call_number());
+        let takes = number == libc::SYS_rt_sigtimedwait;
         if self.awaits_signal(thread, signal) {
             return self.wake(thread, Next::Call);
         }
@@ -214,11 +219,11 @@ impl<W: World> Machine<W> {
             // Its call blocks this one.
             return;
         }
-        if self.ignores(process, signal) || self.blocks_signal(thread, signal) {
+        if self.processes[process].signals.ignores(signal) || self.blocks_signal(thread, signal) {
             return;
         }
-        let number = self.threads[thread].registers.orig_rax as i64;
-        let restarts = self.processes[process].restarts[signal as usize] && BEGIN_AGAIN.contains(&number);
+        let restarts = self.processes[process].signals.restarts[signal as usize]
+            && table::row(number).is_some_and(|row| row.restarts);
         (self.threads[thread].is_signalled, self.threads[thread].restarts) = (true, restarts);
         if let State::Blocked(wait) = self.threads[thread].state
             && wait.ends_by_signals()
@@ -230,25 +235,11 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// Whether a signal has no effect on a process.
-    fn ignores(&self, process: usize, signal: i32) -> bool {
-        let handler = self.processes[process].handlers[signal as usize];
-        let does_nothing = matches!(signal, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT);
-        handler == IGNORED || (handler == 0 && does_nothing)
-    }
-
-    /// A thread sleeps no longer: stores how long it should have slept on.
+    /// Stores how much of an interrupted sleep is left.
     fn store_rest(&self, thread: usize) {
-        let Thread { registers: r, deadline, .. } = &self.threads[thread];
-        let to = match r.orig_rax as i64 {
-            libc::SYS_nanosleep => r.rsi,
-            libc::SYS_clock_nanosleep if r.rsi == 0 => r.r10,
-            _ => 0,
-        };
-        if to != 0 {
-            let rest = deadline.unwrap_or(self.now).saturating_sub(self.now);
-            self.store(thread, to, &[rest / SECOND, rest % SECOND].map(u64::to_le_bytes).concat());
-        }
+        let Thread { remaining_to, deadline, .. } = self.threads[thread];
+        let rest = deadline.unwrap_or(self.now).saturating_sub(self.now);
+        let _ = self.store_optional(thread, remaining_to, &encode_time(rest, TIMESPEC));
     }
 
     /// Whether a thread has asked for this signal, and waits.
@@ -263,15 +254,15 @@ impl<W: World> Machine<W> {
     }
 
     /// Passes a signal to a descriptor that waits for it, if there is one.
-    fn tell_signal(&mut self, process: usize, thread: usize, signal: i32) -> bool {
+    fn queue_for_signalfd(&mut self, process: usize, thread: usize, signal: i32) -> bool {
         let waits = |object: usize| match self.objects[object].kind {
-            Kind::Signals { mask, .. } => mask >> (signal - 1) & 1 != 0,
+            Kind::SignalFd { mask, .. } => mask >> (signal - 1) & 1 != 0,
             _ => false,
         };
-        let table = &self.tables[self.processes[process].files];
+        let table = &self.processes[process].descriptors;
         let object = table.values().map(|file| file.object).find(|&object| waits(object));
         let Some(object) = object.filter(|_| self.blocks_signal(thread, signal)) else { return false };
-        if let Kind::Signals { waiting, .. } = &mut self.objects[object].kind
+        if let Kind::SignalFd { waiting, .. } = &mut self.objects[object].kind
             && !waiting.contains(&signal)
         {
             waiting.push_back(signal);

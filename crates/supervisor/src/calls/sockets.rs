@@ -1,187 +1,235 @@
-//! Sockets of the network.
+//! The calls for sockets. Those of TCP and UDP go to the machine's [network](seedstorm_machine::net).
 
 use std::net::SocketAddr;
 
 use libc::c_int;
 use seedstorm_machine::net::{Failure, Family};
 
-use super::{Call, DONE, failure};
-use crate::bytes::half;
+use super::{CallResult, DONE, netlink, unix, value};
+use crate::abi::{Errno, Fd, Ptr};
 use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Channel, Kind, socket_of};
+use crate::object::{Kind, socket_of};
 use crate::world::World;
 
-/// Largest number of bytes of an option's value that matter.
-const LONGEST_OPTION: u64 = 16;
+/// How many bytes of an option's value matter.
+const LONGEST_OPTION: usize = 16;
+
+/// A socket address that a program passes, with its length.
+pub(super) type Address = (Ptr, u32);
+
+/// Where a call stores an address or a value, and where it has the size of that place.
+pub(super) type Out = [Ptr; 2];
+
+/// Who implements a socket.
+pub(super) enum Domain {
+    /// The network, which knows it by this number.
+    Internet(c_int),
+    /// A Unix socket of this type.
+    Unix(i32),
+    Netlink,
+}
+
+/// An address as a `sockaddr_in` or a `sockaddr_in6`.
+pub(super) fn encode_address(address: SocketAddr) -> Vec<u8> {
+    let port = address.port().to_be_bytes();
+    match address {
+        SocketAddr::V4(it) => [&[libc::AF_INET as u8, 0][..], &port, &it.ip().octets(), &[0; 8]].concat(),
+        SocketAddr::V6(it) => [&[libc::AF_INET6 as u8, 0][..], &port, &[0; 4], &it.ip().octets(), &[0; 4]].concat(),
+    }
+}
 
 impl<W: World> Machine<W> {
-    pub(super) fn socket(&mut self, thread: usize, call: Call) -> Answer {
-        let [family, kind, protocol, ..] = call.args;
-        let kind = kind as i32;
-        if family as i32 == libc::AF_NETLINK {
-            return self.link_socket(thread, protocol as i32, kind);
+    pub(super) fn domain(&self, object: usize) -> Result<Domain, Errno> {
+        match &self.objects[object].kind {
+            Kind::Socket => Ok(Domain::Internet(socket_of(object))),
+            Kind::Netlink(_) => Ok(Domain::Netlink),
+            Kind::Pipe(pipe) => pipe.socket_type().map(Domain::Unix).ok_or(libc::ENOTSOCK),
+            _ => Err(libc::ENOTSOCK),
         }
-        if family as i32 == libc::AF_UNIX {
-            return self.unix_socket(thread, kind);
-        }
-        let Some(family) = Family::of(family as i32) else { return failure(libc::EAFNOSUPPORT) };
-        let is_stream = match kind & 0xf {
-            libc::SOCK_STREAM => true,
-            libc::SOCK_DGRAM => false,
-            _ => return failure(libc::EPERM),
+    }
+
+    fn socket_at(&self, thread: usize, fd: Fd) -> Result<(usize, Domain), Errno> {
+        let object = self.object(thread, fd)?;
+        Ok((object, self.domain(object)?))
+    }
+
+    pub(super) fn socket(&mut self, thread: usize, family: i32, flags: i32, protocol: i32) -> CallResult {
+        let family = match family {
+            libc::AF_NETLINK => return self.netlink_socket(thread, protocol, flags),
+            libc::AF_UNIX => return self.unix_socket(thread, flags),
+            _ => Family::of(family).ok_or(libc::EAFNOSUPPORT)?,
+        };
+        let is_stream = match (flags & 0xf, protocol) {
+            (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => true,
+            (libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => false,
+            (libc::SOCK_RAW, _) => return Err(libc::EPERM),
+            (libc::SOCK_STREAM | libc::SOCK_DGRAM, _) | (_, 1..) => return Err(libc::EPROTONOSUPPORT),
+            _ => return Err(libc::ESOCKTNOSUPPORT),
         };
         let object = self.add_object(Kind::Socket);
         self.world.sockets().open(socket_of(object), family, is_stream, true);
-        Answer::Return(self.open_object(thread, object, kind))
+        value(self.open_object(thread, object, flags)?)
     }
 
-    pub(super) fn load_address(&self, thread: usize, from: u64) -> Option<SocketAddr> {
-        let bytes = self.load(thread, from, 24);
-        let port = u16::from_be_bytes([bytes[2], bytes[3]]);
-        Some(match Family::of(u16::from_le_bytes([bytes[0], bytes[1]]).into())? {
-            Family::V4 => (*bytes[4..].first_chunk::<4>()?, port).into(),
-            Family::V6 => (*bytes[8..].first_chunk::<16>()?, port).into(),
-        })
-    }
-
-    pub(super) fn store_address(&self, thread: usize, to: u64, length: u64, address: SocketAddr) {
-        let port = address.port().to_be_bytes();
-        let bytes = match address {
-            SocketAddr::V4(it) => [&[libc::AF_INET as u8, 0][..], &port, &it.ip().octets(), &[0; 8]].concat(),
-            SocketAddr::V6(it) => [&[libc::AF_INET6 as u8, 0][..], &port, &[0; 4], &it.ip().octets(), &[0; 4]].concat(),
+    pub(super) fn load_address(&self, thread: usize, (from, length): Address) -> Result<SocketAddr, Errno> {
+        let bytes = self.load(thread, from, length.min(28) as usize)?;
+        let (&[low, high, first, second], rest) = bytes.split_first_chunk().ok_or(libc::EINVAL)?;
+        let port = u16::from_be_bytes([first, second]);
+        let address = match Family::of(u16::from_le_bytes([low, high]).into()).ok_or(libc::EAFNOSUPPORT)? {
+            Family::V4 => rest.first_chunk::<4>().filter(|_| length >= 16).map(|&ip| (ip, port).into()),
+            Family::V6 => rest.get(4..).and_then(<[u8]>::first_chunk::<16>).map(|&ip| (ip, port).into()),
         };
-        self.store_name(thread, [to, length], &bytes);
+        address.ok_or(libc::EINVAL)
     }
 
-    /// Stores an address as far as the number at `length` allows, and there its whole length.
-    pub(super) fn store_name(&self, thread: usize, [to, length]: [u64; 2], name: &[u8]) {
-        let room = half(&self.load(thread, length, 4), 0) as usize;
-        self.store(thread, to, &name[..room.min(name.len())]);
-        self.store(thread, length, &(name.len() as u32).to_le_bytes());
+    fn load_room(&self, thread: usize, length: Ptr) -> Result<usize, Errno> {
+        usize::try_from(self.load_u32(thread, length)?.cast_signed()).map_err(|_| libc::EINVAL)
     }
 
-    pub(super) fn call_socket(&mut self, thread: usize, object: usize, call: Call) -> Option<Answer> {
-        let [_, b, c, d, ..] = call.args;
-        let of_sockets = [
-            libc::SYS_bind,
-            libc::SYS_listen,
-            libc::SYS_accept,
-            libc::SYS_accept4,
-            libc::SYS_connect,
-            libc::SYS_shutdown,
-            libc::SYS_getsockname,
-            libc::SYS_getpeername,
-            libc::SYS_setsockopt,
-            libc::SYS_getsockopt,
-        ];
-        if !of_sockets.contains(&call.number) {
-            return None;
+    /// Stores as much of an address as fits, and its whole length.
+    pub(super) fn store_name(&self, thread: usize, [to, length]: Out, name: &[u8]) -> Result<(), Errno> {
+        self.store(thread, to, &name[..self.load_room(thread, length)?.min(name.len())])?;
+        self.store(thread, length, &(name.len() as u32).to_le_bytes())
+    }
+
+    pub(super) fn bind(&mut self, thread: usize, fd: Fd, address: Address) -> CallResult {
+        match self.socket_at(thread, fd)? {
+            (_, Domain::Internet(socket)) => {
+                let address = self.load_address(thread, address)?;
+                self.world.sockets().bind_at(socket, address).and(DONE)
+            }
+            (object, Domain::Unix(_)) => self.bind_unix(thread, object, address),
+            (_, Domain::Netlink) => DONE,
         }
-        match self.objects[object].kind {
-            Kind::Socket => {}
-            Kind::Links(_) => return Some(self.call_link_socket(thread, call)),
-            Kind::Pipe(ref pipe) => {
-                let Channel::Sockets(kind) = pipe.channel else { return Some(failure(libc::ENOTSOCK)) };
-                return Some(self.call_unix(thread, (object, kind), call).unwrap_or_else(failure));
-            }
-            _ => return Some(failure(libc::ENOTSOCK)),
+    }
+
+    pub(super) fn listen(&mut self, thread: usize, fd: Fd, backlog: i32) -> CallResult {
+        match self.socket_at(thread, fd)? {
+            (_, Domain::Internet(socket)) => self.world.sockets().listen(socket, backlog).and(DONE),
+            (_, Domain::Unix(libc::SOCK_DGRAM) | Domain::Netlink) => Err(libc::EOPNOTSUPP),
+            (object, Domain::Unix(_)) => self.listen_unix(thread, object, backlog),
         }
-        let socket = socket_of(object);
-        let done = |result: Result<(), c_int>| result.map_or_else(failure, |()| DONE);
-        Some(match call.number {
-            libc::SYS_bind => {
-                let Some(address) = self.load_address(thread, b) else { return Some(failure(libc::EINVAL)) };
-                done(self.world.sockets().bind_at(socket, address))
-            }
-            libc::SYS_listen => done(self.world.sockets().listen(socket, b as i32)),
-            libc::SYS_accept => self.accept(thread, object, b, c, 0),
-            libc::SYS_accept4 => self.accept(thread, object, b, c, d as i32),
-            libc::SYS_connect => self.connect(thread, object, b),
-            libc::SYS_shutdown => done(self.world.sockets().shutdown(socket, b as i32)),
-            libc::SYS_getsockname | libc::SYS_getpeername => {
-                match self.world.sockets().address(socket, call.number == libc::SYS_getpeername) {
-                    Ok(address) => {
-                        self.store_address(thread, b, c, address);
-                        DONE
-                    }
-                    Err(error) => failure(error),
-                }
-            }
-            _ => self.socket_option(thread, socket, call),
-        })
     }
 
-    /// Stores as much of a value as the number at `length` allows, and there how much that is.
-    pub(super) fn store_value(&self, thread: usize, [to, length]: [u64; 2], value: &[u8]) {
-        let value = &value[..value.len().min(half(&self.load(thread, length, 4), 0) as usize)];
-        self.store(thread, to, value);
-        self.store(thread, length, &(value.len() as u32).to_le_bytes());
+    pub(super) fn shutdown(&mut self, thread: usize, fd: Fd, how: i32) -> CallResult {
+        match self.socket_at(thread, fd)? {
+            (_, Domain::Internet(socket)) => self.world.sockets().shutdown(socket, how).and(DONE),
+            (object, Domain::Unix(_)) => self.shut_down_pair(object, how),
+            (_, Domain::Netlink) => Err(libc::EOPNOTSUPP),
+        }
     }
 
-    /// Waits for an object, unless it is a socket that has waited for as long as this option allows.
-    pub(super) fn await_object(&mut self, thread: usize, object: usize, option: c_int, error: c_int) -> Answer {
-        let timeout = match self.end(object) {
+    /// `getsockname` and `getpeername`.
+    pub(super) fn socket_name(&mut self, thread: usize, fd: Fd, of_peer: bool, to: Out) -> CallResult {
+        let name = match self.socket_at(thread, fd)? {
+            (_, Domain::Internet(socket)) => encode_address(self.world.sockets().address(socket, of_peer)?),
+            (_, Domain::Netlink) => netlink::address(of_peer),
+            (object, Domain::Unix(_)) => match self.unix(object)? {
+                pipe if !of_peer => unix::address_of(&pipe.own.name),
+                pipe => pipe.peer.map(|_| unix::address_of(&pipe.other.name)).ok_or(libc::ENOTCONN)?,
+            },
+        };
+        self.store_name(thread, to, &name).and(DONE)
+    }
+
+    /// Blocks on an object, unless it is a socket whose timeout in this option has passed.
+    pub(super) fn await_object(&mut self, thread: usize, object: usize, option: c_int, errno: Errno) -> CallResult {
+        let timeout = match self.pipe(object) {
             Some(pipe) => Some(pipe.timeouts[usize::from(option == libc::SO_SNDTIMEO)]).filter(|&timeout| timeout > 0),
             None => self.world.sockets().timeout(socket_of(object), option),
         };
-        if self.has_expired(thread, timeout) { failure(error) } else { Answer::Block(Wait::Files) }
+        if self.has_expired(thread, timeout) { Err(errno) } else { Ok(Answer::Block(Wait::Files)) }
     }
 
-    /// Sets an option, or returns it.
-    fn socket_option(&mut self, thread: usize, socket: c_int, call: Call) -> Answer {
-        let [_, level, option, value, length, _] = call.args;
-        let name = (level as i32, option as i32);
-        if !self.world.sockets().knows_option(socket, name) {
-            return Answer::Unknown(format!("the socket option {} of level {}", name.1, name.0));
+    fn check_option(&mut self, thread: usize, socket: c_int, (level, option): (i32, i32)) -> Result<(), Errno> {
+        if self.world.sockets().knows_option(socket, (level, option)) {
+            return Ok(());
         }
-        if call.number == libc::SYS_setsockopt {
-            let given = self.load(thread, value, length.min(LONGEST_OPTION) as usize);
-            return self.world.sockets().set_option(socket, name, &given).map_or_else(failure, |()| DONE);
+        // Programs ask for `SO_ZEROCOPY` and `TCP_INQ`, and do without.
+        if [(libc::SOL_SOCKET, 60), (libc::IPPROTO_TCP, 36)].contains(&(level, option)) {
+            return Err(libc::ENOPROTOOPT);
         }
-        match self.world.sockets().option(socket, name) {
-            Ok(found) => {
-                self.store_value(thread, [value, length], &found);
-                DONE
+        Err(self.unsupported(thread, &format!("the socket option {option} of level {level}"), libc::ENOPROTOOPT))
+    }
+
+    pub(super) fn setsockopt(&mut self, thread: usize, fd: Fd, name: (i32, i32), from: Ptr, length: i32) -> CallResult {
+        let (object, domain) = self.socket_at(thread, fd)?;
+        let given = self.load(thread, from, usize::try_from(length).map_err(|_| libc::EINVAL)?.min(LONGEST_OPTION))?;
+        match domain {
+            Domain::Internet(socket) => {
+                self.check_option(thread, socket, name)?;
+                self.world.sockets().set_option(socket, name, &given).and(DONE)
             }
-            Err(error) => failure(error),
+            Domain::Unix(_) => self.set_unix_option(thread, object, name, &given).and(DONE),
+            Domain::Netlink => DONE,
         }
     }
 
-    fn accept(&mut self, thread: usize, object: usize, to: u64, length: u64, flags: i32) -> Answer {
+    pub(super) fn getsockopt(&mut self, thread: usize, fd: Fd, name: (i32, i32), [to, length]: Out) -> CallResult {
+        let found = match self.socket_at(thread, fd)? {
+            (_, Domain::Internet(socket)) => {
+                self.check_option(thread, socket, name)?;
+                self.world.sockets().option(socket, name)?
+            }
+            (object, Domain::Unix(kind)) => self.unix_option(thread, (object, kind), name)?,
+            (_, Domain::Netlink) => return Err(libc::ENOPROTOOPT),
+        };
+        let found = &found[..found.len().min(self.load_room(thread, length)?)];
+        self.store(thread, to, found)?;
+        self.store(thread, length, &(found.len() as u32).to_le_bytes()).and(DONE)
+    }
+
+    pub(super) fn accept(&mut self, thread: usize, fd: Fd, to: Out, flags: i32) -> CallResult {
+        let (object, socket) = match self.socket_at(thread, fd)? {
+            (object, Domain::Internet(socket)) => (object, socket),
+            (_, Domain::Unix(libc::SOCK_DGRAM) | Domain::Netlink) => return Err(libc::EOPNOTSUPP),
+            (object, Domain::Unix(_)) => return self.accept_unix(thread, object, to, flags),
+        };
         let new = self.objects.len();
-        match self.world.sockets().accept(socket_of(object), socket_of(new), true) {
-            Err(Failure::Wait) if self.objects[object].is_patient => {
-                self.await_object(thread, object, libc::SO_RCVTIMEO, libc::EAGAIN)
-            }
-            Err(Failure::Wait) => failure(libc::EAGAIN),
-            Err(Failure::Error(error)) => failure(error),
+        match self.world.sockets().accept(socket, socket_of(new), true) {
+            Err(why) => self.finish_io((thread, object), Err(why), self.objects[object].is_blocking, libc::SO_RCVTIMEO),
             Ok(from) => {
                 self.add_object(Kind::Socket);
-                if to != 0 {
-                    self.store_address(thread, to, length, from);
-                }
-                Answer::Return(self.open_object(thread, new, flags))
+                self.objects[new].users = 1;
+                self.open_accepted(thread, new, (to, &encode_address(from)), flags)
             }
         }
     }
 
-    fn connect(&mut self, thread: usize, object: usize, to: u64) -> Answer {
-        let Some(address) = self.load_address(thread, to) else { return failure(libc::EAFNOSUPPORT) };
-        let drawn = self.world.random();
-        let is_patient = self.objects[object].is_patient;
-        let has_waited = self.threads[thread].has_waited;
-        let (socket, sockets) = (socket_of(object), self.world.sockets());
-        let Some(node) = sockets.node_at(address.ip()) else { return failure(libc::ENETUNREACH) };
+    /// Gives a connection, which its listener has held so far, a descriptor. If that fails, it is closed.
+    pub(super) fn open_accepted(
+        &mut self,
+        thread: usize,
+        new: usize,
+        (to, peer): (Out, &[u8]),
+        flags: i32,
+    ) -> CallResult {
+        let stored = if to[0].is_null() { Ok(()) } else { self.store_name(thread, to, peer) };
+        let fd = stored.and_then(|()| self.open_object(thread, new, flags));
+        self.release(new);
+        value(fd?)
+    }
+
+    pub(super) fn connect(&mut self, thread: usize, fd: Fd, to: Address) -> CallResult {
+        let (object, socket) = match self.socket_at(thread, fd)? {
+            (object, Domain::Internet(socket)) => (object, socket),
+            (object, Domain::Unix(kind)) => return self.connect_unix(thread, (object, kind), to),
+            (_, Domain::Netlink) => return DONE,
+        };
+        let (address, drawn) = (self.load_address(thread, to)?, self.world.random());
+        let (is_blocking, has_waited) = (self.objects[object].is_blocking, self.threads[thread].has_waited);
+        let sockets = self.world.sockets();
+        let node = sockets.node_at(address.ip()).ok_or(libc::ENETUNREACH)?;
         match sockets.connect(socket, address, node, drawn) {
             Ok(()) => return DONE,
-            Err(Failure::Error(libc::EINPROGRESS)) if is_patient => {}
-            // This is asked again after each news.
-            Err(Failure::Error(libc::EISCONN)) if is_patient && has_waited => match sockets.take_error(socket) {
-                Ok(error) if error != 0 => return failure(error),
+            Err(Failure::Error(libc::EINPROGRESS | libc::EALREADY)) if is_blocking => {}
+            // The call is handled again after each event of the network.
+            Err(Failure::Error(libc::EISCONN)) if is_blocking && has_waited => match sockets.take_error(socket) {
+                Ok(errno) if errno != 0 => return Err(errno),
                 _ if sockets.ready(socket) & libc::EPOLLOUT as u32 != 0 => return DONE,
                 _ => {}
             },
-            Err(Failure::Error(error)) => return failure(error),
+            Err(Failure::Error(errno)) => return Err(errno),
             Err(Failure::Wait) => {}
         }
         self.await_object(thread, object, libc::SO_SNDTIMEO, libc::EINPROGRESS)

@@ -1,12 +1,15 @@
-//! Clocks, sleeping, and how much of the processor was used.
+//! Clocks, sleeping, and the processor time of processes.
 
-use super::{Call, DONE, failure};
-use crate::bytes::{SECOND, nanoseconds, word};
-use crate::machine::{Alarm, Answer, Event, Machine, Wait};
+use super::{CallResult, DONE, value};
+use crate::abi::{Errno, Ptr, SECOND, TIMESPEC, TIMEVAL, encode_time, u64s};
+use crate::machine::{Answer, Machine, Wait};
 use crate::world::World;
 
+/// The unit of `times` and of `/proc`.
+pub(super) const TICK: u64 = 10_000_000;
+
 /// By how much a wait takes longer than it should, as Linux' timers do by default.
-const SLACK: u64 = 50_000;
+pub(super) const SLACK: u64 = 50_000;
 /// Sleeps up to this length are naps. A thread that takes many, and neither reads nor writes, polls for something, as
 /// Go's monitor does.
 const NAP: u64 = 100_000;
@@ -43,135 +46,75 @@ impl<W: World> Machine<W> {
         deadline.is_some_and(|deadline| self.now >= deadline)
     }
 
-    fn sleep(&mut self, thread: usize, time: u64) -> Answer {
-        let [more, most] = if time >= MONITOR && self.is_talking(thread) { OVERSLEPT_IN_TALK } else { OVERSLEPT };
+    fn sleep(&mut self, thread: usize, time: u64) -> CallResult {
+        let [more, most] = if time >= MONITOR && self.is_in_session(thread) { OVERSLEPT_IN_TALK } else { OVERSLEPT };
         let (it, mut overslept) = (&mut self.threads[thread], 0);
         if (1..=NAP).contains(&time) && it.deadline.is_none() {
             overslept = (it.naps * more).min(most);
             it.naps += 1;
         }
-        if self.has_expired(thread, Some(time + overslept)) { DONE } else { Answer::Block(Wait::Time) }
-    }
-
-    /// Stores seconds, and the rest in this unit.
-    pub(super) fn store_time(&self, thread: usize, to: u64, time: u64, unit: u64) {
-        if to != 0 {
-            let words = [time / SECOND, time % SECOND / unit];
-            self.store(thread, to, &words.map(u64::to_le_bytes).concat());
+        if self.has_expired(thread, Some(time.saturating_add(overslept))) {
+            DONE
+        } else {
+            Ok(Answer::Block(Wait::Time))
         }
     }
 
-    /// The time that a process has used: a tenth of what has passed.
-    fn used(&self) -> u64 {
+    /// The processor time of a process: a tenth of the time that has passed.
+    pub(super) fn processor_time(&self) -> u64 {
         self.now / 10
     }
 
-    pub(super) fn call_time(&mut self, thread: usize, call: Call) -> Option<Answer> {
-        let [a, b, c, ..] = call.args;
-        Some(match call.number {
-            libc::SYS_clock_gettime => {
-                let shown = match a as i32 {
-                    libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => self.wall(),
-                    libc::CLOCK_MONOTONIC
-                    | libc::CLOCK_MONOTONIC_RAW
-                    | libc::CLOCK_MONOTONIC_COARSE
-                    | libc::CLOCK_BOOTTIME => self.boot(),
-                    _ => self.used(),
-                };
-                self.store_time(thread, b, shown, 1);
-                DONE
+    fn read_clock(&self, clock: i32) -> Result<u64, Errno> {
+        match clock {
+            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => Ok(self.wall()),
+            libc::CLOCK_MONOTONIC | libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_MONOTONIC_COARSE | libc::CLOCK_BOOTTIME => {
+                Ok(self.boot())
             }
-            libc::SYS_gettimeofday => {
-                self.store_time(thread, a, self.wall(), 1000);
-                DONE
-            }
-            libc::SYS_time => {
-                let seconds = self.wall() / SECOND;
-                if a != 0 {
-                    self.store(thread, a, &seconds.to_le_bytes());
-                }
-                Answer::Return(seconds as i64)
-            }
-            libc::SYS_clock_getres => {
-                self.store_time(thread, b, 1, 1);
-                DONE
-            }
-            libc::SYS_nanosleep => {
-                let time = nanoseconds(&self.load(thread, a, 16));
-                self.sleep(thread, time)
-            }
-            libc::SYS_clock_nanosleep => {
-                let time = nanoseconds(&self.load(thread, c, 16));
-                let is_absolute = b & libc::TIMER_ABSTIME as u64 != 0;
-                let time = if is_absolute { self.until_clock(a as i32 == libc::CLOCK_REALTIME, time) } else { time };
-                self.sleep(thread, time)
-            }
-            libc::SYS_times => {
-                let ticks = self.used() / 10_000_000;
-                if a != 0 {
-                    self.store(thread, a, &[ticks, 0, 0, 0].map(u64::to_le_bytes).concat());
-                }
-                Answer::Return((self.boot() / 10_000_000) as i64)
-            }
-            libc::SYS_getrusage => {
-                self.store(thread, b, &[0; 144]);
-                self.store_time(thread, b, self.used(), 1000);
-                DONE
-            }
-            _ => return self.call_alarm(thread, call),
-        })
-    }
-
-    fn call_alarm(&mut self, thread: usize, call: Call) -> Option<Answer> {
-        let [a, b, c, ..] = call.args;
-        let process = self.threads[thread].process;
-        let Alarm { at, every, .. } = self.processes[process].alarm;
-        let left = at.saturating_sub(self.now);
-        let tell = |machine: &Self, to: u64| {
-            if to != 0 {
-                machine.store_time(thread, to, every, 1000);
-                machine.store_time(thread, to + 16, left, 1000);
-            }
-        };
-        Some(match call.number {
-            libc::SYS_alarm => {
-                self.set_alarm(process, a.saturating_mul(SECOND), 0);
-                Answer::Return(((left + SECOND / 2) / SECOND).max((left > 0).into()) as i64)
-            }
-            libc::SYS_setitimer if a as i32 == libc::ITIMER_REAL => {
-                let spec = self.load(thread, b, 32);
-                let part = |at: usize, unit: u64| word(&spec, at).saturating_mul(unit);
-                let time = |at: usize| part(at, SECOND).saturating_add(part(at + 8, 1000));
-                tell(self, c);
-                self.set_alarm(process, time(16), time(0));
-                DONE
-            }
-            libc::SYS_getitimer if a as i32 == libc::ITIMER_REAL => {
-                tell(self, b);
-                DONE
-            }
-            // Profilers of the process, which have nothing to tell here.
-            libc::SYS_setitimer => failure(libc::EINVAL),
-            _ => return None,
-        })
-    }
-
-    /// Sends the signal of an alarm after this time, or never for 0, and then again and again.
-    fn set_alarm(&mut self, process: usize, after: u64, every: u64) {
-        let set = self.processes[process].alarm.set + 1;
-        let at = if after > 0 { self.now.saturating_add(after).min(i64::MAX as u64) } else { 0 };
-        self.processes[process].alarm = Alarm { set, at, every };
-        if after > 0 {
-            self.at(at, Event::Alarm { process, set });
+            // A negative number names the clock of a certain process or thread.
+            libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID | ..0 => Ok(self.processor_time()),
+            _ => Err(libc::EINVAL),
         }
     }
 
-    /// An alarm is due, unless it was set anew.
-    pub(crate) fn ring(&mut self, process: usize, when_set: u64) {
-        let Alarm { set, every, .. } = self.processes[process].alarm;
-        if self.processes[process].ended.is_none() && set == when_set {
-            self.send_signal(0, (process, None), libc::SIGALRM);
-            self.set_alarm(process, every, every);
+    pub(super) fn clock_gettime(&mut self, thread: usize, clock: i32, to: Ptr) -> CallResult {
+        self.store(thread, to, &encode_time(self.read_clock(clock)?, TIMESPEC)).and(DONE)
+    }
+
+    pub(super) fn clock_getres(&mut self, thread: usize, clock: i32, to: Ptr) -> CallResult {
+        self.read_clock(clock)?;
+        self.store_optional(thread, to, &encode_time(1, TIMESPEC)).and(DONE)
+    }
+
+    pub(super) fn time(&mut self, thread: usize, to: Ptr) -> CallResult {
+        let seconds = self.wall() / SECOND;
+        self.store_optional(thread, to, &seconds.to_le_bytes()).and(value(seconds))
+    }
+
+    pub(super) fn clock_nanosleep(
+        &mut self,
+        thread: usize,
+        clock: i32,
+        flags: i32,
+        time: Ptr,
+        remaining: Ptr,
+    ) -> CallResult {
+        let (time, now) = (self.load_time(thread, time, TIMESPEC)?, self.read_clock(clock)?);
+        let is_absolute = flags & libc::TIMER_ABSTIME != 0;
+        self.threads[thread].remaining_to = if is_absolute { Ptr::NULL } else { remaining };
+        self.sleep(thread, if is_absolute { time.saturating_sub(now) } else { time })
+    }
+
+    pub(super) fn times(&mut self, thread: usize, to: Ptr) -> CallResult {
+        self.store_optional(thread, to, &u64s(&[self.processor_time() / TICK, 0, 0, 0])).and(value(self.boot() / TICK))
+    }
+
+    pub(super) fn getrusage(&mut self, thread: usize, who: i32, to: Ptr) -> CallResult {
+        if !(-1..=1).contains(&who) {
+            return Err(libc::EINVAL);
         }
+        let mut usage = encode_time(self.processor_time(), TIMEVAL);
+        usage.resize(144, 0);
+        self.store(thread, to, &usage).and(DONE)
     }
 }

@@ -1,22 +1,23 @@
-//! Reading and writing, whatever a descriptor stands for.
+//! Reads from descriptors and writes to them, whatever they refer to.
 
 use seedstorm_machine::files::{Change, LARGEST};
 use seedstorm_machine::net::Failure;
 
-use super::passing::CONTROL_LENGTH;
-use super::unix::address_of;
-use super::{Call, failure};
-use crate::bytes::word;
-use crate::machine::{Answer, Machine, Wait};
-use crate::object::{Channel, Kind, PRINTED, Parcel, socket_of};
+use super::sockets::encode_address;
+use super::{CallResult, NATIVE, netlink, unix, value};
+use crate::abi::{Errno, Fd, Ptr, u32_at, u32s, u64_at};
+use crate::machine::{Answer, Machine};
+use crate::object::{Channel, Kind, OpenFile, PRINTED, Parcel, socket_of};
 use crate::world::World;
 
-/// At most as much is read or written at once.
-const MOST: usize = 1 << 24;
+/// The most bytes that one call transfers.
+pub(super) const MOST: usize = 1 << 24;
 /// How many bytes the files of a machine may hold. The simulation keeps three copies of them in memory.
 const HELD: u64 = 512 << 20;
+/// The alignment that `O_DIRECT` requires.
+const SECTOR: u64 = 512;
 
-/// The flags of messages that are answered. The last three change nothing here.
+/// The supported flags of messages. The last three change nothing here.
 const FLAGS: i32 = libc::MSG_DONTWAIT
     | libc::MSG_NOSIGNAL
     | libc::MSG_PEEK
@@ -27,121 +28,148 @@ const FLAGS: i32 = libc::MSG_DONTWAIT
     | libc::MSG_EOR
     | libc::MSG_MORE;
 
-/// The event of a socket that reads no more.
-const ENDED: u32 = libc::EPOLLRDHUP as u32;
+/// Offsets in a `msghdr`, and its size.
+const NAME_LENGTH: usize = 8;
+const PARTS: usize = 16;
+pub(super) const CONTROL: u64 = 32;
+const CONTROL_LENGTH: u64 = 40;
+const MESSAGE: usize = 56;
 
-/// The result of a read or write.
-pub(super) enum Moved {
-    Bytes(Vec<u8>),
-    Count(usize),
-    Wait,
-    Error(i32),
-    /// As [`Answer::TooMuch`].
-    TooMuch(String),
+/// Where a call has its data.
+#[derive(Clone, Copy)]
+enum Buffers {
+    One(Ptr, u64),
+    /// An array of `iovec`, with its length.
+    Vector(Ptr, u64),
+    /// A `msghdr`.
+    Message(Ptr),
 }
 
-/// A read or write.
-struct Transfer {
-    /// The parts of memory that it concerns.
-    parts: Vec<(u64, usize)>,
-    /// Where in a file, unless it is where the last one ended.
-    at: Option<u64>,
-    /// Flags of a message.
-    flags: i32,
+/// The arguments of a read or a write.
+#[derive(Clone, Copy)]
+pub(super) struct Io {
+    buffers: Buffers,
+    /// The offset in a file, unless the call uses the descriptor's position.
+    offset: Option<u64>,
+    /// The flags of a call for sockets; `None` for any other call.
+    flags: Option<i32>,
+    /// The socket address, and its length or the address of its length.
+    address: (Ptr, u64),
+    /// `RWF_DSYNC` or `RWF_SYNC`.
+    syncs: bool,
+}
+
+impl Io {
+    pub(super) fn one(buffer: Ptr, length: u64) -> Self {
+        Self { buffers: Buffers::One(buffer, length), offset: None, flags: None, address: (Ptr::NULL, 0), syncs: false }
+    }
+
+    pub(super) fn vector(parts: Ptr, count: u64) -> Self {
+        Self { buffers: Buffers::Vector(parts, count), ..Self::one(parts, 0) }
+    }
+
+    pub(super) fn message(header: Ptr, flags: i32) -> Self {
+        Self { buffers: Buffers::Message(header), flags: Some(flags), ..Self::one(header, 0) }
+    }
+
+    pub(super) fn at(self, offset: i64) -> Result<Self, Errno> {
+        Ok(Self { offset: Some(u64::try_from(offset).map_err(|_| libc::EINVAL)?), ..self })
+    }
+
+    /// For `preadv2` and `pwritev2`, where the offset -1 stands for the descriptor's position.
+    pub(super) fn with_file_flags(self, offset: i64, flags: i32) -> Result<Self, Errno> {
+        if flags & !(libc::RWF_DSYNC | libc::RWF_SYNC) != 0 {
+            return Err(libc::EOPNOTSUPP);
+        }
+        Ok(Self { syncs: flags != 0, ..if offset == -1 { self } else { self.at(offset)? } })
+    }
+
+    pub(super) fn with_address(self, flags: i32, address: Ptr, length: u64) -> Self {
+        Self { flags: Some(flags), address: (address, length), ..self }
+    }
+
+    fn has(self, flag: i32) -> bool {
+        self.flags.is_some_and(|flags| flags & flag != 0)
+    }
+
+    fn header(self) -> Option<Ptr> {
+        if let Buffers::Message(header) = self.buffers { Some(header) } else { None }
+    }
 }
 
 /// Parts of memory without their first bytes.
-fn left_of(parts: &[(u64, usize)], mut done: usize) -> Vec<(u64, usize)> {
-    let left = |&(at, length): &(u64, usize)| {
+fn left_of(parts: &[(Ptr, usize)], mut done: usize) -> impl Iterator<Item = (Ptr, usize)> {
+    parts.iter().map(move |&(at, length)| {
         let skipped = done.min(length);
         done -= skipped;
-        (at.wrapping_add(skipped as u64), length - skipped)
-    };
-    parts.iter().map(left).collect()
+        (at.plus(skipped as u64), length - skipped)
+    })
 }
 
 impl<W: World> Machine<W> {
-    /// The parts of memory that a call with an `iovec` names.
-    fn parts(&self, thread: usize, list: u64, count: u64) -> Vec<(u64, usize)> {
-        let bytes = self.load(thread, list, count.min(1024) as usize * 16);
-        bytes.chunks(16).map(|part| (word(part, 0), (word(part, 8) as usize).min(MOST))).collect()
-    }
-
-    pub(super) fn transfer(&mut self, thread: usize, object: usize, call: Call) -> Option<Answer> {
-        let [_, b, c, d, ..] = call.args;
-        let one = || vec![(b, (c as usize).min(MOST))];
-        let (parts, at, flags) = match call.number {
-            libc::SYS_read | libc::SYS_write => (one(), None, 0),
-            libc::SYS_pread64 | libc::SYS_pwrite64 => (one(), Some(d), 0),
-            libc::SYS_readv | libc::SYS_writev => (self.parts(thread, b, c), None, 0),
-            libc::SYS_preadv | libc::SYS_pwritev => (self.parts(thread, b, c), Some(d), 0),
-            libc::SYS_recvfrom | libc::SYS_sendto => (one(), None, d as i32),
-            libc::SYS_recvmsg | libc::SYS_sendmsg => {
-                let header = self.load(thread, b, 56);
-                (self.parts(thread, word(&header, 16), word(&header, 24)), None, c as i32)
+    /// The parts of memory that a call names, with at most [`MOST`] bytes together.
+    fn parts(&self, thread: usize, buffers: Buffers) -> Result<Vec<(Ptr, usize)>, Errno> {
+        let (list, count) = match buffers {
+            Buffers::One(buffer, length) => return Ok(vec![(buffer, (length as usize).min(MOST))]),
+            Buffers::Vector(_, 1025..) => return Err(libc::EINVAL),
+            Buffers::Vector(list, count) => (list, count),
+            Buffers::Message(header) => {
+                let header = self.load(thread, header, MESSAGE)?;
+                let count = Some(u64_at(&header, PARTS + 8)).filter(|&count| count <= 1024).ok_or(libc::EMSGSIZE)?;
+                (Ptr(u64_at(&header, PARTS)), count)
             }
-            _ => return None,
         };
-        let is_message =
-            matches!(call.number, libc::SYS_recvfrom | libc::SYS_sendto | libc::SYS_recvmsg | libc::SYS_sendmsg);
-        if let Some(refusal) = is_message.then(|| self.refuse_message(object, flags)).flatten() {
-            return Some(refusal);
-        }
-        if at.is_some_and(|at| at as i64 <= -1) {
-            return Some(failure(libc::EINVAL));
-        }
-        let transfer = Transfer { parts, at, flags };
-        let reads = matches!(
-            call.number,
-            libc::SYS_read
-                | libc::SYS_pread64
-                | libc::SYS_readv
-                | libc::SYS_preadv
-                | libc::SYS_recvfrom
-                | libc::SYS_recvmsg
-        );
-        if reads && matches!(self.objects[object].kind, Kind::Installed(_)) {
-            return Some(Answer::Real);
-        }
-        Some(if reads {
-            self.read(thread, object, call, &transfer)
-        } else {
-            self.write(thread, object, call, &transfer)
-        })
+        let mut left = MOST;
+        let part = |part: &[u8]| {
+            let length = left.min(isize::try_from(u64_at(part, 8)).map_err(|_| libc::EINVAL)? as usize);
+            left -= length;
+            Ok((Ptr(u64_at(part, 0)), length))
+        };
+        self.load(thread, list, count as usize * 16)?.chunks(16).map(part).collect()
     }
 
-    /// The answer to a call for messages that cannot be made.
-    fn refuse_message(&self, object: usize, flags: i32) -> Option<Answer> {
-        match &self.objects[object].kind {
-            Kind::Pipe(pipe) if pipe.channel == Channel::Pipe => Some(failure(libc::ENOTSOCK)),
-
-            Kind::Socket | Kind::Pipe(_) | Kind::Links(_) => {
-                (flags & !FLAGS != 0).then(|| Answer::Unknown(format!("the flag {:#x} of a message", flags & !FLAGS)))
+    /// Checks that an object allows a call, and returns it with the memory that the call names.
+    fn begin_io(&mut self, thread: usize, fd: Fd, io: Io) -> Result<(usize, Vec<(Ptr, usize)>), Errno> {
+        let object = self.current_object(thread, fd)?;
+        let is_socket = self.domain(object).is_ok();
+        match io.flags {
+            Some(_) if !is_socket => return Err(libc::ENOTSOCK),
+            Some(flags) if flags & !FLAGS != 0 => {
+                let what = format!("the flag {:#x} of a message", flags & !FLAGS);
+                return Err(self.unsupported(thread, &what, libc::EOPNOTSUPP));
             }
-            _ => Some(failure(libc::ENOTSOCK)),
+            _ if io.offset.is_some() && (is_socket || self.is_pipe(object)) => return Err(libc::ESPIPE),
+            _ => {}
         }
+        let parts = self.parts(thread, io.buffers)?;
+        if let Kind::File(OpenFile { is_direct: true, position, .. }) = self.objects[object].kind {
+            let mut numbers = parts.iter().map(|&(_, length)| length as u64).chain([io.offset.unwrap_or(position)]);
+            numbers.all(|number| number.is_multiple_of(SECTOR)).then_some(()).ok_or(libc::EINVAL)?;
+        }
+        Ok((object, parts))
     }
 
-    /// Whether a call with these flags waits for this object.
-    fn waits(&self, object: usize, flags: i32) -> bool {
-        self.objects[object].is_patient && flags & libc::MSG_DONTWAIT == 0
+    /// Whether a call blocks if its object is not ready.
+    fn blocks(&self, object: usize, io: Io) -> bool {
+        self.objects[object].is_blocking && !io.has(libc::MSG_DONTWAIT)
     }
 
-    /// The answer to a call that may have moved bytes before it had to wait. `option` limits the wait of a socket.
-    fn answer(&mut self, (thread, object): (usize, usize), moved: Moved, flags: i32, option: i32) -> Answer {
+    /// The result of a call that may have transferred bytes before it had to block. `option` limits that for a socket.
+    pub(super) fn finish_io(
+        &mut self,
+        (thread, object): (usize, usize),
+        count: Result<usize, Failure>,
+        blocks: bool,
+        option: i32,
+    ) -> CallResult {
         let before = self.threads[thread].written;
-        let answer = match moved {
-            Moved::Bytes(bytes) => Answer::Return((before + bytes.len()) as i64),
-            Moved::Count(count) => Answer::Return((before + count) as i64),
-            Moved::Error(error) => failure(error),
-            Moved::TooMuch(what) => Answer::TooMuch(what),
-            Moved::Wait if self.waits(object, flags) => self.await_object(thread, object, option, libc::EAGAIN),
-            Moved::Wait => failure(libc::EAGAIN),
+        let result = match count {
+            Ok(count) => value((before + count) as u64),
+            Err(Failure::Error(errno)) => Err(errno),
+            Err(Failure::Wait) if blocks => self.await_object(thread, object, option, libc::EAGAIN),
+            Err(Failure::Wait) => Err(libc::EAGAIN),
         };
-        match answer {
-            Answer::Return(..0) if before > 0 => Answer::Return(before as i64),
-            answer => answer,
-        }
+        result.or_else(|errno| if before > 0 { value(before as u64) } else { Err(errno) })
     }
 
     /// The length of the next message, if the object keeps messages apart.
@@ -152,273 +180,287 @@ impl<W: World> Machine<W> {
                 sockets.has_datagrams(socket).then(|| sockets.unread(socket))
             }
             Kind::Pipe(pipe) => pipe.channel.has_messages().then(|| pipe.unread()),
-            Kind::Links(answers) => Some(answers.front().map_or(0, Vec::len)),
+            Kind::Netlink(replies) => Some(replies.front().map_or(0, Vec::len)),
             _ => None,
         }
     }
 
-    fn read(&mut self, thread: usize, object: usize, call: Call, transfer: &Transfer) -> Answer {
-        let (before, has) = (self.threads[thread].written, |flag: i32| transfer.flags & flag != 0);
-        let most = transfer.parts.iter().map(|&(_, length)| length).sum::<usize>().min(MOST) - before;
-        let message = self.next_message(object);
-        if before > 0 && self.readiness(object) & libc::EPOLLERR as u32 != 0 {
-            return Answer::Return(before as i64);
+    pub(super) fn read(&mut self, thread: usize, fd: Fd, io: Io) -> CallResult {
+        let (object, parts) = self.begin_io(thread, fd, io)?;
+        if matches!(self.objects[object].kind, Kind::Installed(_)) {
+            return NATIVE;
         }
-        let mut parcel = Parcel::default();
-        let mut moved = match self.objects[object].kind {
-            Kind::Socket => self.receive(thread, object, call, most, transfer.flags),
-            Kind::Links(_) => self.take_link(thread, object, call, (most, transfer.flags)),
-            Kind::Pipe(_) => {
-                let moved;
-                (moved, parcel) = self.take_from_pair(object, most, has(libc::MSG_PEEK));
-                if let (Moved::Bytes(_), Some((to, length))) = (&moved, self.sender_place(thread, call)) {
-                    let name = if parcel.sender.is_empty() { Vec::new() } else { address_of(&parcel.sender) };
-                    self.store_name(thread, [to, length], &name);
-                }
-                moved
+        loop {
+            let before = self.threads[thread].written;
+            let most = parts.iter().map(|&(_, length)| length).sum::<usize>().saturating_sub(before);
+            let message = self.next_message(object);
+            if before > 0 && self.readiness(object) & libc::EPOLLERR as u32 != 0 {
+                return value(before as u64);
             }
-            Kind::Watcher(_) => self.take_events(object, most),
-            _ => self.take(object, most, transfer.at),
-        };
-        if let Moved::Bytes(bytes) = &moved {
-            self.note_data(thread, "reads", bytes);
+            let (bytes, parcel) = match self.take(thread, object, most, io) {
+                Ok(taken) => taken,
+                Err(why) => {
+                    return self.finish_io((thread, object), Err(why), self.blocks(object, io), libc::SO_RCVTIMEO);
+                }
+            };
+            self.note_data(thread, "reads", &bytes);
             let mut rest = &bytes[..];
-            for (to, length) in left_of(&transfer.parts, before) {
-                let (part, after) = rest.split_at(length.min(rest.len()));
-                self.store(thread, to, part);
-                rest = after;
+            let stored = left_of(&parts, before).try_for_each(|(to, length)| {
+                let part;
+                (part, rest) = rest.split_at(length.min(rest.len()));
+                self.store(thread, to, part)
+            });
+            if let (Err(_), Kind::File(open), None) = (stored, &mut self.objects[object].kind, io.offset) {
+                open.position -= bytes.len() as u64;
             }
-            let (control, is_control_cut) = self.unpack(thread, call, transfer.flags, &parcel);
-            if call.number == libc::SYS_recvmsg {
-                let flags = if message.is_some_and(|whole| whole > most) { libc::MSG_TRUNC } else { 0 };
-                let flags =
-                    flags | if is_control_cut { libc::MSG_CTRUNC } else { 0 } | transfer.flags & libc::MSG_CMSG_CLOEXEC;
-                self.store(
-                    thread,
-                    call.args[1] + CONTROL_LENGTH,
-                    &[control as i32, 0, flags].map(i32::to_le_bytes).concat(),
-                );
-            }
+            self.finish_message(thread, io, &parcel, message.is_some_and(|whole| whole > most))?;
+            stored?;
+            let wants_more = io.has(libc::MSG_WAITALL) && !io.has(libc::MSG_PEEK) && (1..most).contains(&bytes.len());
             match message {
-                Some(whole) if has(libc::MSG_TRUNC) => moved = Moved::Count(whole),
-                None if !parcel.objects.is_empty() => {}
-                None if has(libc::MSG_WAITALL) && !has(libc::MSG_PEEK) && (1..most).contains(&bytes.len()) => {
-                    self.threads[thread].written += bytes.len();
-                    // The end or an error may be there already.
-                    return self.read(thread, object, call, transfer);
-                }
-                _ => {}
+                Some(whole) if io.has(libc::MSG_TRUNC) => return value((before + whole) as u64),
+                // The end or an error may be there already.
+                None if wants_more && parcel.objects.is_empty() => self.threads[thread].written += bytes.len(),
+                _ => return value((before + bytes.len()) as u64),
             }
         }
-        self.answer((thread, object), moved, transfer.flags, libc::SO_RCVTIMEO)
     }
 
-    /// Reads from a socket, and stores the sender of a datagram.
-    fn receive(&mut self, thread: usize, object: usize, call: Call, most: usize, flags: i32) -> Moved {
-        let mut bytes = vec![0; most];
-        let waits = self.waits(object, flags);
-        let read = self.world.sockets().read(socket_of(object), &mut bytes, flags & libc::MSG_PEEK != 0);
-        let (length, from) = match read {
-            Ok(read) => read,
-            // A socket for datagrams that reads no more: only a call that would wait returns that.
-            Err(Failure::Wait) if waits && self.world.sockets().ready(socket_of(object)) & ENDED != 0 => (0, None),
-            Err(Failure::Wait) => return Moved::Wait,
-            Err(Failure::Error(error)) => return Moved::Error(error),
+    /// Stores what comes with the data of a message: its sender, its descriptors and its flags.
+    fn finish_message(&mut self, thread: usize, io: Io, parcel: &Parcel, is_truncated: bool) -> Result<(), Errno> {
+        let closes = io.flags.unwrap_or(0) & libc::MSG_CMSG_CLOEXEC;
+        let (control, is_control_truncated) = self.receive_rights(thread, io.header(), closes != 0, parcel)?;
+        let Some(header) = io.header() else {
+            let (address, length) = io.address;
+            return address.non_null().map_or(Ok(()), |to| self.store_name(thread, [to, Ptr(length)], &parcel.sender));
         };
-        bytes.truncate(length);
-        let place = self.sender_place(thread, call);
-        if let (Some(from), Some((to, length))) = (from, place) {
-            self.store_address(thread, to, length, from);
+        if let Some(to) = Ptr(self.load_u64(thread, header)?).non_null() {
+            self.store_name(thread, [to, header.plus(NAME_LENGTH as u64)], &parcel.sender)?;
         }
-        Moved::Bytes(bytes)
+        let truncated = if is_truncated { libc::MSG_TRUNC } else { 0 };
+        let flags = truncated | closes | if is_control_truncated { libc::MSG_CTRUNC } else { 0 };
+        self.store(thread, header.plus(CONTROL_LENGTH), &u32s(&[control as u32, 0, flags as u32]))
     }
 
-    /// Where a call wants to have the sender of a message, and the length of its address.
-    fn sender_place(&self, thread: usize, call: Call) -> Option<(u64, u64)> {
-        let [_, message, _, _, to, length] = call.args;
-        match call.number {
-            libc::SYS_recvfrom if to != 0 => Some((to, length)),
-            libc::SYS_recvmsg => {
-                Some((word(&self.load(thread, message, 8), 0), message + 8)).filter(|&(to, _)| to != 0)
+    /// Takes up to `most` bytes from an object. The parcel has the socket address of their sender.
+    pub(super) fn take(
+        &mut self,
+        thread: usize,
+        object: usize,
+        most: usize,
+        io: Io,
+    ) -> Result<(Vec<u8>, Parcel), Failure> {
+        let (peeks, blocks, at) = (io.has(libc::MSG_PEEK), self.blocks(object, io), io.offset);
+        let from = |sender: Vec<u8>| Parcel { sender, ..Parcel::default() };
+        let bytes = match &mut self.objects[object].kind {
+            Kind::Socket => {
+                let (mut bytes, sockets) = (vec![0; most], self.world.sockets());
+                let (length, sender) = match sockets.read(socket_of(object), &mut bytes, peeks) {
+                    // A datagram socket that is shut down: only a call that would block reports its end.
+                    Err(Failure::Wait) if blocks && sockets.ready(socket_of(object)) & libc::EPOLLRDHUP as u32 != 0 => {
+                        (0, None)
+                    }
+                    read => read?,
+                };
+                bytes.truncate(length);
+                return Ok((bytes, from(sender.map(encode_address).unwrap_or_default())));
             }
-            _ => None,
-        }
-    }
-
-    /// Reads the next answer about the network. What does not fit is lost, unless the program only looks.
-    fn take_link(&mut self, thread: usize, object: usize, call: Call, (most, flags): (usize, i32)) -> Moved {
-        let Kind::Links(answers) = &mut self.objects[object].kind else { return Moved::Error(libc::EBADF) };
-        let looks = flags & libc::MSG_PEEK != 0;
-        let next = if looks { answers.front().cloned() } else { answers.pop_front() };
-        let Some(mut bytes) = next else { return Moved::Wait };
-        bytes.truncate(most);
-        if let Some((to, length)) = self.sender_place(thread, call) {
-            self.store_link_address(thread, to, length, true);
-        }
-        Moved::Bytes(bytes)
-    }
-
-    fn take(&mut self, object: usize, most: usize, at: Option<u64>) -> Moved {
-        match &mut self.objects[object].kind {
-            Kind::Nothing => Moved::Bytes(Vec::new()),
-            Kind::File(open) if !open.reads => Moved::Error(libc::EBADF),
-            Kind::File(open) => {
-                let from = at.unwrap_or(open.position);
-                let data = self.world.files().data.get(&open.file);
-                let left = data.map_or(0, |data| data.len()).saturating_sub(from);
-                let mut bytes = vec![0; most.min(left as usize)];
-                if let Some(data) = data {
-                    data.read(from, &mut bytes);
-                }
-                if at.is_none() {
-                    open.position += bytes.len() as u64;
-                }
-                let file = open.file;
+            Kind::Netlink(replies) => {
+                let mut bytes =
+                    if peeks { replies.front().cloned() } else { replies.pop_front() }.ok_or(Failure::Wait)?;
+                bytes.truncate(most);
+                return Ok((bytes, from(netlink::address(true))));
+            }
+            Kind::Pipe(_) => {
+                let (bytes, parcel) = self.take_from_pair(object, most, peeks)?;
+                let sender = if parcel.sender.is_empty() { Vec::new() } else { unix::address_of(&parcel.sender) };
+                return Ok((bytes, Parcel { sender, ..parcel }));
+            }
+            Kind::Fifo(end) if end.access[0] => {
+                let file = end.file;
+                self.take_from_fifo(file, most, peeks)?
+            }
+            Kind::File(open) if open.reads => {
+                let (from, file) = (at.unwrap_or(open.position), open.file);
+                let data = self.world.files().data.get(&file);
+                let mut bytes = vec![0; most.min(data.map_or(0, |data| data.len()).saturating_sub(from) as usize)];
+                data.into_iter().for_each(|data| _ = data.read(from, &mut bytes));
+                open.position += if at.is_none() { bytes.len() as u64 } else { 0 };
                 if !bytes.is_empty() {
-                    self.tell_watchers(file, libc::IN_ACCESS);
+                    self.notify_inotify(file, libc::IN_ACCESS);
                 }
-                Moved::Bytes(bytes)
+                bytes
             }
-            Kind::Folder(_) => Moved::Error(libc::EISDIR),
-            Kind::Counter { value: 0, .. } | Kind::Timer { expired: 0, .. } => Moved::Wait,
-            Kind::Counter { .. } | Kind::Timer { .. } if most < 8 => Moved::Error(libc::EINVAL),
-            Kind::Counter { value, is_semaphore } => {
+            Kind::Installed(path) => self.root.read_at(path, at.unwrap_or(0), most)?,
+            Kind::Text { .. } => self.take_text(thread, object, most, at),
+            Kind::Inotify(inotify) => inotify.take(most)?,
+            Kind::EventFd { .. } | Kind::TimerFd { .. } if most < 8 => return Err(libc::EINVAL.into()),
+            Kind::EventFd { value: 0, .. } | Kind::TimerFd { expired: 0, .. } => return Err(Failure::Wait),
+            Kind::EventFd { value, is_semaphore } => {
                 let taken = if *is_semaphore { 1 } else { *value };
                 *value -= taken;
-                Moved::Bytes(taken.to_le_bytes().to_vec())
+                taken.to_le_bytes().to_vec()
             }
-            Kind::Timer { expired, .. } => Moved::Bytes(std::mem::take(expired).to_le_bytes().to_vec()),
-            Kind::Text { bytes, position } => {
-                let from = at.map_or(*position, |at| at as usize).min(bytes.len());
-                let part = bytes[from..(from + most).min(bytes.len())].to_vec();
-                if at.is_none() {
-                    *position = from + part.len();
-                }
-                Moved::Bytes(part)
+            Kind::TimerFd { expired, .. } => std::mem::take(expired).to_le_bytes().to_vec(),
+            Kind::SignalFd { .. } if most < size_of::<libc::signalfd_siginfo>() => return Err(libc::EINVAL.into()),
+            Kind::SignalFd { waiting, .. } => {
+                let signal = waiting.pop_front().ok_or(Failure::Wait)?;
+                self.signalfd_info(thread, signal)
             }
-            Kind::Signals { waiting, .. } => match waiting.pop_front() {
-                Some(signal) => {
-                    let mut bytes = vec![0; 128];
-                    bytes[..4].copy_from_slice(&signal.to_le_bytes());
-                    Moved::Bytes(bytes)
-                }
-                None => Moved::Wait,
-            },
-            Kind::Zeros => Moved::Bytes(vec![0; most]),
-            Kind::Random => Moved::Bytes(self.random_bytes(most)),
-            _ => Moved::Error(libc::EINVAL),
-        }
+            Kind::Null => Vec::new(),
+            Kind::Zero => vec![0; most],
+            Kind::Random => self.random_bytes(most),
+            Kind::Directory(_) => return Err(libc::EISDIR.into()),
+            Kind::File(_) | Kind::Fifo(_) | Kind::Output | Kind::Captured(_) => return Err(libc::EBADF.into()),
+            Kind::Epoll(_) | Kind::PidFd(_) | Kind::Closed => return Err(libc::EINVAL.into()),
+        };
+        Ok((bytes, Parcel::default()))
     }
 
-    fn write(&mut self, thread: usize, object: usize, call: Call, transfer: &Transfer) -> Answer {
+    pub(super) fn write(&mut self, thread: usize, fd: Fd, io: Io) -> CallResult {
         if self.threads[thread].sync.is_some() {
-            return self.written(thread);
+            return self.await_sync(thread);
         }
-        // What was written before it had to wait is not written again.
-        let before = self.threads[thread].written;
-        let parts = left_of(&transfer.parts, before).into_iter();
-        let bytes = parts.map(|(from, length)| self.load(thread, from, length)).collect::<Vec<_>>().concat();
-        let target = match call.number {
-            libc::SYS_sendto => Some([call.args[4], call.args[5]]),
-            libc::SYS_sendmsg => Some(self.load(thread, call.args[1], 16)).map(|name| [word(&name, 0), word(&name, 8)]),
-            _ => None,
+        let (object, parts) = self.begin_io(thread, fd, io)?;
+        // What was written before the call had to block is not written again.
+        let parts = left_of(&parts, self.threads[thread].written).map(|(from, length)| self.load(thread, from, length));
+        let bytes = parts.collect::<Result<Vec<_>, _>>()?.concat();
+        let count = match self.put(thread, object, &bytes, io) {
+            Ok(count)
+                if count < bytes.len()
+                    && (self.domain(object).is_ok() || self.is_pipe(object))
+                    && !self.is_log(object) =>
+            {
+                self.threads[thread].written += count;
+                Err(Failure::Wait)
+            }
+            count => count,
         };
-        let target = target.filter(|&[address, _]| address != 0);
-        let to = target.and_then(|[address, _]| self.load_address(thread, address));
-        let moved = match &self.objects[object].kind {
-            Kind::Socket => match self.world.sockets().send_to(socket_of(object), &bytes, to) {
-                Ok(count) => Moved::Count(count),
-                Err(Failure::Wait) => Moved::Wait,
-                Err(Failure::Error(error)) => Moved::Error(error),
-            },
-            Kind::Links(_) => match self.ask_about_links(object, &bytes) {
-                true => Moved::Count(bytes.len()),
-                false => return Answer::Unknown("a request about the network".to_owned()),
-            },
-            Kind::Pipe(_) => self.send_parcel((thread, object), call, target, &bytes).unwrap_or_else(Moved::Error),
-            _ => self.put(object, &bytes, transfer.at),
-        };
-        if let Moved::Count(count) = moved {
-            self.note_data(thread, "writes", &bytes[..count.min(bytes.len())]);
-        }
-        let moved = match (moved, &self.objects[object].kind) {
-            (Moved::Count(count), Kind::File(open)) if open.syncs => {
+        self.finish_write((thread, object), count, io)
+    }
+
+    fn is_log(&self, object: usize) -> bool {
+        matches!(self.objects[object].kind, Kind::Output)
+    }
+
+    /// The result of a write, after its sync or its `SIGPIPE`.
+    pub(super) fn finish_write(
+        &mut self,
+        (thread, object): (usize, usize),
+        count: Result<usize, Failure>,
+        io: Io,
+    ) -> CallResult {
+        match (&count, &self.objects[object].kind) {
+            (&Ok(count), Kind::File(open)) if open.syncs || io.syncs => {
                 self.threads[thread].written = count;
                 self.threads[thread].sync = Some(self.world.sync(Change::Sync { file: Some(open.file) }));
-                return self.written(thread);
+                return self.await_sync(thread);
             }
-            (Moved::Count(count), Kind::Pipe(_) | Kind::Socket) if count < bytes.len() => {
-                self.threads[thread].written += count;
-                Moved::Wait
+            (Err(Failure::Error(libc::EPIPE)), _)
+                if self.threads[thread].written == 0 && !io.has(libc::MSG_NOSIGNAL) =>
+            {
+                self.send_signal(self.process(thread).id, (self.threads[thread].process, Some(thread)), libc::SIGPIPE);
             }
-            (moved, _) => moved,
+            _ => {}
+        }
+        self.finish_io((thread, object), count, self.blocks(object, io), libc::SO_SNDTIMEO)
+    }
+
+    /// Gives bytes to an object, and returns how many it has taken.
+    pub(super) fn put(&mut self, thread: usize, object: usize, bytes: &[u8], io: Io) -> Result<usize, Failure> {
+        let to = match io.header().map(|header| self.load(thread, header, 16)).transpose()? {
+            Some(header) => (Ptr(u64_at(&header, 0)), u32_at(&header, NAME_LENGTH)),
+            None => (io.address.0, io.address.1 as u32),
         };
-        if matches!(moved, Moved::Error(libc::EPIPE)) && before == 0 && transfer.flags & libc::MSG_NOSIGNAL == 0 {
-            let process = self.threads[thread].process;
-            self.send_signal(self.processes[process].id, (process, Some(thread)), libc::SIGPIPE);
-        }
-        self.answer((thread, object), moved, transfer.flags, libc::SO_SNDTIMEO)
-    }
-
-    /// The answer to a write that waits for the disk.
-    fn written(&mut self, thread: usize) -> Answer {
-        match self.threads[thread].sync.map(|sync| self.world.sync_result(sync)) {
-            Some(None) => Answer::Block(Wait::Disk),
-            Some(Some(error)) if error != 0 => failure(error),
-            _ => Answer::Return(self.threads[thread].written as i64),
-        }
-    }
-
-    fn put(&mut self, object: usize, bytes: &[u8], at: Option<u64>) -> Moved {
-        match &mut self.objects[object].kind {
-            Kind::Nothing | Kind::Random | Kind::Zeros => Moved::Count(bytes.len()),
-            Kind::Said(said) => {
-                said.extend(bytes);
-                Moved::Count(bytes.len())
+        let to = (!to.0.is_null() && to.1 != 0).then_some(to);
+        let count = match &mut self.objects[object].kind {
+            Kind::Socket => {
+                let has_datagrams = self.world.sockets().has_datagrams(socket_of(object));
+                let to = to.filter(|_| has_datagrams).map(|to| self.load_address(thread, to)).transpose()?;
+                self.world.sockets().send_to(socket_of(object), bytes, to)?
+            }
+            Kind::Netlink(_) => self.netlink_request(thread, object, bytes),
+            Kind::Pipe(pipe) => {
+                let to = to.filter(|_| pipe.channel == Channel::Sockets(libc::SOCK_DGRAM));
+                let header = io.header().filter(|_| self.threads[thread].written == 0);
+                let objects = header.map(|header| self.sent_rights(thread, header)).transpose()?.unwrap_or_default();
+                let to = to.map(|to| self.unix_socket_at(thread, libc::SOCK_DGRAM, to)).transpose()?;
+                self.put_into_pair((object, to), bytes, objects)?
+            }
+            Kind::Fifo(end) if end.access[1] => {
+                let file = end.file;
+                self.put_into_fifo(file, bytes)?
+            }
+            Kind::File(open) if open.writes => self.put_into_file(thread, object, bytes, io.offset)?,
+            Kind::Null | Kind::Random | Kind::Zero => bytes.len(),
+            Kind::Captured(output) => {
+                output.extend(bytes);
+                bytes.len()
             }
             Kind::Output if self.printed > PRINTED => {
-                Moved::TooMuch(format!("has printed more than {} MiB; let it log less", PRINTED >> 20))
+                self.give_up(thread, &format!("has printed more than {} MiB; let it log less", PRINTED >> 20));
+                0
             }
-            Kind::Output => Moved::Count(self.world.answer(bytes).unwrap_or_else(|| {
+            Kind::Output => self.world.answer(bytes).unwrap_or_else(|| {
                 self.printed += bytes.len() as u64;
                 self.world.print(bytes);
                 bytes.len()
-            })),
-            Kind::File(open) if !open.writes => Moved::Error(libc::EBADF),
-            Kind::File(open) => {
-                let end = self.world.files().data.get(&open.file).map_or(0, |data| data.len());
-                let from = if open.appends { end } else { at.unwrap_or(open.position) };
-                if from.saturating_add(bytes.len() as u64) > LARGEST {
-                    return Moved::Error(libc::EFBIG);
-                }
-                if from + bytes.len() as u64 > end && self.world.is_full() {
-                    return Moved::Error(libc::ENOSPC);
-                }
-                let tree = self.world.files();
-                let held = tree.data.get(&open.file).map_or(0, |data| data.written().len());
-                let more = (from + bytes.len() as u64).saturating_sub(held as u64);
-                if more > 0 && tree.held() + more > HELD {
-                    let limit = HELD >> 20;
-                    return Moved::TooMuch(format!("fills files with more than {limit} MiB; let it keep less data"));
-                }
-                if at.is_none() {
-                    open.position = from + bytes.len() as u64;
-                }
-                self.direct.extend(open.is_direct.then_some(open.file));
-                let (file, time) = (open.file, self.file_time());
-                if !bytes.is_empty() {
-                    self.change_disk(Change::Write { file, at: from, data: bytes.into(), time });
-                }
-                Moved::Count(bytes.len())
-            }
-            Kind::Counter { .. } if bytes.len() < 8 => Moved::Error(libc::EINVAL),
-            Kind::Counter { value, .. } => {
-                *value = value.saturating_add(word(bytes, 0));
+            }),
+            Kind::EventFd { value, .. } if bytes.len() >= 8 => {
+                *value = value.saturating_add(u64_at(bytes, 0));
                 self.changed(object);
-                Moved::Count(8)
+                8
             }
-            Kind::Folder(_) | Kind::Installed(_) | Kind::Text { .. } | Kind::Links(_) => Moved::Error(libc::EBADF),
-            _ => Moved::Error(libc::EINVAL),
+            Kind::File(_) | Kind::Fifo(_) | Kind::Directory(_) | Kind::Installed(_) | Kind::Text { .. } => {
+                return Err(libc::EBADF.into());
+            }
+            _ => return Err(libc::EINVAL.into()),
+        };
+        self.note_data(thread, "writes", &bytes[..count.min(bytes.len())]);
+        Ok(count)
+    }
+
+    fn put_into_file(&mut self, thread: usize, object: usize, bytes: &[u8], at: Option<u64>) -> Result<usize, Errno> {
+        let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
+        let (file, length) = (open.file, self.world.files().length(open.file));
+        let from = if open.appends { length } else { at.unwrap_or(open.position) };
+        let end = Some(from.saturating_add(bytes.len() as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
+        if end > length && self.world.is_full() {
+            return Err(libc::ENOSPC);
         }
+        let tree = self.world.files();
+        let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
+        if more > 0 && tree.held() + more > HELD {
+            self.give_up(thread, &format!("fills files with more than {} MiB; let it keep less data", HELD >> 20));
+            return Err(libc::ENOSPC);
+        }
+        if at.is_none() {
+            open.position = end;
+        }
+        self.files.direct.extend(open.is_direct.then_some(file));
+        if !bytes.is_empty() {
+            self.change_disk(Change::Write { file, at: from, data: bytes.into(), time: self.file_time() });
+        }
+        Ok(bytes.len())
+    }
+
+    /// `sendmmsg` and `recvmmsg`. `transfer` sends or receives one message.
+    pub(super) fn each_message(
+        &mut self,
+        thread: usize,
+        (messages, count): (Ptr, u32),
+        flags: i32,
+        transfer: impl Fn(&mut Self, Io) -> CallResult,
+    ) -> CallResult {
+        for done in 0..u64::from(count.min(1024)) {
+            let header = messages.plus(done * size_of::<libc::mmsghdr>() as u64);
+            match transfer(self, Io::message(header, if done == 0 { flags } else { flags | libc::MSG_DONTWAIT })) {
+                Ok(Answer::Return(length)) => {
+                    self.store(thread, header.plus(MESSAGE as u64), &u32s(&[length as u32]))?
+                }
+                other => return if done == 0 { other } else { value(done) },
+            }
+            self.threads[thread].end_call();
+        }
+        value(count.min(1024).into())
     }
 }

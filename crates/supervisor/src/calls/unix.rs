@@ -1,21 +1,35 @@
-//! Unix sockets: their names, how they find each other, and their options.
+//! Unix sockets: their names, their connections and their options.
 
 use std::collections::VecDeque;
 
 use seedstorm_machine::files::{FileKind, Last};
 
-use super::pairs::channel_of;
-use super::paths::{HERE, Place};
-use super::{Call, DONE, failure};
-use crate::bytes::{SECOND, word};
-use crate::machine::{Answer, Machine, USER};
+use super::paths::Node;
+use super::pipes::channel_of;
+use super::sockets::{Address, Out};
+use super::{CallResult, DONE};
+use crate::abi::{Errno, Fd, TIMEVAL, decode_path, decode_time, encode_time, u32s};
+use crate::machine::Machine;
 use crate::object::{Channel, Identity, Kind, PIPE, Pipe};
 use crate::world::World;
 
 /// The size of a `sockaddr_un`.
-const LONGEST: u64 = 110;
-/// Largest number of connections that wait at a listener (`somaxconn`).
+const LONGEST: u32 = 110;
+/// The most connections that wait at a listener (`somaxconn`).
 const LARGEST_BACKLOG: u32 = 4096;
+
+/// Options that are only remembered, because they change nothing between two ends on one machine.
+const REMEMBERED: [i32; 9] = [
+    libc::SO_REUSEADDR,
+    libc::SO_REUSEPORT,
+    libc::SO_KEEPALIVE,
+    libc::SO_BROADCAST,
+    libc::SO_LINGER,
+    libc::SO_OOBINLINE,
+    libc::SO_PRIORITY,
+    libc::SO_DONTROUTE,
+    libc::SO_DEBUG,
+];
 
 /// A name as a `sockaddr_un`.
 pub(super) fn address_of(name: &[u8]) -> Vec<u8> {
@@ -24,48 +38,38 @@ pub(super) fn address_of(name: &[u8]) -> Vec<u8> {
 }
 
 impl<W: World> Machine<W> {
-    pub(super) fn unix_socket(&mut self, thread: usize, flags: i32) -> Answer {
-        let Some(channel) = channel_of(flags) else { return failure(libc::ESOCKTNOSUPPORT) };
-        let object = self.add_object(Kind::Pipe(Box::new(Pipe::new(channel, None))));
-        Answer::Return(self.open_object(thread, object, flags))
+    pub(super) fn unix_socket(&mut self, thread: usize, flags: i32) -> CallResult {
+        let channel = channel_of(flags).ok_or(libc::ESOCKTNOSUPPORT)?;
+        self.open_new(thread, Kind::Pipe(Box::new(Pipe::new(channel, None))), flags)
     }
 
-    fn unix(&mut self, object: usize) -> Result<&mut Pipe, i32> {
-        self.end(object).ok_or(libc::ENOTSOCK)
+    pub(super) fn unix(&mut self, object: usize) -> Result<&mut Pipe, Errno> {
+        self.pipe(object).ok_or(libc::ENOTSOCK)
     }
 
-    /// Calls for sockets, about one of this type.
-    pub(super) fn call_unix(&mut self, thread: usize, (object, kind): (usize, i32), call: Call) -> Result<Answer, i32> {
-        let [_, b, c, d, ..] = call.args;
-        let process = self.processes[self.threads[thread].process].id;
-        let pipe = self.unix(object)?;
-        match call.number {
-            libc::SYS_bind => return self.name_socket(thread, object, [b, c]),
-            libc::SYS_connect => return self.connect_unix(thread, (object, kind), [b, c]),
-            libc::SYS_shutdown => return self.shut_down_pair(object, b as i32),
-            libc::SYS_getsockopt | libc::SYS_setsockopt => return self.unix_option(thread, (object, kind), call),
-            libc::SYS_getpeername if pipe.peer.is_none() => return Err(libc::ENOTCONN),
-            libc::SYS_getsockname | libc::SYS_getpeername => {
-                let whose = if call.number == libc::SYS_getsockname { &pipe.own } else { &pipe.other };
-                let address = address_of(&whose.name);
-                self.store_name(thread, [b, c], &address);
-            }
-            _ if kind == libc::SOCK_DGRAM => return Err(libc::EOPNOTSUPP),
-            libc::SYS_listen if pipe.peer.is_some() || pipe.own.name.is_empty() => return Err(libc::EINVAL),
-            libc::SYS_listen => {
-                pipe.backlog.get_or_insert((VecDeque::new(), 0)).1 = (b as u32).min(LARGEST_BACKLOG) as usize;
-                pipe.own.process = process;
-            }
-            libc::SYS_accept => return self.accept_unix(thread, object, [b, c], 0),
-            _ => return self.accept_unix(thread, object, [b, c], d as i32),
+    /// What the peer of a socket without a name learns about this thread.
+    pub(super) fn identity(&self, thread: usize) -> Identity {
+        Identity { name: Vec::new(), process: self.process(thread).id, owner: self.credentials(thread).owner() }
+    }
+
+    /// The identity of a socket that a thread connects, or lets listen.
+    fn named_identity(&mut self, thread: usize, object: usize) -> Result<Identity, Errno> {
+        Ok(Identity { name: self.unix(object)?.own.name.clone(), ..self.identity(thread) })
+    }
+
+    pub(super) fn listen_unix(&mut self, thread: usize, object: usize, backlog: i32) -> CallResult {
+        let (own, pipe) = (self.named_identity(thread, object)?, self.unix(object)?);
+        if pipe.peer.is_some() || own.name.is_empty() {
+            return Err(libc::EINVAL);
         }
-        Ok(DONE)
+        pipe.backlog.get_or_insert((VecDeque::new(), 0)).1 = backlog.cast_unsigned().min(LARGEST_BACKLOG) as usize;
+        pipe.own = own;
+        DONE
     }
 
-    /// The name in an address with its length.
-    fn load_name(&self, thread: usize, [from, length]: [u64; 2]) -> Result<Vec<u8>, i32> {
-        let length = u64::from(length as u32);
-        let address = self.load(thread, from, length.min(LONGEST) as usize);
+    /// The name in a `sockaddr_un`.
+    fn load_name(&self, thread: usize, (from, length): Address) -> Result<Vec<u8>, Errno> {
+        let address = self.load(thread, from, length.min(LONGEST) as usize)?;
         let name = address.strip_prefix(&[libc::AF_UNIX as u8, 0]).filter(|_| length <= LONGEST).ok_or(libc::EINVAL)?;
         let is_path = name.first().is_some_and(|&first| first != 0);
         Ok(name.iter().copied().take_while(|&byte| byte != 0 || !is_path).collect())
@@ -75,12 +79,12 @@ impl<W: World> Machine<W> {
         self.objects.iter().position(|object| matches!(&object.kind, Kind::Pipe(pipe) if fits(pipe)))
     }
 
-    /// The socket that has a name which is no path. Those that it has accepted only show it.
+    /// The socket with this abstract name. The connections that it has accepted only show that name.
     fn abstract_socket(&self, name: &[u8]) -> Option<usize> {
         self.socket_where(|pipe| pipe.own.name == name && !pipe.is_accepted)
     }
 
-    fn name_socket(&mut self, thread: usize, object: usize, address: [u64; 2]) -> Result<Answer, i32> {
+    pub(super) fn bind_unix(&mut self, thread: usize, object: usize, address: Address) -> CallResult {
         let mut name = self.load_name(thread, address)?;
         if !self.unix(object)?.own.name.is_empty() {
             return Err(libc::EINVAL);
@@ -90,30 +94,31 @@ impl<W: World> Machine<W> {
             Some(0) if self.abstract_socket(&name).is_some() => return Err(libc::EADDRINUSE),
             Some(0) => {}
             Some(_) => {
-                let found = self.find_path(thread, HERE, &String::from_utf8_lossy(&name), Last::Name)?;
+                let located = self.locate_path(thread, Fd::CWD, &decode_path(&name), Last::Name)?;
                 let at = self
-                    .as_new(thread, found)
+                    .as_new(thread, located)
                     .map_err(|why| if why == libc::EEXIST { libc::EADDRINUSE } else { why })?;
-                self.change_disk(self.world.files().make_socket(&at, self.masked(thread, 0o777), self.file_time())?);
+                let change = self.world.files().make_socket(&at, self.masked(thread, 0o777), self.file_time())?;
+                self.change_as(at.user.ids, change);
                 self.unix(object)?.file = self.world.files().at(&at.path);
             }
         }
         self.unix(object)?.own.name = name;
-        Ok(DONE)
+        DONE
     }
 
     /// The socket of this type at an address.
-    pub(super) fn unix_socket_at(&mut self, thread: usize, kind: i32, address: [u64; 2]) -> Result<usize, i32> {
+    pub(super) fn unix_socket_at(&mut self, thread: usize, kind: i32, address: Address) -> Result<usize, Errno> {
         let name = self.load_name(thread, address)?;
         let found = if *name.first().ok_or(libc::EINVAL)? == 0 {
             self.abstract_socket(&name)
         } else {
-            let found = self.find_path(thread, HERE, &String::from_utf8_lossy(&name), Last::Target)?;
-            match self.place(thread, &found) {
-                Place::Disk(file) if self.world.files().kind(file) == Some(&FileKind::Socket) => {
+            match self.locate_path(thread, Fd::CWD, &decode_path(&name), Last::Target)? {
+                (found, Node::Disk(file)) if self.world.files().kind(file) == Some(&FileKind::Socket) => {
+                    self.world.files().allow_as(&found.user, file, libc::W_OK)?;
                     self.socket_where(|pipe| pipe.file == Some(file))
                 }
-                Place::Free | Place::Absent => return Err(libc::ENOENT),
+                (_, Node::Absent) => return Err(libc::ENOENT),
                 _ => None,
             }
         };
@@ -121,11 +126,9 @@ impl<W: World> Machine<W> {
         if self.unix(found)?.channel == Channel::Sockets(kind) { Ok(found) } else { Err(libc::EPROTOTYPE) }
     }
 
-    fn connect_unix(&mut self, thread: usize, (object, kind): (usize, i32), address: [u64; 2]) -> Result<Answer, i32> {
+    pub(super) fn connect_unix(&mut self, thread: usize, (object, kind): (usize, i32), address: Address) -> CallResult {
         let target = self.unix_socket_at(thread, kind, address)?;
-        let (there, mut peer) = (self.unix(target)?.own.clone(), target);
-        let here =
-            Identity { process: self.processes[self.threads[thread].process].id, ..self.unix(object)?.own.clone() };
+        let (there, here, mut peer) = (self.unix(target)?.own.clone(), self.named_identity(thread, object)?, target);
         if kind != libc::SOCK_DGRAM {
             let Pipe { backlog: Some((waiting, most)), has_end: false, .. } = self.unix(target)? else {
                 return Err(libc::ECONNREFUSED);
@@ -153,66 +156,81 @@ impl<W: World> Machine<W> {
         let pipe = self.unix(object)?;
         (pipe.peer, pipe.other) = (Some(peer), there);
         self.changed(object);
-        Ok(DONE)
+        DONE
     }
 
-    fn await_unix(&mut self, thread: usize, object: usize, option: i32) -> Result<Answer, i32> {
-        let waits = self.objects[object].is_patient;
-        waits.then(|| self.await_object(thread, object, option, libc::EAGAIN)).ok_or(libc::EAGAIN)
+    fn await_unix(&mut self, thread: usize, object: usize, option: i32) -> CallResult {
+        if self.objects[object].is_blocking {
+            self.await_object(thread, object, option, libc::EAGAIN)
+        } else {
+            Err(libc::EAGAIN)
+        }
     }
 
-    fn accept_unix(&mut self, thread: usize, object: usize, to: [u64; 2], flags: i32) -> Result<Answer, i32> {
+    pub(super) fn accept_unix(&mut self, thread: usize, object: usize, to: Out, flags: i32) -> CallResult {
         let Pipe { backlog: Some((waiting, _)), has_end, .. } = self.unix(object)? else { return Err(libc::EINVAL) };
         let Some(new) = waiting.pop_front() else {
             return if *has_end { Err(libc::EINVAL) } else { self.await_unix(thread, object, libc::SO_RCVTIMEO) };
         };
-        if to[0] != 0 {
-            let address = address_of(&self.unix(new)?.other.name);
-            self.store_name(thread, to, &address);
-        }
-        let fd = self.open_object(thread, new, flags);
-        self.release(new);
         // Another one may wait for room.
         self.wake_for_files();
-        Ok(Answer::Return(fd))
+        let peer = address_of(&self.unix(new)?.other.name);
+        self.open_accepted(thread, new, (to, &peer), flags)
     }
 
-    fn unix_option(&mut self, thread: usize, (object, kind): (usize, i32), call: Call) -> Result<Answer, i32> {
-        let [_, level, option, value, length, _] = call.args;
-        if level as i32 != libc::SOL_SOCKET {
-            return Err(libc::EOPNOTSUPP);
+    fn unknown_unix_option(&mut self, thread: usize, (level, option): (i32, i32)) -> Errno {
+        if level != libc::SOL_SOCKET {
+            return libc::EOPNOTSUPP;
         }
-        let (option, given) = (option as i32, self.load(thread, value, 16));
+        self.unsupported(thread, &format!("the option {option} of a Unix socket"), libc::ENOPROTOOPT)
+    }
+
+    pub(super) fn set_unix_option(
+        &mut self,
+        thread: usize,
+        object: usize,
+        name: (i32, i32),
+        given: &[u8],
+    ) -> Result<(), Errno> {
         let pipe = self.unix(object)?;
-        let timeout = &mut pipe.timeouts[usize::from(option == libc::SO_SNDTIMEO)];
+        match name {
+            (libc::SOL_SOCKET, _) if given.len() < 4 => return Err(libc::EINVAL),
+            (libc::SOL_SOCKET, option @ (libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) => {
+                let timeout = decode_time(given.get(..16).ok_or(libc::EINVAL)?, TIMEVAL).map_err(|_| libc::EDOM)?;
+                pipe.timeouts[usize::from(option == libc::SO_SNDTIMEO)] = timeout;
+            }
+            (libc::SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => {}
+            (libc::SOL_SOCKET, option) if REMEMBERED.contains(&option) => {
+                pipe.options.retain(|(known, _)| *known != option);
+                pipe.options.push((option, given.to_vec()));
+            }
+            _ => return Err(self.unknown_unix_option(thread, name)),
+        }
+        Ok(())
+    }
+
+    pub(super) fn unix_option(
+        &mut self,
+        thread: usize,
+        (object, kind): (usize, i32),
+        name: (i32, i32),
+    ) -> Result<Vec<u8>, Errno> {
+        let pipe = self.unix(object)?;
         let number = |number: i32| number.to_le_bytes().to_vec();
-        let told = match (call.number == libc::SYS_setsockopt, option) {
-            (true, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => {
-                *timeout = word(&given, 0).saturating_mul(SECOND).saturating_add(word(&given, 8).saturating_mul(1000));
-                return Ok(DONE);
+        Ok(match Some(name.1).filter(|_| name.0 == libc::SOL_SOCKET) {
+            Some(libc::SO_RCVTIMEO) => encode_time(pipe.timeouts[0], TIMEVAL),
+            Some(libc::SO_SNDTIMEO) => encode_time(pipe.timeouts[1], TIMEVAL),
+            Some(libc::SO_TYPE) => number(kind),
+            Some(libc::SO_DOMAIN) => number(libc::AF_UNIX),
+            Some(libc::SO_PROTOCOL | libc::SO_ERROR | libc::SO_PASSCRED) => number(0),
+            Some(libc::SO_ACCEPTCONN) => number(pipe.backlog.is_some().into()),
+            Some(libc::SO_RCVBUF | libc::SO_SNDBUF) => number(PIPE as i32),
+            Some(libc::SO_PEERCRED) => u32s(&[pipe.other.process, pipe.other.owner[0], pipe.other.owner[1]]),
+            Some(option) if REMEMBERED.contains(&option) => {
+                let default = || vec![0; if option == libc::SO_LINGER { 8 } else { 4 }];
+                pipe.options.iter().find(|(known, _)| *known == option).map_or_else(default, |(_, value)| value.clone())
             }
-            // These change nothing between two ends on one machine.
-            (
-                true,
-                libc::SO_RCVBUF
-                | libc::SO_SNDBUF
-                | libc::SO_REUSEADDR
-                | libc::SO_KEEPALIVE
-                | libc::SO_BROADCAST
-                | libc::SO_LINGER,
-            ) => return Ok(DONE),
-            (false, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => {
-                [*timeout / SECOND, *timeout % SECOND / 1000].map(u64::to_le_bytes).concat()
-            }
-            (false, libc::SO_TYPE) => number(kind),
-            (false, libc::SO_DOMAIN) => number(libc::AF_UNIX),
-            (false, libc::SO_PROTOCOL | libc::SO_ERROR) => number(0),
-            (false, libc::SO_ACCEPTCONN) => number(pipe.backlog.is_some().into()),
-            (false, libc::SO_RCVBUF | libc::SO_SNDBUF) => number(PIPE as i32),
-            (false, libc::SO_PEERCRED) => [pipe.other.process, USER as u32, USER as u32].map(u32::to_le_bytes).concat(),
-            _ => return Ok(Answer::Unknown(format!("the option {option} of a Unix socket"))),
-        };
-        self.store_value(thread, [value, length], &told);
-        Ok(DONE)
+            _ => return Err(self.unknown_unix_option(thread, name)),
+        })
     }
 }

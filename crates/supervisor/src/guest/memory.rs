@@ -1,4 +1,4 @@
-//! Files in the memory of the real kernel, and what a process has mapped.
+//! Creates memfd files, and reads the memory mappings of a guest.
 
 use std::fs::{self, File};
 use std::io::Error;

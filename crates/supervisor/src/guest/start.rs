@@ -1,27 +1,14 @@
-//! Starts a program as a guest, and says which of its system calls stop it.
+//! Starts a program as a ptrace tracee, with a seccomp filter that stops it at each system call that the supervisor
+//! must see.
 
 use std::ffi::{CStr, CString};
 use std::io::Error;
 use std::ptr;
 
-use libc::{c_char, c_long, pid_t, sock_filter};
+use libc::{c_char, pid_t, sock_filter};
 
 use super::{Stop, go, kill, wait};
-
-/// System calls that never reach the supervisor: with one running thread and without address randomization, the real
-/// kernel answers them the same way every time.
-const LEFT_ALONE: &[c_long] = &[
-    libc::SYS_munmap,
-    libc::SYS_mprotect,
-    libc::SYS_madvise,
-    libc::SYS_brk,
-    libc::SYS_rt_sigprocmask,
-    libc::SYS_rt_sigreturn,
-    libc::SYS_sigaltstack,
-    libc::SYS_arch_prctl,
-    libc::SYS_set_robust_list,
-    libc::SYS_restart_syscall,
-];
+use crate::table;
 
 const TSC_FAULTS: libc::c_ulong = 2;
 const NO_RANDOM_ADDRESSES: libc::c_ulong = 0x004_0000;
@@ -29,7 +16,7 @@ const NO_RANDOM_ADDRESSES: libc::c_ulong = 0x004_0000;
 const IS_FORBIDDEN: i32 = 126;
 const DOES_NOT_START: i32 = 127;
 
-/// Which system calls stop a guest.
+/// The seccomp filter. It stops a guest at every system call that the table does not leave to the real kernel.
 fn filter() -> Vec<sock_filter> {
     const NUMBER: u32 = 0;
     // The place of an argument's lower half.
@@ -48,9 +35,17 @@ fn filter() -> Vec<sock_filter> {
         answer(libc::SECCOMP_RET_KILL_PROCESS),
         load(NUMBER),
     ];
-    for &number in LEFT_ALONE {
+    for number in table::native_calls() {
         program.extend([unless(libc::BPF_JEQ, number as u32, 1), answer(libc::SECCOMP_RET_ALLOW)]);
     }
+    // Advice from this number on injects memory errors into the host.
+    program.extend([
+        unless(libc::BPF_JEQ, libc::SYS_madvise as u32, 4),
+        load(argument(2)),
+        unless(libc::BPF_JGE, libc::MADV_HWPOISON as u32, 1),
+        answer(libc::SECCOMP_RET_TRACE),
+        answer(libc::SECCOMP_RET_ALLOW),
+    ]);
     // Memory that is shared with a file may change it without a system call, or hold a futex of several processes.
     program.extend([
         unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 7),

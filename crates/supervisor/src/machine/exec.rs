@@ -1,63 +1,66 @@
-//! The moment in which a process has loaded a program and has not begun it.
-
-use seedstorm_machine::files::OWNER;
+//! Prepares a program that the real kernel has loaded, before its first instruction.
 
 use super::Machine;
-use crate::bytes::word;
+use crate::abi::{Errno, Fd, Ptr, decode_path, encode_path};
 use crate::guest;
 use crate::world::World;
 
-/// Facts that the kernel gives to each program.
-const USERS: std::ops::RangeInclusive<u64> = libc::AT_UID..=libc::AT_EGID;
-
-/// Whom all programs run as. It must be the same on each machine.
-pub(crate) const USER: u64 = OWNER as u64;
-
 impl<W: World> Machine<W> {
-    /// Takes away what would make the program differ from run to run.
+    /// Applies the effects of `execve`, and replaces what would differ from run to run.
     pub(crate) fn begin_program(&mut self, thread: usize) {
-        let process = self.threads[thread].process;
-        self.processes[process].memory = self.new_memory();
-        self.processes[process].timers.clear();
-        self.processes[process].views.clear();
-        // Handlers are gone; what is ignored stays so.
-        self.processes[process].handlers.iter_mut().filter(|handler| **handler != 1).for_each(|handler| *handler = 0);
-        let table = self.processes[process].files;
-        let closed: Vec<i32> =
-            self.tables[table].iter().filter(|(_, file)| file.closes_on_exec).map(|(&fd, _)| fd).collect();
-        for fd in closed {
-            if let Some(file) = self.tables[table].remove(&fd) {
-                self.release(file.object);
-            }
+        let (index, memory) = (self.threads[thread].process, self.processes.new_memory());
+        let (process, inherited) = (&mut self.processes[index], &mut self.threads[thread].inherited);
+        inherited.credentials.execute();
+        inherited.set_name(&encode_path(process.name()));
+        (process.memory, process.owner) = (memory, inherited.credentials.owner());
+        process.executable = decode_path(&guest::executable(process.real));
+        process.timers.clear();
+        process.views.clear();
+        process.signals.execute();
+        let closed: Vec<Fd> = process.descriptors.iter().filter(|(_, it)| it.closes_on_exec).map(|it| *it.0).collect();
+        closed.into_iter().for_each(|fd| _ = self.remove_descriptor(thread, fd));
+        self.release_parent(index);
+        // It fails only if the host has killed the process, which its next stop reports.
+        if let Ok(vdso) = self.rewrite_stack(thread) {
+            self.clock.install(self.threads[thread].real, vdso);
         }
-        self.release_parent(process);
+    }
 
-        // The stack begins with the arguments, the environment and a list of facts.
-        let real = self.threads[thread].real;
-        let mut at = guest::registers(real).rsp + 8;
-        for _ in 0..2 {
-            while word(&self.load(thread, at, 8), 0) != 0 {
-                at += 8;
+    /// Replaces the host's values in the auxiliary vector. Returns the address of the vDSO.
+    fn rewrite_stack(&mut self, thread: usize) -> Result<u64, Errno> {
+        // The stack has `argc`, the pointers of the arguments, those of the environment, and the auxiliary vector.
+        let (mut at, mut first_strings) = (Ptr(guest::registers(self.threads[thread].real).rsp + 8), [0; 2]);
+        for first in &mut first_strings {
+            *first = self.load_u64(thread, at)?;
+            while self.load_u64(thread, at)? != 0 {
+                at = at.plus(8);
             }
-            at += 8;
+            at = at.plus(8);
         }
-        let mut library = 0;
+        let (mut vdso, user, group) = (0, self.credentials(thread).user, self.credentials(thread).group);
         loop {
-            let fact = self.load(thread, at, 16);
-            match word(&fact, 0) {
-                libc::AT_NULL => break,
-                libc::AT_SYSINFO_EHDR => library = word(&fact, 8),
-                libc::AT_BASE => self.has_loader = word(&fact, 8) != 0,
+            let (kind, value) = (self.load_u64(thread, at)?, self.load_u64(thread, at.plus(8))?);
+            match kind {
+                libc::AT_NULL => return Ok(vdso),
+                libc::AT_SYSINFO_EHDR => vdso = value,
+                libc::AT_BASE => self.preload.has_loader = value != 0,
                 libc::AT_RANDOM => {
-                    self.first_chance = word(&fact, 8);
+                    self.preload.random_at = Ptr(value);
                     let bytes = self.random_bytes(16);
-                    self.store(thread, word(&fact, 8), &bytes);
+                    self.store(thread, Ptr(value), &bytes)?;
                 }
-                kind if USERS.contains(&kind) => self.store(thread, at + 8, &USER.to_le_bytes()),
+                // The name of the file follows the environment.
+                libc::AT_EXECFN => {
+                    let [arguments, environment] = first_strings.map(|first| if first == 0 { value } else { first });
+                    self.process_mut(thread).strings = [arguments, environment, value];
+                }
+                libc::AT_UID..=libc::AT_EGID => {
+                    let id = [user.real, user.effective, group.real, group.effective][(kind - libc::AT_UID) as usize];
+                    self.store(thread, at.plus(8), &u64::from(id).to_le_bytes())?;
+                }
                 _ => {}
             }
-            at += 16;
+            at = at.plus(16);
         }
-        self.clock.install(real, library);
     }
 }

@@ -1,4 +1,4 @@
-//! What happens to the objects that descriptors stand for, and when `epoll` and `poll` find them ready.
+//! The life cycle of open file descriptions, and their readiness for `epoll` and `poll`.
 
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
 
@@ -8,7 +8,7 @@ use crate::world::World;
 
 impl<W: World> Machine<W> {
     pub(crate) fn add_object(&mut self, kind: Kind) -> usize {
-        self.objects.push(Object { kind, users: 0, is_patient: true, told: None, changes: 1 });
+        self.objects.push(Object { kind, users: 0, is_blocking: true, async_owner: None, flock: None, changes: 1 });
         self.objects.len() - 1
     }
 
@@ -18,6 +18,8 @@ impl<W: World> Machine<W> {
         let events = match &self.objects[object].kind {
             Kind::Socket => return self.world.sockets().ready(socket_of(object)),
             Kind::Closed => 0,
+            Kind::Fifo(end) => self.fifo_readiness(end),
+            Kind::PidFd(process) => when(self.processes[*process].ended.is_some(), EPOLLIN),
             Kind::Pipe(pipe) => {
                 if let Some((waiting, _)) = &pipe.backlog {
                     return when(!waiting.is_empty() || pipe.has_end, EPOLLIN) as u32;
@@ -42,19 +44,19 @@ impl<W: World> Machine<W> {
                     watches.iter().map(|(&(_, object), watch)| (object, watch.events)).collect();
                 when(watched.into_iter().any(|(object, events)| self.readiness(object) & events != 0), EPOLLIN)
             }
-            Kind::Counter { value, .. } => EPOLLOUT | when(*value > 0, EPOLLIN),
-            Kind::Timer { expired, .. } => when(*expired > 0, EPOLLIN),
-            Kind::Signals { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
-            Kind::Links(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),
-            Kind::Watcher(watcher) => when(!watcher.events.is_empty(), EPOLLIN),
-            Kind::Output | Kind::Said(_) => EPOLLOUT,
-            Kind::Nothing
+            Kind::EventFd { value, .. } => EPOLLOUT | when(*value > 0, EPOLLIN),
+            Kind::TimerFd { expired, .. } => when(*expired > 0, EPOLLIN),
+            Kind::SignalFd { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
+            Kind::Netlink(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),
+            Kind::Inotify(watcher) => when(!watcher.events.is_empty(), EPOLLIN),
+            Kind::Output | Kind::Captured(_) => EPOLLOUT,
+            Kind::Null
             | Kind::File(_)
-            | Kind::Folder(_)
+            | Kind::Directory(_)
             | Kind::Installed(_)
             | Kind::Text { .. }
             | Kind::Random
-            | Kind::Zeros => EPOLLIN | EPOLLOUT,
+            | Kind::Zero => EPOLLIN | EPOLLOUT,
         };
         events as u32
     }
@@ -62,6 +64,7 @@ impl<W: World> Machine<W> {
     pub(crate) fn changes(&mut self, object: usize) -> u64 {
         match self.objects[object].kind {
             Kind::Socket => self.world.sockets().changes(socket_of(object)),
+            Kind::Fifo(ref end) => self.files.fifos.get(&end.file).map_or(0, |fifo| fifo.changes),
             _ => self.objects[object].changes,
         }
     }
@@ -69,7 +72,7 @@ impl<W: World> Machine<W> {
     /// Something new has happened to this object: wakes the threads that may wait for it.
     pub(crate) fn changed(&mut self, object: usize) {
         self.objects[object].changes += 1;
-        if let Some(process) = self.objects[object].told {
+        if let Some(process) = self.objects[object].async_owner {
             self.send_signal(0, (process, None), libc::SIGIO);
         }
         self.wake_for_files();
@@ -81,6 +84,9 @@ impl<W: World> Machine<W> {
         if self.objects[object].users > 0 {
             return;
         }
+        if self.objects[object].flock.take().is_some() {
+            self.wake_for_files();
+        }
         match std::mem::replace(&mut self.objects[object].kind, Kind::Closed) {
             Kind::Socket => {
                 // It was there until now.
@@ -88,7 +94,7 @@ impl<W: World> Machine<W> {
             }
             Kind::Pipe(pipe) => {
                 if let Some(peer) = pipe.peer
-                    && let Some(other) = self.end(peer)
+                    && let Some(other) = self.pipe(peer)
                 {
                     other.has_end |= pipe.can_write && pipe.channel != Channel::Sockets(libc::SOCK_DGRAM);
                     self.changed(peer);
@@ -100,9 +106,10 @@ impl<W: World> Machine<W> {
                 let waiting = pipe.backlog.into_iter().flat_map(|(waiting, _)| waiting);
                 passed.chain(waiting).for_each(|object| self.release(object));
             }
-            Kind::Watcher(_) => self.watchers.retain(|&watcher| watcher != object),
+            Kind::Fifo(end) => self.close_fifo(&end),
+            Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {
-                self.tell_watchers(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
+                self.notify_inotify(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
                 self.forget_content(open.file);
                 self.wake_for_files();
             }
@@ -112,7 +119,7 @@ impl<W: World> Machine<W> {
 
     /// A timer is due, unless it was set anew.
     pub(crate) fn expire(&mut self, object: usize, when_set: u64) {
-        let Kind::Timer { next, interval, expired, set, .. } = &mut self.objects[object].kind else { return };
+        let Kind::TimerFd { next, interval, expired, set, .. } = &mut self.objects[object].kind else { return };
         if *set != when_set {
             return;
         }
@@ -120,7 +127,7 @@ impl<W: World> Machine<W> {
         if *interval > 0 {
             *next = next.saturating_add(*interval);
             let next = *next;
-            self.at(next, Event::Timer { object, set: when_set });
+            self.scheduler.schedule(next, Event::Timer { object, set: when_set });
         }
         self.changed(object);
     }

@@ -1,10 +1,10 @@
-//! Switches between system calls. Without them, races of threads that share memory would never show.
+//! Preempts threads between system calls, so that races on shared memory can happen.
 //!
-//! Now and then, a thread goes on for a few instructions only, and then another one runs. Each instruction costs as
-//! much as a system call, so there is a budget.
+//! Now and then a thread is single-stepped for a few instructions, and then another one runs. Each step costs as much
+//! as a system call, so steps have a budget.
 
 use super::{Machine, Next};
-use crate::bytes::SECOND;
+use crate::abi::SECOND;
 use crate::guest::{self, Stop};
 use crate::pages::Pages;
 use crate::world::World;
@@ -20,10 +20,10 @@ impl<W: World> Machine<W> {
     /// Before which time a thread is not stepped, unless another one wakes up.
     pub(super) fn unstepped_until(&self, index: usize) -> u64 {
         let memory = |thread: usize| self.processes[self.threads[thread].process].memory;
-        if self.ready.iter().all(|&other| memory(other) != memory(index)) {
+        if self.scheduler.ready.iter().all(|&other| memory(other) != memory(index)) {
             return u64::MAX;
         }
-        self.stepped.checked_sub(BUDGET[0]).map_or(0, |over| (over / BUDGET[1] + 1) * SECOND)
+        self.scheduler.stepped.checked_sub(BUDGET[0]).map_or(0, |over| (over / BUDGET[1] + 1) * SECOND)
     }
 
     /// After how many instructions a thread loses its turn. Mostly few: many orders differ if another thread comes
@@ -44,18 +44,18 @@ impl<W: World> Machine<W> {
             return self.run_until_stop(index, signal);
         };
         let mut left = instructions;
-        let mut registers = self.sites.settle(real);
+        let mut registers = self.buffering.patches.settle(real);
         // In the middle of reading a clock, it would write an old time later.
         while left > 0 || Pages::contain(registers.rip) {
             left = left.saturating_sub(1);
-            self.stepped += 1;
+            self.scheduler.stepped += 1;
             loop {
                 match guest::step_instruction(real, std::mem::take(&mut signal)) {
-                    Stop::Signal(libc::SIGTRAP) => registers = self.sites.settle(real),
+                    Stop::Signal(libc::SIGTRAP) => registers = self.buffering.patches.settle(real),
                     stop => return Some(stop),
                 }
                 // A detour counts as the one instruction that it stands for.
-                if !self.sites.skip_detour(real, registers) {
+                if !self.buffering.patches.skip_detour(real, registers) {
                     break;
                 }
             }

@@ -7,16 +7,15 @@
 mod descriptors;
 mod memory;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use libc::pid_t;
 
 use super::{Machine, Next, State};
-use crate::board::Board;
-use crate::copy::{self, Forked, Puppet, ThreadImage, Withheld};
+use crate::affinity::Affinity;
+use crate::fork::{self, Forked, RemoteSyscalls, ThreadImage, Withheld};
 use crate::pages::Pages;
-use crate::seat::Seat;
 use crate::world::World;
 use descriptors::OpenAgain;
 use memory::{Memories, Region};
@@ -52,14 +51,14 @@ impl<W: World + Clone> Machine<W> {
     /// # Errors
     /// Something can't be copied, which the text names.
     pub fn snapshot(&mut self) -> Result<Snapshot<W>, String> {
-        copy::prepare(&self.clock.pages);
+        fork::prepare(&self.clock.pages);
         let (mut memories, mut processes) = (Memories::default(), Vec::new());
-        let shared = self.shared.values().map(|piece| memories.keep_whole(&piece.content)).collect();
+        let shared = self.segments.values().map(|piece| memories.keep_whole(&piece.content)).collect();
         for index in (0..self.processes.len()).filter(|&index| self.processes[index].ended.is_none()) {
             let image = self.image(index, &mut memories);
             processes.push(image.map_err(|why| format!("{} {why}", self.processes[index].name()))?);
         }
-        Ok(Snapshot { machine: self.twin(), processes, memories, shared })
+        Ok(Snapshot { machine: self.clone_state(), processes, memories, shared })
     }
 
     fn image(&self, index: usize, memories: &mut Memories) -> Result<ProcessImage, String> {
@@ -78,16 +77,16 @@ impl<W: World + Clone> Machine<W> {
         if let Some((_, why)) = obstacles.iter().find(|(is_there, _)| *is_there) {
             return Err((*why).to_owned());
         }
-        let elsewhere = others().flat_map(|other| self.tables[other.files].values()).map(|file| file.object);
+        let elsewhere = others().flat_map(|other| other.descriptors.values()).map(|file| file.object);
         let files = self.files_of(index, &elsewhere.collect::<BTreeSet<usize>>())?;
         let regions = self.regions_of(process.real, memories)?;
-        stops.iter().for_each(|&(thread, _)| _ = self.sites.settle(thread));
+        stops.iter().for_each(|&(thread, _)| _ = self.buffering.patches.settle(thread));
         let threads: Vec<ThreadImage> = stops.iter().map(|&(thread, at)| ThreadImage::take(thread, at)).collect();
-        let (first, withheld) = (Puppet(process.real), Withheld::of(process.real));
+        let (first, withheld) = (RemoteSyscalls(process.real), Withheld::of(process.real));
         withheld.pass_on(first, true);
         let fork = first.fork();
         withheld.pass_on(first, false);
-        threads.iter().zip(&stops).for_each(|(image, &(thread, _))| image.give_back(Puppet(thread)));
+        threads.iter().zip(&stops).for_each(|(image, &(thread, _))| image.give_back(RemoteSyscalls(thread)));
         let fork = fork.map_err(|why| format!("can't be copied: {why}"))?;
         // Otherwise the fork would keep the locks that the original gives back.
         files.iter().for_each(|file| file.leave(fork.first()));
@@ -96,32 +95,22 @@ impl<W: World + Clone> Machine<W> {
     }
 
     /// All that the supervisor knows, with pages of its own. The real processes are still those of the original.
-    fn twin(&self) -> Self {
+    fn clone_state(&self) -> Self {
         let mut clock = self.clock.clone();
         clock.pages = Rc::new(self.clock.pages.copy());
         Self {
             world: self.world.clone(),
-            board: Board::new(Rc::clone(&clock.pages)),
+            buffering: self.buffering.copy_to(Rc::clone(&clock.pages)),
             clock,
-            sites: self.sites.clone(),
-            lent_memory: None,
-            installed: self.installed.clone(),
+            scheduler: self.scheduler.clone(),
             processes: self.processes.clone(),
             threads: self.threads.clone(),
-            tables: self.tables.clone(),
             objects: self.objects.clone(),
-            // They are made again from the disk.
-            contents: BTreeMap::new(),
-            mapped: self.mapped.clone(),
-            direct: self.direct.clone(),
-            watchers: self.watchers.clone(),
-            shared: self.shared.clone(),
-            ready: self.ready.clone(),
-            away: self.away.clone(),
-            spinning: self.spinning.clone(),
-            events: self.events.clone(),
-            unknown: None,
-            seat: None,
+            files: self.files.without_contents(),
+            root: self.root.clone(),
+            segments: self.segments.clone(),
+            fatal: None,
+            affinity: None,
             ..*self
         }
     }
@@ -133,14 +122,14 @@ impl<W: World + Clone> Snapshot<W> {
     /// # Errors
     /// The system has no room for its processes.
     pub fn restore(&self) -> Result<Machine<W>, String> {
-        let (mut machine, seat) = (self.machine.twin(), Seat::take());
+        let (mut machine, affinity) = (self.machine.clone_state(), Affinity::take());
         let memories = self.memories.copy();
-        for (piece, &inode) in machine.shared.values_mut().zip(&self.shared) {
+        for (piece, &inode) in machine.segments.values_mut().zip(&self.shared) {
             piece.content = Rc::new(memories.content(inode)?);
         }
         let mut forks = Vec::new();
         for image in &self.processes {
-            seat.invite(image.fork.first().0);
+            affinity.pin(image.fork.first().0);
             let mut fork = image.fork.first().fork()?;
             let first = fork.first();
             let path = first.lend(format!("{}\0", machine.clock.pages.path()).as_bytes());
@@ -161,7 +150,7 @@ impl<W: World + Clone> Snapshot<W> {
                 machine.threads[thread].real = new.0;
             }
         }
-        machine.seat = Some(seat);
+        machine.affinity = Some(affinity);
         Ok(machine)
     }
 }

@@ -1,30 +1,25 @@
-//! Threads and processes: what they are doing, and what they wait for.
-
-use std::collections::BTreeMap;
-use std::fs::File;
-use std::ops::Range;
-use std::rc::Rc;
+//! Threads: their state, and what they wait for.
 
 use libc::{pid_t, user_regs_struct};
 use seedstorm_machine::files::FileId;
 
+use super::process::Memory;
 use super::spin::Place;
+use crate::abi::Ptr;
+use crate::credentials::Credentials;
+use crate::guest;
 
 /// What the answer to a system call is.
 #[derive(Debug)]
 pub(crate) enum Answer {
     Return(i64),
     /// The real kernel answers.
-    Real,
+    Native,
     Block(Wait),
     /// The program gets its signals, and then makes the call again.
     Again,
-    /// The thread is gone.
+    /// The thread does not go on: it has exited, or the run ends.
     End,
-    /// The simulation does not know this, which ends the run.
-    Unknown(String),
-    /// The program has done this, which is more than a run can take.
-    TooMuch(String),
 }
 
 /// What a thread waits for.
@@ -44,13 +39,13 @@ pub(crate) enum Wait {
     /// For a signal.
     Signal,
     /// For this child to leave the memory that it has borrowed.
-    Borrower(usize),
+    Vfork(usize),
 }
 
 impl Wait {
     /// Whether a signal ends it. The disk and a child that borrows memory are waited for in any case.
     pub(crate) fn ends_by_signals(self) -> bool {
-        !matches!(self, Self::Disk | Self::Borrower(_))
+        !matches!(self, Self::Disk | Self::Vfork(_))
     }
 }
 
@@ -86,7 +81,7 @@ pub(crate) struct Thread {
     /// The number of its latest wait, so that a late timeout is noticed, and who came first.
     pub(crate) wait: u64,
     /// Where to write a zero when it ends.
-    pub(crate) clear_at_end: u64,
+    pub(crate) clear_at_end: Ptr,
     /// The child that borrows its memory.
     pub(crate) born: u32,
     /// The sync that it waits for.
@@ -105,14 +100,91 @@ pub(crate) struct Thread {
     pub(crate) spins_at: Option<Place>,
     /// How many naps it has taken since it has read or written.
     pub(crate) naps: u64,
-    /// How many more times the board is prepared for it.
-    pub(crate) hopes: u32,
+    /// How many more times the syscall buffer is prepared for it.
+    pub(crate) buffer_tries: u32,
+    /// How often in a row it has polled without a timeout and without a result.
+    pub(crate) empty_polls: u64,
+    /// Where its sleep stores the remaining time if a signal interrupts it.
+    pub(crate) remaining_to: Ptr,
+    pub(crate) opening: Option<Opening>,
+    pub(crate) inherited: Inherited,
+}
+
+/// What a new thread or process takes over from the thread that creates it.
+#[derive(Clone)]
+pub(crate) struct Inherited {
+    pub(crate) credentials: Credentials,
+    /// Its `comm`, of at most 15 bytes.
+    pub(crate) name: Vec<u8>,
+    /// Scheduling attributes. They are remembered, and have no effect.
+    pub(crate) nice: i32,
+    pub(crate) policy: [i32; 2],
+    pub(crate) processors: u64,
+}
+
+impl Inherited {
+    pub(super) fn new(owner: [u32; 2]) -> Self {
+        Self { credentials: Credentials::new(owner), name: Vec::new(), nice: 0, policy: [0; 2], processors: u64::MAX }
+    }
+
+    pub(crate) fn set_name(&mut self, name: &[u8]) {
+        self.name = name.iter().copied().take_while(|&byte| byte != 0).take(15).collect();
+    }
+}
+
+/// An `open` of a named pipe that waits for the other end.
+#[derive(Clone, Copy)]
+pub(crate) struct Opening {
+    pub(crate) file: FileId,
+    /// 0 if it opens the pipe for reading, and 1 for writing.
+    pub(crate) side: usize,
+    /// How often the other side had been opened when it began to wait.
+    pub(crate) seen: u64,
 }
 
 impl Thread {
+    pub(super) fn new(real: pid_t, id: u32, process: usize, inherited: Inherited) -> Self {
+        Self {
+            real,
+            id,
+            process,
+            registers: guest::registers(real),
+            is_behind_call: false,
+            state: State::Ready(Next::Run),
+            deadline: None,
+            wait: 0,
+            clear_at_end: Ptr::NULL,
+            born: 0,
+            sync: None,
+            written: 0,
+            restarts: false,
+            has_waited: false,
+            awaits: None,
+            is_signalled: false,
+            spins_at: None,
+            naps: 0,
+            buffer_tries: 0,
+            empty_polls: 0,
+            remaining_to: Ptr::NULL,
+            opening: None,
+            inherited,
+        }
+    }
+
+    /// The number of its current or latest system call.
+    pub(crate) fn call_number(&self) -> i64 {
+        self.registers.orig_rax.cast_signed()
+    }
+
+    /// The registers that hold the arguments of that call.
+    pub(crate) fn call_arguments(&self) -> [u64; 6] {
+        let r = &self.registers;
+        [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9]
+    }
+
     /// Forgets how far its system call has come.
     pub(crate) fn end_call(&mut self) {
-        (self.deadline, self.sync, self.written) = (None, None, 0);
+        (self.deadline, self.sync, self.written, self.opening) = (None, None, 0, None);
     }
 
     /// What its system call returns if a signal ends the wait; `None` if the call begins again.
@@ -122,122 +194,4 @@ impl Thread {
         }
         (!self.restarts || self.deadline.is_some()).then_some(-i64::from(libc::EINTR))
     }
-}
-
-#[derive(Clone)]
-pub(crate) struct Process {
-    pub(crate) real: pid_t,
-    pub(crate) id: u32,
-    pub(crate) parent: Option<usize>,
-    /// The id of its group.
-    pub(crate) group: u32,
-    pub(crate) memory: usize,
-    pub(crate) files: usize,
-    pub(crate) threads: Vec<usize>,
-    /// How long its threads compute before one is looked at.
-    pub(crate) patience: i64,
-    /// Addresses of the handlers of signals, and whether calls begin again behind them.
-    pub(crate) handlers: [u64; 65],
-    pub(crate) restarts: [bool; 65],
-    /// The process that has sent each signal last; 0 stands for the kernel.
-    pub(crate) senders: [u32; 65],
-    /// The soft and hard limits that it has set, by their resources.
-    pub(crate) limits: BTreeMap<u64, [u64; 2]>,
-    /// The working directory.
-    pub(crate) folder: String,
-    /// The permissions that its new files do not get.
-    pub(crate) umask: u32,
-    /// The path of its program.
-    pub(crate) program: String,
-    pub(crate) alarm: Alarm,
-    pub(crate) timers: BTreeMap<i32, Timer>,
-    /// Where it has mapped what others may have mapped elsewhere, the latest last.
-    pub(crate) views: Vec<View>,
-    /// The status with which it ended.
-    pub(crate) ended: Option<i32>,
-    pub(crate) is_reaped: bool,
-}
-
-impl Process {
-    /// The shared memory at an address, and the offset in it, if others may have that elsewhere.
-    pub(crate) fn shared_at(&self, address: u64) -> Option<(Memory, u64)> {
-        let view = self.views.iter().rfind(|view| view.addresses.contains(&address))?;
-        Some((view.memory, view.offset + address - view.addresses.start))
-    }
-
-    /// The name of its program.
-    pub(crate) fn name(&self) -> &str {
-        self.program.rsplit('/').next().unwrap_or_default()
-    }
-}
-
-/// The timer of a process that sends `SIGALRM`.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Alarm {
-    /// Counts how often it was set, so that a late event is noticed.
-    pub(crate) set: u64,
-    /// When it is due, and after which time it is again; 0 stands for never.
-    pub(crate) at: u64,
-    pub(crate) every: u64,
-}
-
-impl Alarm {
-    /// How long it is until it is next due; 0 if it never is.
-    pub(crate) fn left(self, now: u64) -> u64 {
-        match now.checked_sub(self.at) {
-            None => self.at - now,
-            Some(late) => late.checked_rem(self.every).map_or(0, |passed| self.every - passed),
-        }
-    }
-}
-
-/// A timer of POSIX.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Timer {
-    pub(crate) is_wall: bool,
-    pub(crate) signal: Option<i32>,
-    /// The id of the thread that gets the signal, if it is a certain one.
-    pub(crate) taker: Option<u32>,
-    /// What the signal carries.
-    pub(crate) value: u64,
-    pub(crate) alarm: Alarm,
-    /// Whether its signal waits to be taken, and how often it had expired in vain when that was last done.
-    pub(crate) has_expired: bool,
-    pub(crate) overrun: u32,
-}
-
-/// A piece of System V shared memory.
-#[derive(Clone)]
-pub(crate) struct Shared {
-    pub(crate) key: u64,
-    pub(crate) size: u64,
-    pub(crate) content: Rc<File>,
-    /// Whether it goes once no process has it.
-    pub(crate) is_removed: bool,
-}
-
-/// Whose the word of a futex is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Memory {
-    /// That of a process.
-    Own(usize),
-    /// Processes that share it have it from their parent, at the same address.
-    Inherited,
-    File(FileId),
-    /// System V memory with this number.
-    Shared(usize),
-}
-
-/// Addresses at which a process sees shared memory, from this offset on.
-#[derive(Clone, Debug)]
-pub(crate) struct View {
-    pub(crate) addresses: Range<u64>,
-    pub(crate) memory: Memory,
-    pub(crate) offset: u64,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Descriptor {
-    pub(crate) object: usize,
-    pub(crate) closes_on_exec: bool,
 }

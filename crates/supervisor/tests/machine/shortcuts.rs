@@ -26,7 +26,7 @@ fn with_each(names: &[&str], check: impl Fn(&str, &Command)) {
 #[test]
 fn a_run_is_the_same_if_calls_are_answered_inside() {
     with_each(
-        &["talks", "calls", "sockets", "options", "unix", "notices", "chance", "races", "waits"],
+        &["talks", "calls", "sockets", "options", "unix", "notices", "chance", "races", "waits", "files", "processes"],
         |name, command| {
             for seed in 0..if name == "talks" { 12 } else { 1 } {
                 let mut machine = start(command, seed).unwrap();
@@ -46,7 +46,20 @@ fn a_run_is_the_same_if_calls_are_answered_inside() {
 #[test]
 fn a_copy_goes_on_as_its_original_would() {
     with_each(
-        &["keeps", "talks", "calls", "sockets", "options", "unix", "notices", "chance", "races", "waits"],
+        &[
+            "keeps",
+            "talks",
+            "calls",
+            "sockets",
+            "options",
+            "unix",
+            "notices",
+            "chance",
+            "races",
+            "waits",
+            "files",
+            "processes",
+        ],
         |name, command| {
             let (mut turns, mut copies) = (0, 0);
             let ran = finish(&mut start(command, 1).unwrap(), |machine| {

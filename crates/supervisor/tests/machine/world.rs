@@ -2,9 +2,10 @@
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_base::time::Span;
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::net::Sockets;
-use seedstorm_supervisor::{Clocks, Command, Machine, World};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Clocks, Command, Machine, World};
 
 #[derive(Clone)]
 pub(crate) struct Alone {
@@ -12,12 +13,16 @@ pub(crate) struct Alone {
     sockets: Sockets,
     files: Tree,
     pub(crate) printed: Vec<u8>,
+    /// What programs have used although it is not supported; `None` if that ends the run.
+    pub(crate) unsupported: Option<Vec<String>>,
+    pub(crate) compute_limit: Span,
 }
 
 impl Alone {
     fn new(seed: u64) -> Self {
         let random = RngKey::new(Seed(seed)).stream();
-        Self { random, sockets: Sockets::new(NodeId(0), 1), files: Tree::default(), printed: Vec::new() }
+        let (sockets, files) = (Sockets::new(NodeId(0), 1), Tree::default());
+        Self { random, sockets, files, printed: Vec::new(), unsupported: None, compute_limit: COMPUTE_LIMIT }
     }
 }
 
@@ -44,6 +49,14 @@ impl World for Alone {
 
     fn sync_result(&self, _: u64) -> Option<i32> {
         Some(0)
+    }
+
+    fn tolerates(&mut self, _: &str, what: &str) -> bool {
+        self.unsupported.as_mut().map(|all| all.push(what.to_owned())).is_some()
+    }
+
+    fn compute_limit(&self) -> Span {
+        self.compute_limit
     }
 
     fn print(&mut self, bytes: &[u8]) {

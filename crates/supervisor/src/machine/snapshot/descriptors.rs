@@ -5,7 +5,8 @@ use std::fs;
 
 use seedstorm_machine::files::FileId;
 
-use crate::copy::Puppet;
+use crate::abi::Fd;
+use crate::fork::RemoteSyscalls;
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::world::World;
@@ -36,7 +37,7 @@ impl Lock {
         Some(Self { command, is_exclusive: access == "WRITE", start, length })
     }
 
-    fn take(&self, process: Puppet, fd: u64) -> Result<u64, String> {
+    fn take(&self, process: RemoteSyscalls, fd: u64) -> Result<u64, String> {
         let Some(command) = self.command else {
             let how = if self.is_exclusive { libc::LOCK_EX } else { libc::LOCK_SH };
             return process.must("lock a file again", libc::SYS_flock, &[fd, (how | libc::LOCK_NB) as u64]);
@@ -60,7 +61,7 @@ pub(super) struct OpenAgain {
 
 impl OpenAgain {
     /// Closes it in a fork, if it is a file of the disk.
-    pub(super) fn leave(&self, fork: Puppet) {
+    pub(super) fn leave(&self, fork: RemoteSyscalls) {
         if self.file.is_some() {
             fork.call(libc::SYS_close, &[self.fd]);
         }
@@ -71,7 +72,7 @@ impl<W: World> Machine<W> {
     /// The open files of a process. Other processes have descriptors of the objects `elsewhere`.
     pub(super) fn files_of(&self, process: usize, elsewhere: &BTreeSet<usize>) -> Result<Vec<OpenAgain>, String> {
         let (process, mut files) = (&self.processes[process], Vec::new());
-        for (&fd, descriptor) in &self.tables[process.files] {
+        for (&Fd(fd), descriptor) in &process.descriptors {
             let (file, path) = match &self.objects[descriptor.object].kind {
                 Kind::File(open) => (Some(open.file), &open.path),
                 Kind::Installed(path) => (None, path),
@@ -98,7 +99,7 @@ impl<W: World> Machine<W> {
 /// Gives a new process of a machine its files.
 pub(super) fn open_again<W: World>(
     files: &[OpenAgain],
-    process: Puppet,
+    process: RemoteSyscalls,
     machine: &mut Machine<W>,
 ) -> Result<(), String> {
     for (index, it) in files.iter().enumerate() {

@@ -7,7 +7,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use libc::pid_t;
 use seedstorm_machine::files::FileId;
 
-use crate::copy::Puppet;
+use crate::fork::RemoteSyscalls;
 use crate::guest::{self, Mapping};
 use crate::machine::Machine;
 use crate::pages::PAGE;
@@ -106,7 +106,7 @@ impl Region {
     }
 
     /// Lets a fork keep only the addresses.
-    pub(super) fn leave(&self, fork: Puppet) {
+    pub(super) fn leave(&self, fork: RemoteSyscalls) {
         let ([start, size], flags) = (self.place(), libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED);
         fork.call(libc::SYS_mmap, &[start, size, libc::PROT_NONE as u64, flags as u64, u64::MAX]);
     }
@@ -114,7 +114,7 @@ impl Region {
     /// Gives it to a new process of a machine.
     pub(super) fn map<W: World>(
         &self,
-        process: Puppet,
+        process: RemoteSyscalls,
         machine: &mut Machine<W>,
         memories: &Memories,
     ) -> Result<(), String> {
@@ -136,7 +136,7 @@ impl<W: World> Machine<W> {
     /// The shared memory of a process. What is not on the disk is added to `memories`.
     pub(super) fn regions_of(&self, process: pid_t, memories: &mut Memories) -> Result<Vec<Region>, String> {
         let files: BTreeMap<u64, FileId> =
-            self.contents.iter().map(|(file, content)| (inode(content), *file)).collect();
+            self.files.contents.iter().map(|(file, content)| (inode(content), *file)).collect();
         let pages = self.clock.pages.inode();
         let mut regions = Vec::new();
         for mapping in guest::mappings(process) {
@@ -148,7 +148,7 @@ impl<W: World> Machine<W> {
                 |file| self.world.files().names_of(file).next().map_or_else(String::new, |name| name.to_string());
             match (file, mapping.is_shared()) {
                 (Some(file), false) => return Err(format!("has a private mapping of the file {}", name(file))),
-                (Some(file), true) if mapping.rights.contains('w') && !self.mapped.contains(&file) => {
+                (Some(file), true) if mapping.rights.contains('w') && !self.files.mapped.contains(&file) => {
                     return Err(format!("has made its mapping of {} writable afterwards", name(file)));
                 }
                 // The file is gone, or stands for an installed one. Nothing changes it.

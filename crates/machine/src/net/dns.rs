@@ -1,0 +1,85 @@
+//! The name server of a machine, for resolvers that do not read `/etc/hosts`. The format is that of RFC 1035.
+
+use std::net::Ipv4Addr;
+
+/// The port on which it answers datagrams from its own machine, unless a program uses that port.
+pub(super) const PORT: u16 = 53;
+
+const HEADER: usize = 12;
+const TYPE_A: u16 = 1;
+const TYPE_PTR: u16 = 12;
+const NO_SUCH_NAME: u8 = 3;
+const TIME_TO_LIVE: u32 = 30;
+
+/// The name, the type and the length of the first question.
+fn question(bytes: &[u8]) -> Option<(String, u16, usize)> {
+    let (mut labels, mut at) = (Vec::new(), 0);
+    while let length @ 1.. = usize::from(*bytes.get(at).filter(|&&length| length < 64)?) {
+        labels.push(String::from_utf8_lossy(bytes.get(at + 1..at + 1 + length)?).to_ascii_lowercase());
+        at += 1 + length;
+    }
+    let kind = bytes.get(at + 1..at + 5)?;
+    Some((labels.join("."), u16::from_be_bytes([kind[0], kind[1]]), at + 5))
+}
+
+fn encoded(name: &str) -> Vec<u8> {
+    name.split('.').flat_map(|label| [label.len() as u8].into_iter().chain(label.bytes())).chain([0]).collect()
+}
+
+/// Answers a query from these lines of `/etc/hosts`. Returns `None` if the datagram is no query.
+pub(super) fn answer(hosts: &str, query: &[u8]) -> Option<Vec<u8>> {
+    let (header, rest) = query.split_first_chunk::<HEADER>().filter(|(header, _)| header[2] & 0xf8 == 0)?;
+    let (name, kind, length) = question(rest)?;
+    let (mut exists, mut records) = (false, Vec::new());
+    for line in ["127.0.0.1 localhost"].into_iter().chain(hosts.lines()) {
+        let mut words = line.split(' ');
+        let [a, b, c, d] = words.next()?.parse::<Ipv4Addr>().ok()?.octets();
+        if name == format!("{d}.{c}.{b}.{a}.in-addr.arpa") {
+            exists = true;
+            records.extend(words.next().filter(|_| kind == TYPE_PTR).map(encoded));
+        } else if words.any(|known| known == name) {
+            exists = true;
+            records.extend((kind == TYPE_A).then(|| vec![a, b, c, d]));
+        }
+    }
+    // An authoritative response from a recursive server, with the identifier and the question of the query.
+    let mut response =
+        vec![header[0], header[1], 0x84 | header[2] & 1, if exists { 0x80 } else { 0x80 | NO_SUCH_NAME }];
+    response.extend([1, records.len() as u16, 0, 0].into_iter().flat_map(u16::to_be_bytes));
+    response.extend(&rest[..length]);
+    for data in records {
+        // The name points to that of the question, and the class is IN.
+        response.extend([0xc000 | HEADER as u16, kind, 1].into_iter().flat_map(u16::to_be_bytes));
+        response.extend(TIME_TO_LIVE.to_be_bytes());
+        response.extend((data.len() as u16).to_be_bytes());
+        response.extend(data);
+    }
+    Some(response)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOSTS: &str = "10.0.0.2 server0 db\n10.0.0.3 server1 db\n";
+
+    fn query(name: &str, kind: u16) -> Vec<u8> {
+        [&[7, 9, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0][..], &encoded(name), &kind.to_be_bytes(), &[0, 1]].concat()
+    }
+
+    #[test]
+    fn names_have_the_addresses_of_their_machines() {
+        let code_and_count = |name, kind| answer(HOSTS, &query(name, kind)).map(|it| (it[3] & 15, it[7]));
+        assert_eq!(code_and_count("DB", TYPE_A), Some((0, 2)));
+        assert_eq!(code_and_count("db", 28), Some((0, 0)));
+        assert_eq!(code_and_count("other", TYPE_A), Some((NO_SUCH_NAME, 0)));
+        assert!(answer(HOSTS, &query("server1", TYPE_A)).unwrap().ends_with(&[0, 4, 10, 0, 0, 3]));
+        assert!(answer(HOSTS, &query("2.0.0.10.in-addr.arpa", TYPE_PTR)).unwrap().ends_with(b"\x07server0\0"));
+    }
+
+    #[test]
+    fn a_truncated_query_gets_no_answer() {
+        let whole = query("server0", TYPE_A);
+        assert!((0..whole.len()).all(|length| answer(HOSTS, &whole[..length]).is_none()));
+    }
+}

@@ -1,0 +1,312 @@
+//! Servers that need not run for as long as an earlier run has had the same turns.
+//!
+//! A machine does the same whenever it is told the same. So a run notes the turns of each server up to an instant from
+//! which other runs will differ, and takes a snapshot there. A later run plays these turns back, without any process.
+//! As soon as a server is told something else, the latest snapshot on its way is restored, or else the machine boots.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_machine::alarm::Alarm;
+use seedstorm_machine::files::{Files, Tree};
+use seedstorm_machine::net::{Segment, Sent};
+use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
+use seedstorm_model::property::Evidence;
+
+use crate::exit::ProgramExit;
+use crate::fact::Fact;
+use crate::server::{BootParams, Server, ServerSnapshot, Situation, Written};
+
+/// How many snapshots of each node a thread keeps.
+const KEPT: usize = 3;
+
+/// What a run may do to be quick.
+#[derive(Clone, Default)]
+pub(crate) struct Shortcuts {
+    /// Whether programs are stopped at each call.
+    pub(crate) is_plain: bool,
+    /// The last instants that the run may have in common with others, in ascending order.
+    pub(crate) forks: Vec<u64>,
+}
+
+thread_local! {
+    /// Those of the run on this thread.
+    static SHORTCUTS: RefCell<Shortcuts> = RefCell::default();
+    /// The one that was used last is last.
+    static CHECKPOINTS: RefCell<Vec<Rc<Checkpoint>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Why snapshots were not taken or restored.
+static SLOWDOWNS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+impl Shortcuts {
+    /// They hold for the runs that `run` makes.
+    pub(crate) fn during<T>(self, run: impl FnOnce() -> T) -> T {
+        let before = SHORTCUTS.replace(self);
+        let result = run();
+        SHORTCUTS.set(before);
+        result
+    }
+
+    pub(crate) fn current() -> Self {
+        SHORTCUTS.with_borrow(Clone::clone)
+    }
+}
+
+fn note_slowdown(why: &str) {
+    let note = format!("runs boot by themselves, which is slower than a snapshot: {why}");
+    SLOWDOWNS.lock().unwrap_or_else(PoisonError::into_inner).insert(note);
+}
+
+pub(crate) fn take_slowdowns() -> Vec<String> {
+    std::mem::take(&mut *SLOWDOWNS.lock().unwrap_or_else(PoisonError::into_inner)).into_iter().collect()
+}
+
+/// A node that has a server.
+pub(crate) trait Host: Process<Msg = Segment, Disk = Files, Fact = Fact> {
+    /// Its timer for all that the server waits for.
+    const ALARM: Self::Timer;
+}
+
+/// Why a server has a turn.
+#[derive(Clone, PartialEq)]
+pub(crate) enum Cause {
+    Boot,
+    Message(NodeId, Segment),
+    Timer,
+    Synced(WriteId),
+    SyncFailed(WriteId, DiskError),
+}
+
+/// All that a server is told in a turn.
+#[derive(Clone, PartialEq)]
+struct TurnInput {
+    cause: Cause,
+    situation: Situation,
+    /// Decides all that is drawn in it.
+    seed: u64,
+}
+
+/// All that it does then.
+#[derive(Clone)]
+struct TurnOutput {
+    written: Written,
+    facts: Vec<Fact>,
+    sent: Sent,
+    next_turn: Option<u64>,
+    ended: Option<ProgramExit>,
+    fingerprint: u64,
+}
+
+struct Turn {
+    input: TurnInput,
+    output: TurnOutput,
+    syncs: Vec<(WriteId, u64)>,
+    /// The server's last error after this turn.
+    last_error: Option<String>,
+}
+
+/// The first turns of a server, and what it was after them.
+struct Checkpoint {
+    boot_params: BootParams,
+    turns: Vec<Rc<Turn>>,
+    snapshot: ServerSnapshot,
+}
+
+impl TurnInput {
+    fn apply(self, server: &mut Server, points: &mut FaultPoints) -> TurnOutput {
+        let (now, world) = (self.situation.now, server.world());
+        world.reseed(self.seed);
+        world.sockets.now = now;
+        match self.cause {
+            Cause::Boot => {}
+            Cause::Message(from, segment) => world.receive(from, segment, now),
+            Cause::Timer => world.sockets.resend(),
+            Cause::Synced(upto) => server.synced(upto),
+            Cause::SyncFailed(write, error) => server.sync_failed(write, error, now),
+        }
+        let (written, wakes_at) = server.work(self.situation, points);
+        let (sent, next_turn) = server.world().outgoing(wakes_at);
+        TurnOutput {
+            written,
+            facts: server.take_facts(),
+            sent,
+            next_turn,
+            ended: server.exit(),
+            fingerprint: server.fingerprint(),
+        }
+    }
+}
+
+impl TurnOutput {
+    /// It writes before anything is sent, since a crash in the middle of a turn must not lose what an answer promises.
+    fn pass_on<P: Host>(self, alarm: &mut Alarm, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
+        let syncs = self.written.pass_on(io);
+        self.facts.into_iter().for_each(|fact| io.fact(fact));
+        alarm.send(self.sent, self.next_turn, P::ALARM, io);
+        self.ended.into_iter().for_each(|exit| io.refuse(exit.to_string()));
+        syncs
+    }
+}
+
+/// A server, which runs or is played back.
+pub(crate) struct CachedServer {
+    boot_params: BootParams,
+    /// `None` while it is played back.
+    server: Option<Server>,
+    /// Those that begin with its turns so far.
+    checkpoints: Vec<Rc<Checkpoint>>,
+    /// Its turns, up to the last fork.
+    turns: Vec<Rc<Turn>>,
+    /// The forks that it has not passed, the next one last.
+    forks: Vec<u64>,
+    fingerprint: u64,
+}
+
+impl CachedServer {
+    /// If there are forks, the disk is empty.
+    pub(crate) fn new(boot_params: BootParams, files: &Tree, mut forks: Vec<u64>) -> Self {
+        forks.reverse();
+        let fits = |checkpoint: &&Rc<Checkpoint>| !forks.is_empty() && checkpoint.boot_params == boot_params;
+        let checkpoints: Vec<Rc<Checkpoint>> =
+            CHECKPOINTS.with_borrow(|checkpoints| checkpoints.iter().filter(fits).cloned().collect());
+        let server = checkpoints.is_empty().then(|| Server::switch_on(boot_params.clone(), files.clone()));
+        Self { boot_params, server, checkpoints, turns: Vec::new(), forks, fingerprint: 0 }
+    }
+
+    pub(crate) fn turn<P: Host>(&mut self, cause: Cause, alarm: &mut Alarm, io: &mut Io<'_, P>) {
+        let input = TurnInput { cause, situation: Situation::of(io), seed: io.choose(u64::MAX) };
+        if let Some(turn) = self.play_back(&input) {
+            self.fingerprint = turn.output.fingerprint;
+            turn.output.clone().pass_on(alarm, io);
+            return self.turns.push(turn);
+        }
+        self.pass_forks(input.situation.now);
+        let noted = (!self.forks.is_empty()).then(|| input.clone());
+        let output = input.apply(self.running(), io.points());
+        self.fingerprint = output.fingerprint;
+        let noted = noted.map(|input| (input, output.clone()));
+        let syncs = output.pass_on(alarm, io);
+        self.running().await_syncs(&syncs);
+        if let Some((input, output)) = noted {
+            let last_error = self.running().last_error();
+            self.turns.push(Rc::new(Turn { input, output, syncs, last_error }));
+        }
+    }
+
+    /// The turn of an earlier run that has been told the same.
+    fn play_back(&mut self, input: &TurnInput) -> Option<Rc<Turn>> {
+        let number = self.turns.len();
+        let is_same = |checkpoint: &Checkpoint| checkpoint.turns.get(number).is_some_and(|turn| turn.input == *input);
+        let turn = Rc::clone(&self.checkpoints.iter().find(|checkpoint| is_same(checkpoint))?.turns[number]);
+        self.checkpoints.retain(|checkpoint| checkpoint.turns.len() <= number || is_same(checkpoint));
+        // The run that has noted it has passed these, too.
+        self.forks.retain(|&fork| fork >= input.situation.now);
+        Some(turn)
+    }
+
+    /// Takes a snapshot if a turn at this instant is the first behind a fork, unless there is one.
+    fn pass_forks(&mut self, now: u64) {
+        let is_known = self.checkpoints.iter().any(|checkpoint| checkpoint.turns.len() == self.turns.len());
+        self.running();
+        let mut has_passed = false;
+        while self.forks.pop_if(|fork| *fork < now).is_some() {
+            has_passed = true;
+        }
+        if has_passed && !is_known && !self.turns.is_empty() {
+            match self.running().snapshot() {
+                Ok(snapshot) => {
+                    keep(Rc::new(Checkpoint {
+                        boot_params: self.boot_params.clone(),
+                        turns: self.turns.clone(),
+                        snapshot,
+                    }));
+                }
+                Err(why) => note_slowdown(&why),
+            }
+        }
+        if self.forks.is_empty() {
+            self.turns = Vec::new();
+        }
+    }
+
+    /// The server, which runs from now on.
+    pub(crate) fn running(&mut self) -> &mut Server {
+        self.server.get_or_insert_with(|| after(&self.boot_params, &self.turns, std::mem::take(&mut self.checkpoints)))
+    }
+
+    /// The server, unless it is played back.
+    pub(crate) fn server(&self) -> Option<&Server> {
+        self.server.as_ref()
+    }
+
+    /// The evidence of its program's end, if that has ended in the last turn.
+    pub(crate) fn refusal(&self) -> Option<Evidence> {
+        match &self.server {
+            Some(server) => server.refusal(),
+            None => self.turns.last()?.output.ended.as_ref().map(ProgramExit::evidence),
+        }
+    }
+
+    /// The last error in its log.
+    pub(crate) fn last_error(&self) -> Option<String> {
+        self.server.as_ref().map_or_else(|| self.turns.last()?.last_error.clone(), Server::last_error)
+    }
+
+    /// A number that differs if two runs do.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        self.fingerprint
+    }
+}
+
+/// A server that has had these turns. The checkpoints agree with them, as far as both go.
+fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Checkpoint>>) -> Server {
+    let checkpoint = checkpoints
+        .into_iter()
+        .filter(|checkpoint| checkpoint.turns.len() <= turns.len())
+        .max_by_key(|checkpoint| checkpoint.turns.len());
+    if checkpoint.is_none() {
+        note_slowdown(
+            "they differ during their boot, by faults of a timeline, or by clocks or settings that are drawn",
+        );
+    }
+    let restored = checkpoint.and_then(|checkpoint| Some((restore(&checkpoint)?, checkpoint.turns.len())));
+    let (mut server, had) = restored.unwrap_or_else(|| (Server::switch_on(boot_params.clone(), Tree::default()), 0));
+    for turn in &turns[had..] {
+        let output = turn.input.clone().apply(&mut server, &mut FaultPoints::default());
+        // Its disk and its peers have what it did the first time.
+        if output.fingerprint != turn.output.fingerprint {
+            let why = "a program has not repeated what it did in an earlier run; `gate` with \"shortcuts\": false \
+                       names the first system call that differs";
+            give_up(ScenarioError::new("", why));
+        }
+        server.await_syncs(&turn.syncs);
+    }
+    server
+}
+
+/// The server of a checkpoint. That is the latest from now on, or is forgotten if it has no server any more.
+fn restore(checkpoint: &Rc<Checkpoint>) -> Option<Server> {
+    CHECKPOINTS.with_borrow_mut(|checkpoints| checkpoints.retain(|known| !Rc::ptr_eq(known, checkpoint)));
+    let server = checkpoint.snapshot.restore().inspect_err(|why| note_slowdown(why)).ok()?;
+    keep(Rc::clone(checkpoint));
+    Some(server)
+}
+
+/// Keeps a checkpoint as the latest. The oldest of its node may go.
+fn keep(checkpoint: Rc<Checkpoint>) {
+    CHECKPOINTS.with_borrow_mut(|checkpoints| {
+        let own: Vec<usize> = (0..checkpoints.len())
+            .filter(|&at| checkpoints[at].boot_params.node() == checkpoint.boot_params.node())
+            .collect();
+        if own.len() >= KEPT {
+            checkpoints.remove(own[0]);
+        }
+        checkpoints.push(checkpoint);
+    });
+}

@@ -1,0 +1,188 @@
+//! `execve`. The supervisor finds the file and follows `#!` lines itself, so the real kernel only ever loads an ELF file
+//! that the guest can see.
+
+use std::fs::File;
+use std::time::Duration;
+
+use libc::pid_t;
+use seedstorm_machine::files::{FileKind, Found, Last};
+
+use super::paths::{Node, Target};
+use super::{CallResult, NATIVE};
+use crate::abi::{Errno, Fd, Ptr, checked, decode_path, encode_path, u64s};
+use crate::guest::{self, Stop};
+use crate::machine::{Answer, Machine};
+use crate::pages::{SCRATCH, SCRATCH_BYTES};
+use crate::root::Entry;
+use crate::world::World;
+
+/// How many bytes of a file decide how it is executed.
+const HEAD: usize = 256;
+/// How many scripts may be the interpreters of each other.
+const MOST_SCRIPTS: usize = 5;
+/// How many arguments a script may get.
+const MOST_ARGUMENTS: u64 = 1 << 18;
+
+/// The interpreter in the first line of a script, and its argument if it has one.
+fn interpreter(line: &[u8]) -> Result<Vec<String>, Errno> {
+    let line = decode_path(line.split(|&byte| byte == b'\n' || byte == 0).next().unwrap_or_default());
+    let words = line.trim_matches([' ', '\t']).splitn(2, [' ', '\t']).map(|word| word.trim_start_matches([' ', '\t']));
+    Some(words.map(str::to_owned).collect::<Vec<_>>()).filter(|words| !words[0].is_empty()).ok_or(libc::ENOEXEC)
+}
+
+impl<W: World> Machine<W> {
+    /// The first bytes of a file that a thread may execute.
+    fn executable_head(&self, thread: usize, (found, node): (&Found, &Node)) -> Result<Vec<u8>, Errno> {
+        let head = match *node {
+            Node::Absent => return Err(libc::ENOENT),
+            Node::Lower(Entry::File { .. }) => self.root.read_at(&found.path, 0, HEAD)?,
+            Node::Disk(file) if self.world.files().kind(file) == Some(&FileKind::File) => {
+                self.world.files().data[&file].written().iter().take(HEAD).copied().collect()
+            }
+            _ => return Err(libc::EACCES),
+        };
+        self.check_access(thread, (found, node), libc::X_OK).and(Ok(head))
+    }
+
+    pub(super) fn execve(&mut self, thread: usize, target: Target, [arguments, environment]: [Ptr; 2]) -> CallResult {
+        self.note_all_writes();
+        let (mut found, mut node) = self.locate_target(thread, target)?;
+        let program = match (target.path.0, self.load_path(thread, target.path.1)?) {
+            (base, path) if base == Fd::CWD || path.starts_with('/') => path,
+            (Fd(base), path) => format!("/dev/fd/{base}/{path}").trim_end_matches('/').to_owned(),
+        };
+        // For a script, these words replace the first argument.
+        let (mut words, mut scripts) = (vec![program.clone()], 0);
+        loop {
+            let head = self.executable_head(thread, (&found, &node))?;
+            let Some(line) = head.strip_prefix(b"#!") else {
+                crate::command::is_native(&head).then_some(()).ok_or(libc::ENOEXEC)?;
+                break;
+            };
+            scripts += 1;
+            if scripts > MOST_SCRIPTS {
+                return Err(libc::ELOOP);
+            }
+            words.splice(..0, interpreter(line)?);
+            (found, node) = self.locate_path(thread, Fd::CWD, &words[0], Last::Target)?;
+        }
+        // The guest opens a copy of a file of the disk, so that its path has no number of the host.
+        let (copy, path) = match node {
+            Node::Disk(file) => {
+                let data = &self.world.files().data[&file];
+                let copy: File = guest::in_memory(data.written(), data.len());
+                let fd = self.open_real(thread, &guest::path_of(&copy), libc::O_RDONLY | libc::O_CLOEXEC)?;
+                (Some(fd), format!("/proc/self/fd/{fd}"))
+            }
+            _ => (None, self.root.host_path(&found.path)),
+        };
+        let result = self.place_arguments(thread, &path, if scripts > 0 { &words } else { &[] }, arguments);
+        match result.and_then(|[path, arguments]| self.execute_natively(thread, [path, arguments, environment.0])) {
+            Ok(Stop::Gone(status)) => {
+                self.end_process(self.threads[thread].process, status);
+                return Ok(Answer::End);
+            }
+            Ok(_) => self.become_only_thread(thread),
+            Err(errno) => {
+                copy.into_iter().for_each(|fd| _ = self.native_call(thread, libc::SYS_close, &[fd]));
+                return Err(errno);
+            }
+        }
+        self.process_mut(thread).program = program;
+        self.begin_program(thread);
+        self.process_mut(thread).executable = found.path;
+        NATIVE
+    }
+
+    /// Puts a path into the guest's memory, and the arguments with `words` in place of the first one, if there are any.
+    /// Returns the addresses of both.
+    fn place_arguments(
+        &mut self,
+        thread: usize,
+        path: &str,
+        words: &[String],
+        arguments: Ptr,
+    ) -> Result<[u64; 2], Errno> {
+        if words.is_empty() {
+            return Ok([self.clock.pages.scratch_path(path)?, arguments.0]);
+        }
+        let mut rest = Vec::new();
+        for at in (0..).take_while(|_| !arguments.is_null()) {
+            match self.load_u64(thread, arguments.plus(8 * at))? {
+                0 => break,
+                _ if at > MOST_ARGUMENTS => return Err(libc::E2BIG),
+                argument => rest.extend((at > 0).then_some(argument)),
+            }
+        }
+        let (mut block, mut offsets) = (Vec::new(), Vec::new());
+        for text in [path].into_iter().chain(words.iter().map(String::as_str)) {
+            offsets.push(block.len() as u64);
+            block.extend(encode_path(text).iter().chain(&[0]));
+        }
+        block.resize(block.len().next_multiple_of(8), 0);
+        let size = block.len() + 8 * (offsets.len() + rest.len());
+        let [protection, flags] =
+            [libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS].map(|it| it as u64);
+        let start = match size {
+            ..=SCRATCH_BYTES => SCRATCH,
+            _ => self.native_call(thread, libc::SYS_mmap, &[0, size as u64, protection, flags, u64::MAX])?,
+        };
+        let list = start + block.len() as u64;
+        block
+            .extend(u64s(&offsets[1..].iter().map(|offset| start + offset).chain(rest).chain([0]).collect::<Vec<_>>()));
+        self.store(thread, Ptr(start), &block).and(Ok([start, list]))
+    }
+
+    /// Lets the real kernel execute a program. Returns [`Stop::Exec`], unless the process was killed meanwhile.
+    fn execute_natively(&mut self, thread: usize, [path, arguments, environment]: [u64; 3]) -> Result<Stop, Errno> {
+        let (real, leader) = (self.threads[thread].real, self.process(thread).real);
+        let others = self.process(thread).threads.iter().map(|&other| self.threads[other].real);
+        let others: Vec<pid_t> = others.filter(|&other| other != real && other != leader).collect();
+        let (mut entries, mut signals) =
+            (self.begin_native_call(thread, libc::SYS_execve, &[path, arguments, environment]), Vec::new());
+        let result = loop {
+            guest::step(real);
+            match if real == leader && others.is_empty() {
+                guest::wait(real)
+            } else {
+                wait_for_exec(real, leader, &others)
+            } {
+                stop @ (Stop::Exec | Stop::Gone(_)) => break Ok(stop),
+                Stop::Step if entries == 0 => {
+                    break Err(checked(guest::registers(real).rax.cast_signed()).err().unwrap_or(libc::EINVAL));
+                }
+                Stop::Step => entries -= 1,
+                Stop::Signal(number) if number != guest::COMPUTES => signals.push(number),
+                _ => {}
+            }
+        };
+        let real = if result.is_ok() { leader } else { real };
+        signals.into_iter().for_each(|number| _ = guest::signal(leader, real, number));
+        result
+    }
+
+    /// After `execve`, the other threads are gone, and this one has the id of its process.
+    fn become_only_thread(&mut self, thread: usize) {
+        for other in std::mem::replace(&mut self.process_mut(thread).threads, vec![thread]) {
+            if other != thread {
+                self.remove_thread(other);
+            }
+        }
+        let (real, id) = (self.process(thread).real, self.process(thread).id);
+        let it = &mut self.threads[thread];
+        (it.real, it.id, it.clear_at_end) = (real, id, Ptr::NULL);
+    }
+}
+
+/// Waits for the next stop of a thread that calls `execve` in a process with other threads. The kernel kills those, and
+/// goes on only when they have been reaped. It then reports the thread under the id of the leader.
+fn wait_for_exec(thread: pid_t, leader: pid_t, others: &[pid_t]) -> Stop {
+    loop {
+        others.iter().for_each(|&other| _ = guest::try_wait(other));
+        let own = guest::try_wait(thread).filter(|stop| thread == leader || !matches!(stop, Stop::Gone(_)));
+        if let Some(stop) = own.or_else(|| guest::try_wait(leader)) {
+            return stop;
+        }
+        std::thread::sleep(Duration::from_micros(50));
+    }
+}

@@ -1,0 +1,94 @@
+//! File locks: `flock`, and the record locks of `fcntl`.
+//!
+//! The real kernel keeps the locks of files on the disk, on the machine's own memfd. Any other stand-in is shared with
+//! the host or with other machines, so the real kernel must never lock it.
+
+use super::{CallResult, DONE};
+use crate::abi::{Errno, Fd, Ptr};
+use crate::machine::{Answer, Machine, Wait};
+use crate::object::Kind;
+use crate::world::World;
+
+impl<W: World> Machine<W> {
+    fn has_own_stand_in(&self, object: usize) -> bool {
+        matches!(self.objects[object].kind, Kind::File(_))
+    }
+
+    /// Turns the result of an attempt that does not block into that of the call.
+    fn after_locking(&mut self, attempt: Result<u64, Errno>, blocks: bool) -> CallResult {
+        match attempt {
+            Ok(_) => self.wake_for_files(),
+            Err(libc::EAGAIN | libc::EACCES) if blocks => return Ok(Answer::Block(Wait::Files)),
+            Err(errno) => return Err(errno),
+        }
+        DONE
+    }
+
+    pub(super) fn flock(&mut self, thread: usize, fd: Fd, operation: i32) -> CallResult {
+        let object = self.object(thread, fd)?;
+        let attempt = if self.has_own_stand_in(object) {
+            self.native_call(thread, libc::SYS_flock, &[fd.register(), (operation | libc::LOCK_NB) as u64])
+        } else {
+            self.try_flock(object, operation & !libc::LOCK_NB).map(|()| 0)
+        };
+        self.after_locking(attempt, operation & libc::LOCK_NB == 0)
+    }
+
+    /// `flock` of a directory or an installed file.
+    fn try_flock(&mut self, object: usize, operation: i32) -> Result<(), Errno> {
+        let wanted = match operation {
+            libc::LOCK_UN => None,
+            libc::LOCK_SH | libc::LOCK_EX => Some(operation == libc::LOCK_EX),
+            _ => return Err(libc::EINVAL),
+        };
+        // As on Linux, a conversion first gives up the old lock.
+        if self.objects[object].flock.take().is_some() {
+            self.wake_for_files();
+        }
+        let path = self.path_of(object);
+        let conflicts = |other: usize| {
+            let held = self.objects[other].flock;
+            wanted.zip(held).is_some_and(|(wanted, held)| wanted || held)
+                && path.is_some()
+                && self.path_of(other) == path
+        };
+        if (0..self.objects.len()).any(conflicts) {
+            return Err(libc::EAGAIN);
+        }
+        self.objects[object].flock = wanted;
+        Ok(())
+    }
+
+    /// Only a file on the disk can be open for writing, so the locks of any other never conflict.
+    pub(super) fn set_record_lock(
+        &mut self,
+        thread: usize,
+        (fd, object): (Fd, usize),
+        command: i32,
+        lock: Ptr,
+    ) -> CallResult {
+        if !self.has_own_stand_in(object) {
+            return self.load(thread, lock, size_of::<libc::flock>()).and(DONE);
+        }
+        let at_once = match command {
+            libc::F_SETLKW => libc::F_SETLK,
+            libc::F_OFD_SETLKW => libc::F_OFD_SETLK,
+            _ => command,
+        };
+        let attempt = self.native_call(thread, libc::SYS_fcntl, &[fd.register(), at_once as u64, lock.0]);
+        self.after_locking(attempt, at_once != command)
+    }
+
+    /// `F_GETLK`.
+    pub(super) fn test_record_lock(&mut self, thread: usize, object: usize, lock: Ptr) -> CallResult {
+        if !self.has_own_stand_in(object) {
+            return self.store(thread, lock, &(libc::F_UNLCK as i16).to_le_bytes()).and(DONE);
+        }
+        self.repeat_natively(thread)?;
+        let holder = lock.plus(std::mem::offset_of!(libc::flock, l_pid) as u64);
+        match self.processes.id_of_real(self.load_u32(thread, holder)?) {
+            0 => DONE,
+            id => self.store(thread, holder, &id.to_le_bytes()).and(DONE),
+        }
+    }
+}

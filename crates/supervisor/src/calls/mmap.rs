@@ -1,0 +1,122 @@
+//! Shared mappings of files, such as SQLite has for the index of its log.
+//!
+//! No system call tells of such a write. So the real kernel's copy of the file is compared with the disk whenever a
+//! difference could show: before a call on one of its descriptors, at `msync`, and at the end of a turn, after which
+//! the machine may crash. Each page that differs is a write that is not synced yet. Unmapping is not seen, so this goes
+//! on for as long as the file exists.
+
+use std::fs::File;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt, MetadataExt};
+
+use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, LARGEST};
+
+use super::{CallResult, DONE, NATIVE, value};
+use crate::abi::{Fd, Ptr};
+use crate::guest;
+use crate::machine::{Machine, Memory, View};
+use crate::object::Kind;
+use crate::pages::PAGE;
+use crate::world::World;
+
+impl<W: World> Machine<W> {
+    /// Only shared mappings of files come here.
+    pub(super) fn mmap(&mut self, thread: usize, (fd, offset): (Fd, u64), length: u64, protection: i32) -> CallResult {
+        let Ok(Kind::File(open)) = self.object(thread, fd).map(|object| &self.objects[object].kind) else {
+            return NATIVE;
+        };
+        let (file, writes) = (open.file, protection & libc::PROT_WRITE != 0);
+        if !open.reads || writes && !open.writes {
+            return Err(libc::EACCES);
+        }
+        self.files.mapped.extend(writes.then_some(file));
+        let start = self.repeat_natively(thread)?;
+        self.add_view(thread, View { addresses: start..start + length, memory: Memory::File(file), offset })
+    }
+
+    pub(super) fn mremap(&mut self, thread: usize, old: Ptr, length: u64) -> CallResult {
+        let Some((memory, offset)) = self.process(thread).shared_at(old.0) else { return NATIVE };
+        let start = self.repeat_natively(thread)?;
+        self.add_view(thread, View { addresses: start..start + length, memory, offset })
+    }
+
+    /// Remembers a new shared mapping, and returns its address.
+    pub(super) fn add_view(&mut self, thread: usize, view: View) -> CallResult {
+        let (views, Range { start, end }) = (&mut self.process_mut(thread).views, view.addresses.clone());
+        views.retain(|old| old.addresses.start < start || old.addresses.end > end);
+        views.push(view);
+        value(start)
+    }
+
+    /// Which pages the host keeps in memory must not show.
+    pub(super) fn mincore(&mut self, thread: usize, length: u64, to: Ptr) -> CallResult {
+        let result = self.repeat_natively(thread);
+        let (mut at, end) = (0, length.div_ceil(PAGE as u64));
+        // After an error too, because the real kernel may have stored a part of its answer.
+        while at < end && self.store(thread, to.plus(at), &[1; PAGE][..(end - at).min(PAGE as u64) as usize]).is_ok() {
+            at += PAGE as u64;
+        }
+        result.and(DONE)
+    }
+
+    pub(super) fn memfd_create(&mut self, thread: usize, flags: u32) -> CallResult {
+        let (path, file, time) = (format!("{IN_MEMORY}/memfd:"), self.world.files().new_file(), self.file_time());
+        self.world.change(Change::Create { path: path.clone(), file, kind: FileKind::File, mode: 0o777, time });
+        self.world.change(Change::Remove { path: path.clone(), time });
+        let closes = if flags & libc::MFD_CLOEXEC == 0 { 0 } else { libc::O_CLOEXEC };
+        self.open_file(thread, &path, file, libc::O_RDWR | closes)
+    }
+
+    pub(super) fn msync(&mut self, thread: usize, Ptr(from): Ptr, length: u64, flags: i32) -> CallResult {
+        if self.threads[thread].sync.is_some() {
+            return self.await_sync(thread);
+        }
+        // The real kernel checks the arguments.
+        self.repeat_natively(thread)?;
+        if flags & libc::MS_SYNC == 0 {
+            return DONE;
+        }
+        let is_meant = |it: &guest::Mapping| {
+            let overlaps = it.addresses.start.max(from) < it.addresses.end.min(from.saturating_add(length));
+            overlaps && it.is_shared() && it.path.starts_with("/memfd:")
+        };
+        let mappings = guest::mappings(self.threads[thread].real).into_iter();
+        let inodes: Vec<u64> = mappings.filter(is_meant).map(|it| it.inode).collect();
+        let is_there = |content: &File| content.metadata().is_ok_and(|status| inodes.contains(&status.ino()));
+        let files: Vec<FileId> =
+            self.files.contents.iter().filter(|(_, content)| is_there(content)).map(|(file, _)| *file).collect();
+        match files[..] {
+            [] => DONE,
+            [file] => {
+                // `mprotect` may have made the memory writable, which is not seen.
+                self.files.mapped.insert(file);
+                self.note_writes(file);
+                self.sync_file(thread, Some(file))
+            }
+            _ => Err(self.unsupported(thread, "one msync for several files", libc::EINVAL)),
+        }
+    }
+
+    /// Tells the disk what was written to any file through memory.
+    pub(crate) fn note_all_writes(&mut self) {
+        self.files.mapped.clone().into_iter().for_each(|file| self.note_writes(file));
+    }
+
+    /// Tells the disk what was written to this file through memory.
+    pub(super) fn note_writes(&mut self, file: FileId) {
+        let Some(content) = self.files.mapped.get(&file).and_then(|file| self.files.contents.get(file)) else { return };
+        let (mut page, mut known, time) = ([0; PAGE], [0; PAGE], self.file_time());
+        for at in guest::touched(content).flat_map(|part| part.step_by(PAGE)) {
+            let length = self.world.files().data.get(&file).map_or(0, |data| data.read(at, &mut known));
+            if content.read_exact_at(&mut page[..length], at).is_err() || page[..length] == known[..length] {
+                continue;
+            }
+            if at >= LARGEST {
+                self.fatal =
+                    Some("a program writes beyond 4 GiB of a mapped file, where simulated files end".to_owned());
+                return;
+            }
+            self.world.change(Change::Write { file, at, data: page[..length].into(), time });
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Reads and changes the metadata of files: their permissions, owners and times.
+
+use seedstorm_machine::files::{
+    BLOCK, Change, FileKind, FileTime, Found, IN_MEMORY, INSTALLED_AT, Status, Times, is_in, timespec,
+};
+
+use super::paths::{Device, Node, Target, is_of_kernel};
+use super::{CallResult, DONE};
+use crate::abi::{Errno, Ptr, SECOND, TIMESPEC, u64_at, u64s};
+use crate::credentials::{Capability, UNCHANGED};
+use crate::machine::Machine;
+use crate::object::Kind;
+use crate::root::Entry;
+use crate::world::World;
+
+/// All that `stat` reports.
+pub(super) struct Stat {
+    pub(super) status: Status,
+    pub(super) owner: [u32; 2],
+    /// The device that holds the file, and the minor number of the memory device that it is.
+    device: u64,
+    minor: Option<u64>,
+}
+
+/// The inode number of something that is not on the disk.
+pub(super) fn inode_of_path(path: &str) -> u64 {
+    // FNV-1a (Fowler, Noll and Vo, 1991).
+    let hash = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    path.bytes().fold(0xcbf2_9ce4_8422_2325, hash) >> 16 | 1 << 40
+}
+
+fn times(times: &[FileTime]) -> impl Iterator<Item = u64> {
+    times.iter().flat_map(|&time| timespec(time)).map(i64::cast_unsigned)
+}
+
+impl Stat {
+    fn as_stat(&self) -> Vec<u8> {
+        let (Self { status, device, minor, .. }, [user, group]) = (self, self.owner.map(u64::from));
+        let Times { accessed, modified, changed, .. } = status.times;
+        let mut fields = vec![*device, status.inode, status.links, u64::from(status.mode) | user << 32, group];
+        fields.extend([minor.map_or(0, |minor| 1 << 8 | minor), status.length, BLOCK, status.blocks()]);
+        fields.extend(times(&[accessed, modified, changed]));
+        fields.resize(size_of::<libc::stat>() / 8, 0);
+        u64s(&fields)
+    }
+
+    fn as_statx(&self) -> Vec<u8> {
+        /// All fields of `stat`, and the time of creation.
+        const MASK: u64 = 0xfff;
+        let (Self { status, device, minor, .. }, [user, group]) = (self, self.owner.map(u64::from));
+        let Times { accessed, modified, changed, created } = status.times;
+        let mut fields = vec![MASK | BLOCK << 32, 0, status.links | user << 32, group | u64::from(status.mode) << 32];
+        fields.extend([status.inode, status.length, status.blocks(), 0]);
+        fields.extend(times(&[accessed, created, changed, modified]));
+        fields.extend([minor.map_or(0, |minor| minor << 32 | 1), device << 32]);
+        fields.resize(32, 0);
+        u64s(&fields)
+    }
+}
+
+impl<W: World> Machine<W> {
+    pub(super) fn stat_of(&self, thread: usize, (found, node): (&Found, &Node)) -> Result<Stat, Errno> {
+        // MariaDB does not sync files that are on the same device as this directory.
+        let device = if is_in(&found.path, IN_MEMORY) { 2 } else { 1 };
+        let (mut inode, mut modified, mut minor) = (inode_of_path(&found.path), INSTALLED_AT, None);
+        let (mode, length) = match *node {
+            Node::Disk(file) => {
+                let tree = self.world.files();
+                let owner = if found.path == "/" { self.owner } else { tree.owner(file) };
+                return Ok(Stat { status: tree.status(file)?, owner, device, minor });
+            }
+            Node::Absent | Node::Unknown => return Err(libc::ENOENT),
+            Node::Lower(Entry::Directory { mode }) => (mode, BLOCK),
+            Node::Lower(Entry::Symlink { ref text, .. }) => (libc::S_IFLNK | 0o777, text.len() as u64),
+            Node::Lower(Entry::File { mode, length }) => {
+                modified = self.root.modified(&found.path);
+                (mode, length)
+            }
+            Node::Generated if is_of_kernel(&found.path) => (libc::S_IFREG | 0o444, 0),
+            Node::Generated => (libc::S_IFREG | 0o644, self.configuration(&found.path).map_or(0, |it| it.len() as u64)),
+            Node::Device(kind) => {
+                minor = [(Device::Null, 3), (Device::Zero, 5), (Device::Random, 9)]
+                    .iter()
+                    .find(|it| it.0 == kind)
+                    .map(|it| it.1);
+                (libc::S_IFCHR | 0o666, 0)
+            }
+            Node::Object(object) => {
+                inode = object as u64;
+                match self.objects[object].kind {
+                    _ if self.is_pipe(object) => (libc::S_IFIFO | 0o600, 0),
+                    Kind::Socket | Kind::Netlink(_) | Kind::Pipe(_) => (libc::S_IFSOCK | 0o777, 0),
+                    _ => (0o600, 0),
+                }
+            }
+        };
+        let links = if mode & libc::S_IFMT == libc::S_IFDIR { 2 } else { 1 };
+        let status = Status { inode, mode, links, length, times: Times { modified, ..Times::all(INSTALLED_AT) } };
+        let device = if matches!(node, Node::Object(_)) { 3 } else { device };
+        Ok(Stat { status, owner: self.owner_in_proc(thread, &found.path).unwrap_or(self.owner), device, minor })
+    }
+
+    pub(super) fn object_stat(&self, thread: usize, object: usize) -> Result<Stat, Errno> {
+        let (found, node) = self.locate_object(thread, object);
+        self.stat_of(thread, (&found, &node))
+    }
+
+    pub(super) fn stat(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
+        let (found, node) = self.locate_target(thread, target)?;
+        self.store(thread, to, &self.stat_of(thread, (&found, &node))?.as_stat()).and(DONE)
+    }
+
+    pub(super) fn statx(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
+        let (found, node) = self.locate_target(thread, target)?;
+        self.store(thread, to, &self.stat_of(thread, (&found, &node))?.as_statx()).and(DONE)
+    }
+
+    /// The disk has 64 GiB, half of them free unless it is full.
+    pub(super) fn statfs(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
+        const KINDS: [(&str, u64); 3] = [("/proc", 0x9fa0), ("/sys/fs/cgroup", 0x6367_7270), ("/sys", 0x6265_6572)];
+        const EXT4: u64 = 0xef53;
+        let (found, _) = self.locate_target(thread, target)?;
+        let [kind, blocks, free, inodes] = match KINDS.iter().find(|(place, _)| is_in(&found.path, place)) {
+            Some(&(_, kind)) => [kind, 0, 0, 0],
+            None => [EXT4, 16 << 20, if self.world.is_full() { 0 } else { 8 << 20 }, 4 << 20],
+        };
+        let fields = [kind, BLOCK, blocks, free, free, inodes, inodes, 0, 255, BLOCK, 0, 0, 0, 0, 0];
+        self.store(thread, to, &u64s(&fields)).and(DONE)
+    }
+
+    /// Checks that the user of a path has these rights: any of `R_OK`, `W_OK` and `X_OK`.
+    pub(super) fn check_access(&self, thread: usize, (found, node): (&Found, &Node), rights: i32) -> Result<(), Errno> {
+        match *node {
+            _ if found.path == "/" => Ok(()),
+            Node::Disk(file) => self.world.files().allow_as(&found.user, file, rights),
+            _ if self.root.is_own_directory(&found.path) => Ok(()),
+            _ if rights & libc::W_OK != 0 && self.root.is_read_only(&found.path) => Err(libc::EROFS),
+            Node::Lower(Entry::File { mode, .. }) => found.user.allow(mode, false, self.owner, rights),
+            _ => {
+                let Stat { status, owner, .. } = self.stat_of(thread, (found, node))?;
+                found.user.allow(status.mode, self.is_directory(node), owner, rights)
+            }
+        }
+    }
+
+    pub(super) fn access(&mut self, thread: usize, target: Target, rights: i32) -> CallResult {
+        if rights & !(libc::R_OK | libc::W_OK | libc::X_OK) != 0 {
+            return Err(libc::EINVAL);
+        }
+        let (mut found, node) = self.locate_target(thread, target)?;
+        let credentials = self.credentials(thread);
+        if target.flags & libc::AT_EACCESS == 0 {
+            found.user.ids = [credentials.user.real, credentials.group.real];
+            found.user.overrides = credentials.user.real == 0 && credentials.permitted != 0;
+        }
+        self.check_access(thread, (&found, &node), rights).and(DONE)
+    }
+
+    pub(super) fn chmod(&mut self, thread: usize, target: Target, mode: u32) -> CallResult {
+        let (found, node) = self.locate_target(thread, target)?;
+        if matches!(node, Node::Object(_)) {
+            return DONE;
+        }
+        self.credentials(thread).require_owner(self.stat_of(thread, (&found, &node))?.owner)?;
+        let file = self.copy_up(thread, (&found, &node))?;
+        if let Some(FileKind::Symlink(_)) = self.world.files().kind(file) {
+            return Err(libc::EOPNOTSUPP);
+        }
+        self.change_disk(Change::SetMode { file, mode, time: self.file_time() });
+        DONE
+    }
+
+    pub(super) fn chown(&mut self, thread: usize, target: Target, wanted: [u32; 2]) -> CallResult {
+        let (found, node) = self.locate_target(thread, target)?;
+        let old = self.stat_of(thread, (&found, &node))?.owner;
+        let owner = [0, 1].map(|at| if wanted[at] == UNCHANGED { old[at] } else { wanted[at] });
+        // An owner may give a file to one of its own groups.
+        let is_own = old[0] == found.user.ids[0] && owner[0] == old[0];
+        if wanted != [UNCHANGED; 2] && !(is_own && (owner[1] == old[1] || found.user.is_in_group(owner[1]))) {
+            self.credentials(thread).require(Capability::Chown)?;
+        }
+        if owner != old && !matches!(node, Node::Object(_) | Node::Device(_)) {
+            let file = self.copy_up(thread, (&found, &node))?;
+            self.change_disk(Change::SetOwner { file, owner, time: self.file_time() });
+        }
+        DONE
+    }
+
+    /// `utime`, `utimes` and `utimensat`, whose times have fractions in this unit. With a second, they have none.
+    pub(super) fn set_times(&mut self, thread: usize, target: Target, from: Ptr, unit: u64) -> CallResult {
+        let (found, node) = self.locate_target(thread, target)?;
+        let [accessed, modified] = self.load_file_times(thread, from, unit)?;
+        if accessed.or(modified).is_none() || matches!(node, Node::Object(_) | Node::Device(_)) {
+            return DONE;
+        }
+        let is_owner = self.credentials(thread).require_owner(self.stat_of(thread, (&found, &node))?.owner);
+        // Whoever may write to a file may set its times to now.
+        let is_now = [accessed, modified] == [Some(self.file_time()); 2];
+        is_owner.or_else(
+            |errno| if is_now { self.check_access(thread, (&found, &node), libc::W_OK) } else { Err(errno) },
+        )?;
+        let file = self.copy_up(thread, (&found, &node))?;
+        self.change_disk(Change::SetTimes { file, accessed, modified, time: self.file_time() });
+        DONE
+    }
+
+    /// The access time and the modification time that a call asks for; `None` for one that stays.
+    fn load_file_times(&self, thread: usize, from: Ptr, unit: u64) -> Result<[Option<FileTime>; 2], Errno> {
+        let (now, second) = (Some(self.file_time()), SECOND.cast_signed());
+        if from.is_null() {
+            return Ok([now; 2]);
+        }
+        let size = if unit == SECOND { 8 } else { 16 };
+        let bytes = self.load(thread, from, 2 * size)?;
+        let [accessed, modified] = [0, size].map(|at| {
+            let fraction = if unit == SECOND { 0 } else { u64_at(&bytes, at + 8).cast_signed() };
+            match fraction {
+                libc::UTIME_NOW if unit == TIMESPEC => Ok(now),
+                libc::UTIME_OMIT if unit == TIMESPEC => Ok(None),
+                _ if fraction.cast_unsigned() >= SECOND / unit => Err(libc::EINVAL),
+                _ => {
+                    let whole = u64_at(&bytes, at).cast_signed().saturating_mul(second);
+                    Ok(Some(whole.saturating_add(fraction * unit.cast_signed())))
+                }
+            }
+        });
+        Ok([accessed?, modified?])
+    }
+}

@@ -1,0 +1,285 @@
+//! Processes: the process table, and each process's descriptors, signal dispositions and timers.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::ops::{Deref, DerefMut, Range};
+use std::rc::Rc;
+
+use libc::pid_t;
+use seedstorm_machine::files::{FileId, UMASK};
+
+use crate::abi::{Errno, Fd};
+
+/// The id of `init`, which adopts orphans. It has no process in the table.
+pub(crate) const INIT: u32 = 1;
+
+/// All processes of a machine, also those that have ended. Their indices never change.
+#[derive(Clone)]
+pub(crate) struct Processes {
+    all: Vec<Process>,
+    /// The latest id of a process or thread.
+    pub(crate) last_id: u32,
+    last_memory: usize,
+}
+
+impl Deref for Processes {
+    type Target = Vec<Process>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.all
+    }
+}
+
+impl DerefMut for Processes {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut self.all
+    }
+}
+
+impl Processes {
+    pub(super) fn new() -> Self {
+        Self { all: Vec::new(), last_id: 100, last_memory: 0 }
+    }
+
+    pub(crate) fn new_id(&mut self) -> u32 {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    /// A number for a new address space or shared memory segment.
+    pub(crate) fn new_memory(&mut self) -> usize {
+        self.last_memory += 1;
+        self.last_memory
+    }
+
+    /// The indices of the running processes and the zombies.
+    pub(crate) fn existing(&self) -> impl DoubleEndedIterator<Item = usize> {
+        (0..self.len()).filter(|&index| !self[index].is_reaped)
+    }
+
+    pub(crate) fn by_id(&self, id: u32) -> Result<usize, Errno> {
+        self.existing().rfind(|&index| self[index].id == id).ok_or(libc::ESRCH)
+    }
+
+    pub(crate) fn parent_id(&self, process: usize) -> u32 {
+        self[process].parent.map_or(INIT, |parent| self[parent].id)
+    }
+
+    /// The id of the process that the real kernel knows by this one; 0 if there is none.
+    pub(crate) fn id_of_real(&self, real: u32) -> u32 {
+        self.iter().rfind(|process| process.real.cast_unsigned() == real).map_or(0, |process| process.id)
+    }
+
+    /// The process that adopts the children of this one: its nearest ancestor that is a subreaper, or else `init`.
+    pub(crate) fn reaper_for(&self, process: usize) -> Option<usize> {
+        std::iter::successors(self[process].parent, |&it| self[it].parent).find(|&it| self[it].is_subreaper)
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct Process {
+    /// Its id for the real kernel.
+    pub(crate) real: pid_t,
+    pub(crate) id: u32,
+    /// `None` stands for `init`.
+    pub(crate) parent: Option<usize>,
+    /// The program that the machine has started, and from which it descends.
+    pub(crate) origin: usize,
+    /// The ids of its process group and its session.
+    pub(crate) group: u32,
+    pub(crate) session: u32,
+    /// The number of its address space.
+    pub(crate) memory: usize,
+    pub(crate) descriptors: BTreeMap<Fd, Descriptor>,
+    pub(crate) threads: Vec<usize>,
+    /// How long its threads may compute before they are checked for a busy loop.
+    pub(crate) patience: i64,
+    pub(crate) signals: Signals,
+    /// The soft and hard limits that it has set, by resource.
+    pub(crate) limits: BTreeMap<u32, [u64; 2]>,
+    pub(crate) working_directory: String,
+    pub(crate) umask: u32,
+    /// The path by which its program was started, and the file that it executes.
+    pub(crate) program: String,
+    pub(crate) executable: String,
+    /// Where its arguments begin, where its environment begins, and where that ends.
+    pub(crate) strings: [u64; 3],
+    /// The effective user and group of the thread that has changed them last.
+    pub(crate) owner: [u32; 2],
+    /// The virtual time at which it started.
+    pub(crate) started_at: u64,
+    pub(crate) is_subreaper: bool,
+    pub(crate) has_no_new_privileges: bool,
+    pub(crate) alarm: Alarm,
+    pub(crate) timers: BTreeMap<i32, Timer>,
+    /// Its shared mappings, the latest last.
+    pub(crate) views: Vec<View>,
+    /// The status with which it ended.
+    pub(crate) ended: Option<i32>,
+    pub(crate) is_reaped: bool,
+}
+
+impl Process {
+    /// A process that the machine starts, as the leader of a new session.
+    pub(super) fn new((real, id, index): (pid_t, u32, usize), program: String, started_at: u64) -> Self {
+        Self {
+            real,
+            id,
+            parent: None,
+            origin: index,
+            group: id,
+            session: id,
+            memory: 0,
+            descriptors: BTreeMap::new(),
+            threads: Vec::new(),
+            patience: 0,
+            signals: Signals::new(),
+            limits: BTreeMap::new(),
+            working_directory: "/root".to_owned(),
+            umask: UMASK,
+            program,
+            executable: String::new(),
+            strings: [0; 3],
+            owner: [0; 2],
+            started_at,
+            is_subreaper: false,
+            has_no_new_privileges: false,
+            alarm: Alarm::default(),
+            timers: BTreeMap::new(),
+            views: Vec::new(),
+            ended: None,
+            is_reaped: false,
+        }
+    }
+
+    /// What a child inherits from this process, which has the index `parent`.
+    pub(crate) fn child(&self, parent: usize, (real, id): (pid_t, u32), started_at: u64) -> Self {
+        let (threads, patience, is_subreaper, alarm, timers) = Default::default();
+        let signals = Signals { senders: [0; SIGNALS], on_parent_death: 0, ..self.signals };
+        let parent = Some(parent);
+        Self { real, id, parent, threads, patience, signals, started_at, is_subreaper, alarm, timers, ..self.clone() }
+    }
+
+    /// The shared memory at an address, and the offset in it.
+    pub(crate) fn shared_at(&self, address: u64) -> Option<(Memory, u64)> {
+        let view = self.views.iter().rfind(|view| view.addresses.contains(&address))?;
+        Some((view.memory, view.offset + address - view.addresses.start))
+    }
+
+    /// The name of its program.
+    pub(crate) fn name(&self) -> &str {
+        self.program.rsplit('/').next().unwrap_or_default()
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Descriptor {
+    pub(crate) object: usize,
+    pub(crate) closes_on_exec: bool,
+}
+
+/// One more than the highest number of a signal.
+pub(crate) const SIGNALS: usize = 65;
+
+/// What a process does with each signal. The real kernel runs the handlers.
+#[derive(Clone, Copy)]
+pub(crate) struct Signals {
+    /// The address of each handler, or `SIG_DFL` or `SIG_IGN`.
+    pub(crate) handlers: [u64; SIGNALS],
+    /// Whether each handler has `SA_RESTART`.
+    pub(crate) restarts: [bool; SIGNALS],
+    /// The process that has sent each signal last; 0 stands for the kernel.
+    pub(crate) senders: [u32; SIGNALS],
+    /// The signal of `PR_SET_PDEATHSIG`, or 0.
+    pub(crate) on_parent_death: i32,
+}
+
+impl Signals {
+    const IGNORE: u64 = libc::SIG_IGN as u64;
+
+    fn new() -> Self {
+        Self { handlers: [0; SIGNALS], restarts: [false; SIGNALS], senders: [0; SIGNALS], on_parent_death: 0 }
+    }
+
+    /// Whether a signal has no effect.
+    pub(crate) fn ignores(&self, signal: i32) -> bool {
+        let does_nothing = matches!(signal, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT);
+        let handler = self.handlers[signal as usize];
+        handler == Self::IGNORE || handler == 0 && does_nothing
+    }
+
+    /// Whether children that end do not become zombies.
+    pub(crate) fn reaps_at_once(&self) -> bool {
+        self.handlers[libc::SIGCHLD as usize] == Self::IGNORE
+    }
+
+    /// Applies `execve`, which removes the handlers. Ignored signals stay ignored.
+    pub(super) fn execute(&mut self) {
+        self.handlers.iter_mut().filter(|handler| **handler != Self::IGNORE).for_each(|handler| *handler = 0);
+    }
+}
+
+/// The timer of a process that sends `SIGALRM`.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Alarm {
+    /// Counts how often it was set, so that a late event is noticed.
+    pub(crate) set: u64,
+    /// When it is due, and after which time it is again; 0 stands for never.
+    pub(crate) at: u64,
+    pub(crate) every: u64,
+}
+
+impl Alarm {
+    /// How long it is until it is next due; 0 if it never is.
+    pub(crate) fn left(self, now: u64) -> u64 {
+        match now.checked_sub(self.at) {
+            None => self.at - now,
+            Some(late) => late.checked_rem(self.every).map_or(0, |passed| self.every - passed),
+        }
+    }
+}
+
+/// A timer of POSIX.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Timer {
+    pub(crate) is_wall: bool,
+    pub(crate) signal: Option<i32>,
+    /// The id of the thread that gets the signal, if it is a certain one.
+    pub(crate) taker: Option<u32>,
+    /// What the signal carries.
+    pub(crate) value: u64,
+    pub(crate) alarm: Alarm,
+    /// Whether its signal waits to be taken, and how often it had expired in vain when that was last done.
+    pub(crate) has_expired: bool,
+    pub(crate) overrun: u32,
+}
+
+/// A piece of System V shared memory.
+#[derive(Clone)]
+pub(crate) struct Segment {
+    pub(crate) key: u64,
+    pub(crate) size: u64,
+    pub(crate) content: Rc<File>,
+    /// Whether it goes once no process has it.
+    pub(crate) is_removed: bool,
+}
+
+/// Whose the word of a futex is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Memory {
+    /// That of a process.
+    Own(usize),
+    /// Processes that share it have it from their parent, at the same address.
+    Inherited,
+    File(FileId),
+    /// System V memory with this number.
+    Shared(usize),
+}
+
+/// Addresses at which a process sees shared memory, from this offset on.
+#[derive(Clone, Debug)]
+pub(crate) struct View {
+    pub(crate) addresses: Range<u64>,
+    pub(crate) memory: Memory,
+    pub(crate) offset: u64,
+}

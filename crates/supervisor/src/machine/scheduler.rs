@@ -1,0 +1,144 @@
+//! The run queues and the timers of a machine, and the rules for context switches.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+/// A context switch can follow one in this many system calls.
+const SWITCH: u64 = 16;
+/// How many system calls of other threads a descheduled thread can miss.
+const DESCHEDULED_FOR: u64 = 64;
+/// After how many system calls of other threads a busy-waiting thread checks its condition again.
+const PARKED_FOR: u64 = 256;
+
+/// A timer that fires. `wait` and `set` tell whether it has been cancelled or set again since.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Event {
+    Timeout { thread: usize, wait: u64 },
+    Timer { object: usize, set: u64 },
+    Alarm { process: usize, set: u64 },
+    Interval { process: usize, id: i32, set: u64 },
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Scheduler {
+    pub(super) ready: Vec<usize>,
+    /// Runnable threads that do not run until all others block, or have made `returns_after` system calls.
+    descheduled: Vec<usize>,
+    returns_after: u64,
+    /// Threads that busy-wait. They run when another one has made progress, at the latest after `looks_after` calls.
+    parked: Vec<usize>,
+    looks_after: u64,
+    pub(super) has_progressed: bool,
+    /// After how many more calls, made while other threads are ready, the next context switch comes.
+    switches_after: u64,
+    /// Whether the current system call has woken a thread.
+    pub(super) has_woken: bool,
+    events: BinaryHeap<Reverse<(u64, u64, Event)>>,
+    /// How many events have been scheduled, and how many waits have begun.
+    pub(crate) scheduled: u64,
+    pub(super) waits: u64,
+    /// When the current turn of the machine ends at the latest.
+    pub(super) turn_ends: u64,
+    /// Since when some thread has always been runnable.
+    pub(super) busy_since: Option<u64>,
+    /// How many instructions have been single-stepped.
+    pub(super) stepped: u64,
+}
+
+impl Scheduler {
+    pub(super) fn new() -> Self {
+        Self { switches_after: SWITCH, ..Self::default() }
+    }
+
+    pub(crate) fn schedule(&mut self, time: u64, event: Event) {
+        self.scheduled += 1;
+        self.events.push(Reverse((time, self.scheduled, event)));
+    }
+
+    pub(super) fn next_event(&self) -> Option<(u64, Event)> {
+        self.events.peek().map(|&Reverse((time, _, event))| (time, event))
+    }
+
+    /// Removes the next event if it satisfies a condition.
+    pub(super) fn take_event_if(&mut self, condition: impl FnOnce(u64, Event) -> bool) -> Option<Event> {
+        let (_, event) = self.next_event().filter(|&(time, event)| condition(time, event))?;
+        self.events.pop();
+        self.has_progressed = true;
+        Some(event)
+    }
+
+    /// Removes the next event, which has been cancelled.
+    pub(super) fn drop_event(&mut self) {
+        self.events.pop();
+    }
+
+    pub(super) fn wake(&mut self, thread: usize) {
+        self.ready.push(thread);
+        self.has_woken = true;
+    }
+
+    pub(super) fn deschedule(&mut self, thread: usize) {
+        if self.descheduled.is_empty() {
+            self.returns_after = DESCHEDULED_FOR;
+        }
+        self.descheduled.push(thread);
+    }
+
+    pub(super) fn park(&mut self, thread: usize) {
+        self.parked.push(thread);
+        self.looks_after = PARKED_FOR;
+    }
+
+    pub(super) fn remove(&mut self, thread: usize) {
+        for queue in [&mut self.ready, &mut self.descheduled, &mut self.parked] {
+            queue.retain(|&it| it != thread);
+        }
+    }
+
+    /// Makes the parked and the descheduled threads ready, if their time has come.
+    pub(super) fn refill(&mut self) {
+        if (self.ready.is_empty() || self.looks_after == 0) && self.has_progressed && !self.parked.is_empty() {
+            self.has_progressed = false;
+            self.ready.append(&mut self.parked);
+        }
+        if self.ready.is_empty() || self.returns_after == 0 {
+            self.ready.append(&mut self.descheduled);
+        }
+    }
+
+    /// Counts a system call of the running thread. Returns whether another thread or an event comes before it.
+    pub(super) fn should_switch(&mut self, now: u64, random: impl FnMut() -> u64) -> bool {
+        let is_due = self.next_event().is_some_and(|(time, _)| time <= now);
+        self.returns_after = self.returns_after.saturating_sub(1);
+        if is_due || now > self.turn_ends || !self.descheduled.is_empty() && self.returns_after == 0 {
+            return true;
+        }
+        self.looks_after = self.looks_after.saturating_sub(1);
+        self.looks_after == 0 && !self.parked.is_empty() || self.switches_at_random(random)
+    }
+
+    /// The distance to the next switch is drawn in advance, so that the syscall buffer can know it.
+    fn switches_at_random(&mut self, mut random: impl FnMut() -> u64) -> bool {
+        self.switches_after -= u64::from(!self.ready.is_empty());
+        if self.switches_after > 0 {
+            return false;
+        }
+        self.switches_after = 1;
+        while !random().is_multiple_of(SWITCH) {
+            self.switches_after += 1;
+        }
+        true
+    }
+
+    /// How many calls the running thread can make without a context switch if they wake no other, and until when.
+    pub(super) fn undisturbed(&self) -> (u64, u64) {
+        let counts = [
+            (&self.ready, self.switches_after),
+            (&self.descheduled, self.returns_after),
+            (&self.parked, self.looks_after),
+        ];
+        let calls = counts.iter().filter(|(threads, _)| !threads.is_empty()).map(|(_, left)| left.saturating_sub(1));
+        let next_event = self.next_event().map_or(u64::MAX, |(time, _)| time);
+        (calls.min().unwrap_or(u64::MAX), next_event.min(self.turn_ends.saturating_add(1)))
+    }
+}
