@@ -1,6 +1,7 @@
 //! The handlers of system calls, by subject. The [table](crate::table) says which call goes to which handler.
 
 mod aio;
+mod control;
 mod descriptors;
 mod directories;
 mod exec;
@@ -23,7 +24,6 @@ mod prctl;
 mod process;
 mod procfs;
 mod sched;
-mod scm_rights;
 mod signals;
 mod sockets;
 mod splice;

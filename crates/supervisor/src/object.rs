@@ -6,7 +6,7 @@ use std::fs::File;
 use seedstorm_machine::files::FileId;
 use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
-/// How many bytes a pipe holds.
+/// How many bytes a new pipe holds.
 pub(crate) const PIPE: usize = 64 << 10;
 /// How many bytes the programs of a machine may print.
 pub(crate) const PRINTED: u64 = 64 << 20;
@@ -46,6 +46,8 @@ pub(crate) struct Parcel {
     pub(crate) objects: Vec<usize>,
     /// The name of the socket that has sent a message.
     pub(crate) sender: Vec<u8>,
+    /// Its other control messages, each with its level and its type.
+    pub(crate) control: Vec<((i32, i32), Vec<u8>)>,
 }
 
 /// The name and the process of a Unix socket.
@@ -67,6 +69,8 @@ pub(crate) struct Pipe {
     pub(crate) peer: Option<usize>,
     pub(crate) inbox: VecDeque<u8>,
     pub(crate) parcels: VecDeque<Parcel>,
+    /// How many bytes `inbox` holds.
+    pub(crate) capacity: usize,
     pub(crate) can_write: bool,
     /// Whether nothing more will arrive.
     pub(crate) has_end: bool,
@@ -91,6 +95,7 @@ impl Pipe {
             peer,
             inbox: VecDeque::new(),
             parcels: VecDeque::new(),
+            capacity: PIPE,
             can_write: true,
             has_end: false,
             own: Identity::default(),
@@ -115,7 +120,7 @@ impl Pipe {
 
     /// How many more bytes may arrive.
     pub(crate) fn room(&self) -> usize {
-        if self.parcels.len() < PARCELS { PIPE.saturating_sub(self.inbox.len()) } else { 0 }
+        if self.parcels.len() < PARCELS { self.capacity.saturating_sub(self.inbox.len()) } else { 0 }
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -1,14 +1,15 @@
 //! Datagrams. They arrive whole, or not at all.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
-use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, c_int};
+use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, IPPROTO_IP, IPPROTO_IPV6, c_int};
 use seedstorm_base::ids::NodeId;
 
 use super::address::{Way, node_at};
 use super::dns;
+use super::options::Name;
 use super::segment::{Bytes, Segment};
-use super::socket::{Datagrams, Kind};
+use super::socket::{Datagrams, Kind, Socket};
 use super::{Answer, Failure, Sockets};
 
 /// Largest payload of a UDP datagram over IPv4.
@@ -18,17 +19,22 @@ const DATAGRAMS_WAITING: usize = 256;
 
 impl Sockets {
     /// The socket for datagrams that have come from `source` to this port. One that is connected to the source comes
-    /// first; others with `SO_REUSEPORT` share the sources.
+    /// first. Others with `SO_REUSEPORT` share the sources; with `SO_REUSEADDR` alone, the newest gets all.
     fn receiver(&mut self, port: u16, source: SocketAddr, way: Way) -> Option<(c_int, &mut Datagrams)> {
         let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(way));
-        let fits = fits.filter_map(|(&fd, socket)| match &mut socket.kind {
-            Kind::Datagrams(it) if it.port == Some(port) && it.peer.is_none_or(|peer| peer == source) => Some((fd, it)),
+        let mut are_shared = false;
+        let fits = fits.filter_map(|(&fd, socket)| match (socket.has(libc::SO_REUSEPORT), &mut socket.kind) {
+            (shares, Kind::Datagrams(it)) if it.port == Some(port) && it.peer.is_none_or(|peer| peer == source) => {
+                are_shared |= shares;
+                Some((fd, it))
+            }
             _ => None,
         });
         let mut fits: Vec<_> = fits.collect();
         let connected = fits.iter().position(|(_, it)| it.peer.is_some());
         let sender = usize::from(source.port()) + node_at(source.ip(), self.me).map_or(0, NodeId::index);
-        Some(fits.swap_remove(connected.or(sender.checked_rem(fits.len()))?))
+        let unconnected = if are_shared { sender.checked_rem(fits.len()) } else { fits.len().checked_sub(1) };
+        Some(fits.swap_remove(connected.or(unconnected)?))
     }
 
     pub(super) fn receive_datagram(&mut self, from: NodeId, [source, target]: [u16; 2], way: Way, bytes: Bytes) {
@@ -84,6 +90,31 @@ impl Sockets {
         let port = self.free_port(false);
         self.datagrams(fd)?.port = Some(port);
         Ok(port)
+    }
+
+    /// The control messages that the options of a socket ask for with its next datagram: level, type and data.
+    #[must_use]
+    pub fn control_messages(&self, fd: c_int) -> Vec<(Name, Vec<u8>)> {
+        const HOPS: [u8; 4] = 64_u32.to_le_bytes();
+        let Some(Socket { kind: Kind::Datagrams(it), options, .. }) = self.sockets.get(&fd) else { return Vec::new() };
+        let Some(way) = it.waiting.front().map(|(from, _)| Way::to(from.ip())) else { return Vec::new() };
+        let interface = if matches!(way, Way::Loopback(_)) { 1_u32 } else { 2 }.to_le_bytes();
+        let (mapped, others) = match way.address(self.me, 0).ip() {
+            IpAddr::V4(own) => {
+                let info = (libc::IP_PKTINFO, libc::IP_PKTINFO, [interface, own.octets(), own.octets()].concat());
+                let marks = [(libc::IP_RECVTTL, libc::IP_TTL, HOPS.into()), (libc::IP_RECVTOS, libc::IP_TOS, vec![0])];
+                (own.to_ipv6_mapped(), [info].into_iter().chain(marks).map(|it| (IPPROTO_IP, it)).collect())
+            }
+            IpAddr::V6(own) => {
+                let hops = (libc::IPV6_RECVHOPLIMIT, libc::IPV6_HOPLIMIT, HOPS.into());
+                let class = (libc::IPV6_RECVTCLASS, libc::IPV6_TCLASS, vec![0; 4]);
+                (own, vec![(IPPROTO_IPV6, hops), (IPPROTO_IPV6, class)])
+            }
+        };
+        let info = (libc::IPV6_RECVPKTINFO, libc::IPV6_PKTINFO, [&mapped.octets()[..], &interface].concat());
+        let all = [(IPPROTO_IPV6, info)].into_iter().chain(others);
+        let asked = all.filter(|&(level, (option, ..))| options.number((level, option)) != 0);
+        asked.map(|(level, (_, kind, data))| ((level, kind), data)).collect()
     }
 
     pub(super) fn read_datagram(

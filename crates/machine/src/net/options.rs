@@ -56,11 +56,11 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
         )
         // No peer gives a cookie for Fast Open, so each connection has its handshake.
         | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK | libc::TCP_FASTOPEN_CONNECT)
-        | (IPPROTO_IPV6, libc::IPV6_V6ONLY | libc::IPV6_RECVERR | libc::IPV6_RECVPKTINFO)
-        // What `IP_PKTINFO` adds to each message may be absent.
-        | (IPPROTO_IP, libc::IP_RECVERR | libc::IP_PKTINFO | libc::IP_FREEBIND) => (Flag, 0),
-        // Erlang copies them to each socket that it accepts. They add nothing to what a stream receives.
-        (IPPROTO_IP, libc::IP_RECVTOS | libc::IP_RECVTTL) | (IPPROTO_IPV6, libc::IPV6_RECVTCLASS) if is_stream => (Flag, 0),
+        | (IPPROTO_IPV6, libc::IPV6_V6ONLY | libc::IPV6_RECVERR)
+        | (IPPROTO_IP, libc::IP_RECVERR | libc::IP_FREEBIND) => (Flag, 0),
+        // They add control messages to datagrams.
+        (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_RECVTOS | libc::IP_RECVTTL)
+        | (IPPROTO_IPV6, libc::IPV6_RECVPKTINFO | libc::IPV6_RECVTCLASS | libc::IPV6_RECVHOPLIMIT) => (Flag, 0),
         (IPPROTO_TCP, libc::TCP_QUICKACK) => (Flag, 1),
         (IPPROTO_TCP, libc::TCP_KEEPIDLE) => (Number(1, 32_767), 7_200),
         (IPPROTO_TCP, libc::TCP_KEEPINTVL) => (Number(1, 32_767), 75),
@@ -76,7 +76,7 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
         // Java sets them on each socket for datagrams.
         (IPPROTO_IP, libc::IP_MULTICAST_ALL) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_ALL) => (Flag, 1),
         (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS) => (Number(0, 255), 1),
-        // These tune what is not simulated, or add control messages that may be absent.
+        // These tune what is not simulated.
         (SOL_SOCKET, libc::SO_DEBUG | libc::SO_DONTROUTE | libc::SO_NO_CHECK)
         | (IPPROTO_TCP, libc::TCP_THIN_LINEAR_TIMEOUTS)
         | (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT) => (Flag, 0),

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use libc::{IPPROTO_IPV6, IPV6_V6ONLY, SO_REUSEPORT, SOL_SOCKET, c_int};
+use libc::{IPPROTO_IPV6, IPV6_V6ONLY, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET, c_int};
 use seedstorm_base::ids::NodeId;
 
 use super::Key;
@@ -79,13 +79,19 @@ impl Socket {
         is_own || !matches!(self.address.map(Way::to), Some(Way::Loopback(_)))
     }
 
+    /// Whether an option of the level `SOL_SOCKET` is set.
+    pub(super) fn has(&self, option: c_int) -> bool {
+        self.options.number((SOL_SOCKET, option)) != 0
+    }
+
     /// Whether both cannot have the same port, if this one is bound to `address`.
     pub(super) fn excludes(&self, address: Option<IpAddr>, other: &Self) -> bool {
         let is_near = address.is_none() || other.address.is_none() || address == other.address;
-        let shares = |socket: &Self| socket.options.number((SOL_SOCKET, SO_REUSEPORT)) != 0;
+        let both_have = |option: c_int| self.has(option) && other.has(option);
+        let may_share = both_have(SO_REUSEPORT) || both_have(SO_REUSEADDR) && !matches!(other.kind, Kind::Listener { .. });
         let meets =
             self.families(address).into_iter().zip(other.families(other.address)).any(|(own, other)| own && other);
-        is_near && meets && !(shares(self) && shares(other))
+        is_near && meets && !may_share
     }
 
     /// Its own address if it has no connection.

@@ -61,7 +61,7 @@ impl<W: World> Machine<W> {
     fn submit(&mut self, thread: usize, address: Ptr) -> Result<AioEvent, Errno> {
         let block = self.load(thread, address, BLOCK)?;
         // No operation blocks here, so `RWF_NOWAIT` changes nothing.
-        let flags = u32_at(&block, 12).cast_signed() & !(libc::RWF_NOWAIT | libc::RWF_HIPRI);
+        let flags = u32_at(&block, 12).cast_signed() & !libc::RWF_NOWAIT;
         let (operation, fd) = (u32_at(&block, 16) as u16, Fd(u32_at(&block, 20).cast_signed()));
         let (buffer, length, offset) = (Ptr(u64_at(&block, 24)), u64_at(&block, 32), u64_at(&block, 40).cast_signed());
         let notified = (u32_at(&block, 56) & NOTIFIES != 0).then(|| Fd(u32_at(&block, 60).cast_signed()));

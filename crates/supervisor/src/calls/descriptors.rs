@@ -108,9 +108,8 @@ impl<W: World> Machine<W> {
             libc::F_GETOWN => value(self.objects[object].async_owner.map_or(0, |it| self.processes[it].id.into())),
             SET_WRITE_HINT => DONE,
             libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ if !self.is_pipe(object) => Err(libc::EBADF),
-            // All pipes have one size. A larger one takes a privilege here.
-            libc::F_SETPIPE_SZ if number.cast_unsigned() as usize > PIPE => Err(libc::EPERM),
-            libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => value(PIPE as u64),
+            libc::F_GETPIPE_SZ => value(self.pipe(object).map_or(PIPE, |pipe| pipe.capacity) as u64),
+            libc::F_SETPIPE_SZ => self.resize_pipe(object, number.cast_unsigned() as usize),
             libc::F_GETLK | libc::F_OFD_GETLK => self.test_record_lock(thread, object, argument),
             libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
                 self.set_record_lock(thread, (fd, object), command, argument)

@@ -2,11 +2,14 @@
 
 use seedstorm_machine::net::Failure;
 
-use super::{CallResult, DONE};
+use super::{CallResult, DONE, value};
 use crate::abi::{Fd, Ptr, u32s};
 use crate::machine::Machine;
-use crate::object::{Channel, Identity, Kind, Parcel, Pipe, WHOLE};
+use crate::object::{Channel, Identity, Kind, PIPE, Parcel, Pipe, WHOLE};
 use crate::world::World;
+
+/// `fs.pipe-max-size`.
+const LARGEST_PIPE: usize = 1 << 20;
 
 /// The channel of Unix sockets with this type and these flags.
 pub(super) fn channel_of(flags: i32) -> Option<Channel> {
@@ -49,6 +52,23 @@ impl<W: World> Machine<W> {
             Kind::Pipe(pipe) => Some(pipe),
             _ => None,
         }
+    }
+
+    /// `F_SETPIPE_SZ`. A named pipe keeps its size.
+    pub(super) fn resize_pipe(&mut self, object: usize, wanted: usize) -> CallResult {
+        let capacity = wanted.max(WHOLE).next_power_of_two();
+        let Some(ends) = self.pipe(object).map(|pipe| [object, pipe.peer.unwrap_or(object)]) else {
+            return if capacity > PIPE { Err(libc::EPERM) } else { value(PIPE as u64) };
+        };
+        if capacity > LARGEST_PIPE {
+            return Err(libc::EPERM);
+        }
+        if ends.iter().any(|&end| self.pipe(end).is_some_and(|pipe| pipe.inbox.len() > capacity)) {
+            return Err(libc::EBUSY);
+        }
+        ends.iter().for_each(|&end| self.pipe(end).into_iter().for_each(|pipe| pipe.capacity = capacity));
+        self.wake_for_files();
+        value(capacity as u64)
     }
 
     /// Reads from an end. The caller releases the objects that have come along.
@@ -97,7 +117,7 @@ impl<W: World> Machine<W> {
             return Err(Failure::Wait);
         }
         if count > 0 || channel.has_messages() {
-            other.push(&bytes[..count], Parcel { length: count, objects: objects.clone(), sender });
+            other.push(&bytes[..count], Parcel { length: count, objects: objects.clone(), sender, control: Vec::new() });
             objects.into_iter().for_each(|object| self.objects[object].users += 1);
         }
         self.changed(peer);

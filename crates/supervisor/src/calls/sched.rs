@@ -36,7 +36,6 @@ impl<W: World> Machine<W> {
     pub(super) fn named_thread(&self, thread: usize, id: i32) -> Result<usize, Errno> {
         match id {
             0 => Ok(thread),
-            ..0 => Err(libc::EINVAL),
             _ => self.thread_by_id(id.cast_unsigned()).ok_or(libc::ESRCH),
         }
     }

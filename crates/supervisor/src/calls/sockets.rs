@@ -155,6 +155,12 @@ impl<W: World> Machine<W> {
     pub(super) fn setsockopt(&mut self, thread: usize, fd: Fd, name: (i32, i32), from: Ptr, length: i32) -> CallResult {
         let (object, domain) = self.socket_at(thread, fd)?;
         let given = self.load(thread, from, usize::try_from(length).map_err(|_| libc::EINVAL)?.min(LONGEST_OPTION))?;
+        // On Linux these pass the limit of buffers, with a privilege. Servers such as corosync insist on them.
+        let name = match name {
+            (libc::SOL_SOCKET, libc::SO_RCVBUFFORCE) => (libc::SOL_SOCKET, libc::SO_RCVBUF),
+            (libc::SOL_SOCKET, libc::SO_SNDBUFFORCE) => (libc::SOL_SOCKET, libc::SO_SNDBUF),
+            _ => name,
+        };
         match domain {
             Domain::Internet(socket) => {
                 self.check_option(thread, socket, name)?;

@@ -78,6 +78,8 @@ impl Io {
 
     /// For `preadv2` and `pwritev2`, where the offset -1 stands for the descriptor's position.
     pub(super) fn with_file_flags(self, offset: i64, flags: i32) -> Result<Self, Errno> {
+        // It only asks the kernel to poll the device.
+        let flags = flags & !libc::RWF_HIPRI;
         if flags & !(libc::RWF_DSYNC | libc::RWF_SYNC) != 0 {
             return Err(libc::EOPNOTSUPP);
         }
@@ -228,7 +230,10 @@ impl<W: World> Machine<W> {
     /// Stores what comes with the data of a message: its sender, its descriptors and its flags.
     fn finish_message(&mut self, thread: usize, io: Io, parcel: &Parcel, is_truncated: bool) -> Result<(), Errno> {
         let closes = io.flags.unwrap_or(0) & libc::MSG_CMSG_CLOEXEC;
-        let (control, is_control_truncated) = self.receive_rights(thread, io.header(), closes != 0, parcel)?;
+        let (control, is_control_truncated) = match io.header() {
+            Some(header) if !parcel.control.is_empty() => self.receive_control(thread, header, parcel)?,
+            header => self.receive_rights(thread, header, closes != 0, parcel)?,
+        };
         let Some(header) = io.header() else {
             let (address, length) = io.address;
             return address.non_null().map_or(Ok(()), |to| self.store_name(thread, [to, Ptr(length)], &parcel.sender));
@@ -254,6 +259,7 @@ impl<W: World> Machine<W> {
         let bytes = match &mut self.objects[object].kind {
             Kind::Socket => {
                 let (mut bytes, sockets) = (vec![0; most], self.world.sockets());
+                let control = io.header().map(|_| sockets.control_messages(socket_of(object))).unwrap_or_default();
                 let (length, sender) = match sockets.read(socket_of(object), &mut bytes, peeks) {
                     // A datagram socket that is shut down: only a call that would block reports its end.
                     Err(Failure::Wait) if blocks && sockets.ready(socket_of(object)) & libc::EPOLLRDHUP as u32 != 0 => {
@@ -262,7 +268,7 @@ impl<W: World> Machine<W> {
                     read => read?,
                 };
                 bytes.truncate(length);
-                return Ok((bytes, from(sender.map(encode_address).unwrap_or_default())));
+                return Ok((bytes, Parcel { control, ..from(sender.map(encode_address).unwrap_or_default()) }));
             }
             Kind::Netlink(replies) => {
                 let mut bytes =
@@ -270,8 +276,10 @@ impl<W: World> Machine<W> {
                 bytes.truncate(most);
                 return Ok((bytes, from(netlink::address(true))));
             }
-            Kind::Pipe(_) => {
-                let (bytes, parcel) = self.take_from_pair(object, most, peeks)?;
+            Kind::Pipe(pipe) => {
+                let credentials = pipe.credentials();
+                let (bytes, mut parcel) = self.take_from_pair(object, most, peeks)?;
+                parcel.control.extend(credentials.filter(|_| parcel.objects.is_empty()));
                 let sender = if parcel.sender.is_empty() { Vec::new() } else { unix::address_of(&parcel.sender) };
                 return Ok((bytes, Parcel { sender, ..parcel }));
             }
@@ -296,8 +304,11 @@ impl<W: World> Machine<W> {
             Kind::EventFd { .. } | Kind::TimerFd { .. } if most < 8 => return Err(libc::EINVAL.into()),
             Kind::EventFd { value: 0, .. } | Kind::TimerFd { expired: 0, .. } => return Err(Failure::Wait),
             Kind::EventFd { value, is_semaphore } => {
-                let taken = if *is_semaphore { 1 } else { *value };
+                let (taken, was_full) = (if *is_semaphore { 1 } else { *value }, *value >= u64::MAX - 1);
                 *value -= taken;
+                if was_full {
+                    self.changed(object);
+                }
                 taken.to_le_bytes().to_vec()
             }
             Kind::TimerFd { expired, .. } => std::mem::take(expired).to_le_bytes().to_vec(),
@@ -406,7 +417,8 @@ impl<W: World> Machine<W> {
                 bytes.len()
             }),
             Kind::EventFd { value, .. } if bytes.len() >= 8 => {
-                *value = value.saturating_add(u64_at(bytes, 0));
+                let added = Some(u64_at(bytes, 0)).filter(|&added| added < u64::MAX).ok_or(libc::EINVAL)?;
+                *value = value.checked_add(added).filter(|&sum| sum < u64::MAX).ok_or(Failure::Wait)?;
                 self.changed(object);
                 8
             }
@@ -429,6 +441,9 @@ impl<W: World> Machine<W> {
         }
         let tree = self.world.files();
         let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
+        if more.saturating_sub(bytes.len() as u64) > HELD {
+            return Err(self.unsupported(thread, &format!("a hole of more than {} MiB in a file", HELD >> 20), libc::EFBIG));
+        }
         if more > 0 && tree.held() + more > HELD {
             self.give_up(thread, &format!("fills files with more than {} MiB; let it keep less data", HELD >> 20));
             return Err(libc::ENOSPC);

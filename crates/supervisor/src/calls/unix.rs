@@ -18,8 +18,9 @@ const LONGEST: u32 = 110;
 /// The most connections that wait at a listener (`somaxconn`).
 const LARGEST_BACKLOG: u32 = 4096;
 
-/// Options that are only remembered, because they change nothing between two ends on one machine.
-const REMEMBERED: [i32; 9] = [
+/// Options that are remembered. All but the first change nothing between two ends on one machine.
+const REMEMBERED: [i32; 10] = [
+    libc::SO_PASSCRED,
     libc::SO_REUSEADDR,
     libc::SO_REUSEPORT,
     libc::SO_KEEPALIVE,
@@ -35,6 +36,15 @@ const REMEMBERED: [i32; 9] = [
 pub(super) fn address_of(name: &[u8]) -> Vec<u8> {
     let end: &[u8] = if name.first().is_some_and(|&first| first != 0) { &[0] } else { &[] };
     [&[libc::AF_UNIX as u8, 0], name, end].concat()
+}
+
+impl Pipe {
+    /// The credentials of the peer as a control message, if `SO_PASSCRED` asks for them.
+    pub(super) fn credentials(&self) -> Option<((i32, i32), Vec<u8>)> {
+        self.options.iter().find(|(option, value)| *option == libc::SO_PASSCRED && value[..4] != [0; 4])?;
+        let Identity { process, owner: [user, group], .. } = self.other;
+        Some(((libc::SOL_SOCKET, libc::SCM_CREDENTIALS), u32s(&[process, user, group])))
+    }
 }
 
 impl<W: World> Machine<W> {
@@ -222,7 +232,7 @@ impl<W: World> Machine<W> {
             Some(libc::SO_SNDTIMEO) => encode_time(pipe.timeouts[1], TIMEVAL),
             Some(libc::SO_TYPE) => number(kind),
             Some(libc::SO_DOMAIN) => number(libc::AF_UNIX),
-            Some(libc::SO_PROTOCOL | libc::SO_ERROR | libc::SO_PASSCRED) => number(0),
+            Some(libc::SO_PROTOCOL | libc::SO_ERROR) => number(0),
             Some(libc::SO_ACCEPTCONN) => number(pipe.backlog.is_some().into()),
             Some(libc::SO_RCVBUF | libc::SO_SNDBUF) => number(PIPE as i32),
             Some(libc::SO_PEERCRED) => u32s(&[pipe.other.process, pipe.other.owner[0], pipe.other.owner[1]]),

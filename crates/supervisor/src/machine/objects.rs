@@ -44,7 +44,7 @@ impl<W: World> Machine<W> {
                     watches.iter().map(|(&(_, object), watch)| (object, watch.events)).collect();
                 when(watched.into_iter().any(|(object, events)| self.readiness(object) & events != 0), EPOLLIN)
             }
-            Kind::EventFd { value, .. } => EPOLLOUT | when(*value > 0, EPOLLIN),
+            Kind::EventFd { value, .. } => when(*value < u64::MAX - 1, EPOLLOUT) | when(*value > 0, EPOLLIN),
             Kind::TimerFd { expired, .. } => when(*expired > 0, EPOLLIN),
             Kind::SignalFd { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
             Kind::Netlink(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),

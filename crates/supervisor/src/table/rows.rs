@@ -166,7 +166,9 @@ emulated {
     shutdown(fd: Fd, how: Int) => m.shutdown(t, fd, how);
     getsockname(fd: Fd, address: Ptr, length: Ptr) => m.socket_name(t, fd, false, [address, length]);
     getpeername(fd: Fd, address: Ptr, length: Ptr) => m.socket_name(t, fd, true, [address, length]);
-    setsockopt(fd: Fd, level: Int, option: Int, data: Ptr, length: Int) => m.setsockopt(t, fd, (level, option), data, length);
+    setsockopt(fd: Fd, level: Int, option: Int, data: Ptr, length: Int)
+        "`SO_RCVBUFFORCE` and `SO_SNDBUFFORCE` need no privilege, and keep the usual limit."
+        => m.setsockopt(t, fd, (level, option), data, length);
     getsockopt(fd: Fd, level: Int, option: Int, data: Ptr, length: Ptr) => m.getsockopt(t, fd, (level, option), [data, length]);
     recvfrom(fd: Fd, buffer: Ptr, count: Size, flags: Flags, address: Ptr, length: Ptr) [restarts, buffered]
         => m.read(t, fd, Io::one(buffer, count).with_address(flags, address, length.0));

@@ -226,6 +226,53 @@ static void shared_datagrams(void) {
     close(client);
 }
 
+// With SO_REUSEADDR, sockets share a port until one of them listens, and the newest one gets the datagrams.
+static void reused_addresses(int kind) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    int all[4];
+    for (int i = 0; i < 4; i++) {
+        all[i] = socket(AF_INET, kind, 0);
+        SHOW(set(all[i], SOL_SOCKET, SO_REUSEADDR, i != 2));
+        SHOW(bind(all[i], (struct sockaddr *)&address, sizeof address));
+        SHOW(getsockname(all[0], (struct sockaddr *)&address, &length));
+        if (i == 2) {
+            SHOW(listen(all[0], 5));
+            SHOW(listen(all[1], 5));
+        }
+    }
+    if (kind == SOCK_DGRAM) {
+        SHOW(sendto(all[2], "hello", 5, 0, (struct sockaddr *)&address, sizeof address));
+        settle();
+    }
+    for (int i = 0; i < 4; i++) {
+        SHOW(recv(all[i], buffer, 100, MSG_DONTWAIT));
+        close(all[i]);
+    }
+}
+
+// What a datagram tells about its way, with ever more room for that.
+static void control_messages(void) {
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    int own = socket(AF_INET, SOCK_DGRAM, 0);
+    SHOW(bind(own, (struct sockaddr *)&address, sizeof address));
+    SHOW(getsockname(own, (struct sockaddr *)&address, &length));
+    SHOW(set(own, IPPROTO_IP, IP_PKTINFO, 1) + set(own, IPPROTO_IP, IP_RECVTTL, 1) + set(own, IPPROTO_IP, IP_RECVTOS, 1));
+    for (size_t room = 0; room <= 100; room += 10) {
+        unsigned control[25] = {0};
+        struct msghdr message = {.msg_control = control, .msg_controllen = room};
+        SHOW(sendto(own, "", 0, 0, (struct sockaddr *)&address, sizeof address));
+        SHOW(recvmsg(own, &message, 0));
+        printf("flags %x, %zu bytes:", message.msg_flags, message.msg_controllen);
+        for (int i = 0; i < 25; i++) {
+            printf(" %x", control[i]);
+        }
+        puts("");
+    }
+    close(own);
+}
+
 static void datagrams(void) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)}, from;
     socklen_t length = sizeof address;
@@ -308,5 +355,8 @@ int main(void) {
     stopped();
     datagrams();
     shared_datagrams();
+    reused_addresses(SOCK_STREAM);
+    reused_addresses(SOCK_DGRAM);
+    control_messages();
     return 0;
 }

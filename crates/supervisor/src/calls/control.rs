@@ -1,4 +1,4 @@
-//! Passes file descriptors over Unix sockets (`SCM_RIGHTS`).
+//! Control messages: file descriptors that pass over Unix sockets (`SCM_RIGHTS`), and details about a sender.
 
 use super::transfer::CONTROL;
 use crate::abi::{Errno, Fd, Ptr, u32_at, u32s, u64_at};
@@ -36,6 +36,22 @@ impl<W: World> Machine<W> {
             rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
         }
         Ok(objects)
+    }
+
+    /// Stores the control messages of a parcel without descriptors, as far as there is room. Returns their length, and
+    /// whether they are truncated.
+    pub(super) fn receive_control(&self, thread: usize, message: Ptr, parcel: &Parcel) -> Result<(usize, bool), Errno> {
+        let ((to, room), mut bytes) = (self.control_of(thread, message)?, Vec::new());
+        let mut is_truncated = false;
+        for ((level, kind), data) in &parcel.control {
+            let length = (HEADER + data.len()).min(room - bytes.len());
+            is_truncated |= length < HEADER + data.len();
+            if let Some(fitting) = length.checked_sub(HEADER) {
+                bytes.extend([&length.to_le_bytes()[..], &u32s(&[*level as u32, *kind as u32]), &data[..fitting]].concat());
+                bytes.resize(bytes.len().next_multiple_of(8).min(room), 0);
+            }
+        }
+        self.store(thread, to, &bytes).and(Ok((bytes.len(), is_truncated)))
     }
 
     /// Gives a thread the descriptors that have come with a message, as far as its call has room, and closes the
