@@ -13,6 +13,8 @@ mod gate;
 mod history;
 mod input;
 mod inside;
+mod kernel;
+mod known;
 mod lab;
 mod list;
 mod losses;

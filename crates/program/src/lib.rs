@@ -5,7 +5,9 @@
 //! |---|---|
 //! | what a scenario says about the programs | `settings` |
 //! | a machine with its program | `server` |
-//! | turns that an earlier run has had, and snapshots | `remembered` |
+//! | turns that an earlier run has had, and snapshots | `boot_cache` |
+//! | the user and fixed results of system calls | `kernel_settings` |
+//! | what programs have used although it is not supported | `unsupported` |
 //! | a node: a server, or clients | `node` |
 //! | how clients ask | `client` |
 //! | programs that answer lines, and clients that are such programs | `talker`, `client_programs` |

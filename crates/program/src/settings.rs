@@ -107,8 +107,8 @@ pub struct Settings {
     /// threads with more processors.
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
     pub processors: u32,
-    /// The user that programs run as: "root", "nobody", a number, or `USER:GROUP`. By default it is 1000, which owns the
-    /// machine's files and may bind any port.
+    /// The user that programs run as: "root", "nobody", a number, or `USER:GROUP`. By default it is 1000, which owns
+    /// the machine's files and may bind any port.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Whether the run ends with an error if a program uses a system call, an option or a file in `/proc` that the
@@ -123,6 +123,9 @@ pub struct Settings {
     /// run ends with an error. Default: 20s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compute_limit: Option<Span>,
+    /// Whether `--logs` also prints each system call, as `strace` does. The run stays the same.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub strace: bool,
     /// Whether runs may take shortcuts: snapshots, and calls that are answered inside programs, whose code is changed
     /// for that. Without them runs are the same, and slower.
     pub shortcuts: bool,
@@ -153,6 +156,7 @@ impl Default for Settings {
             strict: false,
             system_calls: BTreeMap::new(),
             compute_limit: None,
+            strace: false,
             shortcuts: true,
             installed: None,
             bugs: BTreeMap::new(),
@@ -334,7 +338,12 @@ impl Settings {
             logs: self.logs.clone(),
             facts,
             questions,
-            rules: KernelRules { is_strict: self.strict, fixed, compute_limit: self.compute_limit },
+            rules: KernelRules {
+                is_strict: self.strict,
+                fixed,
+                compute_limit: self.compute_limit,
+                is_traced: self.strace,
+            },
         })
     }
 }

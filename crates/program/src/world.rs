@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::activity;
+use seedstorm_kernel::{activity, logs};
 use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, OWNER, Tree};
 use seedstorm_machine::net::{Segment, Sent, Sockets};
@@ -46,6 +46,8 @@ pub(crate) struct KernelRules {
     /// The numbers of system calls, each with the result that it always has.
     pub(crate) fixed: Vec<(i64, i64)>,
     pub(crate) compute_limit: Option<Span>,
+    /// Whether the reader of logs gets each system call too.
+    pub(crate) is_traced: bool,
 }
 
 #[derive(Clone)]
@@ -218,11 +220,12 @@ impl World for NodeWorld {
     }
 
     fn records_calls(&self) -> bool {
-        CALLS.with_borrow(Option::is_some)
+        self.rules.is_traced && logs::reader().is_some() || CALLS.with_borrow(Option::is_some)
     }
 
     fn record_call(&mut self, now: u64, call: String) {
         let me = self.sockets.me();
+        logs::reader().filter(|_| self.rules.is_traced).into_iter().for_each(|read| read(Time(now), me, &call));
         CALLS.with_borrow_mut(|calls| calls.iter_mut().for_each(|calls| calls.push((now, format!("{me} {call}")))));
     }
 

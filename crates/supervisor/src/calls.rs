@@ -39,8 +39,6 @@ mod xattr;
 
 use syscalls::Sysno;
 
-pub(crate) use poll::POLLS_WITHOUT_DELAY;
-
 use crate::abi::{Errno, Fd, Ptr, SECOND, TIMESPEC, TIMEVAL, encode_time};
 use crate::credentials::IdKind;
 use crate::machine::{Answer, Machine, Wait};

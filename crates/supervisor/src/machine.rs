@@ -22,7 +22,7 @@ pub(crate) use process::{Alarm, Descriptor, INIT, Memory, Process, SIGNALS, Segm
 pub use programs::{Helper, Session};
 pub(crate) use scheduler::Event;
 pub use snapshot::Snapshot;
-pub(crate) use thread::{Answer, Inherited, Next, Opening, State, Thread, Wait};
+pub(crate) use thread::{Answer, Inherited, Next, Opening, POLLS_WITHOUT_DELAY, State, Thread, Wait};
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -316,10 +316,10 @@ pub(crate) struct FileState {
 }
 
 impl FileState {
-    /// A copy for a snapshot. Its memfds are made again from the disk.
-    pub(crate) fn without_contents(&self) -> Self {
+    /// A copy for a snapshot, with these memfds.
+    pub(crate) fn with_contents(&self, contents: BTreeMap<FileId, File>) -> Self {
         Self {
-            contents: BTreeMap::new(),
+            contents,
             mapped: self.mapped.clone(),
             direct: self.direct.clone(),
             watchers: self.watchers.clone(),

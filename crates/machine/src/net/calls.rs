@@ -121,7 +121,8 @@ impl Sockets {
                 *backlog = most;
                 return Ok(());
             }
-            _ => return Err(EINVAL),
+            Kind::Datagrams(_) => return Err(libc::EOPNOTSUPP),
+            Kind::Stream(_) => return Err(EINVAL),
         };
         let port = bound.unwrap_or_else(|| self.free_port(true));
         let socket = &self.sockets[&fd];

@@ -88,7 +88,8 @@ impl Socket {
     pub(super) fn excludes(&self, address: Option<IpAddr>, other: &Self) -> bool {
         let is_near = address.is_none() || other.address.is_none() || address == other.address;
         let both_have = |option: c_int| self.has(option) && other.has(option);
-        let may_share = both_have(SO_REUSEPORT) || both_have(SO_REUSEADDR) && !matches!(other.kind, Kind::Listener { .. });
+        let may_share =
+            both_have(SO_REUSEPORT) || both_have(SO_REUSEADDR) && !matches!(other.kind, Kind::Listener { .. });
         let meets =
             self.families(address).into_iter().zip(other.families(other.address)).any(|(own, other)| own && other);
         is_near && meets && !may_share

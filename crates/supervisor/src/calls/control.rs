@@ -47,7 +47,9 @@ impl<W: World> Machine<W> {
             let length = (HEADER + data.len()).min(room - bytes.len());
             is_truncated |= length < HEADER + data.len();
             if let Some(fitting) = length.checked_sub(HEADER) {
-                bytes.extend([&length.to_le_bytes()[..], &u32s(&[*level as u32, *kind as u32]), &data[..fitting]].concat());
+                bytes.extend(
+                    [&length.to_le_bytes()[..], &u32s(&[*level as u32, *kind as u32]), &data[..fitting]].concat(),
+                );
                 bytes.resize(bytes.len().next_multiple_of(8).min(room), 0);
             }
         }

@@ -171,6 +171,8 @@ impl<W: World> Machine<W> {
             }
             // `cp` tries to clone first, and MongoDB asks for the statistics of network cards.
             _ if is(libc::FICLONE) => return Err(libc::EOPNOTSUPP),
+            // Squid looks its clients up in the ARP cache, which is empty.
+            libc::SIOCGARP => return Err(libc::ENXIO),
             libc::SIOCETHTOOL => return Err(libc::EOPNOTSUPP),
             request if ABOUT_INTERFACES.contains(&request) => return self.interface_ioctl(thread, request, argument),
             request if request >> 8 & 0xff == TERMINAL_REQUEST => return Err(libc::ENOTTY),

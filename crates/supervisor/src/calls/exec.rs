@@ -1,5 +1,5 @@
-//! `execve`. The supervisor finds the file and follows `#!` lines itself, so the real kernel only ever loads an ELF file
-//! that the guest can see.
+//! `execve`. The supervisor finds the file and follows `#!` lines itself, so the real kernel only ever loads an ELF
+//! file that the guest can see.
 
 use std::fs::File;
 use std::time::Duration;

@@ -47,7 +47,7 @@ impl<W: World> Machine<W> {
     /// Frees the memfd of a file that has neither a name nor a descriptor any more.
     pub(crate) fn forget_content(&mut self, file: FileId) {
         let is_open = self.objects.iter().any(|object| matches!(&object.kind, Kind::File(open) if open.file == file));
-        if !is_open && self.world.files().names_of(file).next().is_none() {
+        if !is_open && self.is_unnamed(file) {
             self.files.contents.remove(&file);
             self.files.mapped.remove(&file);
         }

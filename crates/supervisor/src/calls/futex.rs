@@ -16,10 +16,8 @@ impl<W: World> Machine<W> {
     /// The word at an address. Other processes may know it by another one.
     fn word_at(&self, thread: usize, Ptr(address): Ptr, op: i32) -> Word {
         let process = &self.processes[self.threads[thread].process];
-        if op & IS_PRIVATE != 0 {
-            return (Memory::Own(process.memory), address);
-        }
-        process.shared_at(address).unwrap_or((Memory::Inherited, address))
+        let shared = (op & IS_PRIVATE == 0).then(|| process.shared_at(address)).flatten();
+        shared.unwrap_or((Memory::Own(process.memory), address))
     }
 
     /// `timeout` is a count for the operations that do not block.
@@ -135,9 +133,7 @@ impl<W: World> Machine<W> {
     pub(super) fn clear_word(&mut self, thread: usize) {
         let address = self.threads[thread].clear_at_end;
         if !address.is_null() && self.store(thread, address, &[0; 4]).is_ok() {
-            for op in [0, IS_PRIVATE] {
-                self.wake_futex(self.word_at(thread, address, op), 1, u32::MAX);
-            }
+            self.wake_futex(self.word_at(thread, address, 0), 1, u32::MAX);
         }
     }
 }

@@ -20,10 +20,22 @@ use crate::pages::PAGE;
 use crate::world::World;
 
 impl<W: World> Machine<W> {
-    /// Only shared mappings of files come here.
-    pub(super) fn mmap(&mut self, thread: usize, (fd, offset): (Fd, u64), length: u64, protection: i32) -> CallResult {
-        let Ok(Kind::File(open)) = self.object(thread, fd).map(|object| &self.objects[object].kind) else {
-            return NATIVE;
+    /// Only shared mappings come here.
+    pub(super) fn mmap(
+        &mut self,
+        thread: usize,
+        (fd, offset): (Fd, u64),
+        length: u64,
+        [protection, flags]: [i32; 2],
+    ) -> CallResult {
+        let object = (flags & libc::MAP_ANONYMOUS == 0).then(|| self.object(thread, fd)).transpose()?;
+        let open = match object.map(|object| &self.objects[object].kind) {
+            Some(Kind::File(open)) => open,
+            None | Some(Kind::Zero) => {
+                let (start, memory) = (self.repeat_natively(thread)?, Memory::Anonymous(self.processes.new_memory()));
+                return self.add_view(thread, View { addresses: start..start + length, memory, offset: 0 });
+            }
+            Some(_) => return NATIVE,
         };
         let (file, writes) = (open.file, protection & libc::PROT_WRITE != 0);
         if !open.reads || writes && !open.writes {
@@ -97,9 +109,16 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// Tells the disk what was written to any file through memory.
+    /// Whether a file has no name. No program sees it after a crash, so the disk need not be up to date. .NET keeps all
+    /// its compiled code in such a file.
+    pub(crate) fn is_unnamed(&self, file: FileId) -> bool {
+        self.world.files().names_of(file).next().is_none()
+    }
+
+    /// Tells the disk what was written to any named file through memory.
     pub(crate) fn note_all_writes(&mut self) {
-        self.files.mapped.clone().into_iter().for_each(|file| self.note_writes(file));
+        let named: Vec<FileId> = self.files.mapped.iter().copied().filter(|&file| !self.is_unnamed(file)).collect();
+        named.into_iter().for_each(|file| self.note_writes(file));
     }
 
     /// Tells the disk what was written to this file through memory.

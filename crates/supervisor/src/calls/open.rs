@@ -33,7 +33,7 @@ impl<W: World> Machine<W> {
             _ if has(libc::O_DIRECTORY) => return Err(libc::ENOTDIR),
             Node::Lower(Entry::Symlink { .. }) => return Err(libc::ELOOP),
             Node::Object(object) if self.is_pipe(object) => return value(self.share_object(thread, object, flags)?),
-            Node::Object(_) => return Err(libc::ENXIO),
+            Node::Object(_) | Node::Device(Device::Terminal) => return Err(libc::ENXIO),
             Node::Device(Device::Null) => Kind::Null,
             Node::Device(Device::Random) => Kind::Random,
             // Programs map it too.

@@ -53,16 +53,19 @@ pub(super) enum Device {
     Null,
     Zero,
     Random,
+    /// `/dev/tty`. No process has a terminal.
+    Terminal,
 }
 
 /// The names in `/dev`, besides `shm`.
-pub(super) const DEVICES: [(&str, Result<Device, &str>); 8] = [
+pub(super) const DEVICES: [(&str, Result<Device, &str>); 9] = [
     ("fd", Err("/proc/self/fd")),
     ("null", Ok(Device::Null)),
     ("random", Ok(Device::Random)),
     ("stderr", Err("/proc/self/fd/2")),
     ("stdin", Err("/proc/self/fd/0")),
     ("stdout", Err("/proc/self/fd/1")),
+    ("tty", Ok(Device::Terminal)),
     ("urandom", Ok(Device::Random)),
     ("zero", Ok(Device::Zero)),
 ];

@@ -117,7 +117,8 @@ impl<W: World> Machine<W> {
             return Err(Failure::Wait);
         }
         if count > 0 || channel.has_messages() {
-            other.push(&bytes[..count], Parcel { length: count, objects: objects.clone(), sender, control: Vec::new() });
+            other
+                .push(&bytes[..count], Parcel { length: count, objects: objects.clone(), sender, control: Vec::new() });
             objects.into_iter().for_each(|object| self.objects[object].users += 1);
         }
         self.changed(peer);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Fd, Ptr, encode_time, u32_at, u64_at};
-use crate::machine::Machine;
+use crate::machine::{Machine, POLLS_WITHOUT_DELAY};
 use crate::object::{Kind, Watch};
 use crate::world::World;
 
@@ -13,9 +13,6 @@ const ALWAYS_REPORTED: u32 = (libc::EPOLLERR | libc::EPOLLHUP) as u32;
 /// The size of an `epoll_event`.
 const EVENT: usize = 12;
 
-/// How often in a row a thread can poll in vain, with a timeout of zero, before it is delayed. It is then busy-waiting,
-/// and virtual time would hardly pass.
-pub(crate) const POLLS_WITHOUT_DELAY: u64 = 256;
 /// Each further poll waits for an event longer by the first, up to the second: as on a machine that has other work.
 const DELAY: [u64; 2] = [10_000, 2_000_000];
 

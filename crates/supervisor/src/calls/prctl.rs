@@ -1,4 +1,4 @@
-//! The options of `prctl`. None of them reaches the real kernel.
+//! The options of `prctl`, and `seccomp`. None of them reaches the real kernel.
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Ptr, encode_path};
@@ -10,16 +10,17 @@ use crate::world::World;
 const SET_TRACER: i32 = 0x5961_6d61;
 
 /// Options that are accepted, and have no effect on what a program can see here.
-const IGNORED: [i32; 7] = [
+const IGNORED: [i32; 6] = [
     libc::PR_SET_TSC,
     libc::PR_SET_DUMPABLE,
     libc::PR_SET_THP_DISABLE,
     libc::PR_GET_THP_DISABLE,
     libc::PR_SET_TIMERSLACK,
-    libc::PR_GET_SECCOMP,
     SET_TRACER,
 ];
 
+/// The flags of `seccomp` that need no listener: `TSYNC`, `LOG` and `SPEC_ALLOW`.
+const FILTER_FLAGS: i32 = 7;
 /// The bit of `PR_SET_KEEPCAPS` among the secure bits.
 const KEEPS_CAPABILITIES: u64 = 1 << 4;
 
@@ -55,6 +56,12 @@ impl<W: World> Machine<W> {
             }
             libc::PR_SET_NO_NEW_PRIVS => process.has_no_new_privileges = true,
             libc::PR_GET_NO_NEW_PRIVS => return value(process.has_no_new_privileges.into()),
+            libc::PR_GET_SECCOMP => {
+                return value(if process.has_filter { libc::SECCOMP_MODE_FILTER.into() } else { 0 });
+            }
+            libc::PR_SET_SECCOMP if first == u64::from(libc::SECCOMP_MODE_FILTER) => {
+                return self.seccomp(thread, libc::SECCOMP_SET_MODE_FILTER, 0, Ptr(second));
+            }
             libc::PR_SET_KEEPCAPS => credentials.keeps_capabilities = first != 0,
             libc::PR_GET_KEEPCAPS => return value(credentials.keeps_capabilities.into()),
             libc::PR_GET_SECUREBITS => {
@@ -74,8 +81,23 @@ impl<W: World> Machine<W> {
                 libc::PR_CAP_AMBIENT_CLEAR_ALL => credentials.ambient = 0,
                 _ => return Err(libc::EINVAL),
             },
+            // Programs try an invalid one to see whether the kernel checks.
+            ..=0 => return Err(libc::EINVAL),
             _ => return Err(self.unsupported(thread, &format!("the option {option} of prctl"), libc::EINVAL)),
         }
+        DONE
+    }
+
+    /// Accepts a filter, and does not apply it. OpenSearch refuses to start without one.
+    pub(super) fn seccomp(&mut self, thread: usize, operation: u32, flags: i32, filter: Ptr) -> CallResult {
+        if operation != libc::SECCOMP_SET_MODE_FILTER || flags & !FILTER_FLAGS != 0 {
+            return Err(libc::EINVAL);
+        }
+        self.load(thread, filter, size_of::<libc::sock_fprog>())?;
+        if !self.process(thread).has_no_new_privileges && !self.credentials(thread).has(Capability::SysAdmin) {
+            return Err(libc::EACCES);
+        }
+        self.process_mut(thread).has_filter = true;
         DONE
     }
 }

@@ -20,8 +20,8 @@ const NAMESPACES: i32 = libc::CLONE_NEWNS
     | libc::CLONE_NEWPID
     | libc::CLONE_NEWNET;
 
-/// The flags of `clone` that the real kernel does not get. With `CLONE_VFORK`, the parent would block in the real kernel,
-/// and look as if it ran.
+/// The flags of `clone` that the real kernel does not get. With `CLONE_VFORK`, the parent would block in the real
+/// kernel, and look as if it ran.
 const EMULATED: i32 = libc::CLONE_VFORK | libc::CLONE_PIDFD | libc::CLONE_UNTRACED | libc::CLONE_PTRACE;
 
 impl<W: World> Machine<W> {

@@ -1,4 +1,5 @@
-//! Generated files: `/proc`, `/sys`, and the files in `/etc` that describe the machine. They are the same on every host.
+//! Generated files: `/proc`, `/sys`, and the files in `/etc` that describe the machine. They are the same on every
+//! host.
 
 mod process;
 mod system;

@@ -79,7 +79,7 @@ impl<W: World> Machine<W> {
             Node::Generated if is_of_kernel(&found.path) => (libc::S_IFREG | 0o444, 0),
             Node::Generated => (libc::S_IFREG | 0o644, self.configuration(&found.path).map_or(0, |it| it.len() as u64)),
             Node::Device(kind) => {
-                minor = [(Device::Null, 3), (Device::Zero, 5), (Device::Random, 9)]
+                minor = [(Device::Null, 3), (Device::Zero, 5), (Device::Random, 9), (Device::Terminal, 0)]
                     .iter()
                     .find(|it| it.0 == kind)
                     .map(|it| it.1);

@@ -6,8 +6,8 @@ use crate::machine::{Alarm, Event, Machine, Timer};
 use crate::object::Kind;
 use crate::world::World;
 
-/// Whether a clock is the wall clock, if timers can use it. Those of processor time are for profilers, which would learn
-/// nothing here.
+/// Whether a clock is the wall clock, if timers can use it. Those of processor time are for profilers, which would
+/// learn nothing here.
 fn is_wall(clock: i32) -> Result<bool, Errno> {
     let can_be_used = [libc::CLOCK_REALTIME, libc::CLOCK_MONOTONIC, libc::CLOCK_BOOTTIME].contains(&clock);
     can_be_used.then_some(clock == libc::CLOCK_REALTIME).ok_or(libc::EINVAL)

@@ -33,7 +33,8 @@ impl<W: World> Machine<W> {
     fn format_call(&self, thread: usize, result: Option<i64>) -> String {
         let (number, registers) = (self.threads[thread].call_number(), self.threads[thread].call_arguments());
         // A successful `execve` has replaced the memory.
-        let has_strings = result.is_some() || ![libc::SYS_execve, libc::SYS_execveat].contains(&number);
+        let has_executed = result.is_none() && [libc::SYS_execve, libc::SYS_execveat].contains(&number);
+        let quoted = |path: &str| format!("\"{}\"", encode_path(path).escape_ascii());
         let format = |(&(_, kind), register): (&(&str, Type), u64)| match kind {
             Type::Fd if register as i32 == libc::AT_FDCWD => "AT_FDCWD".to_owned(),
             Type::Int | Type::Fd => (register as i32).to_string(),
@@ -44,10 +45,9 @@ impl<W: World> Machine<W> {
             Type::Flags => format!("{:#x}", register as u32),
             Type::Mode => format!("0{:o}", register as u32),
             Type::Ptr | Type::Str if register == 0 => "NULL".to_owned(),
-            Type::Str if has_strings => self
-                .load_path(thread, Ptr(register))
-                .map_or_else(|_| format!("{register:#x}"), |path| format!("\"{}\"", encode_path(&path).escape_ascii())),
-            Type::Ptr | Type::Str => format!("{register:#x}"),
+            Type::Str if has_executed => quoted(&self.process(thread).program),
+            Type::Str => self.load_path(thread, Ptr(register)).map_or(format!("{register:#x}"), |path| quoted(&path)),
+            Type::Ptr => format!("{register:#x}"),
         };
         let types = table::row(number).map_or(&[][..], |row| row.arguments);
         let arguments = types.iter().zip(registers).map(format).collect::<Vec<_>>().join(", ");

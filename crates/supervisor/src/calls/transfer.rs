@@ -442,7 +442,11 @@ impl<W: World> Machine<W> {
         let tree = self.world.files();
         let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
         if more.saturating_sub(bytes.len() as u64) > HELD {
-            return Err(self.unsupported(thread, &format!("a hole of more than {} MiB in a file", HELD >> 20), libc::EFBIG));
+            return Err(self.unsupported(
+                thread,
+                &format!("a hole of more than {} MiB in a file", HELD >> 20),
+                libc::EFBIG,
+            ));
         }
         if more > 0 && tree.held() + more > HELD {
             self.give_up(thread, &format!("fills files with more than {} MiB; let it keep less data", HELD >> 20));

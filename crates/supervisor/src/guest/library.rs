@@ -1,4 +1,5 @@
-//! Reads the symbols of a shared library, and patches a copy of libstdc++ so that `std::random_device` calls `getrandom`.
+//! Reads the symbols of a shared library, and patches a copy of libstdc++ so that `std::random_device` calls
+//! `getrandom`.
 //!
 //! That class otherwise executes `rdseed`, which cannot be intercepted. RocksDB makes its identifiers with it.
 

@@ -46,12 +46,9 @@ fn filter() -> Vec<sock_filter> {
         answer(libc::SECCOMP_RET_TRACE),
         answer(libc::SECCOMP_RET_ALLOW),
     ]);
-    // Memory that is shared with a file may change it without a system call, or hold a futex of several processes.
+    // Shared memory can change a file without a system call, or hold a futex of several processes.
     program.extend([
-        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 7),
-        load(argument(4)),
-        unless(libc::BPF_JEQ, u32::MAX, 1),
-        answer(libc::SECCOMP_RET_ALLOW),
+        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 4),
         load(argument(3)),
         statement(libc::BPF_ALU | libc::BPF_AND, libc::MAP_TYPE as u32),
         unless(libc::BPF_JEQ, libc::MAP_PRIVATE as u32, 1),

@@ -1,16 +1,15 @@
 //! Fills the syscall buffer before a thread runs, and replays its log afterwards.
 //!
 //! The buffer gets the answers to calls that neither block nor wake another thread, for as long as the thread would not
-//! be preempted. After the next stop, each logged call goes through its ordinary handler, and both answers are compared.
-//! So a run is the same with and without the buffer.
+//! be preempted. After the next stop, each logged call goes through its ordinary handler, and both answers are
+//! compared. So a run is the same with and without the buffer.
 
 use std::rc::Rc;
 
 use libc::pid_t;
 
-use super::{Answer, Machine};
+use super::{Answer, Machine, POLLS_WITHOUT_DELAY};
 use crate::abi::Fd;
-use crate::calls::POLLS_WITHOUT_DELAY;
 use crate::guest;
 use crate::object::{Kind, PRINTED, socket_of};
 use crate::pages::Pages;
@@ -166,8 +165,8 @@ impl<W: World> Machine<W> {
         goes_on && self.scheduler.ready.len() == ready && matches!(answer, Answer::Return(value) if value == result)
     }
 
-    /// If a signal has stopped a thread in the code of the syscall buffer, then because it can't reach the memory that its call
-    /// names. It then goes on with a real call, and the answer is `true`.
+    /// If a signal has stopped a thread in the code of the syscall buffer, then because it can't reach the memory that
+    /// its call names. It then goes on with a real call, and the answer is `true`.
     pub(super) fn leave_buffer(thread: pid_t) -> bool {
         let mut registers = guest::registers(thread);
         let Some(way_out) = syscall_buffer::way_out(registers.rip) else { return false };

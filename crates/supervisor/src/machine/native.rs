@@ -16,8 +16,8 @@ impl<W: World> Machine<W> {
         self.native_call(index, self.threads[index].call_number(), &self.threads[index].call_arguments())
     }
 
-    /// Sets the registers of a thread for a real system call. Returns how many ptrace stops come before its exit: one at
-    /// its entry, unless the thread is stopped there already.
+    /// Sets the registers of a thread for a real system call. Returns how many ptrace stops come before its exit: one
+    /// at its entry, unless the thread is stopped there already.
     pub(crate) fn begin_native_call(&mut self, index: usize, number: c_long, given: &[u64]) -> u32 {
         let (thread, mut args) = (&mut self.threads[index], [0; 6]);
         args[..given.len()].copy_from_slice(given);

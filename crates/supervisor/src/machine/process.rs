@@ -110,6 +110,8 @@ pub(crate) struct Process {
     pub(crate) started_at: u64,
     pub(crate) is_subreaper: bool,
     pub(crate) has_no_new_privileges: bool,
+    /// Whether it has installed a seccomp filter.
+    pub(crate) has_filter: bool,
     pub(crate) alarm: Alarm,
     pub(crate) timers: BTreeMap<i32, Timer>,
     /// Its shared mappings, the latest last.
@@ -144,6 +146,7 @@ impl Process {
             started_at,
             is_subreaper: false,
             has_no_new_privileges: false,
+            has_filter: false,
             alarm: Alarm::default(),
             timers: BTreeMap::new(),
             views: Vec::new(),
@@ -269,8 +272,8 @@ pub(crate) struct Segment {
 pub(crate) enum Memory {
     /// That of a process.
     Own(usize),
-    /// Processes that share it have it from their parent, at the same address.
-    Inherited,
+    /// A shared anonymous mapping, which child processes inherit.
+    Anonymous(usize),
     File(FileId),
     /// System V memory with this number.
     Shared(usize),

@@ -98,6 +98,9 @@ impl<W: World + Clone> Machine<W> {
     fn clone_state(&self) -> Self {
         let mut clock = self.clock.clone();
         clock.pages = Rc::new(self.clock.pages.copy());
+        // The other memfds are made again from the disk.
+        let unnamed =
+            self.files.contents.iter().filter(|(file, _)| self.files.mapped.contains(file) && self.is_unnamed(**file));
         Self {
             world: self.world.clone(),
             buffering: self.buffering.copy_to(Rc::clone(&clock.pages)),
@@ -106,7 +109,7 @@ impl<W: World + Clone> Machine<W> {
             processes: self.processes.clone(),
             threads: self.threads.clone(),
             objects: self.objects.clone(),
-            files: self.files.without_contents(),
+            files: self.files.with_contents(unnamed.map(|(&file, content)| (file, memory::copy_of(content))).collect()),
             root: self.root.clone(),
             segments: self.segments.clone(),
             fatal: None,

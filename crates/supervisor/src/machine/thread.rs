@@ -4,10 +4,14 @@ use libc::{pid_t, user_regs_struct};
 use seedstorm_machine::files::FileId;
 
 use super::process::Memory;
-use super::spin::Place;
+use super::spin::Spin;
 use crate::abi::Ptr;
 use crate::credentials::Credentials;
 use crate::guest;
+
+/// How often in a row a thread can poll in vain, with a timeout of zero, before it is delayed. It is then busy-waiting,
+/// and virtual time would hardly pass.
+pub(crate) const POLLS_WITHOUT_DELAY: u64 = 256;
 
 /// What the answer to a system call is.
 #[derive(Debug)]
@@ -96,8 +100,8 @@ pub(crate) struct Thread {
     pub(crate) awaits: Option<u64>,
     /// A signal is about to interrupt it.
     pub(crate) is_signalled: bool,
-    /// The lowest place of the loop in which it waits for others.
-    pub(crate) spins_at: Option<Place>,
+    /// The loop in which it waits for others.
+    pub(crate) spins_at: Option<Spin>,
     /// How many naps it has taken since it has read or written.
     pub(crate) naps: u64,
     /// How many more times the syscall buffer is prepared for it.

@@ -134,7 +134,7 @@ emulated {
 
     // Memory
     mmap(address: Ptr, length: Size, protection: Flags, flags: Flags, fd: Fd, offset: Size)
-        "Only a shared mapping of a file stops the program." => m.mmap(t, (fd, offset), length, protection);
+        "Only a shared mapping stops the program." => m.mmap(t, (fd, offset), length, [protection, flags]);
     mremap(address: Ptr, length: Size, new_length: Size, flags: Flags, new: Ptr) => m.mremap(t, address, new_length);
     msync(address: Ptr, length: Size, flags: Flags) "It syncs the whole file." => m.msync(t, address, length, flags);
     madvise(address: Ptr, length: Size, advice: Int) "Only advice that needs a privilege stops the program, and fails."
@@ -242,6 +242,7 @@ emulated {
     setpgid(id: Int, group: Int) => m.setpgid(t, id, group);
     setsid() => m.setsid(t);
     prctl(option: Int, first: Size, second: Size) => m.prctl(t, option, [first, second]);
+    seccomp(operation: Uint, flags: Flags, filter: Ptr) "A filter is accepted, and not applied." => m.seccomp(t, operation, flags, filter);
     personality(persona: Uint) "It cannot be changed." => if matches!(persona, 0 | u32::MAX) { DONE } else { Err(libc::EINVAL) };
 
     // Signals

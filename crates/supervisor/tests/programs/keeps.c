@@ -55,6 +55,9 @@ int main(int count, char **arguments) {
     SHOW(ftruncate(file, 4096));
     int *mapped = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
     int *shared = mmap(NULL, 1 << 20, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    int nameless = memfd_create("nameless", 0);
+    SHOW(ftruncate(nameless, 1 << 30));
+    int *unnamed = mmap(NULL, 1 << 30, PROT_READ | PROT_WRITE, MAP_SHARED, nameless, 0);
     char *own = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     own[0] = own[4096] = 1;
     SHOW(madvise(own, 4096, MADV_WIPEONFORK) + madvise(own + 4096, 4096, MADV_DONTFORK));
@@ -76,6 +79,7 @@ int main(int count, char **arguments) {
             rest();
             shared[round * 5000] += 7;
             mapped[0] += 1;
+            unnamed[5000] += 2;
         }
         SHOW(fcntl(file, F_GETLK, &part));
         SHOW(part.l_type == F_WRLCK && part.l_pid == getppid() && part.l_start == 10 && part.l_len == 5);
@@ -88,6 +92,7 @@ int main(int count, char **arguments) {
     wait(&status);
     SHOW(how_child_ended);
     SHOW(shared[0] + shared[5000] + shared[10000] + mapped[0]);
+    SHOW(unnamed[5000] + pread(nameless, bytes, 1, 20000) + bytes[0]);
     pthread_t follower;
     pthread_create(&follower, NULL, follow, NULL);
     pthread_join(follower, NULL);

@@ -2,6 +2,7 @@
 #include "show.h"
 
 #include <fcntl.h>
+#include <linux/futex.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -145,6 +146,24 @@ static void attributes(void) {
     SHOW(fields);
 }
 
+// Without address randomisation, a child has its words at the addresses of its parent. Only shared ones are the same.
+static void futexes(void) {
+    static int own;
+    int *shared = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    for (int *word = &own; word; word = word == &own ? shared : NULL) {
+        if (fork() == 0) {
+            _exit(syscall(SYS_futex, word, FUTEX_WAIT, 0, &(struct timespec){.tv_sec = word == shared ? 60 : 1}) != 0);
+        }
+        int status, woken = 0;
+        while (waitpid(-1, &status, WNOHANG) == 0) {
+            woken += syscall(SYS_futex, word, FUTEX_WAKE, 1);
+            usleep(10000);
+        }
+        SHOW(woken);
+        SHOW(WEXITSTATUS(status));
+    }
+}
+
 int main(int count, char **arguments) {
     setvbuf(stdout, NULL, _IONBF, 0);
     if (count > 1) {
@@ -152,5 +171,5 @@ int main(int count, char **arguments) {
         printf(" %s %.10s\n", strrchr(realpath("/proc/self/exe", NULL), '/'), strstr(proc(getpid(), "status"), "Threads:"));
         return 5;
     }
-    programs(), families(), attributes();
+    futexes(), programs(), families(), attributes();
 }

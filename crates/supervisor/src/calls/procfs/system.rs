@@ -83,6 +83,7 @@ pub(super) const CONSTANT: &[(&str, &str)] = &[
     ("/proc/sys/vm/swappiness", "1\n"),
     ("/proc/version", "Linux version 6.1.0\n"),
     ("/proc/vmstat", "pgpgin 0\npgpgout 0\npswpin 0\npswpout 0\npgfault 0\npgmajfault 0\n"),
+    ("/sys/devices/system/cpu/kernel_max", "63\n"),
     ("/sys/fs/cgroup/cgroup.controllers", "cpuset cpu io memory pids\n"),
     ("/sys/fs/cgroup/cpu.max", "max 100000\n"),
     (

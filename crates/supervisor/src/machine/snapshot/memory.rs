@@ -37,7 +37,7 @@ fn inode(content: &File) -> u64 {
     content.metadata().map_or(0, |status| status.ino())
 }
 
-fn copy_of(old: &File) -> File {
+pub(super) fn copy_of(old: &File) -> File {
     let content = guest::in_memory(&[], length(old));
     for part in guest::touched(old) {
         let mut bytes = vec![0; (part.end - part.start) as usize];
