@@ -6,16 +6,19 @@ use serde_json::{Value, json};
 
 use crate::lab::{ProgramOutput, Sandbox};
 
-/// Runs a shell script as the only server, with these settings.
-pub(crate) fn run_script(script: &str, mut params: Value) -> ProgramOutput {
+/// A scenario whose only server is a shell script, with these settings.
+pub(crate) fn script_scenario(script: &str, mut params: Value) -> Value {
     params["files"]["/root/start"] = script.into();
     (params["command"], params["port"]) = ("sh /root/start".into(), 80.into());
-    let scenario = json!({
+    json!({
         "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 }, "params": params,
         "workload": { "clients": 1, "ops": 0 }, "run_for": "2s", "settle": "0s",
-    });
+    })
+}
+
+fn run_script(script: &str, params: Value) -> ProgramOutput {
     let lab = Sandbox::new();
-    lab.write("script.json", &scenario.to_string());
+    lab.write("script.json", &script_scenario(script, params).to_string());
     lab.run(&["run", "script.json", "--seed", "1", "--logs"])
 }
 
@@ -61,6 +64,18 @@ fn only_root_can_become_another_user() {
 }
 
 #[test]
+fn another_user_may_write_only_where_linux_allows_it() {
+    let script =
+        "touch /tmp/of-root /var/log; mkdir -m 777 /var/log/app; setpriv --reuid 9 --regid 9 --clear-groups sh -c '
+        for path in /a /root/a /var/lib/a /tmp/a /var/log/app/a; do touch $path 2>&- && echo made $path; done
+        rm -f /tmp/of-root'; sleep 9";
+    let said = run_script(script, json!({ "user": "root" }));
+    let made: Vec<&str> = said.err.lines().filter_map(|line| line.split_once(" made ")).map(|it| it.1).collect();
+    assert_eq!(made, ["/tmp/a", "/var/log/app/a"]);
+    assert!(said.err.contains("cannot remove '/tmp/of-root': Operation not permitted"), "{}", said.err);
+}
+
+#[test]
 fn a_trace_shows_each_call_and_leaves_the_run_as_it_is() {
     let [plain, traced] = [false, true].map(|strace| run_script("cat /absent; sleep 9", json!({ "strace": strace })));
     assert!(traced.err.contains(r#"openat(AT_FDCWD, "/absent", 0, 0) = -1 ENOENT"#), "{}", traced.err);
@@ -71,6 +86,8 @@ fn a_trace_shows_each_call_and_leaves_the_run_as_it_is() {
 #[test]
 fn a_wrong_setting_is_named_with_what_to_write() {
     for (params, hint) in [
+        (json!({ "limits": { "processes": 0 } }), "params.limits.processes: it must be at least 1"),
+        (json!({ "cpu": "native" }), "x86-64-v2"),
         (json!({ "user": "alice" }), r#"params.user: "alice" is no user; write "root""#),
         (json!({ "system_calls": { "mlokc": 0 } }), r#"params.system_calls.mlokc: Linux has no system call"#),
         (json!({ "system_calls": { "mlock": "EPREM" } }), r#""EPREM" is no error of Linux"#),

@@ -20,6 +20,7 @@ mod list;
 mod losses;
 mod maelstrom;
 mod panic;
+mod portable;
 mod programs;
 mod recorded;
 mod replay;

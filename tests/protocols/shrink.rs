@@ -38,6 +38,7 @@ fn reproducer(job: &Job<'_>, seed: Seed) -> Option<Reproducer> {
         verdict: Some(failure),
         digest: Some(outcome.digest),
         events: Some(outcome.events),
+        environment: None,
     })
 }
 

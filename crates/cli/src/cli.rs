@@ -27,6 +27,7 @@ mod interrupt;
 mod list;
 mod maelstrom;
 mod merge;
+mod nearby;
 mod new;
 mod progress;
 mod replay;

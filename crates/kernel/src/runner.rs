@@ -26,7 +26,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use crate::panics::{fail, give_up, panic_text};
-use crate::scenario::{Document, ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use crate::scenario::{Document, Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
 use crate::sim::{Outcome, REPETITION, Sim, Tracer};
 use drive::run_to_end;
 use find::with_known;
@@ -204,6 +204,22 @@ pub trait Runner: Sync {
     /// The version of the installed program that a scenario runs, if it does. Reproducers state it as the setting
     /// `installed` of the protocol.
     fn installed(&self, _scenario: &Scenario) -> Option<String> {
+        None
+    }
+
+    /// The installed files that the run with this digest has used. They are known for the runs of this process that have
+    /// failed, and for its latest one.
+    fn used_files(&self, _run: Digest) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// This machine with those of these files that exist, if runs depend on it.
+    fn environment(&self, _files: &[String]) -> Option<Environment> {
+        None
+    }
+
+    /// What most often makes two runs of a seed differ, if its nodes are not written in Rust.
+    fn sources_of_nondeterminism(&self) -> Option<&'static str> {
         None
     }
 

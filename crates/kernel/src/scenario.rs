@@ -6,6 +6,7 @@
 
 mod boot;
 mod document;
+mod environment;
 mod error;
 mod explain;
 mod explore;
@@ -28,6 +29,7 @@ use serde_json::{Map, Value};
 
 pub use boot::Boot;
 pub use document::{Document, ProtocolCheck, unreadable_error};
+pub use environment::Environment;
 pub use error::ScenarioError;
 pub use explore::{Explore, TimerBudget, Timing};
 pub use nodes::{GroupSize, Nodes};

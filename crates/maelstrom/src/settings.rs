@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_model::protocol::ParamError;
-use seedstorm_program::{Program, joined, texts};
+use seedstorm_program::{CpuLevel, MachineLimits, Program, joined, texts};
 use serde::{Deserialize, Serialize};
 
 use crate::topology::Topology;
@@ -33,6 +33,12 @@ pub(crate) struct Settings {
     /// How many processors nodes see: from 1 to 64. One thread runs at a time in any case.
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
     processors: u32,
+    /// The instruction set that nodes see. Default: "x86-64-v3".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cpu: Option<CpuLevel>,
+    /// What each node may use.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    limits: Option<MachineLimits>,
     /// Whether system calls may be answered inside programs. Without that runs are the same, and slower.
     shortcuts: bool,
     /// The version of the program that a reproducer was made with.
@@ -55,8 +61,20 @@ struct Injected {
 
 impl Default for Settings {
     fn default() -> Self {
-        let (command, env, files, read_only, log_stderr, installed, bugs) = Default::default();
-        Self { command, env, files, read_only, log_stderr, processors: 2, shortcuts: true, installed, bugs }
+        let (command, env, files, read_only, log_stderr, cpu, limits, installed, bugs) = Default::default();
+        Self {
+            command,
+            env,
+            files,
+            read_only,
+            log_stderr,
+            processors: 2,
+            cpu,
+            limits,
+            shortcuts: true,
+            installed,
+            bugs,
+        }
     }
 }
 
@@ -73,6 +91,7 @@ impl Settings {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
         let mut program = Program::new(name, args).processors(self.processors).shortcuts(self.shortcuts);
+        program = program.cpu(self.cpu.unwrap_or(CpuLevel::V3)).limits(self.limits.unwrap_or_default())?;
         for (name, value) in self.env.iter().chain(&env).collect::<BTreeMap<_, _>>() {
             program = program.env(name, value);
         }
@@ -90,7 +109,7 @@ impl Settings {
                     format!("{path:?} must name a file or a folder below the root"),
                 ));
             };
-            program = program.read_only(real.to_string_lossy());
+            program = program.read_only(if path.starts_with('/') { real.to_string_lossy() } else { path.into() });
         }
         Ok(if self.log_stderr { program.fact("log", "(.+)") } else { program }.with_own_files())
     }

@@ -11,7 +11,7 @@ use std::time::Instant;
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::Tree;
 use seedstorm_operations::{CheckerCommand, CheckerOutput};
-use seedstorm_supervisor::{Clocks, Command, Machine};
+use seedstorm_supervisor::{Clocks, Command, Cpu, Machine};
 
 use crate::local::{entries, interpreter_name, is_shared};
 use crate::server::{START, UPTIME};
@@ -46,7 +46,7 @@ fn new_machine() -> NodeWorld {
 /// Whether this system allows a machine to be simulated.
 pub fn can_simulate() -> bool {
     static ANSWER: OnceLock<bool> = OnceLock::new();
-    let shell = Command { program: "/bin/sh".to_owned(), ..Command::default() };
+    let shell = Command { program: "/bin/sh".to_owned(), cpu: Cpu::V2, ..Command::default() };
     *ANSWER.get_or_init(|| Machine::start(new_machine(), &shell).is_ok())
 }
 
@@ -126,6 +126,8 @@ fn launcher(CheckerCommand { program, args }: &CheckerCommand) -> Result<Command
         args: launcher.into_iter().chain(args.iter().cloned()).collect(),
         env: variables.chain([format!("PATH={first}:/usr/local/bin:/usr/bin:/bin")]).collect(),
         read_only: readable.iter().map(|path| text(path)).collect(),
+        // A checker must run on any host.
+        cpu: Cpu::V2,
         user: None,
     })
 }

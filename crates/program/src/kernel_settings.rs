@@ -1,9 +1,10 @@
-//! The settings that decide how the kernel of a machine answers: the user, and the results of system calls.
+//! The settings that decide how the kernel of a machine answers: the user, the processor, the limits, and the
+//! results of system calls.
 
 use std::collections::BTreeMap;
 
 use seedstorm_model::protocol::ParamError;
-use seedstorm_supervisor::{errno_number, system_call_number};
+use seedstorm_supervisor::{Cpu, Limits, errno_number, system_call_number};
 use serde::{Deserialize, Serialize};
 
 /// The users in `/etc/passwd`. Each has a group with the same number.
@@ -18,6 +19,58 @@ pub enum FixedResult {
     Value(u32),
     /// It fails with this error, such as `EPERM`.
     Error(String),
+}
+
+/// The instruction set that programs see, whatever the real processor has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub enum CpuLevel {
+    /// With SSE4.2, for hosts without AVX2.
+    #[serde(rename = "x86-64-v2")]
+    V2,
+    /// With AVX2 and AES.
+    #[serde(rename = "x86-64-v3")]
+    V3,
+}
+
+impl From<CpuLevel> for Cpu {
+    fn from(level: CpuLevel) -> Self {
+        if level == CpuLevel::V2 { Self::V2 } else { Self::V3 }
+    }
+}
+
+/// What the programs of a machine may use together. A run in which they use more ends with an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct MachineLimits {
+    /// Open files, sockets and pipes.
+    pub open_files: u32,
+    /// Processes and threads.
+    pub processes: u32,
+    /// Memory that programs have written to, in MiB. They also see it as the size of the machine.
+    pub memory_mib: u32,
+}
+
+impl Default for MachineLimits {
+    fn default() -> Self {
+        let Limits { open_files, processes, memory_mib } = Limits::default();
+        Self { open_files: open_files as u32, processes: processes as u32, memory_mib: memory_mib as u32 }
+    }
+}
+
+impl MachineLimits {
+    pub(crate) fn checked(self) -> Result<Limits, ParamError> {
+        let checked = |name: &str, value: u32, least: u32| {
+            let too_low = || ParamError::new(&format!("limits.{name}"), format!("it must be at least {least}"));
+            (value >= least).then_some(u64::from(value)).ok_or_else(too_low)
+        };
+        Ok(Limits {
+            open_files: checked("open_files", self.open_files, 16)?,
+            processes: checked("processes", self.processes, 1)?,
+            memory_mib: checked("memory_mib", self.memory_mib, 16)?,
+        })
+    }
 }
 
 /// Reads a user as Compose files name one: `USER` or `USER:GROUP`.

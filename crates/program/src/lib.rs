@@ -6,7 +6,8 @@
 //! | what a scenario says about the programs | `settings` |
 //! | a machine with its program | `server` |
 //! | turns that an earlier run has had, and snapshots | `boot_cache` |
-//! | the user and fixed results of system calls | `kernel_settings` |
+//! | the installed files that a run uses | `environment` |
+//! | the user, the processor, limits and fixed results of system calls | `kernel_settings` |
 //! | what programs have used although it is not supported | `unsupported` |
 //! | a node: a server, or clients | `node` |
 //! | how clients ask | `client` |
@@ -26,6 +27,7 @@ mod check;
 mod client;
 mod client_programs;
 mod confined;
+mod environment;
 mod exit;
 mod fact;
 mod kernel_settings;
@@ -50,6 +52,7 @@ pub use client::{ClientKind, HttpRequests, Sql};
 pub use client_programs::ClientPrograms;
 pub use confined::{can_simulate, run_confined};
 pub use fact::Fact;
+pub use kernel_settings::{CpuLevel, MachineLimits};
 pub use node::Node;
 pub use program::Program;
 pub use protocol::RUNNER;

@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use seedstorm_supervisor::Command;
+use seedstorm_supervisor::{Command, project};
 
 /// Where a machine looks for programs.
 const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
@@ -98,6 +98,12 @@ fn set_default(command: &mut Command, name: &str, value: &str) {
     }
 }
 
+/// The path by which a machine sees what the user has named. An absolute or an empty path stays as it is.
+pub(crate) fn seen_as(path: &str) -> String {
+    let real = (!path.starts_with('/')).then(|| fs::canonicalize(path).or_else(|_| std::path::absolute(path)).ok());
+    real.flatten().map_or_else(|| path.to_owned(), |real| project::in_guest(&real))
+}
+
 /// Makes the paths in a command absolute, and lets it read these files and the code around them.
 pub(crate) fn bring(command: &mut Command) {
     let Some(program) = installed(&command.program) else { return };
@@ -105,25 +111,28 @@ pub(crate) fn bring(command: &mut Command) {
     match interpreter_name(&program) {
         Some(name) => {
             installed(&name).into_iter().for_each(|it| bring_interpreter(command, &it));
-            scripts.push(program.clone());
+            scripts.push(command.seen_as(&program));
         }
         None if !command.program.contains('/') => bring_interpreter(command, &program),
         None => {}
     }
-    command.program = program.to_string_lossy().into_owned();
+    command.program = command.seen_as(&program);
     for arg in &mut command.args {
         let is_meant = arg == "." || arg.starts_with("./") || arg.starts_with("../") || has_ending(Path::new(arg));
         if let Some(path) = is_meant.then(|| fs::canonicalize(&*arg).ok()).flatten() {
-            *arg = path.to_string_lossy().into_owned();
-            scripts.push(path);
+            *arg = if arg.starts_with('/') { path.to_string_lossy().into_owned() } else { project::in_guest(&path) };
+            scripts.push(arg.clone());
         }
     }
     let here = std::env::current_dir().ok();
-    for script in scripts.iter().filter(|script| !script.starts_with("/usr") && !script.starts_with("/bin")) {
+    for seen in scripts.into_iter().filter(|seen| !["/usr", "/bin"].iter().any(|it| Path::new(seen).starts_with(it))) {
+        let script = project::on_host(&seen);
         let folder = if script.is_dir() { Some(script.as_path()) } else { script.parent() };
         let project = here.as_deref().filter(|here| script.starts_with(here) && here.parent().is_some());
-        command.read_only.extend(script.is_file().then(|| script.to_string_lossy().into_owned()));
-        command.read_only.extend(folder.into_iter().chain(project).flat_map(code_in));
+        let code = folder.into_iter().chain(project).flat_map(code_in);
+        let is_moved = script != Path::new(&seen);
+        command.read_only.extend(code.map(|path| if is_moved { project::in_guest(Path::new(&path)) } else { path }));
+        command.read_only.extend(script.is_file().then_some(seen));
     }
     // A power failure would tear the compiled modules, and Python would not start again.
     set_default(command, "PYTHONDONTWRITEBYTECODE=", "1");

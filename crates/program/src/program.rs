@@ -2,9 +2,11 @@
 
 use std::fmt;
 
+use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::Command;
 
 use crate::fact::Pattern;
+use crate::kernel_settings::{CpuLevel, MachineLimits};
 use crate::local;
 use crate::status::{Question, Way};
 use crate::world::KernelRules;
@@ -75,10 +77,11 @@ impl Program {
         self
     }
 
-    /// Lets it read a real file or folder, by its absolute path, as it reads the installed system.
+    /// Lets it read a real file or directory, as it reads the installed system. It sees a relative path below
+    /// `/seedstorm/project`.
     #[must_use]
     pub fn read_only(mut self, path: impl Into<String>) -> Self {
-        self.command.read_only.push(path.into());
+        self.command.read_only.push(local::seen_as(&path.into()));
         self
     }
 
@@ -112,6 +115,22 @@ impl Program {
     pub fn user(mut self, user: u32, group: u32) -> Self {
         self.command.user = Some([user, group]);
         self
+    }
+
+    /// Sets the instruction set that it sees.
+    #[must_use]
+    pub fn cpu(mut self, level: CpuLevel) -> Self {
+        self.command.cpu = level.into();
+        self
+    }
+
+    /// Sets what its machine may use.
+    ///
+    /// # Errors
+    /// A limit is too low for any program.
+    pub fn limits(mut self, limits: MachineLimits) -> Result<Self, ParamError> {
+        self.rules.limits = limits.checked()?;
+        Ok(self)
     }
 
     /// Sets how many processors it sees, from 1 to 64. One thread runs at a time in any case.

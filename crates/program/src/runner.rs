@@ -1,27 +1,27 @@
 //! Runs a protocol whose nodes are programs.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use seedstorm_base::rng::{Digest, Seeds};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::runner::setup_mistake::run_checked;
 use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
-use seedstorm_kernel::scenario::{ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
-use seedstorm_supervisor::Command;
+use seedstorm_supervisor::{Command, project};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::boot_cache::{Shortcuts, take_slowdowns};
 use crate::confined::can_simulate;
+use crate::environment;
 use crate::program::Program;
 use crate::unsupported;
 use crate::version::version_of;
-use crate::world::recorded;
+use crate::world::{excerpt, recorded};
 
 /// A protocol, which also knows what is installed.
 pub struct ProgramRunner {
@@ -57,7 +57,16 @@ fn first_call(typed: &dyn Runner, scenario: &Scenario, plan: &FaultPlan) -> Opti
     let event = (0..first.len().max(second.len())).find(differs)?;
     let both = [&first, &second].map(|calls| calls.get(event));
     let at = both.iter().flatten().map(|(at, _)| *at).min()?;
-    let happened = both.map(|call| call.map_or("nothing".to_owned(), |(_, call)| call.clone()));
+    let happened = match both {
+        [Some((first_at, call)), Some((second_at, same))] if call == same => {
+            [first_at, second_at].map(|&at| format!("{}, at {}", excerpt(call, 0), Time(at)))
+        }
+        [Some((_, first)), Some((_, second))] => {
+            let common = first.chars().zip(second.chars()).take_while(|(first, second)| first == second).count();
+            [first, second].map(|call| excerpt(call, common))
+        }
+        _ => both.map(|call| call.map_or("nothing".to_owned(), |(_, call)| excerpt(call, 0))),
+    };
     Some(FirstDifference { event: event as u64 + 1, at: Time(at), happened })
 }
 
@@ -93,8 +102,8 @@ impl Runner for ProgramRunner {
 
     fn missing(&self, scenario: &Scenario) -> Option<String> {
         (self.programs)(scenario).iter().flat_map(Program::commands).find_map(|command| {
-            let absent = command.read_only.iter().find(|path| !Path::new(path).exists());
-            let absent = absent.map(|path| format!("there is no {path}, which \"read_only\" names"));
+            let absent = command.read_only.iter().map(|path| project::on_host(path)).find(|path| !path.exists());
+            let absent = absent.map(|path| format!("there is no {}, which \"read_only\" names", path.display()));
             command.find().err().map(|why| why.to_string()).or(absent)
         })
     }
@@ -122,9 +131,26 @@ impl Runner for ProgramRunner {
             let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
             let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
             let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
-            unsupported::reported(|| shortcuts.during(|| self.typed.run(scenario, plan, options)))
+            environment::recorded(|| {
+                unsupported::reported(|| shortcuts.during(|| self.typed.run(scenario, plan, options)))
+            })
         };
         run_checked((scenario, self.groups()), plan, options, &run)
+    }
+
+    fn used_files(&self, run: Digest) -> Vec<String> {
+        environment::used_by(run)
+    }
+
+    fn environment(&self, files: &[String]) -> Option<Environment> {
+        Some(environment::describe(files))
+    }
+
+    fn sources_of_nondeterminism(&self) -> Option<&'static str> {
+        Some(
+            "an installed file that has changed between the runs, or a program that executes rdrand or rdseed without \
+             asking whether the processor has them; otherwise set \"shortcuts\": false, and report it if the runs then repeat",
+        )
     }
 
     fn can_confine_checker(&self) -> bool {

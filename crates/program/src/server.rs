@@ -16,6 +16,7 @@ use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot};
 
+use crate::environment;
 use crate::exit::ProgramExit;
 use crate::fact::{Fact, RESTARTED};
 use crate::log::{MOST_FACTS, last_words, reason};
@@ -83,12 +84,15 @@ pub(crate) struct Written {
     changes: Vec<(Change, Option<u64>)>,
     /// What they have used although it is not supported.
     unsupported: Unsupported,
+    /// The installed files that they have used.
+    used_files: Vec<String>,
 }
 
 impl Written {
     /// Passes it on to the disk. Returns the syncs, each with its write.
     pub(crate) fn pass_on<P: Process<Disk = Files>>(self, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         unsupported::note(self.unsupported);
+        environment::note(self.used_files);
         if self.was_refused {
             io.write_refused();
         }
@@ -231,8 +235,17 @@ impl Server {
             self.state.restarts_at = Some(now + RESTARTS_AFTER);
             (wakes_at, self.state.ended) = (self.state.restarts_at, None);
         }
+        let used_files = self.machine.take_used_files();
         let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
-        (Written { was_refused, changes: std::mem::take(changes), unsupported: std::mem::take(unsupported) }, wakes_at)
+        (
+            Written {
+                was_refused,
+                changes: std::mem::take(changes),
+                unsupported: std::mem::take(unsupported),
+                used_files,
+            },
+            wakes_at,
+        )
     }
 
     /// A turn of the machine, between the steps of its inquiries. Returns when either goes on.

@@ -12,7 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::client::{ClientKind, Sql};
 use crate::fact::{CLIENT_ENDED, Pattern, RESTARTED, unanswered};
-use crate::kernel_settings::{self, FixedResult};
+use crate::kernel_settings::{self, CpuLevel, FixedResult, MachineLimits};
+use crate::local;
 use crate::program::{PROCESSORS, Program};
 use crate::status::{Question, Status};
 use crate::world::KernelRules;
@@ -73,8 +74,8 @@ pub struct Settings {
     #[serde(deserialize_with = "texts")]
     #[cfg_attr(feature = "schema", schemars(with = "BTreeMap<String, Parts>"))]
     pub files: BTreeMap<String, String>,
-    /// Real files and folders that servers can read besides the installed system, such as one with scripts or archives,
-    /// by their absolute paths.
+    /// Real files and folders that servers can read besides the installed system, such as one with scripts or archives.
+    /// They see a relative path, such as ".", below `/seedstorm/project`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub read_only: Vec<String>,
     /// More names of each server, besides `server0`, `server1` and so on. In them, `{index}` is its number; a name
@@ -107,6 +108,12 @@ pub struct Settings {
     /// threads with more processors.
     #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 64)))]
     pub processors: u32,
+    /// The instruction set that programs see. Default: "x86-64-v3".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cpu: Option<CpuLevel>,
+    /// What each machine may use.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limits: Option<MachineLimits>,
     /// The user that programs run as: "root", "nobody", a number, or `USER:GROUP`. By default it is 1000, which owns
     /// the machine's files and may bind any port.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -152,6 +159,8 @@ impl Default for Settings {
             logs: Vec::new(),
             status: BTreeMap::new(),
             processors: PROCESSORS,
+            cpu: None,
+            limits: None,
             user: None,
             strict: false,
             system_calls: BTreeMap::new(),
@@ -284,8 +293,9 @@ impl Settings {
     /// What a server runs.
     pub(crate) fn program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Program, ParamError> {
         let is_plain = |path: &str| path.starts_with('/') && path != "/" && path.split('/').all(|part| part != "..");
+        let read_only: Vec<String> = self.read_only.iter().map(|path| local::seen_as(path)).collect();
         for (field, paths, example) in
-            [("read_only", &self.read_only, "/home/me/app"), ("logs", &self.logs, "/var/log/app.log")]
+            [("read_only", &read_only, "/home/me/app"), ("logs", &self.logs, "/var/log/app.log")]
         {
             if let Some(path) = paths.iter().find(|path| !is_plain(path)) {
                 let message = format!("{path:?} must be an absolute path below the root, such as {example:?}");
@@ -305,8 +315,9 @@ impl Settings {
                 program: program.clone(),
                 args: args.to_vec(),
                 env: env.clone(),
-                read_only: self.read_only.clone(),
+                read_only: read_only.clone(),
                 user,
+                cpu: self.cpu.map(Into::into).unwrap_or_default(),
             })
         };
         let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
@@ -342,6 +353,7 @@ impl Settings {
                 is_strict: self.strict,
                 fixed,
                 compute_limit: self.compute_limit,
+                limits: self.limits.unwrap_or_default().checked()?,
                 is_traced: self.strace,
             },
         })

@@ -11,7 +11,7 @@ use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, OWNER, Tree};
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
-use seedstorm_supervisor::{COMPUTE_LIMIT, World};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Limits, World};
 
 use crate::log::Log;
 use crate::unsupported::{self, Unsupported};
@@ -38,6 +38,17 @@ pub(crate) fn recorded(run: impl FnOnce()) -> Calls {
     CALLS.take().unwrap_or_default()
 }
 
+/// A recorded call or its data, shortened to its start and what is around the character with this index.
+pub(crate) fn excerpt(call: &str, around: usize) -> String {
+    const SHOWN: usize = 140;
+    const START: usize = 40;
+    let part = |from: usize, count: usize| call.chars().skip(from).take(count).collect::<String>();
+    let from = if around + START > SHOWN { around - START / 2 } else { START };
+    let [gap, end] =
+        [from > START, call.chars().count() > from + SHOWN - START].map(|is_cut| if is_cut { "…" } else { "" });
+    format!("{}{gap}{}{end}", part(0, START), part(from, SHOWN - START))
+}
+
 /// What a scenario changes about how the kernel of a machine answers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct KernelRules {
@@ -46,6 +57,7 @@ pub(crate) struct KernelRules {
     /// The numbers of system calls, each with the result that it always has.
     pub(crate) fixed: Vec<(i64, i64)>,
     pub(crate) compute_limit: Option<Span>,
+    pub(crate) limits: Limits,
     /// Whether the reader of logs gets each system call too.
     pub(crate) is_traced: bool,
 }
@@ -225,7 +237,10 @@ impl World for NodeWorld {
 
     fn record_call(&mut self, now: u64, call: String) {
         let me = self.sockets.me();
-        logs::reader().filter(|_| self.rules.is_traced).into_iter().for_each(|read| read(Time(now), me, &call));
+        logs::reader()
+            .filter(|_| self.rules.is_traced)
+            .into_iter()
+            .for_each(|read| read(Time(now), me, &excerpt(&call, 0)));
         CALLS.with_borrow_mut(|calls| calls.iter_mut().for_each(|calls| calls.push((now, format!("{me} {call}")))));
     }
 
@@ -251,6 +266,10 @@ impl World for NodeWorld {
 
     fn compute_limit(&self) -> Span {
         self.rules.compute_limit.unwrap_or(COMPUTE_LIMIT)
+    }
+
+    fn limits(&self) -> Limits {
+        self.rules.limits
     }
 
     fn is_cancelled(&self) -> bool {

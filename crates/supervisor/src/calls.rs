@@ -1,5 +1,6 @@
 //! The handlers of system calls, by subject. The [table](crate::table) says which call goes to which handler.
 
+mod address_space;
 mod aio;
 mod control;
 mod descriptors;

@@ -8,7 +8,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::affinity::Affinity;
+use crate::cpu::Cpu;
+use crate::elf::is_native;
 use crate::guest::{self, Failure, Stop};
+use crate::{host, project};
 
 /// A program with its arguments and environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -19,10 +22,12 @@ pub struct Command {
     pub args: Vec<String>,
     /// `NAME=VALUE`, in addition to what every program gets, or instead.
     pub env: Vec<String>,
-    /// Real files and directories that it can read besides the installed system, by their absolute paths.
+    /// Real files and directories that it can read besides the installed system, by the paths that it sees.
     pub read_only: Vec<String>,
     /// The user and the group that it runs as, if they are not 1000.
     pub user: Option<[u32; 2]>,
+    /// The processor that it sees.
+    pub cpu: Cpu,
 }
 
 /// Why a program can't run here.
@@ -38,6 +43,8 @@ pub enum StartError {
     Forbidden,
     /// The kernel does not start it, for this reason.
     Refused(PathBuf, String),
+    /// The real machine lacks something, which the text names.
+    Host(String),
 }
 
 impl fmt::Display for StartError {
@@ -57,6 +64,7 @@ impl fmt::Display for StartError {
                 "this system forbids to trace programs or to fix their addresses; in a container, allow both (docker run \
                  --security-opt seccomp=unconfined), and set /proc/sys/kernel/yama/ptrace_scope to at most 1"
             ),
+            Self::Host(why) => f.write_str(why),
             Self::Refused(path, reason) => write!(f, "{} does not start: {reason}", path.display()),
         }
     }
@@ -67,13 +75,8 @@ impl std::error::Error for StartError {}
 /// Where programs are looked for, as on a machine that has just been installed.
 const PLACES: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-/// Hides `rdrand` and `rdseed` from OpenSSL and its descendants, which then ask the system.
+/// Hides `rdrand` and `rdseed` from OpenSSL and its descendants, also if their `cpuid` is not found.
 const NO_CHANCE: &str = "OPENSSL_ia32cap=~0x4000000000000000:~0x40000";
-
-/// Whether a file with these first bytes is an ELF program for 64-bit x86.
-pub(crate) fn is_native(head: &[u8]) -> bool {
-    head.starts_with(b"\x7fELF\x02") && head.get(18) == Some(&62)
-}
 
 impl Command {
     /// The user and the group that it runs as.
@@ -82,7 +85,29 @@ impl Command {
         self.user.unwrap_or([seedstorm_machine::files::OWNER; 2])
     }
 
-    /// The file of the program.
+    /// Checks that the real processor has the features of the simulated one.
+    ///
+    /// # Errors
+    /// It lacks some.
+    pub fn check_cpu(&self) -> Result<(), StartError> {
+        let (missing, name) = (self.cpu.missing_on_host().join(", "), self.cpu.name());
+        let remedy = match self.cpu {
+            Cpu::V3 if Cpu::V2.missing_on_host().is_empty() => "set \"cpu\": \"x86-64-v2\" under params",
+            _ => "use a newer machine",
+        };
+        let why =
+            || StartError::Host(format!("this processor lacks {missing}, which the simulated {name} has; {remedy}"));
+        missing.is_empty().then_some(()).ok_or_else(why)
+    }
+
+    /// The path by which a guest sees its program, which is this file of the host.
+    #[must_use]
+    pub fn seen_as(&self, found: &Path) -> String {
+        let is_relative = self.program.contains('/') && !self.program.starts_with('/');
+        if is_relative || project::contains(&self.program) { project::in_guest(found) } else { project::text(found) }
+    }
+
+    /// The file of the program on the host.
     ///
     /// # Errors
     /// There is none, or it can't run on this machine.
@@ -91,7 +116,7 @@ impl Command {
             |path: &Path| path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
         let name = Path::new(&self.program);
         let found = if self.program.contains('/') {
-            Some(name.to_owned()).filter(|path| is_program(path))
+            Some(project::on_host(&self.program)).filter(|path| is_program(path))
         } else {
             let own = std::env::var_os("PATH").unwrap_or_default();
             let directories = std::env::split_paths(&own).chain(PLACES.map(PathBuf::from));
@@ -148,7 +173,10 @@ impl Command {
             Ok(process) => Ok((process, path)),
             Err(Failure::Forbidden) => Err(StartError::Forbidden),
             Err(Failure::Refused) => Err(StartError::Refused(path, "the kernel refuses it".to_owned())),
-            Err(Failure::Other(error)) => Err(StartError::Refused(path, error.to_string())),
+            Err(Failure::Other(error)) => Err(match error.raw_os_error().filter(|&errno| host::is_shortage(errno)) {
+                Some(errno) => StartError::Host(host::limit_reached(errno)),
+                None => StartError::Refused(path, error.to_string()),
+            }),
         }
     }
 }

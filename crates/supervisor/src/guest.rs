@@ -1,18 +1,18 @@
 //! Controls guest threads with ptrace: resumes them, waits for their stops, and reads and writes their registers and
 //! memory.
 
-pub(crate) mod library;
 mod memory;
 mod start;
 
 use std::cell::Cell;
 use std::io::Error;
 use std::ptr;
-use std::sync::Once;
 
+use crate::cpu::Cpu;
+use crate::cpu::sites::{CPUID, REPLACEMENT};
 use libc::{c_long, c_void, pid_t, user_regs_struct};
-pub(crate) use memory::{Mapping, in_memory, mappings, path_of, touched};
-pub(crate) use start::{Failure, start};
+pub(crate) use memory::{Mapping, host_vdso, in_memory, mappings, path_of, touched};
+pub(crate) use start::{Failure, LARGE_MAPPING, start};
 
 const GET_SIGNAL_MASK: libc::c_uint = 0x420a;
 /// The set of registers for vectors and floating point.
@@ -56,7 +56,7 @@ pub(crate) fn step(thread: pid_t) {
 
 /// Lets a thread do one instruction, and delivers a signal if `signal` is not 0. Afterwards it has stopped by
 /// `SIGTRAP`, or for another reason.
-pub(crate) fn step_instruction(thread: pid_t, mut signal: i32) -> Stop {
+pub(crate) fn step_instruction(thread: pid_t, cpu: Cpu, mut signal: i32) -> Stop {
     let before = registers(thread);
     loop {
         // SAFETY: as above.
@@ -64,7 +64,8 @@ pub(crate) fn step_instruction(thread: pid_t, mut signal: i32) -> Stop {
         let stop = wait(thread);
         if stop != Stop::Signal(COMPUTES) {
             hide_trap_flag(thread, &before);
-            return stop;
+            let was_emulated = stop == Stop::Signal(libc::SIGSEGV) && answer_cpuid(thread, registers(thread), cpu);
+            return if was_emulated { Stop::Signal(libc::SIGTRAP) } else { stop };
         }
         // It came too late for what it was meant to interrupt.
         signal = 0;
@@ -256,6 +257,20 @@ pub(crate) fn give_time_stamp(thread: pid_t, shown: u64) -> bool {
     true
 }
 
+/// Executes `cpuid` for a thread that has faulted there. Returns `false` if it stands elsewhere.
+pub(crate) fn answer_cpuid(thread: pid_t, mut registers: user_regs_struct, cpu: Cpu) -> bool {
+    let mut code = [0; 2];
+    read(thread, registers.rip, &mut code);
+    if code != CPUID && code != REPLACEMENT {
+        return false;
+    }
+    let answer = cpu.answer(registers.rax as u32, registers.rcx as u32);
+    [registers.rax, registers.rbx, registers.rcx, registers.rdx] = answer.map(u64::from);
+    registers.rip += 2;
+    set_registers(thread, &registers);
+    true
+}
+
 /// The registers for vectors and floating point, as the kernel lays them out.
 pub(crate) fn vector_registers(thread: pid_t) -> Vec<u8> {
     let mut bytes = vec![0; 16 << 10];
@@ -333,8 +348,7 @@ pub(crate) fn patch(thread: pid_t, at: u64, code: &[u8]) {
     for (part, to) in words.chunks_exact(8).zip((start..).step_by(8)) {
         let word = i64::from_le_bytes(part.try_into().expect("eight bytes"));
         // SAFETY: the kernel checks the address.
-        let result = unsafe { libc::ptrace(libc::PTRACE_POKEDATA, thread, to, word) };
-        assert_eq!(result, 0, "code can be replaced");
+        unsafe { libc::ptrace(libc::PTRACE_POKEDATA, thread, to, word) };
     }
 }
 
@@ -386,24 +400,6 @@ pub(crate) fn signal_process(process: pid_t, signal: i32) -> i64 {
 /// What the real kernel has answered just now, as guests see it.
 fn result_of(answer: c_long) -> i64 {
     if answer < 0 { -i64::from(Error::last_os_error().raw_os_error().unwrap_or(0)) } else { 0 }
-}
-
-/// Lets this program have as many open files as the system allows.
-pub(crate) fn prepare() {
-    static ONCE: Once = Once::new();
-    // SAFETY: plain values, and a valid structure.
-    ONCE.call_once(|| unsafe {
-        let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-        if libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) == 0 {
-            limit.rlim_cur = limit.rlim_max;
-            libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
-        }
-    });
-}
-
-/// The file that a process executes.
-pub(crate) fn executable(process: pid_t) -> Vec<u8> {
-    std::fs::read_link(format!("/proc/{process}/exe")).unwrap_or_default().into_os_string().into_encoded_bytes()
 }
 
 /// Forgets a thread that has ended.

@@ -7,7 +7,7 @@
 //! has no other influence.
 //!
 //! A ptrace stop costs several microseconds, so two things avoid it. Guests read clocks from a shared page, through a
-//! patched vDSO. And frequent calls are answered from a **syscall buffer** that the supervisor fills in advance, as rr
+//! vDSO of their own. And frequent calls are answered from a **syscall buffer** that the supervisor fills in advance, as rr
 //! does for recording.
 //!
 //! A **snapshot** forks each guest process, and clones the supervisor's state. Any number of machines can continue from
@@ -19,8 +19,10 @@
 //! | processes, threads, the scheduler and snapshots | `machine` |
 //! | open file descriptions | `object` |
 //! | users, groups and capabilities | `credentials` |
-//! | the host's files, as guests see them | `root` |
-//! | the vDSO clocks | `clock` |
+//! | the host's files, as guests see them | `root`, `project` |
+//! | the host's limits | `host` |
+//! | the simulated processor | `cpu`, `elf` |
+//! | the clocks and their vDSO | `clock`, `vdso` |
 //! | the syscall buffer, and the patches that lead to it | `syscall_buffer`, `syscall_patch` |
 //! | the shared memory that holds both | `pages` |
 //! | ptrace and seccomp | `guest` |
@@ -34,21 +36,29 @@ mod affinity;
 mod calls;
 mod clock;
 mod command;
+mod cpu;
 mod credentials;
+mod elf;
 mod exit;
 mod fork;
 mod guest;
+mod host;
 mod machine;
 mod object;
 mod pages;
+pub mod project;
 mod root;
 mod syscall_buffer;
 mod syscall_patch;
 mod table;
+mod vdso;
 mod world;
 
 pub use command::{Command, StartError};
+pub use cpu::{Cpu, host_processor};
 pub use exit::Exit;
+pub use host::host_kernel;
 pub use machine::{Clocks, Helper, Machine, Session, Snapshot};
+pub use root::listing;
 pub use table::{errno_number, reference_page, system_call_number};
-pub use world::{COMPUTE_LIMIT, World};
+pub use world::{COMPUTE_LIMIT, Limits, World};

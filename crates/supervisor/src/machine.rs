@@ -5,6 +5,7 @@
 
 mod buffered;
 mod exec;
+mod limits;
 mod memory;
 mod native;
 mod objects;
@@ -32,14 +33,16 @@ use libc::pid_t;
 use crate::affinity::Affinity;
 use crate::clock::Clock;
 use crate::command::{Command, StartError};
+use crate::cpu::Cpu;
 use crate::credentials::Credentials;
 use crate::exit::Exit;
-use crate::guest;
 use crate::object::{FileState, Kind, Object};
 use crate::pages::Pages;
 use crate::root::Root;
 use crate::world::World;
+use crate::{guest, host};
 use buffered::Buffering;
+use limits::Usage;
 use preload::Preload;
 use process::Processes;
 use scheduler::Scheduler;
@@ -71,6 +74,8 @@ pub struct Machine<W: World> {
     pub(crate) objects: Vec<Object>,
     pub(crate) files: FileState,
     pub(crate) root: Root,
+    pub(crate) cpu: Cpu,
+    usage: Usage,
     /// The user and the group that own what the machine has from the start.
     pub(crate) owner: [u32; 2],
     /// System V shared memory, by id.
@@ -111,9 +116,10 @@ impl<W: World> Machine<W> {
     /// # Errors
     /// There is no such program.
     pub fn idle(world: W, command: &Command) -> Result<Self, StartError> {
-        guest::prepare();
+        host::most_descriptors();
+        command.check_cpu()?;
         let (affinity, program) = (Affinity::take(), command.find()?);
-        let pages = Rc::new(Pages::new());
+        let pages = Rc::new(Pages::new().map_err(StartError::Host)?);
         Ok(Self {
             world,
             now: 0,
@@ -123,7 +129,9 @@ impl<W: World> Machine<W> {
             threads: Vec::new(),
             objects: Vec::new(),
             files: FileState::default(),
-            root: Root::new(&program, &command.read_only),
+            root: Root::new(&command.seen_as(&program), command),
+            cpu: command.cpu,
+            usage: Usage::new(),
             owner: command.owner(),
             segments: BTreeMap::new(),
             preload: Preload::default(),
@@ -153,6 +161,12 @@ impl<W: World> Machine<W> {
         [self.buffering.stops, self.buffering.answered]
     }
 
+    /// The installed files that its programs have opened or executed since the last call, by the paths that they see.
+    /// A directory that they have listed ends with a slash.
+    pub fn take_used_files(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.root.used)
+    }
+
     /// How the first program has ended, if it has.
     #[must_use]
     pub fn ended(&self) -> Option<Exit> {
@@ -166,6 +180,7 @@ impl<W: World> Machine<W> {
     /// A program has passed a limit, or has used something that the simulation does not support and the world does not
     /// tolerate. The machine cannot go on.
     pub fn turn(&mut self, now: u64, clocks: Clocks) -> Result<Option<u64>, String> {
+        self.fatal.take().map_or(Ok(()), Err)?;
         guest::tick();
         // A machine that has computed for long is ahead of the cluster.
         self.now = self.now.max(now);

@@ -21,6 +21,8 @@ pub(crate) struct Watch {
     pub(crate) data: u64,
     /// The object's changes when it was last reported.
     pub(crate) told: Option<u64>,
+    /// The time at which it was last reported.
+    pub(crate) told_at: u64,
 }
 
 /// What two ends have between them.
@@ -302,6 +304,10 @@ pub(crate) struct AioEvent {
 pub(crate) struct FileState {
     /// A memfd with the data of each file that has been opened, so that programs can map and lock it.
     pub(crate) contents: BTreeMap<FileId, File>,
+    /// The files that are closed but still have a memfd, the oldest first.
+    pub(crate) closed: VecDeque<FileId>,
+    /// The files of which programs have made a shared mapping. These keep their memfds.
+    pub(crate) viewed: BTreeSet<FileId>,
     /// The files that programs can change through memory.
     pub(crate) mapped: BTreeSet<FileId>,
     /// The files that were written with `O_DIRECT` since the last sync.
@@ -320,6 +326,8 @@ impl FileState {
     pub(crate) fn with_contents(&self, contents: BTreeMap<FileId, File>) -> Self {
         Self {
             contents,
+            closed: self.closed.clone(),
+            viewed: self.viewed.clone(),
             mapped: self.mapped.clone(),
             direct: self.direct.clone(),
             watchers: self.watchers.clone(),

@@ -1,6 +1,7 @@
 //! Memory that the supervisor shares with all programs of a machine, at the same addresses in each.
 
 use std::fs::File;
+use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::ptr;
@@ -8,7 +9,7 @@ use std::ptr;
 use libc::c_long;
 
 use crate::abi::{Errno, encode_path};
-use crate::guest;
+use crate::{guest, host, vdso};
 
 pub(crate) const PAGE: usize = 4096;
 /// Where the pages are in all guests. Nothing else is there.
@@ -16,15 +17,18 @@ pub(crate) const PLACE: u64 = 0x10_0000_0000;
 
 /// Where each part begins. The clock has the first page; programs can write up to the code.
 pub(crate) const BUFFER: usize = PAGE;
-pub(crate) const CLOCK_CODE: usize = 64 * PAGE;
-pub(crate) const BUFFER_CODE: usize = CLOCK_CODE + 1024;
-pub(crate) const REMOTE_CODE: usize = CLOCK_CODE + 3072;
-pub(crate) const ENTRIES: usize = CLOCK_CODE + PAGE;
+pub(crate) const VDSO: usize = 64 * PAGE;
+pub(crate) const CLOCK_CODE: usize = VDSO + vdso::SIZE;
+pub(crate) const BUFFER_CODE: usize = VDSO + 2048;
+pub(crate) const REMOTE_CODE: usize = VDSO + 3072;
+pub(crate) const ENTRIES: usize = VDSO + PAGE;
 const END: usize = ENTRIES + PAGE;
 
 /// Where the page of entries is in guests, so that a short jump reaches it: below programs with fixed addresses, below
-/// the others, and above libraries. The kernel gives none of these out by itself.
-pub(crate) const NEAR: [u64; 3] = [0x18_0000, 0x5555_5500_0000, 0x7fff_f800_0000];
+/// the others, below large libraries, and above small ones. The kernel gives none of these out by itself.
+pub(crate) const NEAR: [u64; 4] = [0x18_0000, 0x5555_5500_0000, LARGE.start - (2 << 20), 0x7fff_f800_0000];
+/// Where the supervisor places large mappings.
+pub(crate) const LARGE: Range<u64> = 0x5800_0000_0000..0x7e00_0000_0000;
 
 /// Where the supervisor puts the arguments of calls that it injects, and how many bytes fit there.
 pub(crate) const SCRATCH: u64 = PLACE + 64;
@@ -36,22 +40,24 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
-    pub(crate) fn new() -> Self {
-        let file = guest::in_memory(&[], END as u64);
+    pub(crate) fn new() -> Result<Self, String> {
+        let file = guest::in_memory(&[], END as u64)?;
         let access = libc::PROT_READ | libc::PROT_WRITE;
         // SAFETY: the file is as long as its mapping.
         let start = unsafe { libc::mmap(ptr::null_mut(), END, access, libc::MAP_SHARED, file.as_raw_fd(), 0) };
-        assert!(start != libc::MAP_FAILED, "there is memory for a machine");
-        Self { start: start.cast(), file }
+        if start == libc::MAP_FAILED {
+            return Err(host::limit_reached(libc::ENOMEM));
+        }
+        Ok(Self { start: start.cast(), file })
     }
 
     /// New pages with the same time and the same code.
-    pub(crate) fn copy(&self) -> Self {
-        let copy = Self::new();
-        for part in [0..BUFFER, CLOCK_CODE..END] {
+    pub(crate) fn copy(&self) -> Result<Self, String> {
+        let copy = Self::new()?;
+        for part in [0..BUFFER, VDSO..END] {
             copy.write(part.start, &self.read(part.start, part.len()));
         }
-        copy
+        Ok(copy)
     }
 
     /// Where some bytes are in this process.
@@ -109,7 +115,7 @@ impl Pages {
     pub(crate) fn map(path: u64, mut call: impl FnMut(c_long, [u64; 6]) -> i64) -> bool {
         let file = call(libc::SYS_openat, [libc::AT_FDCWD as u64, path, libc::O_RDWR as u64, 0, 0, 0]) as u64;
         let [data, code] = [libc::PROT_WRITE, libc::PROT_EXEC].map(|access| (libc::PROT_READ | access) as u64);
-        let far = [(PLACE, 0..CLOCK_CODE, data), (PLACE + CLOCK_CODE as u64, CLOCK_CODE..ENTRIES, code)];
+        let far = [(PLACE, 0..VDSO, data), (PLACE + VDSO as u64, VDSO..ENTRIES, code)];
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
         let mut parts = far.into_iter().chain(NEAR.map(|near| (near, ENTRIES..END, code)));
         let is_mapped = parts.all(|(place, part, access)| {

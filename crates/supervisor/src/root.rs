@@ -1,7 +1,7 @@
 //! The host's files as a guest sees them. No other module reads them, and nothing changes them.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -9,11 +9,14 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use seedstorm_machine::files::{FileTime, INSTALLED_AT, is_in};
+use seedstorm_machine::files::{FileTime, INSTALLED_AT, folder_of, is_in};
 
 use crate::abi::{Errno, SECOND, decode_path, encode_path};
-use crate::guest;
+use crate::command::Command;
+use crate::cpu::sites::{self, Patch};
+use crate::project::{self, on_host, text};
 
 /// The directories in which programs are installed.
 const SYSTEM: [&str; 9] = ["/usr", "/lib", "/lib32", "/lib64", "/bin", "/sbin", "/etc", "/opt", "/nix"];
@@ -23,6 +26,29 @@ const OWN: [&str; 13] = [
     "/", "/dev", "/dev/shm", "/home", "/root", "/run", "/srv", "/tmp", "/var", "/var/lib", "/var/log", "/var/run",
     "/var/tmp",
 ];
+
+/// The files in `/etc` that describe the host and not its software.
+const OF_THE_HOST: [&str; 13] = [
+    "default/locale",
+    "environment",
+    "fstab",
+    "gai.conf",
+    "group-",
+    "hostid",
+    "ld.so.preload",
+    "locale.conf",
+    "localtime",
+    "passwd-",
+    "ssh",
+    "subgid",
+    "subuid",
+];
+/// The dynamic loader maps its cache, so the length of that file decides the addresses of libraries. Guests see a fixed
+/// one; the loader never looks beyond the real end.
+const LOADER_CACHE: &str = "/etc/ld.so.cache";
+const LOADER_CACHE_LENGTH: u64 = 1 << 20;
+/// What the names of reproducers, reports and shrunk scenarios contain.
+const OUTPUTS: [&str; 3] = [".reproducer.", ".report.", ".shrunk."];
 
 /// An installed file. Devices, sockets and pipes of the host are left out.
 #[derive(Clone, Debug)]
@@ -45,15 +71,14 @@ pub(crate) enum Entry {
 pub(crate) struct Root {
     /// The visible paths outside of the system's own directories, which stay read-only.
     named: Vec<String>,
+    /// Other paths of the same files: without symbolic links, or as the host knows them. Listings do not lead to them.
+    aliases: Vec<String>,
+    /// The paths in `/etc` that the command mentions.
+    mentioned: Vec<String>,
     cache: Rc<RefCell<HashMap<String, Option<Entry>>>>,
-}
-
-fn on_host(path: &str) -> PathBuf {
-    OsStr::from_bytes(&encode_path(path)).into()
-}
-
-fn in_guest(path: &Path) -> String {
-    decode_path(path.as_os_str().as_bytes())
+    /// The files that were opened, and the directories that were listed, since this was last emptied. A directory ends
+    /// with a slash.
+    pub(crate) used: Vec<String>,
 }
 
 fn errno(error: io::Error) -> Errno {
@@ -61,33 +86,52 @@ fn errno(error: io::Error) -> Errno {
 }
 
 impl Root {
-    /// The system, these paths, and a program with the libraries beside its directory.
-    pub(crate) fn new(program: &Path, read_only: &[String]) -> Self {
-        let libraries = program.parent().and_then(Path::parent).map(|prefix| prefix.join("lib"));
-        let libraries = libraries.filter(|path| path.is_dir() && !OWN.iter().any(|own| path == Path::new(own)));
-        let is_in_system = |path: &PathBuf| SYSTEM.iter().any(|system| path.starts_with(system));
-        // Each may be a link.
-        let both = |path: PathBuf| path.canonicalize().into_iter().chain([path]);
-        let own = libraries.into_iter().chain([program.to_owned()]).flat_map(both).filter(|path| !is_in_system(path));
-        let named = read_only.iter().map(|path| Path::new(path).components().collect()).flat_map(both);
-        Self { named: named.chain(own).map(|path| in_guest(&path)).collect(), cache: Rc::default() }
+    /// The system, what a command names, and its program with the libraries beside the program's directory.
+    pub(crate) fn new(program: &str, command: &Command) -> Self {
+        let libraries = Path::new(program).parent().and_then(Path::parent).map(|prefix| text(&prefix.join("lib")));
+        let libraries = libraries.filter(|path| on_host(path).is_dir() && !OWN.contains(&path.as_str()));
+        let is_in_system = |path: &String| SYSTEM.iter().any(|system| is_in(path, system));
+        let own: Vec<String> = libraries.into_iter().chain([program.to_owned()]).collect();
+        let given = command.read_only.iter().map(|path| text(&Path::new(path).components().collect::<PathBuf>()));
+        let mut named: Vec<String> = given.collect();
+        let real = |path: &String| on_host(path).canonicalize().into_iter().chain([on_host(path)]).map(|it| text(&it));
+        let mut aliases: Vec<String> = named.iter().flat_map(real).collect();
+        aliases.extend(own.iter().flat_map(real).filter(|path| !is_in_system(path)));
+        named.extend(own.into_iter().filter(|path| !is_in_system(path)));
+        aliases.retain(|alias| !named.contains(alias));
+        aliases.dedup();
+        let words = command.args.iter().chain(&command.env).flat_map(|arg| arg.split([' ', '=', ';', '"', '\'']));
+        let mentioned = words.filter(|word| word.starts_with("/etc/")).map(str::to_owned).collect();
+        Self { named, aliases, mentioned, cache: Rc::default(), used: Vec::new() }
+    }
+
+    fn is_named(&self, path: &str) -> bool {
+        self.named.iter().chain(&self.aliases).any(|named| is_in(path, named))
     }
 
     /// Whether the host's file at this path is visible, if there is one.
     pub(crate) fn contains(&self, path: &str) -> bool {
-        SYSTEM.iter().any(|system| is_in(path, system)) || self.named.iter().any(|named| is_in(path, named))
+        SYSTEM.iter().any(|system| is_in(path, system)) || self.is_named(path)
+    }
+
+    /// The path by which guests see a file that the real kernel names.
+    pub(crate) fn in_guest(&self, real: &str) -> String {
+        let seen = || project::in_guest(Path::new(OsStr::from_bytes(&encode_path(real))));
+        let may_differ = self.named.iter().any(|named| project::contains(named));
+        may_differ.then(seen).filter(|seen| self.is_named(seen)).unwrap_or_else(|| real.to_owned())
     }
 
     /// Whether the machine may not even change its own copy of this path. Python would fill the simulated disk with
     /// compiled modules, which a power failure can tear; on a real system, it lacks the permission.
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
-        self.named.iter().any(|named| is_in(path, named)) || self.contains(path) && path.contains("/__pycache__")
+        self.is_named(path) || self.contains(path) && path.contains("/__pycache__")
     }
 
     /// Whether this directory exists from the start without being one of the host: by custom, or because it leads to a
     /// visible path.
     pub(crate) fn is_own_directory(&self, path: &str) -> bool {
-        (OWN.contains(&path) || self.named.iter().any(|named| is_in(named, path))) && !self.contains(path)
+        (OWN.contains(&path) || self.named.iter().chain(&self.aliases).any(|named| is_in(named, path)))
+            && !self.contains(path)
     }
 
     /// What is installed at a path that leads through no symbolic link.
@@ -95,26 +139,52 @@ impl Root {
         if let Some(known) = self.cache.borrow().get(path) {
             return known.clone();
         }
-        let entry = self.contains(path).then(|| self.look_up(&on_host(path))).flatten();
+        // The host would follow a link that the machine has replaced with a directory.
+        let is_reached = || {
+            let parent = folder_of(path);
+            !self.contains(parent) || matches!(self.entry(parent), Some(Entry::Directory { .. }))
+        };
+        let entry = (self.contains(path) && is_reached()).then(|| self.look_up(path)).flatten();
         self.cache.borrow_mut().insert(path.to_owned(), entry.clone());
         entry
     }
 
-    fn look_up(&self, path: &Path) -> Option<Entry> {
-        let status = fs::symlink_metadata(path).ok()?;
+    /// Whether a file with this mode would make runs differ between hosts or users, although programs do not need it.
+    fn is_hidden(&self, path: &str, mode: u32) -> bool {
+        if self.is_named(path) {
+            // Whether these exist depends on whether somebody has run the code.
+            return path.ends_with("/__pycache__") && !path.contains("-packages/") && !path.contains("/lib/python");
+        }
+        let is_private = |name: &str| mode & libc::S_IROTH == 0 || OF_THE_HOST.contains(&name);
+        path.strip_prefix("/etc/").is_some_and(is_private) && !self.mentioned.iter().any(|it| is_in(it, path))
+    }
+
+    fn look_up(&self, seen: &str) -> Option<Entry> {
+        let path = &on_host(seen);
+        let status = fs::symlink_metadata(path).ok().filter(|status| !self.is_hidden(seen, status.mode()))?;
+        let mut mode = status.mode();
+        if project::contains(seen) {
+            // The umask of whoever checked it out must not show.
+            mode = mode & libc::S_IFMT | if mode & libc::S_IXUSR == 0 { 0o644 } else { 0o755 };
+        }
         if status.is_dir() {
-            return Some(Entry::Directory { mode: status.mode() });
+            return Some(Entry::Directory { mode });
         }
         if status.is_file() {
-            return Some(Entry::File { mode: status.mode(), length: status.len() });
+            let length = if seen == LOADER_CACHE { status.len().max(LOADER_CACHE_LENGTH) } else { status.len() };
+            return Some(Entry::File { mode, length });
         }
         let text = fs::read_link(path).ok()?;
         let next = path.parent()?.join(&text);
         let next = next.parent().and_then(|directory| Some(directory.canonicalize().ok()?.join(next.file_name()?)));
-        let is_direct = text.is_relative() || self.contains(&in_guest(&text));
-        let is_visible = is_direct && next.is_none_or(|next| self.contains(&in_guest(&next)));
-        let last = path.canonicalize().ok().map(|last| in_guest(&last)).filter(|last| self.contains(last));
-        let text = in_guest(&text);
+        let is_direct = text.is_relative() || self.contains(&project::text(&text));
+        let is_visible = is_direct && next.is_none_or(|next| self.contains(&project::text(&next)));
+        let last = path
+            .canonicalize()
+            .ok()
+            .map(|last| self.in_guest(&project::text(&last)))
+            .filter(|last| self.contains(last));
+        let text = project::text(&text);
         Some(Entry::Symlink { target: last.filter(|_| !is_visible).unwrap_or_else(|| text.clone()), text })
     }
 
@@ -138,7 +208,14 @@ impl Root {
             Some((decode_path(entry.file_name().as_bytes()), kind))
         };
         if self.contains(directory) {
-            return fs::read_dir(on_host(directory)).into_iter().flatten().flatten().filter_map(typed).collect();
+            let is_filtered = is_in(directory, "/etc") || self.is_named(directory);
+            let is_listed = |(name, _): &(String, u8)| {
+                let path = format!("{directory}/{name}");
+                !is_filtered || self.entry(&path).is_some() && !is_own_output(&on_host(&path))
+            };
+            let exists = matches!(self.entry(directory), Some(Entry::Directory { .. }));
+            let entries = exists.then(|| fs::read_dir(on_host(directory)).ok()).into_iter().flatten().flatten();
+            return entries.flatten().filter_map(typed).filter(is_listed).collect();
         }
         let child = |path: &str| {
             let rest = path.strip_prefix(directory.trim_end_matches('/'))?.strip_prefix('/')?;
@@ -150,15 +227,13 @@ impl Root {
             };
             Some((name.to_owned(), kind))
         };
-        OWN.into_iter().chain(SYSTEM).chain(self.named.iter().map(String::as_str)).filter_map(child).collect()
+        let named = self.named.iter().chain(self.aliases.iter().filter(|_| !OWN.contains(&directory)));
+        OWN.into_iter().chain(SYSTEM).chain(named.map(String::as_str)).filter_map(child).collect()
     }
 
     /// Reads up to `most` bytes of an installed file.
     pub(crate) fn read_at(&self, path: &str, offset: u64, most: usize) -> Result<Vec<u8>, Errno> {
-        let mut bytes = vec![0; most];
-        let length = File::open(on_host(path)).and_then(|file| file.read_at(&mut bytes, offset)).map_err(errno)?;
-        bytes.truncate(length);
-        Ok(bytes)
+        Ok(read_part(&File::open(on_host(path)).map_err(errno)?, offset, most))
     }
 
     /// Reads a whole installed file.
@@ -168,10 +243,53 @@ impl Root {
         Ok(bytes)
     }
 
-    /// The path that the real kernel gets to open or execute an installed file.
-    pub(crate) fn host_path(&self, path: &str) -> String {
-        guest::library::patched(path, || self.read(path).ok()).unwrap_or_else(|| path.to_owned())
+    /// The path that the real kernel gets to open or execute an installed file. The run then depends on that file.
+    pub(crate) fn host_path(&mut self, path: &str) -> String {
+        self.used.push(path.to_owned());
+        text(&on_host(path))
     }
+
+    /// The patches that make each `cpuid` of an installed file fault. All machines share the result of the search.
+    pub(crate) fn cpuid_patches(path: &str) -> Arc<[Patch]> {
+        /// The device, the inode, the length and the time of the last change.
+        type Identity = [u64; 5];
+        static KNOWN: Mutex<BTreeMap<Identity, Arc<[Patch]>>> = Mutex::new(BTreeMap::new());
+        let Ok((status, file)) = File::open(on_host(path)).and_then(|file| Ok((file.metadata()?, file))) else {
+            return Arc::default();
+        };
+        let identity = [status.dev(), status.ino(), status.len(), status.ctime() as u64, status.ctime_nsec() as u64];
+        let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        let read = |offset: u64, most: usize| read_part(&file, offset, most.min(status.len() as usize));
+        Arc::clone(known.entry(identity).or_insert_with(|| sites::patches(path, &read).into()))
+    }
+}
+
+/// Up to `most` bytes of a file.
+pub(crate) fn read_part(file: &File, offset: u64, most: usize) -> Vec<u8> {
+    let mut bytes = vec![0; most];
+    let length = file.read_at(&mut bytes, offset).unwrap_or(0);
+    bytes.truncate(length);
+    bytes
+}
+
+/// Whether seedstorm has written this file, or all that is in this directory.
+fn is_own_output(path: &Path) -> bool {
+    let is_output = |name: &OsStr| OUTPUTS.iter().any(|part| name.to_string_lossy().contains(part));
+    let Ok(entries) = fs::read_dir(path) else { return path.file_name().is_some_and(is_output) };
+    let mut names =
+        entries.flatten().map(|it| it.file_name()).filter(|name| !name.as_bytes().starts_with(b".")).peekable();
+    (names.peek().is_some() || path.ends_with("failures")) && names.all(|name| is_output(&name))
+}
+
+/// The names in a directory of the host, as a guest that may see all of it lists them.
+#[must_use]
+pub fn listing(directory: &str) -> Vec<String> {
+    let is_in_system = SYSTEM.iter().any(|system| *system != "/opt" && is_in(directory, system));
+    let read_only = if is_in_system { Vec::new() } else { vec![directory.to_owned()] };
+    let root = Root::new("/bin/sh", &Command { read_only, ..Command::default() });
+    let mut names: Vec<String> = root.list(directory).into_iter().map(|(name, _)| name).collect();
+    names.sort();
+    names
 }
 
 #[cfg(test)]
@@ -180,7 +298,10 @@ mod tests {
 
     #[test]
     fn a_program_does_not_bring_the_data_of_others() {
-        let root = Root::new(Path::new("/var/tmp/server"), &["/home/user/app/".to_owned()]);
+        let root = Root::new(
+            "/var/tmp/server",
+            &Command { read_only: vec!["/home/user/app/".to_owned()], ..Command::default() },
+        );
         assert!(root.contains("/var/tmp/server") && root.contains("/home/user/app/a.jar"));
         assert!(!root.contains("/var/lib/dpkg") && !root.contains("/home/user/letter"));
         assert!(root.is_own_directory("/var/lib") && root.is_own_directory("/home/user"));

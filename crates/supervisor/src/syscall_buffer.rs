@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use crate::abi::u64_at;
 use crate::clock::CALL;
-use crate::pages::{self, BUFFER, BUFFER_CODE, CLOCK_CODE, PLACE, Pages};
+use crate::pages::{self, BUFFER, BUFFER_CODE, PLACE, Pages, VDSO};
 
 /// For how many descriptors answers can be prepared. Each has the slot of its number's remainder.
 pub(crate) const SLOTS: usize = 32;
@@ -55,7 +55,7 @@ struct Layout {
     data: [[u8; READ]; SLOTS],
 }
 
-const _: () = assert!(BUFFER + size_of::<Layout>() <= CLOCK_CODE && size_of::<Slot>() == 64);
+const _: () = assert!(BUFFER + size_of::<Layout>() <= VDSO && size_of::<Slot>() == 64);
 
 // It comes here in place of the instruction `syscall`, which may change `rcx` and `r11`, too. At `rcx` there is such an
 // instruction, and behind that the way back.

@@ -8,7 +8,24 @@ use seedstorm_machine::net::Sockets;
 /// The default of [`World::compute_limit`].
 pub const COMPUTE_LIMIT: Span = Span::secs(20);
 
-/// Chance, network and disk of a machine. The machine asks nothing else, so equal answers give equal runs.
+/// What the programs of a machine may use together. A run in which they use more ends with an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limits {
+    /// Open files, sockets, pipes and the like.
+    pub open_files: u64,
+    /// Processes, including zombies, and threads.
+    pub processes: u64,
+    /// Memory that programs have written to, in MiB.
+    pub memory_mib: u64,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self { open_files: 8_192, processes: 2_048, memory_mib: 4_096 }
+    }
+}
+
+/// The random numbers, the network and the disk of a machine. The machine asks nothing else, so equal answers give equal runs.
 pub trait World {
     /// 64 random bits.
     fn random(&mut self) -> u64;
@@ -84,6 +101,11 @@ pub trait World {
     /// How much real processor time a thread may use between two system calls. Beyond it, the run ends with an error.
     fn compute_limit(&self) -> Span {
         COMPUTE_LIMIT
+    }
+
+    /// What the machine may use.
+    fn limits(&self) -> Limits {
+        Limits::default()
     }
 
     /// Whether the user has cancelled the run. A long computation then ends it with an error.

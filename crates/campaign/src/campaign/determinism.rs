@@ -11,7 +11,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::run::{Job, SeedResult};
-use crate::runner::{FirstDifference, RunOptions};
+use crate::runner::{FirstDifference, RunOptions, Runner};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::catch_panic;
@@ -44,6 +44,9 @@ pub struct DeterminismCheck {
     pub elsewhere: u64,
     /// The runs that differed, sorted by seed.
     pub differed: Vec<Nondeterminism>,
+    /// What the protocol names as the usual cause of such differences, if any run has differed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sources: Option<String>,
     /// Digests that have yet to be compared with another process.
     #[serde(skip)]
     pub digests: Vec<(Seed, Digest)>,
@@ -98,17 +101,19 @@ impl DeterminismCheck {
         if self.differed.iter().any(|difference| difference.parting.is_some()) {
             Some(
                 "a library that draws from the thread's own random generator, such as rand::rng(), instead of from \
-                 `Io`; otherwise a variable that outlives a run, a real clock, or the order of a hash map; with \
-                 installed programs, also a thread that computes or polls for half a second without a system call",
+                 `Io`; otherwise a variable that outlives a run, a real clock, or the order of a hash map",
             )
         } else if self.differed.is_empty() {
             None
         } else {
-            Some(
-                "a memory address, or something else that is the same for all runs of a process; with installed \
-                 programs, also a file of theirs that has changed meanwhile",
-            )
+            Some("a memory address, or something else that is the same for all runs of a process")
         }
+    }
+
+    /// The same for the protocol that was run.
+    #[must_use]
+    pub fn cause(&self) -> Option<&str> {
+        self.likely_cause().map(|general| self.sources.as_deref().unwrap_or(general))
     }
 
     /// Runs a seed once more, without shortcuts, and, if that gives another result, twice in lockstep to find the first
@@ -139,6 +144,7 @@ impl DeterminismCheck {
             Err(panic) => (format!("the first run did not panic, but a re-run did: {}", panic.message), None),
         };
         self.differed.push(Nondeterminism { seed: run.seed, what, parting });
+        self.name_sources(job.runner);
         Ok(())
     }
 
@@ -183,6 +189,11 @@ impl DeterminismCheck {
         Ok(())
     }
 
+    /// Takes the likely cause from the protocol, if any run has differed.
+    pub fn name_sources(&mut self, runner: &dyn Runner) {
+        self.sources = runner.sources_of_nondeterminism().filter(|_| !self.differed.is_empty()).map(str::to_owned);
+    }
+
     /// Adds the results of other runs.
     pub fn merge(&mut self, other: Self) {
         self.twice += other.twice;
@@ -190,5 +201,6 @@ impl DeterminismCheck {
         self.differed.extend(other.differed);
         self.differed.sort_by_key(|difference| difference.seed);
         self.digests.extend(other.digests);
+        self.sources = self.sources.take().or(other.sources);
     }
 }

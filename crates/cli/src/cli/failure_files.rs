@@ -11,6 +11,7 @@ use super::exit::Exit;
 use super::gate::wall_time;
 use super::reproducer_file::{FAILURES, file_name, reproducer_of};
 use super::run_page::{self, ReplayCommands};
+use super::run_request::RunRequest;
 use super::shell::{command, quote};
 use super::shrink::{default_output, with_ending};
 use crate::report::files::{save_if_new, unused_path};
@@ -135,7 +136,9 @@ impl FailureArgs {
             }
             if *digest != Some(again.outcome.digest) {
                 let what = "it failed, and gave another result when it was run again".to_owned();
-                results.recheck.differed.push(Nondeterminism { seed, what, parting: None });
+                let parting = RunRequest { runner: job.runner, scenario, plan }.first_difference(control.0);
+                results.recheck.differed.push(Nondeterminism { seed, what, parting });
+                results.recheck.name_sources(job.runner);
                 continue;
             }
             // The remaining findings share the remaining time equally.

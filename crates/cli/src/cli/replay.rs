@@ -9,14 +9,17 @@ use super::checker;
 use super::console::Console;
 use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
-use super::reproducer_file::INSTALLED;
+use super::nearby::NearbyArgs;
+use super::reproducer_file::{INSTALLED, create_reproducer};
 use super::run_output::RunOutput;
 use super::run_page::{self, ReplayCommands};
-use super::run_request::{RunRequest, nondeterminism_error};
+use super::run_request::RunRequest;
 use super::shell::{command, quote};
+use crate::report::files::save_without_overwriting;
+use crate::report::run::changes::Changes;
 use crate::report::run::excerpt::{self, Excerpt};
 use crate::report::run::json::RunDocument;
-use crate::report::run::replay_diff::{self, ReplayDiff};
+use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, nodes, summary};
@@ -24,18 +27,21 @@ use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
+use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::{
     Document, Expect, FORMAT, LoadedReproducer, Reproducer, ScenarioError, open_settings,
 };
-use seedstorm_kernel::sim::Ending;
+use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::draw;
 use seedstorm_model::process::ClusterLayout;
 
 /// Replay a reproducer and verify that the run is identical
 ///
 /// Exits like the original run: with 1 if a safety property is violated, with 3 for a liveness property, and with 0 if
-/// all properties hold. Exits with 4 if the run differs from the one recorded in the file.
+/// all properties hold. Exits with 4 if the run differs from the one recorded in the file. If unmodified binaries run
+/// differently because they or the machine have changed, it names the change, and exits with 4 only if the verdict
+/// does not come back.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Reproducer that a failing run wrote
@@ -52,6 +58,8 @@ pub(super) struct Args {
     #[arg(long)]
     ignore_unknown: bool,
     #[command(flatten)]
+    nearby: NearbyArgs,
+    #[command(flatten)]
     pub(super) output: RunOutput,
 }
 
@@ -65,7 +73,8 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if !args.ignore_unknown && !args.output.bisect {
         refuse_unknown(&args.file, runners)?;
     }
-    let (reproducer, runner, notes) = load_to_run(&args.file, runners, console)?;
+    let (reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
+    let changes = Changes::since(&reproducer, runner);
     check_nodes(&args.nodes, &reproducer, runner)?;
     let traces = args.output.open(None)?;
     let options = RunOptions {
@@ -77,11 +86,44 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         ..RunOptions::default()
     };
     let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
-    let run_result = args.output.record(traces, || request.run_timed(options, console))?;
+    let run_result = args.output.record(traces, || request.run_timed(options, console)).map_err(|mut error| {
+        if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
+            error.message += &format!("; since the file was written, {}", changes.likely.join(", "));
+        }
+        error
+    })?;
     if let Some(until) = args.until.filter(|&until| run_result.outcome.ended_at < until) {
         console.print_note(&format!("the run ends at {}, before {until}", run_result.outcome.ended_at));
     }
-    report(args, &request, &reproducer, &run_result, notes, console)
+    let mut comparison = ReplayDiff::after(&changes, &reproducer, &run_result.outcome);
+    let is_lost = reproducer.verdict.is_some() && !has_same_verdict(&reproducer, &run_result.outcome);
+    if is_lost && !comparison.changes.is_empty() && args.until.is_none() && !args.output.bisect {
+        console.print_note(&format!("the violation is gone, and {}; trying nearby runs", comparison.changes[0]));
+        let (runs, found) = args.nearby.search(request, &reproducer)?;
+        comparison.nearby_runs = Some(runs).filter(|&runs| runs > 0);
+        if let Some((plan, found)) = found {
+            let request = RunRequest { plan: &plan, ..request };
+            let saved = save_nearby(&args.file, &request, &reproducer, &found.outcome);
+            notes.push(saved.clone());
+            let diff = ReplayDiff::after(&changes, &reproducer, &found.outcome);
+            let comparison = ReplayDiff { nearby_runs: Some(runs), ..diff };
+            let exit = report(args, &request, (&reproducer, comparison), &found, notes, console);
+            console.print_note(&saved);
+            return exit;
+        }
+    }
+    report(args, &request, (&reproducer, comparison), &run_result, notes, console)
+}
+
+/// Writes the reproducer of a nearby run beside the old one. Returns a note that says where, or why not.
+fn save_nearby(old_file: &Path, request: &RunRequest<'_>, old: &Reproducer, outcome: &Outcome) -> String {
+    let new = create_reproducer(request.runner, Seed(0), request.scenario, request.plan, outcome);
+    match save_without_overwriting(&Reproducer { seed: old.seed, ..new }, old_file) {
+        Ok(path) => {
+            format!("to repeat the nearby run: {}", command(&format!("replay {}", quote(&path.to_string_lossy()))))
+        }
+        Err(error) => format!("no reproducer of the nearby run was written beside {}: {error}", old_file.display()),
+    }
 }
 
 /// In a file of this version, what is unknown is a mistake: a misspelt edit would have no effect.
@@ -204,17 +246,17 @@ struct ReplayResult<'a> {
 fn report(
     args: &Args,
     request: &RunRequest<'_>,
-    reproducer: &Reproducer,
+    (reproducer, comparison): (&Reproducer, ReplayDiff),
     run_result: &RunResult,
     notes: Vec<String>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
-    let mut found = evaluate(args, reproducer, run_result, notes);
+    let mut found = evaluate(args, (reproducer, comparison), run_result, notes);
     print_verdict(args, request, &found, console);
     let outcome = &run_result.outcome;
     // A run that exceeded its event budget has no excerpt, and would take long to trace.
     if outcome.violation.is_some() && !outcome.is_endless() {
-        found.excerpt = request.rerun_for_excerpt(outcome)?.ok_or_else(nondeterminism_error)?;
+        found.excerpt = request.rerun_for_excerpt(outcome)?.ok_or_else(|| request.nondeterminism())?;
     }
     let source = args.file.display().to_string();
     let run = run_setup(request, reproducer, &source);
@@ -233,7 +275,7 @@ fn report(
 
 fn evaluate<'a>(
     args: &Args,
-    reproducer: &'a Reproducer,
+    (reproducer, comparison): (&'a Reproducer, ReplayDiff),
     run_result: &'a RunResult,
     mut notes: Vec<String>,
 ) -> ReplayResult<'a> {
@@ -241,8 +283,8 @@ fn evaluate<'a>(
     let cut_short = outcome.ending == Ending::Completed && args.until.is_some_and(|until| outcome.ended_at >= until);
     // A replay reports a violation even if the scenario expects it.
     let verdict = if cut_short { RunVerdict::CutShort } else { run_verdict(&Expect::Holds, outcome) };
-    let comparison = (!cut_short).then(|| ReplayDiff::of(reproducer, outcome));
-    let differs = comparison.as_ref().is_some_and(|comparison| !comparison.differences.is_empty());
+    let comparison = (!cut_short).then_some(comparison);
+    let differs = comparison.as_ref().is_some_and(|it| !it.differences.is_empty() && !it.same_verdict);
     let exit = match (&reproducer.verdict, &outcome.violation) {
         // Runs of different revisions differ anyway. A bisection asks only whether the same property is still violated.
         (Some(was), Some(is)) if args.output.bisect && was.property != is.property => Exit::Nondeterministic,

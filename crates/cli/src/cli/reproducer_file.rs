@@ -157,5 +157,6 @@ pub(super) fn reproducer_of(
         verdict,
         digest: Some(digest),
         events: Some(events),
+        environment: runner.environment(&runner.used_files(digest)),
     }
 }

@@ -10,7 +10,7 @@ use super::exit::Exit;
 use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use super::run_output::RunOutput;
 use super::run_page::{self, ReplayCommands};
-use super::run_request::{RunRequest, nondeterminism_error};
+use super::run_request::RunRequest;
 use super::scenario_files::{check_is_scenario, load_or_read};
 use super::shell::{command, quote};
 use crate::report::files::REPRODUCER_SUFFIX;
@@ -158,7 +158,7 @@ impl Prepared<'_> {
                 return Ok((excerpt, plan.clone()));
             }
         }
-        Err(nondeterminism_error())
+        Err(self.request().nondeterminism())
     }
 
     fn page(

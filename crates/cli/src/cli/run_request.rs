@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::console::Console;
@@ -11,10 +12,11 @@ use super::interrupt;
 use super::spinner::Spinner;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
 use crate::report::terminal::count;
-use seedstorm_campaign::runner::{RunOptions, RunResult, Runner};
-use seedstorm_kernel::logs;
+use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult, Runner};
+use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::FaultPlan;
 
 /// The error of two runs of one seed that differ.
@@ -54,6 +56,26 @@ impl RunRequest<'_> {
         let result = self.run(RunOptions { print_panics: true, ..options })?;
         note_speed(console, &result.outcome, start.elapsed());
         Ok(result)
+    }
+
+    /// The error for a run that has not repeated. It runs twice more, to show where two runs first differ.
+    pub(super) fn nondeterminism(&self) -> CliError {
+        let mut error = nondeterminism_error();
+        if let Some(sources) = self.runner.sources_of_nondeterminism() {
+            error.message = format!("nondeterminism: two runs of one seed differ; the likely cause is {sources}");
+        }
+        if let Some(FirstDifference { at, happened: [one, other], .. }) = self.first_difference(interrupt::stop_flag())
+        {
+            error.message += &format!("\n  first difference at {at}\n  one:       {one}\n  the other: {other}");
+        }
+        error
+    }
+
+    /// Where two more runs first differ, if they do.
+    pub(super) fn first_difference(&self, stop: &AtomicBool) -> Option<FirstDifference> {
+        let compare = || activity::cancellable(Some(stop), || self.runner.run_lockstep(self.scenario, self.plan));
+        let difference = *logs::read_during(None, || catch_panic(compare)).ok()?.ok()?.err()?;
+        (difference.happened[0] != difference.happened[1] && !stop.load(Ordering::Relaxed)).then_some(difference)
     }
 
     /// Runs it again to select the trace records that lead to the violation in `outcome`. Returns `None` if the digest

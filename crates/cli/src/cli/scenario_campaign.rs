@@ -76,6 +76,7 @@ impl ScenarioCampaign<'_> {
         found(&results);
         if !interrupted {
             errors.extend(self.compare_with_subprocess(job, &mut results.recheck).err());
+            results.recheck.name_sources(job.runner);
             if self.saves_frequencies && !stop.load(Ordering::Relaxed) {
                 errors.extend(save_frequencies(job, &results).err());
             }

@@ -1,6 +1,7 @@
 //! Reports of a single run: its configuration, its results, its verdict, and the HTML page.
 
 pub(crate) mod brief;
+pub mod changes;
 pub mod excerpt;
 pub mod json;
 mod losses;

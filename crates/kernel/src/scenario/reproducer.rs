@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::document::read_text;
-use super::{Expect, FORMAT, Scenario, ScenarioError, parse_settings};
+use super::{Environment, Expect, FORMAT, Scenario, ScenarioError, parse_settings};
 use crate::sim::Failure;
 use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_base::json;
@@ -43,6 +43,9 @@ pub struct Reproducer {
     /// Number of events in the run.
     #[serde(default)]
     pub events: Option<u64>,
+    /// What the run depended on, if it ran unmodified binaries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub environment: Option<Environment>,
 }
 
 /// A loaded reproducer, with notes about its file.

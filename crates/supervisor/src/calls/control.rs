@@ -87,7 +87,7 @@ impl<W: World> Machine<W> {
         let (real, access) = match &self.objects[object].kind {
             Kind::File(open) => {
                 let access = if open.writes { libc::O_RDWR } else { libc::O_RDONLY };
-                (self.real_path(open.file), access)
+                (self.real_path(open.file).map_err(|why| self.end_run(why))?, access)
             }
             Kind::Installed(path) => (self.root.host_path(path), libc::O_RDONLY),
             Kind::Zero => ("/dev/zero".to_owned(), libc::O_RDWR),

@@ -6,6 +6,7 @@
 use super::netlink::ABOUT_INTERFACES;
 use super::{CallResult, DONE, NATIVE, value};
 use crate::abi::{Errno, Fd, Ptr};
+use crate::host;
 use crate::machine::{Descriptor, Machine};
 use crate::object::{Channel, Kind, PIPE, socket_of};
 use crate::world::World;
@@ -45,7 +46,9 @@ impl<W: World> Machine<W> {
     /// Gives an object a descriptor. `flags` are those of `open`.
     pub(super) fn open_object(&mut self, thread: usize, object: usize, flags: i32) -> Result<u64, Errno> {
         self.objects[object].is_blocking = flags & libc::O_NONBLOCK == 0;
-        let fd = self.native_call(thread, libc::SYS_eventfd2, &[0, (flags & libc::O_CLOEXEC) as u64])?;
+        self.check_descriptors(thread, 0)?;
+        let fd = self.native_call(thread, libc::SYS_eventfd2, &[0, (flags & libc::O_CLOEXEC) as u64]);
+        let fd = fd.map_err(|errno| self.unless_shortage(errno))?;
         self.set_descriptor(thread, Fd(fd as i32), object, flags & libc::O_CLOEXEC != 0);
         Ok(fd)
     }
@@ -57,6 +60,7 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn open_new(&mut self, thread: usize, kind: Kind, flags: i32) -> CallResult {
+        self.check_descriptors(thread, 0)?;
         let object = self.add_object(kind);
         value(self.open_object(thread, object, flags)?)
     }
@@ -78,10 +82,23 @@ impl<W: World> Machine<W> {
         NATIVE
     }
 
-    /// Lets the real kernel choose the new number, as the call says.
-    pub(super) fn duplicate(&mut self, thread: usize, fd: Fd, closes_on_exec: bool) -> CallResult {
-        let object = self.object(thread, fd)?;
-        let new = self.repeat_natively(thread)?;
+    /// Lets the real kernel choose the new number, as the call says. It is at least `lowest`, or else exactly that.
+    pub(super) fn duplicate(
+        &mut self,
+        thread: usize,
+        fd: Fd,
+        (lowest, is_exact): (i32, bool),
+        closes_on_exec: bool,
+    ) -> CallResult {
+        let (object, lowest) = (self.object(thread, fd)?, u64::from(lowest.cast_unsigned()));
+        match self.process(thread).limit(libc::RLIMIT_NOFILE as _)[0].min(1 << 20) {
+            most if lowest >= most && is_exact => return Err(libc::EBADF),
+            most if lowest >= most && lowest > 0 => return Err(libc::EINVAL),
+            _ if lowest >= host::most_descriptors() => return Err(self.unless_shortage(libc::EMFILE)),
+            _ if !is_exact => self.check_descriptors(thread, lowest)?,
+            _ => {}
+        }
+        let new = self.repeat_natively(thread).map_err(|errno| self.unless_shortage(errno))?;
         if Fd(new as i32) != fd {
             self.set_descriptor(thread, Fd(new as i32), object, closes_on_exec);
         }
@@ -91,7 +108,9 @@ impl<W: World> Machine<W> {
     pub(super) fn fcntl(&mut self, thread: usize, fd: Fd, command: i32, argument: Ptr) -> CallResult {
         let (object, number) = (self.object(thread, fd)?, argument.0 as i32);
         match command {
-            libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => self.duplicate(thread, fd, command == libc::F_DUPFD_CLOEXEC),
+            libc::F_DUPFD | libc::F_DUPFD_CLOEXEC => {
+                self.duplicate(thread, fd, (number, false), command == libc::F_DUPFD_CLOEXEC)
+            }
             libc::F_GETFD => NATIVE,
             libc::F_SETFD => self.set_close_on_exec(thread, fd, number & libc::FD_CLOEXEC != 0),
             libc::F_GETFL => value(self.status_flags(object) as u64),

@@ -54,6 +54,7 @@ impl<W: World> Machine<W> {
     /// on. Installed directories stay sorted, so that all nodes load the same code.
     fn ordered_entries(&mut self, thread: usize, path: &str) -> Vec<(String, u8)> {
         let mut entries: Vec<(String, u8)> = self.list(thread, path).into_iter().collect();
+        self.root.used.extend(self.root.entry(path).map(|_| format!("{path}/")));
         if is_of_kernel(path) {
             entries.sort_by_key(|(name, _)| name.parse::<u64>().ok());
         } else if entries.len() > 1 && !self.root.contains(path) {

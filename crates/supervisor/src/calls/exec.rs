@@ -10,6 +10,7 @@ use seedstorm_machine::files::{FileKind, Found, Last};
 use super::paths::{Node, Target};
 use super::{CallResult, NATIVE};
 use crate::abi::{Errno, Fd, Ptr, checked, decode_path, encode_path, u64s};
+use crate::elf::Elf;
 use crate::guest::{self, Stop};
 use crate::machine::{Answer, Machine};
 use crate::pages::{SCRATCH, SCRATCH_BYTES};
@@ -31,17 +32,30 @@ fn interpreter(line: &[u8]) -> Result<Vec<String>, Errno> {
 }
 
 impl<W: World> Machine<W> {
-    /// The first bytes of a file that a thread may execute.
-    fn executable_head(&self, thread: usize, (found, node): (&Found, &Node)) -> Result<Vec<u8>, Errno> {
-        let head = match *node {
-            Node::Absent => return Err(libc::ENOENT),
-            Node::Lower(Entry::File { .. }) => self.root.read_at(&found.path, 0, HEAD)?,
-            Node::Disk(file) if self.world.files().kind(file) == Some(&FileKind::File) => {
-                self.world.files().data[&file].written().iter().take(HEAD).copied().collect()
+    /// Up to `most` bytes of a regular file.
+    fn read_node(&self, (found, node): (&Found, &Node), offset: u64, most: usize) -> Result<Vec<u8>, Errno> {
+        match *node {
+            Node::Absent => Err(libc::ENOENT),
+            Node::Lower(Entry::File { length, .. }) => {
+                self.root.read_at(&found.path, offset, most.min(length as usize))
             }
-            _ => return Err(libc::EACCES),
-        };
-        self.check_access(thread, (found, node), libc::X_OK).and(Ok(head))
+            Node::Disk(file) if self.world.files().kind(file) == Some(&FileKind::File) => {
+                Ok(self.read_disk(file, offset, most))
+            }
+            _ => Err(libc::EACCES),
+        }
+    }
+
+    /// Checks that the dynamic loader of a program is an installed file. The real kernel looks for it on the host.
+    fn check_loader(&mut self, thread: usize, program: (&Found, &Node)) -> Result<(), Errno> {
+        let read = |offset: u64, most: usize| self.read_node(program, offset, most).unwrap_or_default();
+        let Some(loader) = Elf::new(&read).ok_or(libc::ENOEXEC)?.interpreter() else { return Ok(()) };
+        let loader = decode_path(&loader);
+        match self.locate_path(thread, Fd::CWD, &loader, Last::Target)?.1 {
+            Node::Lower(Entry::File { .. }) if loader.starts_with('/') => Ok(()),
+            Node::Absent => Err(libc::ENOENT),
+            _ => Err(self.unsupported(thread, "a dynamic loader that is not installed", libc::ENOENT)),
+        }
     }
 
     pub(super) fn execve(&mut self, thread: usize, target: Target, [arguments, environment]: [Ptr; 2]) -> CallResult {
@@ -54,11 +68,9 @@ impl<W: World> Machine<W> {
         // For a script, these words replace the first argument.
         let (mut words, mut scripts) = (vec![program.clone()], 0);
         loop {
-            let head = self.executable_head(thread, (&found, &node))?;
-            let Some(line) = head.strip_prefix(b"#!") else {
-                crate::command::is_native(&head).then_some(()).ok_or(libc::ENOEXEC)?;
-                break;
-            };
+            let head = self.read_node((&found, &node), 0, HEAD)?;
+            self.check_access(thread, (&found, &node), libc::X_OK)?;
+            let Some(line) = head.strip_prefix(b"#!") else { break self.check_loader(thread, (&found, &node))? };
             scripts += 1;
             if scripts > MOST_SCRIPTS {
                 return Err(libc::ELOOP);
@@ -70,7 +82,7 @@ impl<W: World> Machine<W> {
         let (copy, path) = match node {
             Node::Disk(file) => {
                 let data = &self.world.files().data[&file];
-                let copy: File = guest::in_memory(data.written(), data.len());
+                let copy: File = guest::in_memory(data.written(), data.len()).map_err(|why| self.end_run(why))?;
                 let fd = self.open_real(thread, &guest::path_of(&copy), libc::O_RDONLY | libc::O_CLOEXEC)?;
                 (Some(fd), format!("/proc/self/fd/{fd}"))
             }
@@ -85,11 +97,11 @@ impl<W: World> Machine<W> {
             Ok(_) => self.become_only_thread(thread),
             Err(errno) => {
                 copy.into_iter().for_each(|fd| _ = self.native_call(thread, libc::SYS_close, &[fd]));
-                return Err(errno);
+                return Err(self.unless_shortage(errno));
             }
         }
         self.process_mut(thread).program = program;
-        self.begin_program(thread);
+        self.begin_program(thread, false);
         self.process_mut(thread).executable = found.path;
         NATIVE
     }
@@ -180,8 +192,15 @@ fn wait_for_exec(thread: pid_t, leader: pid_t, others: &[pid_t]) -> Stop {
     loop {
         others.iter().for_each(|&other| _ = guest::try_wait(other));
         let own = guest::try_wait(thread).filter(|stop| thread == leader || !matches!(stop, Stop::Gone(_)));
-        if let Some(stop) = own.or_else(|| guest::try_wait(leader)) {
-            return stop;
+        match own.map(|stop| (thread, stop)).or_else(|| Some((leader, guest::try_wait(leader)?))) {
+            Some((stopped, stop)) if stopped == thread || matches!(stop, Stop::Exec | Stop::Gone(_)) => return stop,
+            // The file has turned out to be damaged after the old program was gone, which ends the process.
+            Some(_) => {
+                guest::kill(leader);
+                while !matches!(guest::wait(leader), Stop::Gone(_)) {}
+                return Stop::Gone(libc::SIGSEGV);
+            }
+            None => {}
         }
         std::thread::sleep(Duration::from_micros(50));
     }

@@ -2,6 +2,7 @@
 //!
 //! The data of a file is on the machine's disk, and once more in a memfd, so that programs can map it.
 
+use std::collections::btree_map::Entry;
 use std::os::unix::fs::FileExt;
 
 use seedstorm_machine::files::{Change, DISK, FileId, FileTime};
@@ -13,6 +14,9 @@ use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
 use crate::world::World;
 
+/// How many closed files keep their memfds, so that opening them again copies no data.
+const KEPT_AFTER_CLOSE: usize = 24;
+
 impl<W: World> Machine<W> {
     /// The object of a descriptor whose data a call uses. Writes through memory reach the disk first.
     pub(super) fn current_object(&mut self, thread: usize, fd: Fd) -> Result<usize, Errno> {
@@ -21,6 +25,12 @@ impl<W: World> Machine<W> {
             self.note_writes(open.file);
         }
         Ok(object)
+    }
+
+    /// Up to `most` bytes of a file on the disk, without a hole at its end.
+    pub(super) fn read_disk(&self, file: FileId, offset: u64, most: usize) -> Vec<u8> {
+        let rest = self.world.files().data.get(&file).and_then(|data| data.written().get(offset as usize..));
+        rest.map(|rest| rest[..rest.len().min(most)].to_vec()).unwrap_or_default()
     }
 
     /// The time that files get now.
@@ -39,24 +49,45 @@ impl<W: World> Machine<W> {
             }
             _ => Ok(()),
         };
-        written.expect("there is memory for the file");
+        if written.is_err() {
+            self.unless_shortage(libc::ENOMEM);
+        }
         self.announce(&change);
         self.world.change(change);
     }
 
-    /// Frees the memfd of a file that has neither a name nor a descriptor any more.
-    pub(crate) fn forget_content(&mut self, file: FileId) {
-        let is_open = self.objects.iter().any(|object| matches!(&object.kind, Kind::File(open) if open.file == file));
+    /// Frees the memfd of a file that has neither a name nor a descriptor any more. Returns whether it is still open.
+    pub(crate) fn forget_content(&mut self, file: FileId) -> bool {
+        let is_open = self.objects.iter().rev().any(|it| matches!(&it.kind, Kind::File(open) if open.file == file));
         if !is_open && self.is_unnamed(file) {
             self.files.contents.remove(&file);
             self.files.mapped.remove(&file);
+            self.files.viewed.remove(&file);
+        }
+        is_open
+    }
+
+    /// A descriptor of a file was closed. Only the files that were closed last keep their memfds, each of which takes a
+    /// descriptor of the supervisor.
+    pub(crate) fn close_content(&mut self, file: FileId) {
+        if !self.forget_content(file) && !self.files.viewed.contains(&file) {
+            self.files.closed.push_back(file);
+        }
+        if self.files.closed.len() > KEPT_AFTER_CLOSE {
+            self.files.closed.pop_front().into_iter().for_each(|oldest| _ = self.files.contents.remove(&oldest));
         }
     }
 
     /// The path by which a guest opens the memfd of a file.
-    pub(crate) fn real_path(&mut self, file: FileId) -> String {
-        let data = self.world.files().data.get(&file).cloned().unwrap_or_default();
-        path_of(self.files.contents.entry(file).or_insert_with(|| in_memory(data.written(), data.len())))
+    pub(crate) fn real_path(&mut self, file: FileId) -> Result<String, String> {
+        self.files.closed.retain(|&closed| closed != file);
+        Ok(path_of(match self.files.contents.entry(file) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let data = self.world.files().data.get(&file);
+                new.insert(data.map_or_else(|| in_memory(&[], 0), |data| in_memory(data.written(), data.len()))?)
+            }
+        }))
     }
 
     /// `lseek`. Returns the new position.
@@ -138,7 +169,7 @@ impl<W: World> Machine<W> {
                 }
                 DONE
             }
-            _ => Err(libc::EOPNOTSUPP),
+            _ => Err(self.unsupported(thread, &format!("the mode {mode:#x} of fallocate"), libc::EOPNOTSUPP)),
         }
     }
 

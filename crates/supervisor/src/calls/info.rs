@@ -5,13 +5,15 @@ use crate::abi::{Ptr, SECOND, u64s};
 use crate::machine::Machine;
 use crate::world::World;
 
-/// How many bytes of memory a machine claims to have.
-pub(super) const MEMORY: u64 = 8 << 30;
-
 /// The length of each field of a `utsname`.
 const NAME: usize = 65;
 
 impl<W: World> Machine<W> {
+    /// How many bytes of memory the machine has.
+    pub(super) fn memory_size(&self) -> u64 {
+        self.world.limits().memory_mib << 20
+    }
+
     pub(super) fn getrandom(&mut self, thread: usize, to: Ptr, count: u64, flags: i32) -> CallResult {
         if flags & !7 != 0 {
             return Err(libc::EINVAL);
@@ -28,7 +30,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn sysinfo(&mut self, thread: usize, to: Ptr) -> CallResult {
         let (uptime, processes, unit) = (self.boot() / SECOND, 10, 1);
-        let fields = [uptime, 0, 0, 0, MEMORY, MEMORY / 2, 0, 0, 0, 0, processes, 0, 0, unit];
+        let fields = [uptime, 0, 0, 0, self.memory_size(), self.memory_size() / 2, 0, 0, 0, 0, processes, 0, 0, unit];
         self.store(thread, to, &u64s(&fields)).and(DONE)
     }
 }

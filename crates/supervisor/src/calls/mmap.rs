@@ -11,7 +11,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 
 use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, LARGEST};
 
-use super::{CallResult, DONE, NATIVE, value};
+use super::{CallResult, DONE, value};
 use crate::abi::{Fd, Ptr};
 use crate::guest;
 use crate::machine::{Machine, Memory, View};
@@ -20,36 +20,41 @@ use crate::pages::PAGE;
 use crate::world::World;
 
 impl<W: World> Machine<W> {
-    /// Only shared mappings come here.
     pub(super) fn mmap(
         &mut self,
         thread: usize,
-        (fd, offset): (Fd, u64),
+        hint: Ptr,
         length: u64,
-        [protection, flags]: [i32; 2],
+        how: [i32; 2],
+        (fd, offset): (Fd, u64),
     ) -> CallResult {
+        let [protection, flags] = how;
+        let (is_shared, writes) = (flags & libc::MAP_TYPE != libc::MAP_PRIVATE, protection & libc::PROT_WRITE != 0);
         let object = (flags & libc::MAP_ANONYMOUS == 0).then(|| self.object(thread, fd)).transpose()?;
-        let open = match object.map(|object| &self.objects[object].kind) {
-            Some(Kind::File(open)) => open,
-            None | Some(Kind::Zero) => {
-                let (start, memory) = (self.repeat_natively(thread)?, Memory::Anonymous(self.processes.new_memory()));
-                return self.add_view(thread, View { addresses: start..start + length, memory, offset: 0 });
+        let memory = match object.map(|object| &self.objects[object].kind) {
+            Some(Kind::File(open)) if !open.reads || is_shared && writes && !open.writes => return Err(libc::EACCES),
+            Some(Kind::File(open)) if is_shared => {
+                self.files.viewed.insert(open.file);
+                self.files.mapped.extend(writes.then_some(open.file));
+                Some(Memory::File(open.file))
             }
-            Some(_) => return NATIVE,
+            None | Some(Kind::Zero) if is_shared => Some(Memory::Anonymous(self.processes.new_memory())),
+            _ => None,
         };
-        let (file, writes) = (open.file, protection & libc::PROT_WRITE != 0);
-        if !open.reads || writes && !open.writes {
-            return Err(libc::EACCES);
+        let start = self.map_natively(thread, hint, length, how, (fd, offset))?;
+        if let Some(object) = object.filter(|_| !is_shared && protection & libc::PROT_EXEC != 0) {
+            self.patch_library(thread, object, start..start + length, offset);
         }
-        self.files.mapped.extend(writes.then_some(file));
-        let start = self.repeat_natively(thread)?;
-        self.add_view(thread, View { addresses: start..start + length, memory: Memory::File(file), offset })
+        memory.map_or(value(start), |memory| {
+            self.add_view(thread, View { addresses: start..start + length, memory, offset })
+        })
     }
 
-    pub(super) fn mremap(&mut self, thread: usize, old: Ptr, length: u64) -> CallResult {
-        let Some((memory, offset)) = self.process(thread).shared_at(old.0) else { return NATIVE };
-        let start = self.repeat_natively(thread)?;
-        self.add_view(thread, View { addresses: start..start + length, memory, offset })
+    pub(super) fn mremap(&mut self, thread: usize, old: Ptr, lengths: [u64; 2], flags: i32) -> CallResult {
+        let (shared, start) =
+            (self.process(thread).shared_at(old.0), self.remap_natively(thread, old, lengths, flags)?);
+        let Some((memory, offset)) = shared else { return value(start) };
+        self.add_view(thread, View { addresses: start..start + lengths[1], memory, offset })
     }
 
     /// Remembers a new shared mapping, and returns its address.

@@ -27,7 +27,13 @@ impl<W: World> Machine<W> {
             Node::Absent => Err(libc::ENOENT),
             _ if self.root.is_own_directory(&found.path) => Err(libc::EBUSY),
             _ if is_of_kernel(&found.path) || matches!(node, Node::Device(_)) => Err(libc::EPERM),
-            _ => self.check_parent(thread, found),
+            _ => {
+                let parent = self.parent_stat(thread, &found.path)?;
+                if parent.status.mode & libc::S_ISVTX != 0 && parent.owner[0] != found.user.ids[0] {
+                    self.credentials(thread).require_owner(self.stat_of(thread, (found, node))?.owner)?;
+                }
+                self.check_parent(thread, found)
+            }
         }
     }
 
@@ -93,6 +99,9 @@ impl<W: World> Machine<W> {
             _ => {}
         }
         self.white_out(thread, &at.path);
+        // Their locks must not conflict with those of a new directory at this path.
+        let is_it = |kind: &Kind| matches!(kind, Kind::Directory(open) if open.path == at.path);
+        self.objects.iter_mut().filter(|it| wants_directory && is_it(&it.kind)).for_each(|it| it.flock = None);
         DONE
     }
 
@@ -123,7 +132,7 @@ impl<W: World> Machine<W> {
         let Some(change) = self.world.files().rename(&from, &to, self.file_time())? else { return DONE };
         self.change_disk(change);
         self.white_out(thread, &from.path);
-        to.file.into_iter().for_each(|replaced| self.forget_content(replaced));
+        to.file.into_iter().for_each(|replaced| _ = self.forget_content(replaced));
         // Open files and working directories move along.
         let open = self.objects.iter_mut().filter_map(|object| match &mut object.kind {
             Kind::File(OpenFile { path, .. })

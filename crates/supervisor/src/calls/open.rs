@@ -13,6 +13,7 @@ use crate::world::World;
 impl<W: World> Machine<W> {
     pub(super) fn open(&mut self, thread: usize, (base, path): PathAt, flags: i32, mode: u32) -> CallResult {
         let path = self.load_path(thread, path)?;
+        self.check_descriptors(thread, 0)?;
         // `O_PATH` makes Linux ignore most other flags.
         let kept = libc::O_PATH | libc::O_CLOEXEC | libc::O_DIRECTORY | libc::O_NOFOLLOW;
         let flags = if flags & libc::O_PATH == 0 { flags } else { flags & kept };
@@ -31,6 +32,9 @@ impl<W: World> Machine<W> {
             Node::Lower(Entry::Directory { .. }) if writes || has(libc::O_CREAT) => return Err(libc::EISDIR),
             Node::Lower(Entry::Directory { .. }) => directory(found.path),
             _ if has(libc::O_DIRECTORY) => return Err(libc::ENOTDIR),
+            Node::Lower(Entry::Symlink { .. }) if has(libc::O_PATH) && self.root.contains(&found.path) => {
+                return self.open_as(thread, Kind::Installed(found.path), "/dev/null", flags & libc::O_CLOEXEC);
+            }
             Node::Lower(Entry::Symlink { .. }) => return Err(libc::ELOOP),
             Node::Object(object) if self.is_pipe(object) => return value(self.share_object(thread, object, flags)?),
             Node::Object(_) | Node::Device(Device::Terminal) => return Err(libc::ENXIO),
@@ -77,7 +81,7 @@ impl<W: World> Machine<W> {
     pub(super) fn open_file(&mut self, thread: usize, path: &str, file: FileId, flags: i32) -> CallResult {
         let has_data = flags & libc::O_PATH == 0;
         let access = flags & libc::O_ACCMODE;
-        let real = self.real_path(file);
+        let real = self.real_path(file).map_err(|why| self.end_run(why))?;
         let real_access = if access == libc::O_RDONLY { libc::O_RDONLY } else { libc::O_RDWR };
         let open = OpenFile {
             file,
@@ -98,10 +102,12 @@ impl<W: World> Machine<W> {
     pub(super) fn open_real(&mut self, thread: usize, real: &str, flags: i32) -> Result<u64, Errno> {
         let real = self.clock.pages.scratch_path(real)?;
         self.native_call(thread, libc::SYS_openat, &[Fd::CWD.register(), real, flags as u64])
+            .map_err(|errno| self.unless_shortage(errno))
     }
 
     /// Makes an object whose stand-in is this real file.
     fn open_as(&mut self, thread: usize, kind: Kind, real: &str, flags: i32) -> CallResult {
+        self.check_descriptors(thread, 0)?;
         let fd = self.open_real(thread, real, flags)?;
         let object = self.add_object(kind);
         self.set_descriptor(thread, Fd(fd as i32), object, flags & libc::O_CLOEXEC != 0);

@@ -6,13 +6,11 @@
 use seedstorm_machine::files::{Change, FileId, FileKind, Found, OWNER, folder_of};
 
 use super::paths::{Node, is_of_kernel};
+use super::transfer::HELD;
 use crate::abi::Errno;
 use crate::machine::Machine;
 use crate::root::Entry;
 use crate::world::World;
-
-/// The size of the largest file that is copied to the disk.
-const LARGEST_COPY: u64 = 256 << 20;
 
 impl<W: World> Machine<W> {
     pub(super) fn is_whited_out(&self, path: &str) -> bool {
@@ -33,16 +31,22 @@ impl<W: World> Machine<W> {
         match self.node(thread, parent) {
             _ if is_of_kernel(parent) => Err(if found.file.is_some() { libc::EPERM } else { libc::ENOENT }),
             _ if found.file.is_none() && self.root.is_read_only(&found.path) => Err(libc::EROFS),
-            Node::Lower(Entry::Directory { mode }) if !self.root.is_own_directory(parent) => {
-                found.user.allow(mode, true, self.owner, libc::W_OK)
-            }
+            _ if parent == "/" => found.user.allow(0o755, true, self.owner, libc::W_OK),
+            Node::Lower(Entry::Directory { mode }) => found.user.allow(mode, true, self.owner, libc::W_OK),
             node if self.is_directory(&node) => Ok(()),
             _ => Err(libc::ENOENT),
         }
     }
 
     /// Makes a change. A file that it creates gets this owner.
-    pub(super) fn change_as(&mut self, owner: [u32; 2], change: Change) {
+    pub(super) fn change_as(&mut self, mut owner: [u32; 2], mut change: Change) {
+        if let Change::Create { path, kind, mode, .. } = &mut change
+            && let Some(parent) = self.world.files().at(folder_of(path))
+            && self.world.files().status(parent).is_ok_and(|status| status.mode & libc::S_ISGID != 0)
+        {
+            owner[1] = self.world.files().owner(parent)[1];
+            *mode |= if *kind == FileKind::Folder { libc::S_ISGID } else { 0 };
+        }
         let created = if let Change::Create { file, time, .. } = change { Some((file, time)) } else { None };
         self.change_disk(change);
         if let Some((file, time)) = created.filter(|_| owner != [OWNER; 2]) {
@@ -61,8 +65,15 @@ impl<W: World> Machine<W> {
             _ if self.world.files().at(&path).is_some() || self.is_whited_out(&path) => return Err(libc::EROFS),
             Node::Lower(Entry::Directory { mode }) => (FileKind::Folder, mode, Vec::new()),
             Node::Lower(Entry::Symlink { ref text, .. }) => (FileKind::Symlink(text.clone()), 0o777, Vec::new()),
-            Node::Lower(Entry::File { length, .. }) if length > LARGEST_COPY => return Err(libc::ENOSPC),
-            Node::Lower(Entry::File { mode, .. }) => (FileKind::File, mode, self.root.read(&path)?),
+            Node::Lower(Entry::File { length, .. }) if self.world.files().held() + length > HELD => {
+                let what = format!("changes {path}, whose copy would fill the disk beyond {} MiB", HELD >> 20);
+                self.give_up(thread, &format!("{what}; let it change fewer installed files, also their owners"));
+                return Err(libc::ENOSPC);
+            }
+            Node::Lower(Entry::File { mode, .. }) => {
+                self.root.used.push(path.clone());
+                (FileKind::File, mode, self.root.read(&path)?)
+            }
             Node::Generated => (FileKind::File, 0o644, self.generate(thread, &path)),
             _ => return Err(libc::EPERM),
         };

@@ -111,6 +111,7 @@ impl<W: World> Machine<W> {
         }
         match path {
             "/tmp" | "/var/tmp" | "/dev/shm" => Node::directory(0o1777),
+            _ if self.root.is_own_directory(path) && self.owner[0] == 0 && path != "/root" => Node::directory(0o755),
             // Databases refuse a directory that others can read.
             _ if self.root.is_own_directory(path) => Node::directory(0o700),
             _ if self.is_whited_out(path) => Node::Absent,

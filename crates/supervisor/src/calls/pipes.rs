@@ -37,9 +37,12 @@ impl<W: World> Machine<W> {
     /// Makes two ends, and stores their descriptors.
     pub(super) fn open_pair(&mut self, thread: usize, channel: Channel, to: Ptr, flags: i32) -> CallResult {
         self.load(thread, to, 8)?;
+        self.check_descriptors(thread, 0)?;
         let [first, second] = self.add_pair(channel, &self.identity(thread));
         let first = self.open_object(thread, first, flags)?;
         let second = self.open_object(thread, second, flags).inspect_err(|_| {
+            self.objects[second].users = 1;
+            self.release(second);
             let _ = self.remove_descriptor(thread, Fd(first as i32));
             let _ = self.native_call(thread, libc::SYS_close, &[first]);
         })?;

@@ -10,6 +10,8 @@ use crate::world::World;
 
 /// Events that are reported even if the program does not ask for them.
 const ALWAYS_REPORTED: u32 = (libc::EPOLLERR | libc::EPOLLHUP) as u32;
+/// How many levels of `epoll` objects another one may watch.
+const MOST_NESTED: u32 = 4;
 /// The size of an `epoll_event`.
 const EVENT: usize = 12;
 
@@ -40,11 +42,11 @@ impl<W: World> Machine<W> {
         self.open_new(thread, Kind::Epoll(BTreeMap::new()), flags)
     }
 
-    /// Whether `inner` is this object, or is watched by it through any number of `epoll` objects.
-    fn is_nested_in(&self, inner: usize, object: usize) -> bool {
+    /// Whether `inner` is this object or is watched by it, or whether that leads through more than `depth` objects.
+    fn is_nested_in(&self, inner: usize, object: usize, depth: u32) -> bool {
         inner == object
             || matches!(&self.objects[object].kind, Kind::Epoll(watches)
-                if watches.keys().any(|&(_, watched)| self.is_nested_in(inner, watched)))
+                if depth == 0 || watches.keys().any(|&(_, watched)| self.is_nested_in(inner, watched, depth - 1)))
     }
 
     pub(super) fn epoll_ctl(&mut self, thread: usize, epoll: Fd, operation: i32, fd: Fd, event: Ptr) -> CallResult {
@@ -55,7 +57,7 @@ impl<W: World> Machine<W> {
                 return Err(libc::EPERM);
             }
             _ if epoll == object => return Err(libc::EINVAL),
-            _ if self.is_nested_in(epoll, object) => return Err(libc::ELOOP),
+            _ if self.is_nested_in(epoll, object, MOST_NESTED) => return Err(libc::ELOOP),
             _ => {}
         }
         let event = if operation == libc::EPOLL_CTL_DEL { Vec::new() } else { self.load(thread, event, EVENT)? };
@@ -69,7 +71,8 @@ impl<W: World> Machine<W> {
                 return DONE;
             }
             (libc::EPOLL_CTL_ADD | libc::EPOLL_CTL_MOD, _) => {
-                watches.insert(key, Watch { events: u32_at(&event, 0), data: u64_at(&event, 4), told: None });
+                watches
+                    .insert(key, Watch { events: u32_at(&event, 0), data: u64_at(&event, 4), told: None, told_at: 0 });
             }
             _ => return Err(libc::EINVAL),
         }
@@ -107,15 +110,15 @@ impl<W: World> Machine<W> {
         let mut watches = std::mem::take(watches);
         watches.retain(|&(_, object), _| !matches!(self.objects[object].kind, Kind::Closed));
         let mut events = Vec::new();
-        for (&(_, object), watch) in &mut watches {
-            if events.len() >= most as usize * EVENT {
-                break;
-            }
-            let ready = self.events_of(object, watch);
-            if ready == 0 {
-                continue;
-            }
-            watch.told = Some(self.changes(object));
+        let each = watches.iter_mut().map(|(&(_, object), watch)| (self.events_of(object, watch), object, watch));
+        let mut found: Vec<(u32, usize, &mut Watch)> = each.filter(|(ready, ..)| *ready != 0).collect();
+        if found.len() > most as usize {
+            // As on Linux, they take turns.
+            found.sort_by_key(|(_, _, watch)| watch.told_at);
+            found.truncate(most as usize);
+        }
+        for (ready, object, watch) in found {
+            (watch.told, watch.told_at) = (Some(self.changes(object)), self.now);
             if watch.events & libc::EPOLLONESHOT as u32 != 0 {
                 watch.events = 0;
             }
@@ -165,7 +168,10 @@ impl<W: World> Machine<W> {
         (limit, unit): (Ptr, u64),
         mask: Ptr,
     ) -> CallResult {
-        let count = usize::try_from(count).map_err(|_| libc::EINVAL)?.min(1024);
+        let count = usize::try_from(count).map_err(|_| libc::EINVAL)?;
+        // Linux looks no further than its table of descriptors reaches.
+        let highest = self.process(thread).descriptors.keys().next_back().map_or(0, |fd| fd.0 as usize);
+        let count = count.min((highest + 1).next_power_of_two().max(1024));
         let timeout = self.load_timeout(thread, limit, unit)?;
         let events = [libc::EPOLLIN | libc::EPOLLHUP | libc::EPOLLERR, libc::EPOLLOUT | libc::EPOLLERR, 0];
         let (mut found, mut results) = (0, Vec::new());

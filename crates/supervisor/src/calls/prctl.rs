@@ -6,7 +6,8 @@ use crate::credentials::{Capability, LAST_CAPABILITY};
 use crate::machine::Machine;
 use crate::world::World;
 
-/// `PR_SET_PTRACER`.
+/// `PR_GET_AUXV` and `PR_SET_PTRACER`.
+const GET_AUXILIARY_VECTOR: i32 = 0x4155_5856;
 const SET_TRACER: i32 = 0x5961_6d61;
 
 /// Options that are accepted, and have no effect on what a program can see here.
@@ -43,8 +44,8 @@ impl<W: World> Machine<W> {
             }
             libc::PR_GET_DUMPABLE => return value(1),
             libc::PR_GET_TIMERSLACK => return value(super::time::SLACK),
-            // A kernel may be built without names for anonymous memory.
-            libc::PR_SET_VMA => return Err(libc::EINVAL),
+            // Linux 6.1 has no `PR_GET_AUXV`, and may be built without names for anonymous memory.
+            libc::PR_SET_VMA | GET_AUXILIARY_VECTOR => return Err(libc::EINVAL),
             libc::PR_SET_PDEATHSIG if first > 64 => return Err(libc::EINVAL),
             libc::PR_SET_PDEATHSIG => process.signals.on_parent_death = first as i32,
             libc::PR_GET_PDEATHSIG => {

@@ -73,9 +73,10 @@ impl<W: World> Machine<W> {
                 libc::EINVAL,
             ));
         }
+        self.check_tasks(thread)?;
         let child = match self.clone_natively(thread, flags) {
             Err(RESTARTS) => return Ok(Answer::Again),
-            child => child?,
+            child => child.map_err(|errno| self.unless_shortage(errno))?,
         };
         let (id, parent) = (self.processes.new_id(), self.threads[thread].process);
         let process = if has(libc::CLONE_THREAD) { parent } else { self.add_process(parent, (child, id), flags) };

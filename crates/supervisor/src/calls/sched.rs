@@ -1,11 +1,11 @@
-//! Scheduling attributes and resource limits. They are remembered, and have no effect.
+//! Reads and sets scheduling attributes, which have no effect, and resource limits.
 
 use std::ops::RangeInclusive;
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Ptr, TIMESPEC, encode_time, u64s};
 use crate::credentials::Capability;
-use crate::machine::{Inherited, Machine, Process};
+use crate::machine::{Inherited, Machine};
 use crate::world::World;
 
 /// The number of resources that have limits.
@@ -18,17 +18,6 @@ pub(super) fn priorities(policy: i32) -> Result<RangeInclusive<i32>, Errno> {
         libc::SCHED_OTHER | libc::SCHED_BATCH | libc::SCHED_IDLE => Ok(0..=0),
         _ => Err(libc::EINVAL),
     }
-}
-
-/// The soft and the hard limit of a resource.
-pub(super) fn limits(process: &Process, resource: u32) -> [u64; 2] {
-    let default = match resource as _ {
-        libc::RLIMIT_STACK => 8 << 20,
-        libc::RLIMIT_NOFILE => 65_536,
-        libc::RLIMIT_CORE => 0,
-        _ => libc::RLIM_INFINITY,
-    };
-    process.limits.get(&resource).copied().unwrap_or([default; 2])
 }
 
 impl<W: World> Machine<W> {
@@ -112,7 +101,7 @@ impl<W: World> Machine<W> {
         if resource >= RESOURCES {
             return Err(libc::EINVAL);
         }
-        let before = limits(&self.processes[process], resource);
+        let before = self.processes[process].limit(resource);
         if !new.is_null() {
             let [soft, hard] = [self.load_u64(thread, new)?, self.load_u64(thread, new.plus(8))?];
             if soft > hard {

@@ -136,6 +136,11 @@ impl<W: World> Machine<W> {
             0 => {}
             // The supervisor needs it for itself.
             libc::SIGSTOP => return Err(self.unsupported(sender, "SIGSTOP", libc::EPERM)),
+            libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
+                if self.processes[process].signals.handlers[signal as usize] == 0 =>
+            {
+                return Err(self.unsupported(sender, "stopping a process by a signal", libc::EPERM));
+            }
             1..=64 => self.send_signal(self.process(sender).id, (process, thread), signal),
             _ => return Err(libc::EINVAL),
         }

@@ -66,6 +66,7 @@ impl<W: World> Machine<W> {
             (libc::SOCK_STREAM | libc::SOCK_DGRAM, _) | (_, 1..) => return Err(libc::EPROTONOSUPPORT),
             _ => return Err(libc::ESOCKTNOSUPPORT),
         };
+        self.check_descriptors(thread, 0)?;
         let object = self.add_object(Kind::Socket);
         self.world.sockets().open(socket_of(object), family, is_stream, true);
         value(self.open_object(thread, object, flags)?)
@@ -186,6 +187,7 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn accept(&mut self, thread: usize, fd: Fd, to: Out, flags: i32) -> CallResult {
+        self.object(thread, fd).and_then(|_| self.check_descriptors(thread, 0))?;
         let (object, socket) = match self.socket_at(thread, fd)? {
             (object, Domain::Internet(socket)) => (object, socket),
             (_, Domain::Unix(libc::SOCK_DGRAM) | Domain::Netlink) => return Err(libc::EOPNOTSUPP),

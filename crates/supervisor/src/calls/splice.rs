@@ -1,9 +1,9 @@
 //! Copies data from one descriptor to another: `sendfile`, `splice` and `copy_file_range`.
 
 use super::transfer::{Io, MOST};
-use super::{CallResult, DONE};
+use super::{CallResult, value};
 use crate::abi::{Errno, Fd, Ptr};
-use crate::machine::Machine;
+use crate::machine::{Answer, Machine};
 use crate::object::Kind;
 use crate::world::World;
 
@@ -16,11 +16,21 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn sendfile(&mut self, thread: usize, from: End, to: Fd, count: u64) -> CallResult {
-        let [source, _] = [self.object(thread, from.0)?, self.object(thread, to)?];
+        let [source, target] = [self.object(thread, from.0)?, self.object(thread, to)?];
+        let goes_on = self.objects[target].is_blocking && self.domain(target).is_ok();
         if !self.is_regular(source) {
             return Err(libc::EINVAL);
         }
-        self.copy_between(thread, from, (to, Ptr::NULL), count, 0)
+        // A call that may block sends all of it.
+        loop {
+            let before = self.threads[thread].written;
+            match self.copy_between(thread, from, (to, Ptr::NULL), count.saturating_sub(before as u64), 0) {
+                Ok(Answer::Return(sent)) if goes_on && (before as u64 + 1..count).contains(&(sent as u64)) => {
+                    self.threads[thread].written = sent as usize;
+                }
+                result => return result,
+            }
+        }
     }
 
     pub(super) fn splice(&mut self, thread: usize, from: End, to: End, count: u64, flags: i32) -> CallResult {
@@ -80,7 +90,7 @@ impl<W: World> Machine<W> {
             }
         };
         if bytes.is_empty() {
-            return DONE;
+            return value(self.threads[thread].written as u64);
         }
         let written = self.put(thread, target, &bytes, writing);
         if let Ok(count) = written {

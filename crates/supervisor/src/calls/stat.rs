@@ -1,7 +1,7 @@
 //! Reads and changes the metadata of files: their permissions, owners and times.
 
 use seedstorm_machine::files::{
-    BLOCK, Change, FileKind, FileTime, Found, IN_MEMORY, INSTALLED_AT, Status, Times, is_in, timespec,
+    BLOCK, Change, FileKind, FileTime, Found, IN_MEMORY, INSTALLED_AT, Status, Times, folder_of, is_in, timespec,
 };
 
 use super::paths::{Device, Node, Target, is_of_kernel};
@@ -100,6 +100,12 @@ impl<W: World> Machine<W> {
         Ok(Stat { status, owner: self.owner_in_proc(thread, &found.path).unwrap_or(self.owner), device, minor })
     }
 
+    /// The same of the directory that a path is in.
+    pub(super) fn parent_stat(&self, thread: usize, path: &str) -> Result<Stat, Errno> {
+        let parent = folder_of(path);
+        self.stat_of(thread, (&Found::new(parent, None), &self.node(thread, parent)))
+    }
+
     pub(super) fn object_stat(&self, thread: usize, object: usize) -> Result<Stat, Errno> {
         let (found, node) = self.locate_object(thread, object);
         self.stat_of(thread, (&found, &node))
@@ -131,9 +137,8 @@ impl<W: World> Machine<W> {
     /// Checks that the user of a path has these rights: any of `R_OK`, `W_OK` and `X_OK`.
     pub(super) fn check_access(&self, thread: usize, (found, node): (&Found, &Node), rights: i32) -> Result<(), Errno> {
         match *node {
-            _ if found.path == "/" => Ok(()),
+            _ if found.path == "/" => found.user.allow(0o755, true, self.owner, rights),
             Node::Disk(file) => self.world.files().allow_as(&found.user, file, rights),
-            _ if self.root.is_own_directory(&found.path) => Ok(()),
             _ if rights & libc::W_OK != 0 && self.root.is_read_only(&found.path) => Err(libc::EROFS),
             Node::Lower(Entry::File { mode, .. }) => found.user.allow(mode, false, self.owner, rights),
             _ => {

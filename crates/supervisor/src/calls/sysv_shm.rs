@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::{CallResult, DONE, value};
-use crate::abi::{Errno, Ptr, u64s};
+use crate::abi::{Errno, Fd, Ptr, u64s};
 use crate::guest;
 use crate::machine::{Machine, Memory, Segment, View};
 use crate::world::World;
@@ -41,10 +41,11 @@ impl<W: World> Machine<W> {
             Some((_, segment)) if size > segment.size => Err(libc::EINVAL),
             Some((&id, _)) => value(id as u64),
             None if !is_private && !creates => Err(libc::ENOENT),
-            None if !(1..=super::info::MEMORY).contains(&size) => Err(libc::EINVAL),
+            None if !(1..=self.memory_size()).contains(&size) => Err(libc::EINVAL),
             None if self.segments.len() >= MOST => Err(libc::ENOSPC),
             None => {
-                let (id, content) = (self.processes.new_memory(), Rc::new(guest::in_memory(&[], size)));
+                let content = Rc::new(guest::in_memory(&[], size).map_err(|why| self.end_run(why))?);
+                let id = self.processes.new_memory();
                 self.segments.insert(id, Segment { key, size, content, is_removed: false });
                 value(id as u64)
             }
@@ -56,7 +57,7 @@ impl<W: World> Machine<W> {
         let protection = libc::PROT_READ | if flags & libc::SHM_RDONLY == 0 { libc::PROT_WRITE } else { 0 };
         let flags = libc::MAP_SHARED | if address.is_null() { 0 } else { libc::MAP_FIXED_NOREPLACE };
         let fd = self.open_real(thread, &guest::path_of(&content), libc::O_RDWR)?;
-        let start = self.native_call(thread, libc::SYS_mmap, &[address.0, size, protection as u64, flags as u64, fd]);
+        let start = self.map_natively(thread, address, size, [protection, flags], (Fd(fd as i32), 0));
         let (start, memory) =
             (self.native_call(thread, libc::SYS_close, &[fd]).and(start)?, Memory::Shared(id as usize));
         self.add_view(thread, View { addresses: start..start + size, memory, offset: 0 })

@@ -35,7 +35,7 @@ impl<W: World> Machine<W> {
         match (which, first) {
             (libc::ITIMER_REAL, _) => self.set_alarm(self.threads[thread].process, first, every),
             (_, 0) => {}
-            _ => return Err(libc::EINVAL),
+            _ => return Err(self.unsupported(thread, "a timer of processor time", libc::EINVAL)),
         }
         DONE
     }

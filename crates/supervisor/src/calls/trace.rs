@@ -5,6 +5,9 @@ use crate::machine::{Answer, Machine};
 use crate::table::{self, Type};
 use crate::world::World;
 
+/// How many bytes of a read or a write are recorded.
+const RECORDED: usize = 4096;
+
 impl<W: World> Machine<W> {
     fn fold(&mut self, word: u64) {
         self.fingerprint = (self.fingerprint ^ word).wrapping_mul(0x0100_0000_01b3).rotate_left(23);
@@ -18,14 +21,21 @@ impl<W: World> Machine<W> {
             _ => return,
         };
         let it = &self.threads[thread];
-        let (id, number, [first, second, third, fourth, ..]) = (it.id, it.call_number(), it.call_arguments());
+        let (id, number, arguments) = (it.id, it.call_number(), it.call_arguments());
         self.world.count_work(self.process(thread).name(), Some(table::name_of(number).unwrap_or("?")), 1);
         if !self.preload.is_active && self.world.records_calls() {
             let line = format!("{}, thread {id}: {}", self.process(thread).name(), self.format_call(thread, result));
             self.world.record_call(self.now, line);
         }
-        let words = [self.now, id.into(), number as u64, result.unwrap_or(0) as u64, first, second, third, fourth];
-        words.into_iter().for_each(|word| self.fold(word));
+        // Addresses are left out, and so is the size of a directory. They change with things that make no difference.
+        let has_result = ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_shmat, libc::SYS_getdents64].contains(&number);
+        let result = result.filter(|&result| has_result || result < 0).unwrap_or(0);
+        [self.now, id.into(), number as u64, result as u64].into_iter().for_each(|word| self.fold(word));
+        let types = table::row(number).map_or(&[][..], |row| row.arguments);
+        for (_, argument) in types.iter().zip(arguments).filter(|((_, kind), _)| matches!(kind, Type::Fd | Type::Flags))
+        {
+            self.fold((argument as u32).into());
+        }
     }
 
     /// For example `openat(AT_FDCWD, "/etc/app.conf", 0x80000, 0) = -1 ENOENT`.
@@ -66,7 +76,7 @@ impl<W: World> Machine<W> {
         (self.threads[thread].naps, self.threads[thread].empty_polls) = (0, 0);
         if !self.preload.is_active && self.world.records_calls() {
             let id = self.threads[thread].id;
-            let shown = bytes[..bytes.len().min(80)].escape_ascii();
+            let shown = bytes[..bytes.len().min(RECORDED)].escape_ascii();
             self.world.record_call(self.now, format!("thread {id} {what} {} bytes: \"{shown}\"", bytes.len()));
         }
         for chunk in bytes.chunks(8) {

@@ -13,7 +13,7 @@ use crate::world::World;
 /// The most bytes that one call transfers.
 pub(super) const MOST: usize = 1 << 24;
 /// How many bytes the files of a machine may hold. The simulation keeps three copies of them in memory.
-const HELD: u64 = 512 << 20;
+pub(super) const HELD: u64 = 512 << 20;
 /// The alignment that `O_DIRECT` requires.
 const SECTOR: u64 = 512;
 
@@ -432,9 +432,15 @@ impl<W: World> Machine<W> {
     }
 
     fn put_into_file(&mut self, thread: usize, object: usize, bytes: &[u8], at: Option<u64>) -> Result<usize, Errno> {
+        let largest = self.process(thread).limit(libc::RLIMIT_FSIZE as _)[0];
         let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
         let (file, length) = (open.file, self.world.files().length(open.file));
         let from = if open.appends { length } else { at.unwrap_or(open.position) };
+        if from >= largest && !bytes.is_empty() {
+            self.send_signal(0, (self.threads[thread].process, Some(thread)), libc::SIGXFSZ);
+            return Err(libc::EFBIG);
+        }
+        let bytes = &bytes[..bytes.len().min(largest.saturating_sub(from) as usize)];
         let end = Some(from.saturating_add(bytes.len() as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
         if end > length && self.world.is_full() {
             return Err(libc::ENOSPC);

@@ -5,19 +5,27 @@ use std::io::Error;
 use std::ops::Range;
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::os::unix::fs::FileExt;
+use std::sync::OnceLock;
 
 use libc::pid_t;
 
+use crate::abi::decode_path;
+use crate::host;
+
 /// A file in the memory of the real kernel: these bytes, and zeros up to its length.
-pub(crate) fn in_memory(bytes: &[u8], length: u64) -> File {
-    // SAFETY: the name ends with a zero, and the descriptor is new.
-    let content = unsafe {
-        let fd = libc::memfd_create(c"file".as_ptr(), libc::MFD_CLOEXEC);
-        assert!(fd >= 0, "the data of a file: {}", Error::last_os_error());
-        File::from_raw_fd(fd)
-    };
-    content.write_all_at(bytes, 0).and_then(|()| content.set_len(length)).expect("there is memory for the file");
-    content
+pub(crate) fn in_memory(bytes: &[u8], length: u64) -> Result<File, String> {
+    // SAFETY: the name ends with a zero.
+    let fd = unsafe { libc::memfd_create(c"file".as_ptr(), libc::MFD_CLOEXEC) };
+    if fd < 0 {
+        return Err(host::limit_reached(Error::last_os_error().raw_os_error().unwrap_or_default()));
+    }
+    // SAFETY: the descriptor is new.
+    let content = unsafe { File::from_raw_fd(fd) };
+    if !host::may_keep(fd) {
+        return Err(host::limit_reached(libc::EMFILE));
+    }
+    let filled = content.write_all_at(bytes, 0).and_then(|()| content.set_len(length));
+    filled.map(|()| content).map_err(|_| host::limit_reached(libc::ENOMEM))
 }
 
 /// The path by which guests open it.
@@ -51,7 +59,7 @@ pub(crate) struct Mapping {
 impl Mapping {
     /// From a line of `/proc/*/maps`.
     pub(crate) fn parse(line: &str) -> Option<Self> {
-        let mut fields = line.split_ascii_whitespace();
+        let mut fields = line.splitn(6, ' ');
         let [range, rights, offset, _, inode, path] = [(); 6].map(|()| fields.next().unwrap_or_default());
         let (number, (start, end)) = (|text| u64::from_str_radix(text, 16).ok(), range.split_once('-')?);
         Some(Self {
@@ -59,7 +67,7 @@ impl Mapping {
             rights: rights.to_owned(),
             offset: number(offset)?,
             inode: inode.parse().ok()?,
-            path: path.to_owned(),
+            path: path.trim_start().trim_end_matches(" (deleted)").to_owned(),
         })
     }
 
@@ -75,6 +83,23 @@ impl Mapping {
 
 /// All that a process has mapped.
 pub(crate) fn mappings(process: pid_t) -> Vec<Mapping> {
-    let text = fs::read_to_string(format!("/proc/{process}/maps")).unwrap_or_default();
+    let text = decode_path(&fs::read(format!("/proc/{process}/maps")).unwrap_or_default());
     text.lines().filter_map(Mapping::parse).collect()
+}
+
+/// The host's vDSO with its data, in a process whose vDSO is at this address: its addresses, and that of a `syscall`
+/// instruction in it.
+pub(crate) fn host_vdso(start: u64) -> (Range<u64>, u64) {
+    static OWN: OnceLock<[u64; 4]> = OnceLock::new();
+    let [own, first, end, site] = *OWN.get_or_init(|| {
+        let mut parts = mappings(std::process::id().cast_signed());
+        parts.retain(|it| it.path == "[vdso]" || it.path.starts_with("[vvar"));
+        let own = parts.iter().find(|it| it.path == "[vdso]").expect("the kernel has a vDSO").addresses.clone();
+        // SAFETY: the kernel has mapped it into this process, for as long as that lives.
+        let code = unsafe { std::slice::from_raw_parts(own.start as *const u8, (own.end - own.start) as usize) };
+        let site = code.windows(2).position(|code| code == [0x0f, 0x05]).expect("it has a system call") as u64;
+        [own.start, parts[0].addresses.start, parts[parts.len() - 1].addresses.end, own.start + site]
+    });
+    let there = |address: u64| address.wrapping_sub(own).wrapping_add(start);
+    (there(first)..there(end), there(site))
 }

@@ -10,6 +10,10 @@ use libc::{c_char, pid_t, sock_filter};
 use super::{Stop, go, kill, wait};
 use crate::table;
 
+/// From this length on, some kernels align a mapping for huge pages, and others do not. It is two MiB, less what the
+/// kernel adds when it rounds up.
+pub(crate) const LARGE_MAPPING: u64 = (2 << 20) - 4095;
+
 const TSC_FAULTS: libc::c_ulong = 2;
 const NO_RANDOM_ADDRESSES: libc::c_ulong = 0x004_0000;
 /// How a child tells that it may not be traced, and that its program does not start.
@@ -46,12 +50,25 @@ fn filter() -> Vec<sock_filter> {
         answer(libc::SECCOMP_RET_TRACE),
         answer(libc::SECCOMP_RET_ALLOW),
     ]);
-    // Shared memory can change a file without a system call, or hold a futex of several processes.
+    // Shared memory can change a file without a system call, or hold a futex of several processes. The supervisor also
+    // places large mappings, and patches the code of files.
+    let if_so =
+        |test: u32, k: u32, skipped: u8| sock_filter { code: (libc::BPF_JMP | test) as u16, jt: skipped, jf: 0, k };
     program.extend([
-        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 4),
+        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 14),
         load(argument(3)),
         statement(libc::BPF_ALU | libc::BPF_AND, libc::MAP_TYPE as u32),
-        unless(libc::BPF_JEQ, libc::MAP_PRIVATE as u32, 1),
+        unless(libc::BPF_JEQ, libc::MAP_PRIVATE as u32, 11),
+        load(argument(3)),
+        if_so(libc::BPF_JSET, libc::MAP_ANONYMOUS as u32, 2),
+        load(argument(2)),
+        if_so(libc::BPF_JSET, libc::PROT_EXEC as u32, 7),
+        load(argument(3)),
+        if_so(libc::BPF_JSET, libc::MAP_FIXED as u32, 4),
+        load(argument(1) + 4),
+        unless(libc::BPF_JEQ, 0, 3),
+        load(argument(1)),
+        if_so(libc::BPF_JGE, LARGE_MAPPING as u32, 1),
         answer(libc::SECCOMP_RET_ALLOW),
     ]);
     program.push(answer(libc::SECCOMP_RET_TRACE));
@@ -129,7 +146,7 @@ unsafe fn become_guest(program: &CStr, args: &[*const c_char], env: &[*const c_c
             libc::_exit(IS_FORBIDDEN);
         }
         libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-        for (kind, limit) in [(libc::RLIMIT_STACK, 8 << 20), (libc::RLIMIT_CORE, 0), (libc::RLIMIT_NOFILE, 65_536)] {
+        for (kind, limit) in [(libc::RLIMIT_STACK, 8 << 20), (libc::RLIMIT_CORE, 0)] {
             libc::setrlimit(kind, &libc::rlimit { rlim_cur: limit, rlim_max: limit });
         }
         let nothing = libc::open(c"/dev/null".as_ptr(), libc::O_RDWR);

@@ -167,8 +167,7 @@ impl<W: World> Machine<W> {
 
     /// If a signal has stopped a thread in the code of the syscall buffer, then because it can't reach the memory that
     /// its call names. It then goes on with a real call, and the answer is `true`.
-    pub(super) fn leave_buffer(thread: pid_t) -> bool {
-        let mut registers = guest::registers(thread);
+    pub(super) fn leave_buffer(thread: pid_t, mut registers: libc::user_regs_struct) -> bool {
         let Some(way_out) = syscall_buffer::way_out(registers.rip) else { return false };
         registers.rip = way_out;
         guest::set_registers(thread, &registers);

@@ -8,6 +8,7 @@ use crate::world::World;
 
 impl<W: World> Machine<W> {
     pub(crate) fn add_object(&mut self, kind: Kind) -> usize {
+        self.usage.open_files += 1;
         self.objects.push(Object { kind, users: 0, is_blocking: true, async_owner: None, flock: None, changes: 1 });
         self.objects.len() - 1
     }
@@ -84,6 +85,7 @@ impl<W: World> Machine<W> {
         if self.objects[object].users > 0 {
             return;
         }
+        self.usage.open_files -= 1;
         if self.objects[object].flock.take().is_some() {
             self.wake_for_files();
         }
@@ -110,7 +112,7 @@ impl<W: World> Machine<W> {
             Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {
                 self.notify_inotify(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
-                self.forget_content(open.file);
+                self.close_content(open.file);
                 self.wake_for_files();
             }
             _ => {}

@@ -45,12 +45,16 @@ impl<W: World> Machine<W> {
         };
         let mut left = instructions;
         let mut registers = self.buffering.patches.settle(real);
+        // How many instructions the dynamic loader needs depends on all libraries that the host has.
+        if self.process(index).loader.contains(&registers.rip) {
+            return self.run_until_stop(index, signal);
+        }
         // In the middle of reading a clock, it would write an old time later.
         while left > 0 || Pages::contain(registers.rip) {
             left = left.saturating_sub(1);
             self.scheduler.stepped += 1;
             loop {
-                match guest::step_instruction(real, std::mem::take(&mut signal)) {
+                match guest::step_instruction(real, self.cpu, std::mem::take(&mut signal)) {
                     Stop::Signal(libc::SIGTRAP) => registers = self.buffering.patches.settle(real),
                     stop => return Some(stop),
                 }

@@ -49,6 +49,7 @@ impl<W: World> Machine<W> {
             libc::SYS_access | libc::SYS_open => is_library(r.rdi),
             libc::SYS_openat => is_library(r.rsi),
             libc::SYS_newfstatat => is_open && self.load_path(index, Ptr(r.rsi)).is_ok_and(|path| path.is_empty()),
+            libc::SYS_mmap => r.r10 as i32 & libc::MAP_TYPE == libc::MAP_PRIVATE,
             libc::SYS_read | libc::SYS_pread64 | libc::SYS_fstat | libc::SYS_close => is_open,
             libc::SYS_set_tid_address | libc::SYS_rseq => true,
             _ => false,

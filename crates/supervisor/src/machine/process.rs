@@ -104,6 +104,12 @@ pub(crate) struct Process {
     pub(crate) executable: String,
     /// Where its arguments begin, where its environment begins, and where that ends.
     pub(crate) strings: [u64; 3],
+    /// Its auxiliary vector.
+    pub(crate) auxiliary: Rc<[u8]>,
+    /// Where the code of its dynamic loader is.
+    pub(crate) loader: Range<u64>,
+    /// Where its next large mapping goes.
+    pub(crate) next_large: u64,
     /// The effective user and group of the thread that has changed them last.
     pub(crate) owner: [u32; 2],
     /// The virtual time at which it started.
@@ -142,6 +148,9 @@ impl Process {
             program,
             executable: String::new(),
             strings: [0; 3],
+            auxiliary: Rc::default(),
+            loader: 0..0,
+            next_large: 0,
             owner: [0; 2],
             started_at,
             is_subreaper: false,

@@ -5,7 +5,7 @@ use std::path::Path;
 use libc::pid_t;
 
 use super::{Descriptor, Inherited, Machine, Process};
-use crate::abi::{Fd, decode_path};
+use crate::abi::Fd;
 use crate::command::{Command, StartError};
 use crate::exit::Exit;
 use crate::guest;
@@ -45,12 +45,13 @@ impl<W: World> Machine<W> {
     ) -> usize {
         standard.iter().for_each(|&object| self.objects[object].users += 1);
         let (id, index) = (self.processes.new_id(), self.processes.len());
-        let mut process = Process::new((real, id, index), decode_path(path.as_os_str().as_encoded_bytes()), self.now);
+        let mut process = Process::new((real, id, index), command.seen_as(path), self.now);
         let descriptors = standard.map(|object| Descriptor { object, closes_on_exec: false });
         process.descriptors = (0..).map(Fd).zip(descriptors).collect();
+        self.root.used.push(process.program.clone());
         self.processes.push(process);
         let thread = self.add_thread(real, id, index, Inherited::new(command.owner()));
-        self.begin_program(thread);
+        self.begin_program(thread, true);
         index
     }
 

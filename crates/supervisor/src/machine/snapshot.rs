@@ -53,12 +53,13 @@ impl<W: World + Clone> Machine<W> {
     pub fn snapshot(&mut self) -> Result<Snapshot<W>, String> {
         fork::prepare(&self.clock.pages);
         let (mut memories, mut processes) = (Memories::default(), Vec::new());
-        let shared = self.segments.values().map(|piece| memories.keep_whole(&piece.content)).collect();
+        let shared =
+            self.segments.values().map(|piece| memories.keep_whole(&piece.content)).collect::<Result<_, _>>()?;
         for index in (0..self.processes.len()).filter(|&index| self.processes[index].ended.is_none()) {
             let image = self.image(index, &mut memories);
             processes.push(image.map_err(|why| format!("{} {why}", self.processes[index].name()))?);
         }
-        Ok(Snapshot { machine: self.clone_state(), processes, memories, shared })
+        Ok(Snapshot { machine: self.clone_state()?, processes, memories, shared })
     }
 
     fn image(&self, index: usize, memories: &mut Memories) -> Result<ProcessImage, String> {
@@ -95,13 +96,14 @@ impl<W: World + Clone> Machine<W> {
     }
 
     /// All that the supervisor knows, with pages of its own. The real processes are still those of the original.
-    fn clone_state(&self) -> Self {
+    fn clone_state(&self) -> Result<Self, String> {
         let mut clock = self.clock.clone();
-        clock.pages = Rc::new(self.clock.pages.copy());
+        clock.pages = Rc::new(self.clock.pages.copy()?);
         // The other memfds are made again from the disk.
         let unnamed =
             self.files.contents.iter().filter(|(file, _)| self.files.mapped.contains(file) && self.is_unnamed(**file));
-        Self {
+        let contents = unnamed.map(|(&file, content)| Ok((file, memory::copy_of(content)?)));
+        Ok(Self {
             world: self.world.clone(),
             buffering: self.buffering.copy_to(Rc::clone(&clock.pages)),
             clock,
@@ -109,13 +111,13 @@ impl<W: World + Clone> Machine<W> {
             processes: self.processes.clone(),
             threads: self.threads.clone(),
             objects: self.objects.clone(),
-            files: self.files.with_contents(unnamed.map(|(&file, content)| (file, memory::copy_of(content))).collect()),
+            files: self.files.with_contents(contents.collect::<Result<_, String>>()?),
             root: self.root.clone(),
             segments: self.segments.clone(),
             fatal: None,
             affinity: None,
             ..*self
-        }
+        })
     }
 }
 
@@ -125,8 +127,8 @@ impl<W: World + Clone> Snapshot<W> {
     /// # Errors
     /// The system has no room for its processes.
     pub fn restore(&self) -> Result<Machine<W>, String> {
-        let (mut machine, affinity) = (self.machine.clone_state(), Affinity::take());
-        let memories = self.memories.copy();
+        let (mut machine, affinity) = (self.machine.clone_state()?, Affinity::take());
+        let memories = self.memories.copy()?;
         for (piece, &inode) in machine.segments.values_mut().zip(&self.shared) {
             piece.content = Rc::new(memories.content(inode)?);
         }

@@ -19,7 +19,7 @@ emulated {
     pwritev(fd: Fd, parts: Ptr, count: Size, at: Offset) => m.write(t, fd, Io::vector(parts, count).at(at)?);
     preadv2(fd: Fd, parts: Ptr, count: Size, at: Offset, high: Size, flags: Flags)
         => m.read(t, fd, Io::vector(parts, count).with_file_flags(at, flags)?);
-    pwritev2(fd: Fd, parts: Ptr, count: Size, at: Offset, high: Size, flags: Flags)
+    pwritev2(fd: Fd, parts: Ptr, count: Size, at: Offset, high: Size, flags: Flags) "Its only flags are those for syncs."
         => m.write(t, fd, Io::vector(parts, count).with_file_flags(at, flags)?);
     sendfile(to: Fd, from: Fd, offset: Ptr, count: Size) [restarts] => m.sendfile(t, (from, offset), to, count);
     splice(from: Fd, from_offset: Ptr, to: Fd, to_offset: Ptr, count: Size, flags: Flags) [restarts]
@@ -37,9 +37,9 @@ emulated {
     // Descriptors
     close(fd: Fd) => m.remove_descriptor(t, fd).and(NATIVE);
     close_range(first: Uint, last: Uint, flags: Flags) => m.close_range(t, first, last, flags);
-    dup(fd: Fd) => m.duplicate(t, fd, false);
-    dup2(fd: Fd, new: Fd) => m.duplicate(t, fd, false);
-    dup3(fd: Fd, new: Fd, flags: Flags) => m.duplicate(t, fd, flags & libc::O_CLOEXEC != 0);
+    dup(fd: Fd) => m.duplicate(t, fd, (0, false), false);
+    dup2(fd: Fd, new: Fd) => m.duplicate(t, fd, (new.0, true), false);
+    dup3(fd: Fd, new: Fd, flags: Flags) => m.duplicate(t, fd, (new.0, true), flags & libc::O_CLOEXEC != 0);
     fcntl(fd: Fd, command: Int, argument: Ptr) [restarts] => m.fcntl(t, fd, command, argument);
     ioctl(fd: Fd, request: Flags, argument: Ptr) "There is no terminal." => m.ioctl(t, fd, request, argument);
     flock(fd: Fd, operation: Flags) [restarts] => m.flock(t, fd, operation);
@@ -63,8 +63,10 @@ emulated {
         => m.getdents(t, fd, buffer, size);
 
     // Paths
-    open(path: Str, flags: Flags, mode: Mode) [restarts] => m.open(t, (Fd::CWD, path), flags, mode);
-    openat(base: Fd, path: Str, flags: Flags, mode: Mode) [restarts] => m.open(t, (base, path), flags, mode);
+    open(path: Str, flags: Flags, mode: Mode) [restarts] "`O_TMPFILE` fails, as on some file systems."
+        => m.open(t, (Fd::CWD, path), flags, mode);
+    openat(base: Fd, path: Str, flags: Flags, mode: Mode) [restarts] "`O_TMPFILE` fails, as on some file systems."
+        => m.open(t, (base, path), flags, mode);
     creat(path: Str, mode: Mode) => m.open(t, (Fd::CWD, path), libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, mode);
     truncate(path: Str, length: Offset) => m.truncate(t, path, length);
     chdir(path: Str) => m.chdir(t, Target::path(path));
@@ -134,8 +136,8 @@ emulated {
 
     // Memory
     mmap(address: Ptr, length: Size, protection: Flags, flags: Flags, fd: Fd, offset: Size)
-        "Only a shared mapping stops the program." => m.mmap(t, (fd, offset), length, [protection, flags]);
-    mremap(address: Ptr, length: Size, new_length: Size, flags: Flags, new: Ptr) => m.mremap(t, address, new_length);
+        "Small private mappings of data do not stop the program." => m.mmap(t, address, length, [protection, flags], (fd, offset));
+    mremap(address: Ptr, length: Size, new_length: Size, flags: Flags, new: Ptr) => m.mremap(t, address, [length, new_length], flags);
     msync(address: Ptr, length: Size, flags: Flags) "It syncs the whole file." => m.msync(t, address, length, flags);
     madvise(address: Ptr, length: Size, advice: Int) "Only advice that needs a privilege stops the program, and fails."
         => Err(if advice <= libc::MADV_SOFT_OFFLINE && advice > 0 { libc::EPERM } else { libc::EINVAL });
@@ -251,7 +253,7 @@ emulated {
     rt_sigsuspend(mask: Ptr, size: Size) => m.sigsuspend(t, mask);
     rt_sigtimedwait(set: Ptr, info: Ptr, timeout: Ptr, size: Size) => m.sigtimedwait(t, set, info, timeout);
     pause() => Ok(Answer::Block(Wait::Signal));
-    kill(which: Int, signal: Int) "`SIGSTOP` is not supported." => m.kill_processes(t, which, signal);
+    kill(which: Int, signal: Int) "Processes cannot be stopped." => m.kill_processes(t, which, signal);
     tgkill(process: Int, id: Int, signal: Int) => m.kill_thread(t, Some(process), id, signal);
     tkill(id: Int, signal: Int) => m.kill_thread(t, None, id, signal);
     pidfd_send_signal(fd: Fd, signal: Int, info: Ptr, flags: Flags) => m.pidfd_send_signal(t, fd, signal);
@@ -295,8 +297,12 @@ emulated {
     ioprio_set(kind: Int, id: Int, priority: Int) "It has no effect." => DONE;
     getcpu(processor: Ptr, node: Ptr) => m.store_optional(t, processor, &[0; 4]).and(m.store_optional(t, node, &[0; 4])).and(DONE);
     getrlimit(resource: Uint, old: Ptr) => m.prlimit(t, 0, resource, [Ptr::NULL, old]);
-    setrlimit(resource: Uint, new: Ptr) "The setting is only remembered." => m.prlimit(t, 0, resource, [new, Ptr::NULL]);
-    prlimit64(id: Int, resource: Uint, new: Ptr, old: Ptr) "The setting is only remembered." => m.prlimit(t, id, resource, [new, old]);
+    setrlimit(resource: Uint, new: Ptr)
+        "`NOFILE`, `NPROC` and `FSIZE` are enforced, and `AS` for each large mapping. The others are only remembered."
+        => m.prlimit(t, 0, resource, [new, Ptr::NULL]);
+    prlimit64(id: Int, resource: Uint, new: Ptr, old: Ptr)
+        "`NOFILE`, `NPROC` and `FSIZE` are enforced, and `AS` for each large mapping. The others are only remembered."
+        => m.prlimit(t, id, resource, [new, old]);
 
     // The machine
     getrandom(buffer: Ptr, count: Size, flags: Flags) => m.getrandom(t, buffer, count, flags);

@@ -156,7 +156,7 @@ fn determinism_status(scenario: &ScenarioResults) -> TestCaseStatus {
                 let [one, other] = &difference.happened;
                 format!("event {}, {}: {one:?} or {other:?}\n", difference.event, difference.at)
             });
-            let events = format!("{events}likely cause: {}", scenario.recheck.likely_cause().unwrap_or_default());
+            let events = format!("{events}likely cause: {}", scenario.recheck.cause().unwrap_or_default());
             failure_status(NonSuccessKind::Failure, "differs", &format!("seed {}: {}", first.seed, first.what), &events)
         }
     }

@@ -222,7 +222,7 @@ fn add_determinism(out: &mut TextReport, scenario: &ScenarioResults) {
         out.row("determinism", &format!("{} re-run{elsewhere}: identical", plural(recheck.twice, "seed")));
     }
     recheck.differed.iter().for_each(|difference| add_difference(out, difference));
-    recheck.likely_cause().into_iter().for_each(|cause| out.row("likely cause", cause));
+    recheck.cause().into_iter().for_each(|cause| out.row("likely cause", cause));
 }
 
 fn add_difference(out: &mut TextReport, difference: &seedstorm_campaign::campaign::Nondeterminism) {

@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
+use super::changes::Changes;
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural};
 use seedstorm_campaign::revision::revision;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
@@ -14,6 +15,22 @@ pub struct ReplayDiff {
     pub exact: bool,
     /// The differences, one sentence each.
     pub differences: Vec<String>,
+    /// What has changed on the machine or in seedstorm, for unmodified binaries. If the replay is exact, only the files
+    /// that programs have read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<String>,
+    /// Whether these changes have led to another run, which has the recorded verdict all the same.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub same_verdict: bool,
+    /// How many nearby runs were made because the violation did not come back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nearby_runs: Option<u64>,
+}
+
+/// Whether a run violates the property that a reproducer has recorded, or passes as that one did.
+pub(crate) fn has_same_verdict(reproducer: &Reproducer, outcome: &Outcome) -> bool {
+    let name = |failure: &Failure| (failure.kind, failure.property.clone());
+    reproducer.verdict.as_ref().map(name) == outcome.failure().as_ref().map(name)
 }
 
 impl ReplayDiff {
@@ -46,7 +63,17 @@ impl ReplayDiff {
                 count(outcome.events)
             ));
         }
-        Self { exact: reproducer.digest.is_some() && differences.is_empty(), differences }
+        let exact = reproducer.digest.is_some() && differences.is_empty();
+        Self { exact, differences, changes: Vec::new(), same_verdict: false, nearby_runs: None }
+    }
+
+    /// The same, on a machine with these changes.
+    #[must_use]
+    pub fn after(changes: &Changes, reproducer: &Reproducer, outcome: &Outcome) -> Self {
+        let diff = Self::of(reproducer, outcome);
+        let changes = if reproducer.digest == Some(outcome.digest) { changes.likely.clone() } else { changes.all() };
+        let same_verdict = !diff.exact && !changes.is_empty() && has_same_verdict(reproducer, outcome);
+        Self { changes, same_verdict, ..diff }
     }
 }
 
@@ -79,13 +106,36 @@ pub fn text(comparison: &ReplayDiff, reproducer: &Reproducer, outcome: &Outcome,
         out.line(TextStyle::Good, &format!("Replayed exactly: digest {}, {events} events.", outcome.digest));
     } else if comparison.differences.is_empty() {
         out.line(TextStyle::Warning, "The file has no digest, so the replay cannot be verified.");
+    } else if let Some(first) = comparison.changes.first().filter(|_| comparison.same_verdict) {
+        out.line(TextStyle::Warning, &format!("{}; {first}.", same_verdict_text(comparison, reproducer, outcome)));
     } else {
-        out.line(TextStyle::Bad, &format!("NOT THE SAME RUN: {}.", likely_reason(reproducer, outcome)));
+        let heading = match (comparison.nearby_runs, comparison.changes.first()) {
+            (Some(runs), Some(first)) => {
+                format!("NOT REPRODUCED, also not by {} with the same faults; {first}.", plural(runs, "nearby run"))
+            }
+            (None, Some(first)) if reproducer.digest != Some(outcome.digest) => format!("NOT THE SAME RUN: {first}."),
+            _ => format!("NOT THE SAME RUN: {}.", likely_reason(reproducer, outcome)),
+        };
+        out.line(TextStyle::Bad, &heading);
         for difference in &comparison.differences {
             out.row_in(TextStyle::Bad, "differs", difference);
         }
     }
+    let is_in_heading = !comparison.exact && (comparison.same_verdict || reproducer.digest != Some(outcome.digest));
+    for change in comparison.changes.iter().skip(is_in_heading.into()) {
+        out.row(if comparison.exact { "no effect" } else { "also" }, change);
+    }
     out.into_text()
+}
+
+fn same_verdict_text(comparison: &ReplayDiff, reproducer: &Reproducer, outcome: &Outcome) -> String {
+    match (reproducer.verdict.as_ref().zip(outcome.failure()), comparison.nearby_runs) {
+        (None, _) => "Another run, which passes too".to_owned(),
+        (_, Some(runs)) => format!("The violation came back in nearby run {runs}, which has the same faults"),
+        (Some((was, is)), _) if *was == is => "The same violation at the same instant".to_owned(),
+        (Some((was, is)), _) if was.at == is.at => "The same property is violated at the same instant".to_owned(),
+        (Some((was, is)), _) => format!("The same property is violated, at {} instead of {}", is.at, was.at),
+    }
 }
 
 /// Why a run with the recorded digest can have another verdict.

@@ -69,6 +69,7 @@ fn reproducer() -> Reproducer {
         }),
         digest: Some(Digest::default()),
         events: Some(12),
+        environment: None,
     }
 }
 

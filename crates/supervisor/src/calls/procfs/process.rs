@@ -5,16 +5,17 @@ use std::fmt::Write;
 use super::system::{MOUNT_INFO, MOUNTS};
 use super::{Task, first_name};
 use crate::abi::{Fd, Ptr, encode_path};
-use crate::calls::sched::limits;
 use crate::calls::time::TICK;
 use crate::credentials::Credentials;
 use crate::guest;
 use crate::machine::{INIT, Machine, Process, State};
 use crate::object::Kind;
 use crate::pages::PAGE;
+use crate::root::Root;
 use crate::world::World;
 
 pub(super) const FILES: &[&str] = &[
+    "auxv",
     "cgroup",
     "cmdline",
     "comm",
@@ -39,7 +40,7 @@ pub(super) const FILES: &[&str] = &[
 
 /// Names that programs look for, and can do without.
 pub(super) const ABSENT: &[&str] =
-    &["attr", "auxv", "coredump_filter", "ctty", "ns", "numa_maps", "oom_adj", "uid_map", "gid_map"];
+    &["attr", "coredump_filter", "ctty", "ns", "numa_maps", "oom_adj", "uid_map", "gid_map"];
 
 /// The size of each process in kB, and how much of it is resident. The real sizes depend on the host.
 const SIZE: usize = 100_000;
@@ -76,24 +77,24 @@ struct Summary {
 }
 
 /// The mappings of a process, without what differs between hosts: the numbers of files, and the simulation's own files.
-fn maps(process: &Process) -> String {
+fn maps(process: &Process, root: &Root) -> String {
     let line = |it: guest::Mapping| {
         let known =
             format!("{:08x}-{:08x} {} {:08x} 00:00 0", it.addresses.start, it.addresses.end, it.rights, it.offset);
         if it.path.is_empty() || it.is_in_memory() {
             format!("{known}\n")
         } else {
-            format!("{known:<72} {}\n", it.path)
+            format!("{known:<72} {}\n", root.in_guest(&it.path))
         }
     };
-    guest::mappings(process.real).into_iter().map(line).collect()
+    guest::mappings(process.real).into_iter().filter(|it| it.path != "[vsyscall]").map(line).collect()
 }
 
 fn limits_file(process: &Process) -> String {
     let mut text = format!("{:<25} {:<20} {:<20} Units\n", "Limit", "Soft Limit", "Hard Limit");
     for (resource, (name, unit)) in (0..).zip(LIMITS) {
         let shown = |limit: u64| if limit == libc::RLIM_INFINITY { "unlimited".to_owned() } else { limit.to_string() };
-        let [soft, hard] = limits(process, resource).map(shown);
+        let [soft, hard] = process.limit(resource).map(shown);
         let _ = writeln!(text, "Max {name:<21} {soft:<20} {hard:<20} {unit:<10}");
     }
     text
@@ -108,10 +109,11 @@ impl<W: World> Machine<W> {
             ("cmdline", _) if task.process.is_none() => "init\0".to_owned(),
             ("cmdline", _) => return self.strings(task, 0),
             ("environ", _) => return self.strings(task, 1),
+            ("auxv", _) => return running.map(|it| it.auxiliary.to_vec()).unwrap_or_default(),
             ("stat", _) => self.stat_file(task, &summary),
             ("status", _) => self.status_file(task, &summary),
             ("comm", _) => summary.name + "\n",
-            ("maps", _) => running.map(maps).unwrap_or_default(),
+            ("maps", _) => running.map(|it| maps(it, &self.root)).unwrap_or_default(),
             ("limits", _) => limits_file(running.unwrap_or(self.process(reader))),
             ("fdinfo", fd) => running.and_then(|it| self.fdinfo(it, fd)).unwrap_or_default(),
             ("statm", _) => format!("{} {} 0 0 0 0 0\n", SIZE * 1024 / PAGE, RESIDENT * 1024 / PAGE),

@@ -16,12 +16,6 @@ pub(super) const MOUNTS: &str =
 pub(super) const MOUNT_INFO: &str = "1 0 8:0 / / rw - ext4 /dev/sda rw\n2 1 0:2 / /proc rw - proc proc rw\n\
     3 1 0:3 / /sys ro - sysfs sysfs ro\n4 3 0:4 / /sys/fs/cgroup ro - cgroup2 cgroup ro\n";
 
-const MEMINFO: &str = "MemTotal:        8388608 kB\nMemFree:         4194304 kB\nMemAvailable:    4194304 kB\n\
-    Buffers:               0 kB\nCached:                0 kB\nSwapCached:            0 kB\nActive:          4194304 kB\n\
-    Inactive:              0 kB\nSwapTotal:             0 kB\nSwapFree:              0 kB\nDirty:                 0 kB\n\
-    Shmem:                 0 kB\nSlab:                  0 kB\nSReclaimable:          0 kB\nCommitLimit:     8388608 kB\n\
-    Committed_AS:    4194304 kB\n";
-
 const NET_DEV: &str = "Inter-|   Receive                                                |  Transmit\n \
     face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed\n    \
     lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n  eth0: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n";
@@ -30,15 +24,16 @@ const NET_DEV: &str = "Inter-|   Receive                                        
 pub(super) const CONSTANT: &[(&str, &str)] = &[
     ("/etc/group", "root:x:0:\nuser:x:1000:\nnogroup:x:65534:\n"),
     ("/etc/host.conf", "multi on\n"),
+    ("/etc/machine-id", "5eed5eed5eed5eed5eed5eed5eed5eed\n"),
     ("/etc/mtab", MOUNTS),
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n"),
     ("/etc/passwd", "root:x:0:0::/root:/bin/sh\nuser:x:1000:1000::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"),
     ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
+    ("/etc/timezone", "Etc/UTC\n"),
     ("/proc/cmdline", "\n"),
     ("/proc/diskstats", ""),
     ("/proc/filesystems", "nodev\tproc\nnodev\tsysfs\nnodev\tcgroup2\n\text4\n"),
     ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),
-    ("/proc/meminfo", MEMINFO),
     ("/proc/mounts", MOUNTS),
     ("/proc/net/dev", NET_DEV),
     (
@@ -110,6 +105,7 @@ pub(super) const COMPUTED: &[&str] = &[
     "/etc/hostname",
     "/etc/hosts",
     "/proc/cpuinfo",
+    "/proc/meminfo",
     "/proc/net/if_inet6",
     "/proc/net/tcp",
     "/proc/net/tcp6",
@@ -155,6 +151,21 @@ pub(super) const ABSENT: &[&str] = &[
     "/sys/kernel/mm/transparent_hugepage/hugepages-",
 ];
 
+/// `/proc/meminfo` of a machine with this many KiB, half of which are free.
+fn meminfo(all: u64) -> String {
+    let line = |name: &str| {
+        let size = match name {
+            "MemTotal" | "CommitLimit" => all,
+            "MemFree" | "MemAvailable" | "Active" | "Committed_AS" => all / 2,
+            _ => 0,
+        };
+        format!("{:<16}{size:>8} kB\n", format!("{name}:"))
+    };
+    let names = "MemTotal MemFree MemAvailable Buffers Cached SwapCached Active Inactive SwapTotal SwapFree Dirty Shmem \
+                 Slab SReclaimable CommitLimit Committed_AS";
+    names.split(' ').map(line).collect()
+}
+
 /// An address as `/proc/net/tcp` shows it.
 fn hex_address(address: SocketAddr) -> String {
     let bytes = match address.ip() {
@@ -181,9 +192,8 @@ impl<W: World> Machine<W> {
         let count = self.world.processors();
         let each = |text: &dyn Fn(u32) -> String| (0..count).map(text).collect::<String>();
         match path {
-            "/proc/cpuinfo" => {
-                each(&|it| format!("processor\t: {it}\nmodel name\t: simulated\ncpu MHz\t\t: 1000.000\n\n"))
-            }
+            "/proc/cpuinfo" => each(&|number| self.cpu.info(number)),
+            "/proc/meminfo" => meminfo(self.memory_size() >> 10),
             "/proc/stat" => {
                 let (used, passed) = (self.processor_time() / TICK, self.boot() / TICK);
                 let times =

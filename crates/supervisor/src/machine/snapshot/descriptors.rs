@@ -106,7 +106,7 @@ pub(super) fn open_again<W: World>(
         let earlier = files[..index].iter().find(|earlier| earlier.object == it.object);
         let opened = match (earlier, it.file) {
             (Some(earlier), _) => earlier.fd,
-            (None, Some(file)) => process.open(&machine.real_path(file), it.flags)?,
+            (None, Some(file)) => process.open(&machine.real_path(file)?, it.flags)?,
             (None, None) => process.open(&format!("/proc/self/fd/{}", it.fd), it.flags)?,
         };
         if opened != it.fd {

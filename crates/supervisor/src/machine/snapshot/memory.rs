@@ -9,6 +9,7 @@ use seedstorm_machine::files::FileId;
 
 use crate::fork::RemoteSyscalls;
 use crate::guest::{self, Mapping};
+use crate::host;
 use crate::machine::Machine;
 use crate::pages::PAGE;
 use crate::world::World;
@@ -37,22 +38,22 @@ fn inode(content: &File) -> u64 {
     content.metadata().map_or(0, |status| status.ino())
 }
 
-pub(super) fn copy_of(old: &File) -> File {
-    let content = guest::in_memory(&[], length(old));
+pub(super) fn copy_of(old: &File) -> Result<File, String> {
+    let content = guest::in_memory(&[], length(old))?;
     for part in guest::touched(old) {
         let mut bytes = vec![0; (part.end - part.start) as usize];
         let copied = old.read_exact_at(&mut bytes, part.start).and_then(|()| content.write_all_at(&bytes, part.start));
-        copied.expect("there is memory for the copy");
+        copied.map_err(|_| host::limit_reached(libc::ENOMEM))?;
     }
-    content
+    Ok(content)
 }
 
 impl Memories {
     /// Keeps what a process has in a mapping.
     fn keep(&mut self, process: pid_t, mapping: &Mapping) -> Result<(), String> {
         let size = mapping.addresses.end - mapping.addresses.start;
-        let new = || Memory { content: guest::in_memory(&[], 0), parts: Vec::new(), is_whole: false };
-        let Memory { content, parts, is_whole } = self.0.entry(mapping.inode).or_insert_with(new);
+        let new = Memory { content: guest::in_memory(&[], 0)?, parts: Vec::new(), is_whole: false };
+        let Memory { content, parts, is_whole } = self.0.entry(mapping.inode).or_insert(new);
         if *is_whole || parts.contains(&(mapping.offset, size)) {
             return Ok(());
         }
@@ -76,16 +77,16 @@ impl Memories {
     }
 
     /// Keeps a piece of System V memory, which no process need have. Returns its number.
-    pub(super) fn keep_whole(&mut self, original: &File) -> u64 {
-        self.0.insert(inode(original), Memory { content: copy_of(original), parts: Vec::new(), is_whole: true });
-        inode(original)
+    pub(super) fn keep_whole(&mut self, original: &File) -> Result<u64, String> {
+        self.0.insert(inode(original), Memory { content: copy_of(original)?, parts: Vec::new(), is_whole: true });
+        Ok(inode(original))
     }
 
-    pub(super) fn copy(&self) -> Self {
+    pub(super) fn copy(&self) -> Result<Self, String> {
         let copy = |(&inode, old): (&u64, &Memory)| {
-            (inode, Memory { content: copy_of(&old.content), parts: Vec::new(), ..*old })
+            Ok((inode, Memory { content: copy_of(&old.content)?, parts: Vec::new(), ..*old }))
         };
-        Self(self.0.iter().map(copy).collect())
+        self.0.iter().map(copy).collect::<Result<_, _>>().map(Self)
     }
 
     pub(super) fn content(&self, inode: u64) -> Result<File, String> {
@@ -119,7 +120,7 @@ impl Region {
         memories: &Memories,
     ) -> Result<(), String> {
         let path = match self.file {
-            Some(file) => machine.real_path(file),
+            Some(file) => machine.real_path(file)?,
             None => guest::path_of(&memories.0[&self.mapping.inode].content),
         };
         let rights = self.mapping.rights.bytes().zip([libc::PROT_READ, libc::PROT_WRITE, libc::PROT_EXEC]);

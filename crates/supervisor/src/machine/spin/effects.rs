@@ -101,12 +101,12 @@ pub(super) struct Effects {
 }
 
 impl Effects {
-    /// Notes what the next instruction does. Returns `false` if that cannot be known, or if it is a system call.
+    /// Notes what the next instruction does. Returns `false` if that cannot be known, or if it enters the kernel.
     pub(super) fn note(&mut self, thread: pid_t, registers: &user_regs_struct) -> bool {
         let mut code = [0; 15];
         let length = guest::read(thread, registers.rip, &mut code);
         let next = Decoder::with_ip(64, &code[..length], registers.rip, DecoderOptions::NONE).decode();
-        if next.is_invalid() || next.code() == Code::Syscall {
+        if next.is_invalid() || matches!(next.code(), Code::Syscall | Code::Int3 | Code::Int1) {
             return false;
         }
         self.may_depend_on_counts |= next.rflags_read() & self.counted_flags != 0;

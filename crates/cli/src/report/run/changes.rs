@@ -1,0 +1,81 @@
+//! What has changed on this machine, or in seedstorm, since a reproducer of unmodified binaries was written.
+
+use seedstorm_campaign::revision::revision;
+use seedstorm_campaign::runner::Runner;
+use seedstorm_kernel::scenario::{Environment, Reproducer};
+
+/// How many changes of files are named.
+const MOST_NAMED: usize = 10;
+/// Installing any library changes it. That matters only if a library that the run uses has changed too.
+const LOADER_CACHE: &str = "/etc/ld.so.cache";
+
+/// The changes, each as a short sentence, with those first that are most likely to matter.
+#[derive(Clone, Debug, Default)]
+pub struct Changes {
+    /// Those of the engine, and of files that programs have read.
+    pub likely: Vec<String>,
+    /// Those that a run usually does not notice.
+    pub unlikely: Vec<String>,
+}
+
+fn at_most(mut changes: Vec<String>) -> Vec<String> {
+    if changes.len() > MOST_NAMED + 1 {
+        let more = changes.split_off(MOST_NAMED).len();
+        changes.push(format!("{more} more files differ"));
+    }
+    changes
+}
+
+impl Changes {
+    /// None are found for a protocol whose runs do not depend on the machine, or for a file without a digest.
+    #[must_use]
+    pub fn since(reproducer: &Reproducer, runner: &dyn Runner) -> Self {
+        let paths: Vec<String> = reproducer.environment.iter().flat_map(|it| it.files.keys().cloned()).collect();
+        let Some(now) = runner.environment(&paths).filter(|_| reproducer.digest.is_some()) else {
+            return Self::default();
+        };
+        let Some(then) = &reproducer.environment else {
+            let older = "an older seedstorm wrote the file, whose runs of programs differ from today's";
+            return Self { likely: vec![older.to_owned()], unlikely: Vec::new() };
+        };
+        let mut changes = Self::of_files(then, &now);
+        if then.engine != now.engine {
+            changes.likely.insert(0, format!("seedstorm's engine was version {}, and is {}", then.engine, now.engine));
+        }
+        let revisions = reproducer.revision.clone().zip(revision()).unwrap_or_default();
+        for (what, was, is) in [
+            ("seedstorm's revision", &revisions.0, &revisions.1),
+            ("the real kernel", &then.kernel, &now.kernel),
+            ("the real processor", &then.processor, &now.processor),
+        ] {
+            changes.unlikely.extend((was != is).then(|| format!("{what} was {was}, and is {is}")));
+        }
+        changes
+    }
+
+    fn of_files(then: &Environment, now: &Environment) -> Self {
+        let changed =
+            then.files.iter().map(|(path, _)| path).filter(|path| now.files.get(*path) != then.files.get(*path));
+        let (mut read, listed): (Vec<&String>, Vec<&String>) =
+            changed.partition(|path| !path.ends_with('/') && *path != LOADER_CACHE);
+        // An update of the C library changes a dozen files, of which users know this one.
+        read.sort_by_key(|path| !path.ends_with("/libc.so.6"));
+        let describe = |path: &String| {
+            let shown =
+                path.strip_prefix("/seedstorm/project/").map_or_else(|| path.clone(), |rest| format!("./{rest}"));
+            match (now.files.contains_key(path), path.ends_with('/')) {
+                (false, _) => format!("{shown} is missing"),
+                (true, true) => format!("{shown} has other entries"),
+                (true, false) => format!("{shown} differs"),
+            }
+        };
+        let [likely, unlikely] = [read, listed].map(|paths| at_most(paths.into_iter().map(describe).collect()));
+        Self { likely, unlikely }
+    }
+
+    /// All of them.
+    #[must_use]
+    pub fn all(&self) -> Vec<String> {
+        [&self.likely[..], &self.unlikely].concat()
+    }
+}

@@ -1,0 +1,104 @@
+//! Gives mappings the same addresses and the same code on every host.
+//!
+//! Whether the kernel aligns a large mapping for huge pages depends on its version and on the file system. So the
+//! supervisor places those itself, one after another.
+
+use std::ops::Range;
+
+use crate::abi::{Errno, Fd, Ptr};
+use crate::cpu::{self, sites};
+use crate::guest::LARGE_MAPPING;
+use crate::machine::Machine;
+use crate::object::Kind;
+use crate::pages::LARGE;
+use crate::root::Root;
+use crate::world::World;
+
+const HUGE_PAGE: u64 = 2 << 20;
+/// The longest mapping that each host has room for. It is far more than programs reserve.
+const LONGEST: u64 = 1 << 45;
+
+impl<W: World> Machine<W> {
+    /// Chooses the address of a large mapping. Returns 0 if the region for them is used up.
+    fn place_large(&mut self, thread: usize, length: u64) -> u64 {
+        // The child of `vfork` shares the addresses of its parent.
+        let (memory, start) = (self.process(thread).memory, self.process(thread).next_large);
+        let end = start + length.next_multiple_of(HUGE_PAGE) + HUGE_PAGE;
+        if end > LARGE.end {
+            return 0;
+        }
+        self.processes.iter_mut().filter(|it| it.memory == memory).for_each(|it| it.next_large = end);
+        start
+    }
+
+    fn check_length(&self, thread: usize, length: u64) -> Result<(), Errno> {
+        let most = self.process(thread).limit(libc::RLIMIT_AS as _)[0].min(LONGEST);
+        if length > most { Err(libc::ENOMEM) } else { Ok(()) }
+    }
+
+    /// Lets the real kernel make a mapping. Returns its address.
+    pub(super) fn map_natively(
+        &mut self,
+        thread: usize,
+        Ptr(hint): Ptr,
+        length: u64,
+        [protection, flags]: [i32; 2],
+        (fd, offset): (Fd, u64),
+    ) -> Result<u64, Errno> {
+        self.check_length(thread, length)?;
+        if flags & libc::MAP_HUGETLB != 0 {
+            return Err(libc::ENOMEM);
+        }
+        let is_bound = flags & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) != 0;
+        // How much memory the host has, and may lock, must not decide the result.
+        let flags = flags & !libc::MAP_LOCKED | libc::MAP_NORESERVE;
+        let map = |machine: &mut Self, at: u64, flags: i32| {
+            let arguments = [at, length, protection as u64, flags as u64, fd.register(), offset];
+            machine.native_call(thread, libc::SYS_mmap, &arguments)
+        };
+        if is_bound {
+            return map(self, hint, flags);
+        }
+        let mut at = hint;
+        if length >= LARGE_MAPPING {
+            if let Some(Ok(start)) = (hint != 0).then(|| map(self, hint, flags | libc::MAP_FIXED_NOREPLACE)) {
+                return Ok(start);
+            }
+            at = self.place_large(thread, length);
+        }
+        map(self, at, flags).map_err(|errno| self.unless_shortage(errno))
+    }
+
+    /// Lets the real kernel resize a mapping. Returns its address.
+    pub(super) fn remap_natively(
+        &mut self,
+        thread: usize,
+        old: Ptr,
+        [before, length]: [u64; 2],
+        flags: i32,
+    ) -> Result<u64, Errno> {
+        self.check_length(thread, length)?;
+        let grows = flags == libc::MREMAP_MAYMOVE && length > before;
+        if !grows || length < LARGE_MAPPING {
+            return self
+                .repeat_natively(thread)
+                .map_err(|errno| if grows { self.unless_shortage(errno) } else { errno });
+        }
+        // It always moves, because it could otherwise grow into the place of a later one.
+        let at = self.place_large(thread, length);
+        let flags = if at == 0 { flags } else { flags | libc::MREMAP_FIXED };
+        let result = self.native_call(thread, libc::SYS_mremap, &[old.0, before, length, flags as u64, at]);
+        result.map_err(|errno| self.unless_shortage(errno))
+    }
+
+    /// Makes each `cpuid` fault in the code that a thread has mapped from this offset of a file.
+    pub(super) fn patch_library(&self, thread: usize, object: usize, addresses: Range<u64>, offset: u64) {
+        let patches = match &self.objects[object].kind {
+            _ if cpu::can_fault() => return,
+            Kind::Installed(path) => Root::cpuid_patches(path),
+            Kind::File(open) => sites::patches(&open.path, &|at, most| self.read_disk(open.file, at, most)).into(),
+            _ => return,
+        };
+        self.patch_code(thread, addresses, offset, &patches);
+    }
+}

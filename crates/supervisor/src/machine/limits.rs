@@ -1,0 +1,115 @@
+//! The limits of a machine, which end a run, and the resource limits of a process, which give it Linux's errors.
+
+use std::time::{Duration, Instant};
+
+use super::{Machine, Process, State};
+use crate::abi::{Errno, Fd};
+use crate::guest::LARGE_MAPPING;
+use crate::host;
+use crate::world::World;
+
+/// How often the memory of a machine is measured at most, in real time. That can only end a run.
+const MEMORY_CHECKS: Duration = Duration::from_millis(50);
+
+/// What a machine uses.
+#[derive(Clone, Copy)]
+pub(crate) struct Usage {
+    pub(super) open_files: u64,
+    next_memory_check: Instant,
+}
+
+impl Usage {
+    pub(super) fn new() -> Self {
+        Self { open_files: 0, next_memory_check: Instant::now() + MEMORY_CHECKS }
+    }
+}
+
+impl Process {
+    /// The soft and the hard limit of a resource.
+    pub(crate) fn limit(&self, resource: u32) -> [u64; 2] {
+        let default = match resource as _ {
+            libc::RLIMIT_STACK => 8 << 20,
+            libc::RLIMIT_NOFILE => 65_536,
+            libc::RLIMIT_CORE => 0,
+            _ => libc::RLIM_INFINITY,
+        };
+        self.limits.get(&resource).copied().unwrap_or([default; 2])
+    }
+}
+
+impl<W: World> Machine<W> {
+    /// Ends the run, because the machine has reached one of its limits.
+    fn exceed(&mut self, thread: usize, what: &str, setting: &str) {
+        let (host, name) = (self.world.name(), self.process(thread).name());
+        self.fatal = Some(format!(
+            "{host} has reached its limit of {what} while {name} ran; look for a leak, or raise params.limits.{setting}"
+        ));
+    }
+
+    /// Ends the run if the real kernel has given this error because the host lacks something. Returns the error.
+    pub(crate) fn unless_shortage(&mut self, errno: Errno) -> Errno {
+        if host::is_shortage(errno) {
+            self.fatal = Some(host::limit_reached(errno));
+        }
+        errno
+    }
+
+    /// Ends the run with this text. Returns an error that no program gets to see.
+    pub(crate) fn end_run(&mut self, why: String) -> Errno {
+        self.fatal = Some(why);
+        libc::ENOMEM
+    }
+
+    /// Checks that a thread may get another descriptor, whose number is at least `lowest`.
+    pub(crate) fn check_descriptors(&mut self, thread: usize, lowest: u64) -> Result<(), Errno> {
+        let (process, most) = (self.process(thread), self.world.limits().open_files);
+        let end = process.limit(libc::RLIMIT_NOFILE as _)[0].min(i32::MAX as u64);
+        let room = end.saturating_sub(lowest) as usize;
+        let taken = || process.descriptors.range(Fd(lowest as i32)..Fd(end as i32)).count();
+        if room == 0 || process.descriptors.len() >= room && taken() == room {
+            return Err(libc::EMFILE);
+        }
+        if self.usage.open_files > most {
+            self.exceed(thread, &format!("{most} open files"), "open_files");
+            return Err(libc::ENFILE);
+        }
+        Ok(())
+    }
+
+    /// Checks that a thread may create another thread or process.
+    pub(crate) fn check_tasks(&mut self, thread: usize) -> Result<(), Errno> {
+        let zombies = self.processes.existing().filter(|&it| self.processes[it].ended.is_some()).count();
+        let tasks = (zombies + self.threads.iter().filter(|it| it.state != State::Gone).count()) as u64;
+        let (own, most) = (self.process(thread).limit(libc::RLIMIT_NPROC as _)[0], self.world.limits().processes);
+        if tasks >= own && self.credentials(thread).user.real != 0 {
+            return Err(libc::EAGAIN);
+        }
+        if tasks >= most {
+            self.exceed(thread, &format!("{most} processes and threads"), "processes");
+            return Err(libc::EAGAIN);
+        }
+        Ok(())
+    }
+
+    /// Ends the run if the machine uses too much memory, or if the host may have refused some to this thread.
+    pub(super) fn has_memory_left(&mut self, thread: usize) -> bool {
+        // The supervisor does not see a small mapping fail.
+        let peak = || host::memory_use(self.threads[thread].real, ["VmPeak:"])[0];
+        if host::most_address_space().is_some_and(|most| peak() + LARGE_MAPPING > most) {
+            self.unless_shortage(libc::ENOMEM);
+        }
+        let now = Instant::now();
+        if now >= self.usage.next_memory_check {
+            let running = self.processes.iter().filter_map(|process| process.threads.first());
+            let each = running.map(|&it| host::memory_use(self.threads[it].real, ["RssAnon:", "RssShmem:", "VmSwap:"]));
+            let add =
+                |[own, shared]: [u64; 2], [anon, seen, swapped]: [u64; 3]| [own + anon + swapped, shared.max(seen)];
+            let (used, most) = (each.fold([0; 2], add).iter().sum::<u64>(), self.world.limits().memory_mib);
+            if used >> 20 >= most {
+                self.exceed(thread, &format!("{most} MiB of memory"), "memory_mib");
+            }
+            self.usage.next_memory_check = now + MEMORY_CHECKS.max(now.elapsed() * 50);
+        }
+        self.fatal.is_none()
+    }
+}

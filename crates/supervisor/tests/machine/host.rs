@@ -1,0 +1,75 @@
+//! What programs see instead of the host's processor and files.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use seedstorm_supervisor::{Command, Cpu};
+
+use crate::compiled;
+use crate::world::{command, run, try_run};
+
+#[test]
+fn programs_see_one_processor_and_one_layout_of_memory() {
+    let folder = tempfile::tempdir().unwrap();
+    let Some(program) = compiled("processor", folder.path()) else { return };
+    for (cpu, avx2) in [(Cpu::V2, 0), (Cpu::V3, 1)] {
+        let on_it = |words: &[&str]| try_run(&Command { cpu, ..command(words) }, 1).unwrap().printed;
+        let name = cpu.name();
+        let expected =
+            format!("seedstorm {name}\nsse4.2 1 avx2 {avx2} avx512f 0\nf a2 90a20f90\n1000040000 0 4096\nlarge 5800\n");
+        assert_eq!(on_it(&[program.to_str().unwrap()]), expected);
+        // The copy is on the simulated disk.
+        let copied = Command {
+            read_only: vec![program.display().to_string()],
+            cpu,
+            ..command(&["sh", "-c", "cp $0 /tmp/a; /tmp/a", program.to_str().unwrap()])
+        };
+        assert_eq!(try_run(&copied, 1).unwrap().printed, expected);
+        let info = on_it(&["cat", "/proc/cpuinfo"]);
+        assert!(info.contains(name) && info.contains(" avx2") == (avx2 == 1), "{info}");
+    }
+}
+
+/// It generates its `cpuid` at run time.
+#[test]
+fn the_jvm_sees_that_processor() {
+    let jvms = fs::read_dir("/usr/lib/jvm").into_iter().flatten().flatten().filter(|it| !it.path().is_symlink());
+    let javas: Vec<_> = jvms.map(|it| it.path().join("bin/java")).filter(|java| java.exists()).collect();
+    if javas.is_empty() {
+        println!("skipped: Java is not installed");
+    }
+    for java in javas {
+        let words = [java.to_str().unwrap(), "-Xint", "-XX:+PrintFlagsFinal", "-version"];
+        let printed = try_run(&Command { cpu: Cpu::V2, ..command(&words) }, 1).unwrap().printed;
+        let level =
+            printed.lines().find(|line| line.contains(" UseAVX ")).and_then(|line| line.split_whitespace().nth(3));
+        assert_eq!(level, Some("0"), "{}", java.display());
+    }
+}
+
+#[test]
+fn the_private_files_of_the_host_are_hidden() {
+    assert!(Path::new("/etc/shadow").exists());
+    let printed = run(
+        &["sh", "-c", "cd /etc; ls | grep -x 'shadow\\|fstab\\|localtime'; test -e shadow; echo $?; cat machine-id"],
+        1,
+    )
+    .printed;
+    assert_eq!(printed, "1\n5eed5eed5eed5eed5eed5eed5eed5eed\n");
+}
+
+#[test]
+fn a_directory_that_replaces_a_link_does_not_show_its_target() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    ["named", "private"].iter().for_each(|name| fs::create_dir(path(name)).unwrap());
+    fs::write(path("private/marker"), "").unwrap();
+    symlink(path("private"), path("named/link")).unwrap();
+    let script = format!("ls {0}/ 2>&-; rm /lib64 && mkdir /lib64 && echo /lib64/*", path("named/link"));
+    let own = Command { read_only: vec![path("named")], ..command(&["busybox", "sh", "-c", &script]) };
+    if own.find().is_err() || !Path::new("/lib64").is_symlink() {
+        return println!("skipped: it needs busybox, and a link /lib64");
+    }
+    assert_eq!(try_run(&own, 1).unwrap().printed, "/lib64/*\n");
+}

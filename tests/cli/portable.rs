@@ -1,0 +1,198 @@
+//! Reproducers of programs on other machines, and the limits of machines. `tests/machines/run.sh` has the slow checks.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::kernel::script_scenario;
+use crate::lab::{ProgramOutput, Sandbox};
+use crate::programs::compile;
+
+/// A project whose script fails in each run. Python lists its directory.
+fn project() -> Option<Sandbox> {
+    if !fs::exists("/usr/bin/python3").unwrap() {
+        println!("skipped: Python is not installed");
+        return None;
+    }
+    let lab = Sandbox::new();
+    lab.write("app.py", "import time, words\ntime.sleep(0.5)\nprint(words.BAD, __file__, flush=True)\ntime.sleep(9)\n");
+    lab.write("words.py", "BAD = 'lost'\n");
+    let params = json!({ "read_only": ["."], "facts": { "lost": "lost" } });
+    let mut scenario = script_scenario("exec /usr/bin/python3 /seedstorm/project/app.py", params);
+    scenario["never"] = json!(["lost"]);
+    lab.write("app.json", &scenario.to_string());
+    let said = lab.run(&["run", "app.json", "--out", "found.json"]);
+    assert_eq!(said.code, 1, "{}{}", said.out, said.err);
+    Some(lab)
+}
+
+fn replay(lab: &Sandbox, code: i32, expected: &str) -> ProgramOutput {
+    let said = lab.run(&["replay", "found.json", "--nearby", "3"]);
+    assert!(said.code == code && said.unwrapped().contains(expected), "{expected}: {}{}", said.out, said.err);
+    said
+}
+
+fn edit(lab: &Sandbox, change: impl FnOnce(&mut Value)) {
+    let mut reproducer = lab.json("found.json");
+    change(&mut reproducer);
+    lab.write("found.json", &reproducer.to_string());
+}
+
+#[test]
+fn another_checkout_with_more_files_replays_exactly() {
+    let (Some(first), second) = (project(), Sandbox::new()) else { return };
+    ["app.py", "words.py", "found.json"].iter().for_each(|name| second.write(name, &first.read(name)));
+    (0..40).for_each(|number| second.write(&format!("note-{number}.md"), ""));
+    // This compiles the module.
+    Command::new("/usr/bin/python3").args(["-m", "compileall", "-q"]).arg(second.path("")).status().unwrap();
+    replay(&second, 1, "Replayed exactly");
+}
+
+#[test]
+fn a_gate_does_not_show_programs_its_own_output() {
+    let Some(lab) = project() else { return };
+    let params = json!({ "read_only": ["."], "facts": { "lost": "app.py" } });
+    let mut scenario = script_scenario("ls /seedstorm/project; sleep 9", params);
+    scenario["never"] = json!(["lost"]);
+    lab.write("lists.json", &scenario.to_string());
+    for out in ["failures", "elsewhere"] {
+        let said = lab.run(&["gate", "lists.json", "--seeds", "2", "--no-shrink", "--out", out]);
+        assert_eq!(said.code, 1, "{}{}", said.out, said.err);
+        assert!(lab.run(&["replay", said.row("reproducer")]).out.contains("Replayed exactly"));
+    }
+}
+
+#[test]
+fn a_reproducer_records_what_its_run_has_used() {
+    let Some(lab) = project() else { return };
+    let environment = &lab.json("found.json")["environment"];
+    let sum = Command::new("sha256sum").arg(lab.path("words.py")).output().unwrap().stdout;
+    assert_eq!(environment["files"]["/seedstorm/project/words.py"], str::from_utf8(&sum[..16]).unwrap());
+    let paths: Vec<&String> = environment["files"].as_object().unwrap().keys().collect();
+    for part in ["/libc.so", "/ld-linux", "/bin/python3", "/seedstorm/project/"] {
+        assert!(paths.iter().any(|path| path.contains(part)), "{part}: {paths:?}");
+    }
+    assert!(!paths.iter().any(|path| path.ends_with("app.json")), "{paths:?}");
+    assert_eq!(environment["kernel"], fs::read_to_string("/proc/sys/kernel/osrelease").unwrap().trim());
+}
+
+#[test]
+fn a_replay_names_a_changed_file_and_says_whether_it_matters() {
+    let Some(lab) = project() else { return };
+    lab.write("words.py", "BAD = 'lost' # A comment.\n");
+    replay(&lab, 1, "no effect ./words.py differs");
+    lab.write("words.py", "BAD = 'lost again'\n");
+    replay(&lab, 1, "The same violation at the same instant; ./words.py differs.");
+    lab.write("words.py", "import time\ntime.sleep(0.5)\nBAD = 'lost'\n");
+    replay(&lab, 1, "The same property is violated, at 1.");
+    lab.write("words.py", "BAD = 'fixed'\n");
+    replay(&lab, 4, "NOT REPRODUCED, also not by 3 nearby runs with the same faults; ./words.py differs.");
+    fs::remove_file(lab.path("words.py")).unwrap();
+    let said = lab.run(&["replay", "found.json"]);
+    assert!(said.code == 2 && said.err.contains("./words.py is missing"), "{}", said.err);
+}
+
+#[test]
+fn another_run_on_an_unchanged_machine_is_still_an_error() {
+    let Some(lab) = project() else { return };
+    edit(&lab, |reproducer| reproducer["digest"] = "0".repeat(32).into());
+    // The reproducer itself is new in the project, under a name that seedstorm would not choose.
+    edit(&lab, |reproducer| reproducer["environment"]["files"] = json!({}));
+    replay(&lab, 4, "NOT THE SAME RUN: the file was edited");
+    edit(&lab, |reproducer| _ = reproducer.as_object_mut().unwrap().remove("environment"));
+    replay(&lab, 1, "The same violation at the same instant; an older seedstorm wrote the file");
+}
+
+#[test]
+fn a_lost_race_is_found_again_by_a_nearby_run() {
+    let lab = Sandbox::new();
+    if !compile(&lab, "race", include_str!("../machines/race.c"), &["-O0", "-fno-builtin", "-Wl,-z,now", "-pthread"]) {
+        return;
+    }
+    lab.write("race.json", include_str!("../machines/race.json"));
+    let run = |seed: u32| {
+        lab.run(&["run", "race.json", "--seed", &seed.to_string(), "--keep", "--force", "--out", "found.json"])
+    };
+    (0..100).find(|&seed| run(seed).code == 1).unwrap();
+    let verdict = lab.json("found.json")["verdict"].clone();
+    (0..100).find(|&seed| run(seed).code == 0).unwrap();
+    // As if this seed had failed under another engine.
+    edit(&lab, |reproducer| {
+        (reproducer["verdict"], reproducer["digest"]) = (verdict, "0".repeat(32).into());
+        reproducer["environment"]["engine"] = 1.into();
+    });
+    let said = lab.run(&["replay", "found.json"]);
+    assert!(said.code == 1 && said.out.contains("The violation came back in nearby run"), "{}{}", said.out, said.err);
+    let again = lab.run(&["replay", said.err.split_whitespace().last().unwrap()]);
+    assert!(again.code == 1 && again.out.contains("Replayed exactly"), "{}{}", again.out, again.err);
+}
+
+#[test]
+fn a_violation_that_does_not_repeat_is_saved_and_its_first_difference_is_shown() {
+    let lab = Sandbox::new();
+    let source = "#include <immintrin.h>\n#include <stdio.h>\nint main(void) {\n  unsigned long long drawn = 0;\n  \
+                  _rdrand64_step(&drawn);\n  printf(\"%300s %llx\\n\", \"drawn\", drawn);\n}\n";
+    if !compile(&lab, "draws", source, &["-mrdrnd"]) {
+        return;
+    }
+    lab.write("draws.json", &crate::programs::scenario("./draws"));
+    for command in [&["run", "draws.json"][..], &["gate", "draws.json", "--seeds", "1", "--recheck-every", "0"]] {
+        let said = lab.run(command);
+        let all = (said.out + &said.err).split_whitespace().collect::<Vec<_>>().join(" ");
+        let drawn: Vec<&str> = all.split("… drawn ").skip(1).filter_map(|rest| rest.split('\\').next()).collect();
+        assert!(drawn.len() == 2 && drawn[0] != drawn[1], "{all}");
+        assert!(all.contains("rdrand") && !all.contains("rand::rng"), "{all}");
+    }
+    assert_eq!(lab.files_in("failures").iter().filter(|name| name.ends_with(".reproducer.json")).count(), 2);
+}
+
+/// Runs a script under a limit of the host, such as `-n 256`.
+fn run_limited(limit: &str, script: &str, params: Value) -> ProgramOutput {
+    let lab = Sandbox::new();
+    lab.write("script.json", &script_scenario(script, params).to_string());
+    let mut shell = Command::new("bash");
+    let line = format!("ulimit {limit} && exec \"$0\" run script.json --logs");
+    ProgramOutput::of(
+        &shell.args(["-c", &line, env!("CARGO_BIN_EXE_seedstorm")]).current_dir(lab.path("")).output().unwrap(),
+    )
+}
+
+const OPENS: &str = "bash -c 'while exec {fd}>/tmp/f$((i++)); do :; done; echo opened $i'; sleep 9";
+const ALLOCATES: &str = "tail /dev/zero; sleep 9";
+
+#[test]
+fn closed_files_take_no_descriptors_of_the_host() {
+    let script = "i=0; while [ $i -lt 1500 ]; do echo $i >/tmp/f$i; i=$((i + 1)); done; cat /tmp/f7; sleep 9";
+    let [low, usual] = ["-n 256", "-c 0"].map(|limit| run_limited(limit, script, json!({})));
+    assert!(low.code == 0 && low.err.contains("n1 7\n"), "{}{}", low.out, low.err);
+    assert_eq!(low.row("digest"), usual.row("digest"));
+}
+
+#[test]
+fn a_limit_of_the_host_ends_the_run_and_is_named() {
+    for (limit, script, hint) in [
+        ("-n 256", OPENS, "allows only 256 open files; raise `ulimit -n`"),
+        ("-n 256", "bash -c 'exec 300>/dev/null'; sleep 9", "raise `ulimit -n`"),
+        ("-v 600000", ALLOCATES, "raise `ulimit -v`"),
+    ] {
+        let said = run_limited(limit, script, json!({}));
+        assert!(said.code == 2 && said.err.contains(hint), "{limit}: {}{}", said.out, said.err);
+    }
+}
+
+#[test]
+fn a_program_without_an_end_meets_a_limit_of_its_machine() {
+    let limits = json!({ "limits": { "open_files": 100, "processes": 50, "memory_mib": 200 } });
+    for (script, what) in [
+        (OPENS, "100 open files while bash ran; look for a leak, or raise params.limits.open_files"),
+        ("f() { f | f & }; f; sleep 9", "50 processes and threads"),
+        (ALLOCATES, "200 MiB of memory while tail ran"),
+    ] {
+        let said = run_limited("-v 4000000", script, limits.clone());
+        let hint = format!("server0 has reached its limit of {what}");
+        assert!(said.code == 2 && said.err.contains(&hint), "{script}: {}{}", said.out, said.err);
+    }
+}
