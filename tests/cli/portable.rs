@@ -134,7 +134,7 @@ fn a_lost_race_is_found_again_by_a_nearby_run() {
 fn a_violation_that_does_not_repeat_is_saved_and_its_first_difference_is_shown() {
     let lab = Sandbox::new();
     let source = "#include <immintrin.h>\n#include <stdio.h>\nint main(void) {\n  unsigned long long drawn = 0;\n  \
-                  _rdrand64_step(&drawn);\n  printf(\"%300s %llx\\n\", \"drawn\", drawn);\n}\n";
+                  _rdrand64_step(&drawn);\n  printf(\"%300s %016llx\\n\", \"drawn\", drawn);\n}\n";
     if !compile(&lab, "draws", source, &["-mrdrnd"]) {
         return;
     }

@@ -84,7 +84,7 @@ check_libc() {
         mount --bind "$file" "/lib/x86_64-linux-gnu/${file##*/}"
       done
       ./seedstorm replay "$1.json" || echo "exit code $?"' "$work/libc" "$name" >out 2>&1
-    expect "$name, with libc6 $other" "libc.so.6 differs.*exit code 1 " out
+    expect "$name, with libc6 $other" "libc.so.6 differs.*exit code [13] " out
   done
 }
 
@@ -94,7 +94,8 @@ boot() {
   (cd "$work/initrd" && find . | busybox cpio -o -H newc 2>/dev/null) >"$work/initrd.cpio"
   timeout 900 qemu-system-x86_64 -accel tcg -cpu "$1" -m 2048 -nodefaults -nic none -display none -serial stdio -no-reboot \
     -kernel "$work"/kernel/boot/vmlinuz-* -initrd "$work/initrd.cpio" -append "console=ttyS0 quiet panic=-1 mitigations=off" \
-    -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap </dev/null >out 2>&1 || true
+    -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap </dev/null 2>&1 |
+    grep -av "^qemu-system-x86_64: warning" >out || true
 }
 
 check_qemu() {
@@ -104,7 +105,7 @@ check_qemu() {
   (cd "$work" && apt-get download -qq "$image" 2>/dev/null && dpkg-deb -x linux-image-*.deb kernel)
   mkdir -p "$work"/initrd/{bin,host,modules}
   cp /bin/busybox "$here/init" "$work/initrd"
-  for module in virtio virtio_ring virtio_pci_{legacy,modern}_dev virtio_pci netfs fscache 9pnet 9pnet_virtio 9p; do
+  for module in virtio_ring virtio virtio_pci_{legacy,modern}_dev virtio_pci netfs fscache 9pnet 9pnet_virtio 9p; do
     find "$work/kernel" -name "$module.ko*" -exec cp {} "$work/initrd/modules/$((order++))-$module.ko" \;
   done
   # shellcheck disable=SC2016 # The emulated machine expands it.

@@ -77,7 +77,7 @@ impl<W: World> Machine<W> {
         if !self.preload.is_active && self.world.records_calls() {
             let id = self.threads[thread].id;
             let shown = bytes[..bytes.len().min(RECORDED)].escape_ascii();
-            self.world.record_call(self.now, format!("thread {id} {what} {} bytes: \"{shown}\"", bytes.len()));
+            self.world.record_call(self.now, format!("thread {id} {what} \"{shown}\", {} bytes", bytes.len()));
         }
         for chunk in bytes.chunks(8) {
             let mut word = [0; 8];
