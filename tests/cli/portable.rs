@@ -99,9 +99,14 @@ fn a_replay_names_a_changed_file_and_says_whether_it_matters() {
 fn another_run_on_an_unchanged_machine_is_still_an_error() {
     let Some(lab) = project() else { return };
     edit(&lab, |reproducer| reproducer["digest"] = "0".repeat(32).into());
-    // The reproducer itself is new in the project, under a name that seedstorm would not choose.
-    edit(&lab, |reproducer| reproducer["environment"]["files"] = json!({}));
+    edit(&lab, |reproducer| reproducer["environment"]["kernel"] = "2.6".into());
+    replay(&lab, 1, "no file that the run has read differs");
+    let Some(lab) = project() else { return };
+    let digest = lab.json("found.json")["digest"].as_str().unwrap().to_owned();
+    lab.write("found.json", &lab.read("found.json").replace(&digest, &"0".repeat(32)));
     replay(&lab, 4, "NOT THE SAME RUN: the file was edited");
+    edit(&lab, |reproducer| reproducer["environment"]["files"]["/"] = "0".into());
+    replay(&lab, 1, "/ has other entries");
     edit(&lab, |reproducer| _ = reproducer.as_object_mut().unwrap().remove("environment"));
     replay(&lab, 1, "The same violation at the same instant; an older seedstorm wrote the file");
 }
@@ -177,6 +182,10 @@ fn a_limit_of_the_host_ends_the_run_and_is_named() {
         ("-n 256", OPENS, "allows only 256 open files; raise `ulimit -n`"),
         ("-n 256", "bash -c 'exec 300>/dev/null'; sleep 9", "raise `ulimit -n`"),
         ("-v 600000", ALLOCATES, "raise `ulimit -v`"),
+        ("-d 600000", ALLOCATES, "raise `ulimit -d`"),
+        ("-f 4000", "head -c 9000000 /dev/zero >/tmp/big; sleep 9", "raise `ulimit -f`"),
+        ("-s 4096", "sleep 9", "raise `ulimit -Hs`"),
+        ("-i 0", "sleep 9", "raise `ulimit -Hi`"),
     ] {
         let said = run_limited(limit, script, json!({}));
         assert!(said.code == 2 && said.err.contains(hint), "{limit}: {}{}", said.out, said.err);
@@ -187,12 +196,47 @@ fn a_limit_of_the_host_ends_the_run_and_is_named() {
 fn a_program_without_an_end_meets_a_limit_of_its_machine() {
     let limits = json!({ "limits": { "open_files": 100, "processes": 50, "memory_mib": 200 } });
     for (script, what) in [
-        (OPENS, "100 open files while bash ran; look for a leak, or raise params.limits.open_files"),
         ("f() { f | f & }; f; sleep 9", "50 processes and threads"),
-        (ALLOCATES, "200 MiB of memory while tail ran"),
+        (ALLOCATES, "200 MiB of memory while tail ran; look for a leak, or raise params.limits.memory_mib"),
     ] {
         let said = run_limited("-v 4000000", script, limits.clone());
         let hint = format!("server0 has reached its limit of {what}");
         assert!(said.code == 2 && said.err.contains(&hint), "{script}: {}{}", said.out, said.err);
     }
+    for script in [OPENS, "bash -c 'while exec {fd}<&0; do :; done'; sleep 9"] {
+        let said = run_limited("-v 4000000", script, limits.clone());
+        let hint = "more than 100 open files, the value of params.limits.open_files (bash)";
+        assert!(said.unwrapped().contains(hint), "{script}: {}{}", said.out, said.err);
+    }
+}
+
+#[test]
+fn a_listing_hides_no_file_of_the_user() {
+    let Some(lab) = project() else { return };
+    lab.write("q3.report.txt", "");
+    lab.write(
+        "lists.json",
+        &script_scenario("ls /seedstorm/project; sleep 9", json!({ "read_only": ["."] })).to_string(),
+    );
+    let said = lab.run(&["run", "lists.json", "--logs"]);
+    assert!(said.err.contains("q3.report.txt") && !said.err.contains("found.json"), "{}", said.err);
+}
+
+#[test]
+fn a_damaged_program_crashes() {
+    let lab = Sandbox::new();
+    if !compile(&lab, "damaged", "int main(void) { return 0; }", &[]) {
+        return;
+    }
+    // The address of the last loaded segment no longer matches its offset.
+    let mut bytes = fs::read(lab.path("damaged")).unwrap();
+    let headers = (0..usize::from(bytes[56])).map(|number| 64 + 56 * number);
+    let last = headers.rev().find(|&at| bytes[at..at + 4] == [1, 0, 0, 0]).unwrap();
+    bytes[last + 16] ^= 1;
+    fs::write(lab.path("damaged"), bytes).unwrap();
+    lab.write("first.json", &crate::programs::scenario("./damaged"));
+    assert!(lab.run(&["run", "first.json"]).err.contains("does not start: the kernel refuses it"));
+    let script = script_scenario("/seedstorm/project/damaged; echo status $?; sleep 9", json!({ "read_only": ["."] }));
+    lab.write("child.json", &script.to_string());
+    assert!(lab.run(&["run", "child.json", "--logs"]).err.contains("status 139"));
 }

@@ -207,8 +207,8 @@ pub trait Runner: Sync {
         None
     }
 
-    /// The installed files that the run with this digest has used. They are known for the runs of this process that have
-    /// failed, and for its latest one.
+    /// The installed files that the run with this digest has used. They are known for the runs of this process that
+    /// have failed, and for its latest one.
     fn used_files(&self, _run: Digest) -> Vec<String> {
         Vec::new()
     }

@@ -16,6 +16,7 @@ use sha2::{Digest as _, Sha256};
 const ENGINE: u32 = 2;
 
 type Paths = BTreeSet<String>;
+type ByDigest = BTreeMap<String, Arc<Paths>>;
 
 thread_local! {
     /// Those of the run on this thread, if anybody collects them.
@@ -25,8 +26,7 @@ thread_local! {
 }
 
 /// Those of the runs that have failed, by their digests. Most runs use the same files, and share one set.
-static OF_FAILURES: Mutex<(BTreeMap<String, Arc<Paths>>, BTreeSet<Arc<Paths>>)> =
-    Mutex::new((BTreeMap::new(), BTreeSet::new()));
+static OF_FAILURES: Mutex<(ByDigest, BTreeSet<Arc<Paths>>)> = Mutex::new((BTreeMap::new(), BTreeSet::new()));
 
 /// Adds to the files of the current run.
 pub(crate) fn note(paths: Vec<String>) {

@@ -30,7 +30,8 @@ const BASIC: Word = (1, 2);
 const STRUCTURED: Word = (7, 1);
 const EXTENDED: Word = (0x8000_0001, 2);
 
-/// The features beyond those of the first 64-bit processors: their names in `/proc/cpuinfo`, their bits and their level.
+/// The features beyond those of the first 64-bit processors: their names in `/proc/cpuinfo`, their bits and their
+/// level.
 const FEATURES: [(&str, Word, u32, Cpu); 19] = [
     ("pni", BASIC, 0, Cpu::V2),
     ("pclmulqdq", BASIC, 1, Cpu::V3),

@@ -116,7 +116,7 @@ impl<W: World> Machine<W> {
     /// # Errors
     /// There is no such program.
     pub fn idle(world: W, command: &Command) -> Result<Self, StartError> {
-        host::most_descriptors();
+        host::check_limits().map_err(StartError::Host)?;
         command.check_cpu()?;
         let (affinity, program) = (Affinity::take(), command.find()?);
         let pages = Rc::new(Pages::new().map_err(StartError::Host)?);

@@ -1,7 +1,7 @@
 //! The host's files as a guest sees them. No other module reads them, and nothing changes them.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -47,8 +47,10 @@ const OF_THE_HOST: [&str; 13] = [
 /// one; the loader never looks beyond the real end.
 const LOADER_CACHE: &str = "/etc/ld.so.cache";
 const LOADER_CACHE_LENGTH: u64 = 1 << 20;
-/// What the names of reproducers, reports and shrunk scenarios contain.
-const OUTPUTS: [&str; 3] = [".reproducer.", ".report.", ".shrunk."];
+/// How the names of reproducers, reports and shrunk scenarios end.
+const OUTPUTS: [&str; 3] = [".reproducer.json", ".report.html", ".shrunk.json"];
+/// How a reproducer begins, whatever its name.
+const REPRODUCER: &[u8] = b"{\n  \"seedstorm\": 1,\n  \"version\": ";
 
 /// An installed file. Devices, sockets and pipes of the host are left out.
 #[derive(Clone, Debug)]
@@ -75,7 +77,7 @@ pub(crate) struct Root {
     aliases: Vec<String>,
     /// The paths in `/etc` that the command mentions.
     mentioned: Vec<String>,
-    cache: Rc<RefCell<HashMap<String, Option<Entry>>>>,
+    cache: Rc<RefCell<BTreeMap<String, Option<Entry>>>>,
     /// The files that were opened, and the directories that were listed, since this was last emptied. A directory ends
     /// with a slash.
     pub(crate) used: Vec<String>,
@@ -98,9 +100,11 @@ impl Root {
         let mut aliases: Vec<String> = named.iter().flat_map(real).collect();
         aliases.extend(own.iter().flat_map(real).filter(|path| !is_in_system(path)));
         named.extend(own.into_iter().filter(|path| !is_in_system(path)));
-        aliases.retain(|alias| !named.contains(alias));
-        aliases.dedup();
         let words = command.args.iter().chain(&command.env).flat_map(|arg| arg.split([' ', '=', ';', '"', '\'']));
+        // A checkout in `/root` or `/srv` must not replace that directory of the machine.
+        let is_wanted = |alias: &str| !OWN.contains(&alias) || is_in(&command.program, alias);
+        aliases.retain(|alias| !named.contains(alias) && is_wanted(alias));
+        aliases.dedup();
         let mentioned = words.filter(|word| word.starts_with("/etc/")).map(str::to_owned).collect();
         Self { named, aliases, mentioned, cache: Rc::default(), used: Vec::new() }
     }
@@ -124,7 +128,7 @@ impl Root {
     /// Whether the machine may not even change its own copy of this path. Python would fill the simulated disk with
     /// compiled modules, which a power failure can tear; on a real system, it lacks the permission.
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
-        self.is_named(path) || self.contains(path) && path.contains("/__pycache__")
+        self.named.iter().any(|named| is_in(path, named)) || self.contains(path) && path.contains("/__pycache__")
     }
 
     /// Whether this directory exists from the start without being one of the host: by custom, or because it leads to a
@@ -142,7 +146,7 @@ impl Root {
         // The host would follow a link that the machine has replaced with a directory.
         let is_reached = || {
             let parent = folder_of(path);
-            !self.contains(parent) || matches!(self.entry(parent), Some(Entry::Directory { .. }))
+            parent == path || !self.contains(parent) || matches!(self.entry(parent), Some(Entry::Directory { .. }))
         };
         let entry = (self.contains(path) && is_reached()).then(|| self.look_up(path)).flatten();
         self.cache.borrow_mut().insert(path.to_owned(), entry.clone());
@@ -274,11 +278,14 @@ pub(crate) fn read_part(file: &File, offset: u64, most: usize) -> Vec<u8> {
 
 /// Whether seedstorm has written this file, or all that is in this directory.
 fn is_own_output(path: &Path) -> bool {
-    let is_output = |name: &OsStr| OUTPUTS.iter().any(|part| name.to_string_lossy().contains(part));
-    let Ok(entries) = fs::read_dir(path) else { return path.file_name().is_some_and(is_output) };
-    let mut names =
-        entries.flatten().map(|it| it.file_name()).filter(|name| !name.as_bytes().starts_with(b".")).peekable();
-    (names.peek().is_some() || path.ends_with("failures")) && names.all(|name| is_output(&name))
+    let is_output = |path: &Path| {
+        let has_suffix = |suffix: &str| path.as_os_str().as_bytes().ends_with(suffix.as_bytes());
+        let is_reproducer = || File::open(path).is_ok_and(|file| read_part(&file, 0, REPRODUCER.len()) == REPRODUCER);
+        OUTPUTS.into_iter().any(has_suffix) || has_suffix(".json") && path.is_file() && is_reproducer()
+    };
+    let Ok(entries) = fs::read_dir(path) else { return is_output(path) };
+    let mut files = entries.flatten().filter(|it| !it.file_name().as_bytes().starts_with(b".")).peekable();
+    (files.peek().is_some() || path.ends_with("failures")) && files.all(|file| is_output(&file.path()))
 }
 
 /// The names in a directory of the host, as a guest that may see all of it lists them.

@@ -1,4 +1,5 @@
-//! Builds the vDSO that guests get in place of the host's: an ELF library whose functions are the [clocks](crate::clock).
+//! Builds the vDSO that guests get in place of the host's: an ELF library whose functions are the
+//! [clocks](crate::clock).
 
 use crate::abi::{u32s, u64s};
 

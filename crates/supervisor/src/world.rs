@@ -25,7 +25,8 @@ impl Default for Limits {
     }
 }
 
-/// The random numbers, the network and the disk of a machine. The machine asks nothing else, so equal answers give equal runs.
+/// The random numbers, the network and the disk of a machine. The machine asks nothing else, so equal answers give
+/// equal runs.
 pub trait World {
     /// 64 random bits.
     fn random(&mut self) -> u64;

@@ -169,7 +169,7 @@ fn load_checked<'e>(
                 let there = reproducer.scenario.params.get(INSTALLED).and_then(Value::as_str);
                 if let Some(there) = there
                     && let Some(here) = runner.installed(&reproducer.scenario)
-                    && here != there
+                    && here.rsplit(" (").next() != there.rsplit(" (").next()
                 {
                     let file = file.display();
                     notes.push(format!("{file}: it ran {there}; installed is {here}, under which the run may differ"));

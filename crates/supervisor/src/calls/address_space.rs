@@ -17,18 +17,29 @@ use crate::world::World;
 const HUGE_PAGE: u64 = 2 << 20;
 /// The longest mapping that each host has room for. It is far more than programs reserve.
 const LONGEST: u64 = 1 << 45;
+/// The swap space that the heuristic for overcommitted memory counts, besides the machine's memory.
+const SWAP: u64 = 64 << 30;
+
+/// How far the next large mapping is from one of this length.
+fn room_for(length: u64) -> u64 {
+    length.next_multiple_of(HUGE_PAGE) + HUGE_PAGE
+}
 
 impl<W: World> Machine<W> {
     /// Chooses the address of a large mapping. Returns 0 if the region for them is used up.
     fn place_large(&mut self, thread: usize, length: u64) -> u64 {
-        // The child of `vfork` shares the addresses of its parent.
-        let (memory, start) = (self.process(thread).memory, self.process(thread).next_large);
-        let end = start + length.next_multiple_of(HUGE_PAGE) + HUGE_PAGE;
-        if end > LARGE.end {
+        let start = self.process(thread).next_large;
+        if start + room_for(length) > LARGE.end {
             return 0;
         }
-        self.processes.iter_mut().filter(|it| it.memory == memory).for_each(|it| it.next_large = end);
+        self.reserve_until(thread, start + room_for(length));
         start
+    }
+
+    fn reserve_until(&mut self, thread: usize, end: u64) {
+        // The child of `vfork` shares the addresses of its parent.
+        let memory = self.process(thread).memory;
+        self.processes.iter_mut().filter(|it| it.memory == memory).for_each(|it| it.next_large = end);
     }
 
     fn check_length(&self, thread: usize, length: u64) -> Result<(), Errno> {
@@ -46,7 +57,9 @@ impl<W: World> Machine<W> {
         (fd, offset): (Fd, u64),
     ) -> Result<u64, Errno> {
         self.check_length(thread, length)?;
-        if flags & libc::MAP_HUGETLB != 0 {
+        let is_committed = protection & libc::PROT_WRITE != 0
+            && flags & (libc::MAP_ANONYMOUS | libc::MAP_NORESERVE) == libc::MAP_ANONYMOUS;
+        if flags & libc::MAP_HUGETLB != 0 || is_committed && length > (self.world.limits().memory_mib << 20) + SWAP {
             return Err(libc::ENOMEM);
         }
         let is_bound = flags & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) != 0;
@@ -66,7 +79,9 @@ impl<W: World> Machine<W> {
             }
             at = self.place_large(thread, length);
         }
-        map(self, at, flags).map_err(|errno| self.unless_shortage(errno))
+        // With the region for large mappings used up, the program has exhausted its own address space.
+        let is_exhausted = length >= LARGE_MAPPING && at == 0;
+        map(self, at, flags).map_err(|errno| if is_exhausted { errno } else { self.unless_shortage(errno) })
     }
 
     /// Lets the real kernel resize a mapping. Returns its address.
@@ -84,7 +99,15 @@ impl<W: World> Machine<W> {
                 .repeat_natively(thread)
                 .map_err(|errno| if grows { self.unless_shortage(errno) } else { errno });
         }
-        // It always moves, because it could otherwise grow into the place of a later one.
+        // Only the last one may grow in place.
+        let is_last = old.0.checked_add(room_for(before)) == Some(self.process(thread).next_large);
+        if is_last
+            && old.0 + room_for(length) <= LARGE.end
+            && let Ok(start) = self.native_call(thread, libc::SYS_mremap, &[old.0, before, length, 0])
+        {
+            self.reserve_until(thread, old.0 + room_for(length));
+            return Ok(start);
+        }
         let at = self.place_large(thread, length);
         let flags = if at == 0 { flags } else { flags | libc::MREMAP_FIXED };
         let result = self.native_call(thread, libc::SYS_mremap, &[old.0, before, length, flags as u64, at]);

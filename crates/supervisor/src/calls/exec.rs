@@ -160,6 +160,9 @@ impl<W: World> Machine<W> {
                 wait_for_exec(real, leader, &others)
             } {
                 stop @ (Stop::Exec | Stop::Gone(_)) => break Ok(stop),
+                Stop::Step if entries == 0 && guest::read(real, SCRATCH, &mut [0]) == 0 => {
+                    break Ok(end_damaged(leader));
+                }
                 Stop::Step if entries == 0 => {
                     break Err(checked(guest::registers(real).rax.cast_signed()).err().unwrap_or(libc::EINVAL));
                 }
@@ -194,14 +197,16 @@ fn wait_for_exec(thread: pid_t, leader: pid_t, others: &[pid_t]) -> Stop {
         let own = guest::try_wait(thread).filter(|stop| thread == leader || !matches!(stop, Stop::Gone(_)));
         match own.map(|stop| (thread, stop)).or_else(|| Some((leader, guest::try_wait(leader)?))) {
             Some((stopped, stop)) if stopped == thread || matches!(stop, Stop::Exec | Stop::Gone(_)) => return stop,
-            // The file has turned out to be damaged after the old program was gone, which ends the process.
-            Some(_) => {
-                guest::kill(leader);
-                while !matches!(guest::wait(leader), Stop::Gone(_)) {}
-                return Stop::Gone(libc::SIGSEGV);
-            }
+            Some(_) => return end_damaged(leader),
             None => {}
         }
         std::thread::sleep(Duration::from_micros(50));
     }
+}
+
+/// Ends a process whose new program has turned out to be damaged after the old one was gone.
+fn end_damaged(leader: pid_t) -> Stop {
+    guest::kill(leader);
+    while !matches!(guest::wait(leader), Stop::Gone(_)) {}
+    Stop::Gone(libc::SIGSEGV)
 }

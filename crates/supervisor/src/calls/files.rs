@@ -10,6 +10,7 @@ use seedstorm_machine::files::{Change, DISK, FileId, FileTime};
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd};
 use crate::guest::{in_memory, path_of};
+use crate::host;
 use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
 use crate::world::World;
@@ -49,8 +50,8 @@ impl<W: World> Machine<W> {
             }
             _ => Ok(()),
         };
-        if written.is_err() {
-            self.unless_shortage(libc::ENOMEM);
+        if let Err(error) = written {
+            self.end_run(host::limit_reached(error.raw_os_error().unwrap_or_default()));
         }
         self.announce(&change);
         self.world.change(change);
@@ -137,7 +138,12 @@ impl<W: World> Machine<W> {
 
     pub(super) fn ftruncate(&mut self, thread: usize, fd: Fd, length: i64) -> CallResult {
         let file = self.writable_file(thread, fd, libc::EINVAL)?;
-        self.set_length(file, u64::try_from(length).map_err(|_| libc::EINVAL)?)
+        let length = u64::try_from(length).map_err(|_| libc::EINVAL)?;
+        if length > self.process(thread).limit(libc::RLIMIT_FSIZE as _)[0].max(self.world.files().length(file)) {
+            self.send_signal(0, (self.threads[thread].process, Some(thread)), libc::SIGXFSZ);
+            return Err(libc::EFBIG);
+        }
+        self.set_length(file, length)
     }
 
     fn set_length(&mut self, file: FileId, length: u64) -> CallResult {

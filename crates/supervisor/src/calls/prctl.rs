@@ -49,11 +49,11 @@ impl<W: World> Machine<W> {
             libc::PR_SET_PDEATHSIG if first > 64 => return Err(libc::EINVAL),
             libc::PR_SET_PDEATHSIG => process.signals.on_parent_death = first as i32,
             libc::PR_GET_PDEATHSIG => {
-                self.store(thread, Ptr(first), &self.process(thread).signals.on_parent_death.to_le_bytes())?
+                self.store(thread, Ptr(first), &self.process(thread).signals.on_parent_death.to_le_bytes())?;
             }
             libc::PR_SET_CHILD_SUBREAPER => process.is_subreaper = first != 0,
             libc::PR_GET_CHILD_SUBREAPER => {
-                self.store(thread, Ptr(first), &u32::from(self.process(thread).is_subreaper).to_le_bytes())?
+                self.store(thread, Ptr(first), &u32::from(self.process(thread).is_subreaper).to_le_bytes())?;
             }
             libc::PR_SET_NO_NEW_PRIVS => process.has_no_new_privileges = true,
             libc::PR_GET_NO_NEW_PRIVS => return value(process.has_no_new_privileges.into()),
@@ -70,7 +70,7 @@ impl<W: World> Machine<W> {
             }
             libc::PR_CAPBSET_READ => return value((credentials.bounding & bit(first)? != 0).into()),
             libc::PR_CAPBSET_DROP => {
-                credentials.bounding &= !credentials.require(Capability::Setpcap).and(bit(first))?
+                credentials.bounding &= !credentials.require(Capability::Setpcap).and(bit(first))?;
             }
             libc::PR_CAP_AMBIENT => match first as i32 {
                 libc::PR_CAP_AMBIENT_IS_SET => return value((credentials.ambient & bit(second)? != 0).into()),

@@ -480,7 +480,7 @@ impl<W: World> Machine<W> {
             let header = messages.plus(done * size_of::<libc::mmsghdr>() as u64);
             match transfer(self, Io::message(header, if done == 0 { flags } else { flags | libc::MSG_DONTWAIT })) {
                 Ok(Answer::Return(length)) => {
-                    self.store(thread, header.plus(MESSAGE as u64), &u32s(&[length as u32]))?
+                    self.store(thread, header.plus(MESSAGE as u64), &u32s(&[length as u32]))?;
                 }
                 other => return if done == 0 { other } else { value(done) },
             }

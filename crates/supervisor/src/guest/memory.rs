@@ -25,7 +25,7 @@ pub(crate) fn in_memory(bytes: &[u8], length: u64) -> Result<File, String> {
         return Err(host::limit_reached(libc::EMFILE));
     }
     let filled = content.write_all_at(bytes, 0).and_then(|()| content.set_len(length));
-    filled.map(|()| content).map_err(|_| host::limit_reached(libc::ENOMEM))
+    filled.map(|()| content).map_err(|error| host::limit_reached(error.raw_os_error().unwrap_or_default()))
 }
 
 /// The path by which guests open it.

@@ -8,7 +8,7 @@ use std::ptr;
 use libc::{c_char, pid_t, sock_filter};
 
 use super::{Stop, go, kill, wait};
-use crate::table;
+use crate::{host, table};
 
 /// From this length on, some kernels align a mapping for huge pages, and others do not. It is two MiB, less what the
 /// kernel adds when it rounds up.
@@ -123,6 +123,8 @@ pub(crate) fn start(program: &CStr, args: &[CString], env: &[CString]) -> Result
             Stop::Exec => return Ok(child),
             Stop::Gone(status) if libc::WEXITSTATUS(status) == IS_FORBIDDEN => return Err(Failure::Forbidden),
             Stop::Gone(_) => return Err(Failure::Refused),
+            // The file has turned out to be damaged after the old program was gone.
+            Stop::Signal(libc::SIGSEGV) => go(child, libc::SIGSEGV),
             _ => go(child, 0),
         }
     }
@@ -146,7 +148,7 @@ unsafe fn become_guest(program: &CStr, args: &[*const c_char], env: &[*const c_c
             libc::_exit(IS_FORBIDDEN);
         }
         libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-        for (kind, limit) in [(libc::RLIMIT_STACK, 8 << 20), (libc::RLIMIT_CORE, 0)] {
+        for (kind, limit) in [(libc::RLIMIT_STACK, host::STACK), (libc::RLIMIT_CORE, 0)] {
             libc::setrlimit(kind, &libc::rlimit { rlim_cur: limit, rlim_max: limit });
         }
         let nothing = libc::open(c"/dev/null".as_ptr(), libc::O_RDWR);

@@ -1,4 +1,4 @@
-//! The limits of a machine, which end a run, and the resource limits of a process, which give it Linux's errors.
+//! The limits of a machine, which the verdict names, and the resource limits of a process.
 
 use std::time::{Duration, Instant};
 
@@ -28,7 +28,7 @@ impl Process {
     /// The soft and the hard limit of a resource.
     pub(crate) fn limit(&self, resource: u32) -> [u64; 2] {
         let default = match resource as _ {
-            libc::RLIMIT_STACK => 8 << 20,
+            libc::RLIMIT_STACK => host::STACK,
             libc::RLIMIT_NOFILE => 65_536,
             libc::RLIMIT_CORE => 0,
             _ => libc::RLIM_INFINITY,
@@ -69,8 +69,12 @@ impl<W: World> Machine<W> {
         if room == 0 || process.descriptors.len() >= room && taken() == room {
             return Err(libc::EMFILE);
         }
-        if self.usage.open_files > most {
-            self.exceed(thread, &format!("{most} open files"), "open_files");
+        if self.usage.open_files.max(process.descriptors.len() as u64) > most {
+            // Some programs open files until that fails, to find out how many they can have.
+            let what = format!("more than {most} open files, the value of params.limits.open_files");
+            if !self.world.tolerates(self.processes[self.threads[thread].process].name(), &what) {
+                self.exceed(thread, &format!("{most} open files"), "open_files");
+            }
             return Err(libc::ENFILE);
         }
         Ok(())
@@ -94,18 +98,20 @@ impl<W: World> Machine<W> {
     /// Ends the run if the machine uses too much memory, or if the host may have refused some to this thread.
     pub(super) fn has_memory_left(&mut self, thread: usize) -> bool {
         // The supervisor does not see a small mapping fail.
-        let peak = || host::memory_use(self.threads[thread].real, ["VmPeak:"])[0];
-        if host::most_address_space().is_some_and(|most| peak() + LARGE_MAPPING > most) {
+        if host::is_short_of_memory(self.threads[thread].real, LARGE_MAPPING) {
             self.unless_shortage(libc::ENOMEM);
         }
         let now = Instant::now();
         if now >= self.usage.next_memory_check {
-            let running = self.processes.iter().filter_map(|process| process.threads.first());
-            let each = running.map(|&it| host::memory_use(self.threads[it].real, ["RssAnon:", "RssShmem:", "VmSwap:"]));
-            let add =
-                |[own, shared]: [u64; 2], [anon, seen, swapped]: [u64; 3]| [own + anon + swapped, shared.max(seen)];
-            let (used, most) = (each.fold([0; 2], add).iter().sum::<u64>(), self.world.limits().memory_mib);
-            if used >> 20 >= most {
+            let most = self.world.limits().memory_mib;
+            let is_exceeded = |file: &str, names: [&str; 3]| {
+                let running = self.processes.iter().filter_map(|process| process.threads.first());
+                running.flat_map(|&it| host::memory_use(self.threads[it].real, file, names)).sum::<u64>() >> 20 >= most
+            };
+            // The first sum is quick, and counts a shared page for each of its processes.
+            if is_exceeded("status", ["RssAnon:", "RssShmem:", "VmSwap:"])
+                && is_exceeded("smaps_rollup", ["Pss_Anon:", "Pss_Shmem:", "SwapPss:"])
+            {
                 self.exceed(thread, &format!("{most} MiB of memory"), "memory_mib");
             }
             self.usage.next_memory_check = now + MEMORY_CHECKS.max(now.elapsed() * 50);

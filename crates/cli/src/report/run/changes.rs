@@ -54,8 +54,7 @@ impl Changes {
     }
 
     fn of_files(then: &Environment, now: &Environment) -> Self {
-        let changed =
-            then.files.iter().map(|(path, _)| path).filter(|path| now.files.get(*path) != then.files.get(*path));
+        let changed = then.files.keys().filter(|path| now.files.get(*path) != then.files.get(*path));
         let (mut read, listed): (Vec<&String>, Vec<&String>) =
             changed.partition(|path| !path.ends_with('/') && *path != LOADER_CACHE);
         // An update of the C library changes a dozen files, of which users know this one.

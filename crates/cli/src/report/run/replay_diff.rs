@@ -25,6 +25,9 @@ pub struct ReplayDiff {
     /// How many nearby runs were made because the violation did not come back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nearby_runs: Option<u64>,
+    /// Whether the run differs although none of the changes usually affects a run.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unexplained: bool,
 }
 
 /// Whether a run violates the property that a reproducer has recorded, or passes as that one did.
@@ -64,16 +67,18 @@ impl ReplayDiff {
             ));
         }
         let exact = reproducer.digest.is_some() && differences.is_empty();
-        Self { exact, differences, changes: Vec::new(), same_verdict: false, nearby_runs: None }
+        Self { exact, differences, changes: Vec::new(), same_verdict: false, nearby_runs: None, unexplained: false }
     }
 
     /// The same, on a machine with these changes.
     #[must_use]
     pub fn after(changes: &Changes, reproducer: &Reproducer, outcome: &Outcome) -> Self {
         let diff = Self::of(reproducer, outcome);
+        let unexplained =
+            changes.likely.is_empty() && !changes.unlikely.is_empty() && reproducer.digest != Some(outcome.digest);
         let changes = if reproducer.digest == Some(outcome.digest) { changes.likely.clone() } else { changes.all() };
         let same_verdict = !diff.exact && !changes.is_empty() && has_same_verdict(reproducer, outcome);
-        Self { changes, same_verdict, ..diff }
+        Self { changes, same_verdict, unexplained, ..diff }
     }
 }
 
@@ -124,6 +129,9 @@ pub fn text(comparison: &ReplayDiff, reproducer: &Reproducer, outcome: &Outcome,
     let is_in_heading = !comparison.exact && (comparison.same_verdict || reproducer.digest != Some(outcome.digest));
     for change in comparison.changes.iter().skip(is_in_heading.into()) {
         out.row(if comparison.exact { "no effect" } else { "also" }, change);
+    }
+    if comparison.unexplained {
+        out.row("note", "no file that the run has read differs, so the reproducer may also have been edited");
     }
     out.into_text()
 }
