@@ -67,7 +67,7 @@ impl Host {
         let Config { program, hosts, .. } = io.config();
         let server = Talker::machine(program.clone(), hosts, disk, io);
         // Programs make identifiers and seeds of the time, so no two start in the same millisecond.
-        let starts_at = Some(io.now().0 + u64::from(io.me().0) * Span::ms(1).0 + io.choose(Span::us(500).0));
+        let starts_at = Some(io.now().0 + u64::from(io.me().0) * Span::ms(2).0 + io.choose(Span::us(500).0));
         let (talker, is_ready, armed, setup, held, has_asked_peer) = Default::default();
         let (own, asked, told, flow, traffic) = Default::default();
         Self {

@@ -290,8 +290,8 @@ impl Settings {
         }
     }
 
-    /// What a server runs.
-    pub(crate) fn program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Program, ParamError> {
+    /// Checks the settings that are paths. Returns those under `read_only`, as programs see them.
+    fn checked_paths(&self) -> Result<Vec<String>, ParamError> {
         let is_plain = |path: &str| path.starts_with('/') && path != "/" && path.split('/').all(|part| part != "..");
         let read_only: Vec<String> = self.read_only.iter().map(|path| local::seen_as(path)).collect();
         for (field, paths, example) in
@@ -302,6 +302,12 @@ impl Settings {
                 return Err(ParamError::new(field, message));
             }
         }
+        Ok(read_only)
+    }
+
+    /// What a server runs.
+    pub(crate) fn program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Program, ParamError> {
+        let read_only = self.checked_paths()?;
         let filled = |text: &str| expand(text, node, layout);
         let expand = |field: &str, text: &str| filled(text).map_err(|why| ParamError::new(field, why));
         let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));

@@ -7,6 +7,7 @@ mod descriptors;
 mod directories;
 mod exec;
 mod fifo;
+mod file_data;
 mod files;
 mod futex;
 mod identity;

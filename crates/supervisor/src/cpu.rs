@@ -66,9 +66,10 @@ const SIGNATURE: u32 = 0x0080_0f11;
 const SAVE_AREA: u32 = 2_696;
 
 fn on_host(leaf: u32) -> [u32; 4] {
+    // Older versions of Rust declare it as unsafe.
+    let cpuid: unsafe fn(u32, u32) -> _ = __cpuid_count;
     // SAFETY: each 64-bit processor has this instruction.
-    #[allow(unused_unsafe, clippy::allow_attributes, reason = "older versions of Rust need it")]
-    let result = unsafe { __cpuid_count(leaf, 0) };
+    let result = unsafe { cpuid(leaf, 0) };
     [result.eax, result.ebx, result.ecx, result.edx]
 }
 

@@ -5,8 +5,8 @@
 
 use seedstorm_machine::files::{Change, FileId, FileKind, Found, OWNER, folder_of};
 
+use super::file_data::HELD;
 use super::paths::{Node, is_of_kernel};
-use super::transfer::HELD;
 use crate::abi::Errno;
 use crate::machine::Machine;
 use crate::root::Entry;

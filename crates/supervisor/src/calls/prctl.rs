@@ -65,9 +65,7 @@ impl<W: World> Machine<W> {
             }
             libc::PR_SET_KEEPCAPS => credentials.keeps_capabilities = first != 0,
             libc::PR_GET_KEEPCAPS => return value(credentials.keeps_capabilities.into()),
-            libc::PR_GET_SECUREBITS => {
-                return value(if credentials.keeps_capabilities { KEEPS_CAPABILITIES } else { 0 });
-            }
+            libc::PR_GET_SECUREBITS => return value(u64::from(credentials.keeps_capabilities) * KEEPS_CAPABILITIES),
             libc::PR_CAPBSET_READ => return value((credentials.bounding & bit(first)? != 0).into()),
             libc::PR_CAPBSET_DROP => {
                 credentials.bounding &= !credentials.require(Capability::Setpcap).and(bit(first))?;

@@ -1,6 +1,6 @@
 //! Reads from descriptors and writes to them, whatever they refer to.
 
-use seedstorm_machine::files::{Change, LARGEST};
+use seedstorm_machine::files::Change;
 use seedstorm_machine::net::Failure;
 
 use super::sockets::encode_address;
@@ -12,8 +12,6 @@ use crate::world::World;
 
 /// The most bytes that one call transfers.
 pub(super) const MOST: usize = 1 << 24;
-/// How many bytes the files of a machine may hold. The simulation keeps three copies of them in memory.
-pub(super) const HELD: u64 = 512 << 20;
 /// The alignment that `O_DIRECT` requires.
 const SECTOR: u64 = 512;
 
@@ -254,27 +252,14 @@ impl<W: World> Machine<W> {
         most: usize,
         io: Io,
     ) -> Result<(Vec<u8>, Parcel), Failure> {
-        let (peeks, blocks, at) = (io.has(libc::MSG_PEEK), self.blocks(object, io), io.offset);
-        let from = |sender: Vec<u8>| Parcel { sender, ..Parcel::default() };
+        let (peeks, at) = (io.has(libc::MSG_PEEK), io.offset);
         let bytes = match &mut self.objects[object].kind {
-            Kind::Socket => {
-                let (mut bytes, sockets) = (vec![0; most], self.world.sockets());
-                let control = io.header().map(|_| sockets.control_messages(socket_of(object))).unwrap_or_default();
-                let (length, sender) = match sockets.read(socket_of(object), &mut bytes, peeks) {
-                    // A datagram socket that is shut down: only a call that would block reports its end.
-                    Err(Failure::Wait) if blocks && sockets.ready(socket_of(object)) & libc::EPOLLRDHUP as u32 != 0 => {
-                        (0, None)
-                    }
-                    read => read?,
-                };
-                bytes.truncate(length);
-                return Ok((bytes, Parcel { control, ..from(sender.map(encode_address).unwrap_or_default()) }));
-            }
+            Kind::Socket => return self.take_from_socket(object, most, io),
             Kind::Netlink(replies) => {
                 let mut bytes =
                     if peeks { replies.front().cloned() } else { replies.pop_front() }.ok_or(Failure::Wait)?;
                 bytes.truncate(most);
-                return Ok((bytes, from(netlink::address(true))));
+                return Ok((bytes, Parcel { sender: netlink::address(true), ..Parcel::default() }));
             }
             Kind::Pipe(pipe) => {
                 let credentials = pipe.credentials();
@@ -287,17 +272,7 @@ impl<W: World> Machine<W> {
                 let file = end.file;
                 self.take_from_fifo(file, most, peeks)?
             }
-            Kind::File(open) if open.reads => {
-                let (from, file) = (at.unwrap_or(open.position), open.file);
-                let data = self.world.files().data.get(&file);
-                let mut bytes = vec![0; most.min(data.map_or(0, |data| data.len()).saturating_sub(from) as usize)];
-                data.into_iter().for_each(|data| _ = data.read(from, &mut bytes));
-                open.position += if at.is_none() { bytes.len() as u64 } else { 0 };
-                if !bytes.is_empty() {
-                    self.notify_inotify(file, libc::IN_ACCESS);
-                }
-                bytes
-            }
+            Kind::File(open) if open.reads => self.take_from_file(object, most, at)?,
             Kind::Installed(path) => self.root.read_at(path, at.unwrap_or(0), most)?,
             Kind::Text { .. } => self.take_text(thread, object, most, at),
             Kind::Inotify(inotify) => inotify.take(most)?,
@@ -325,6 +300,19 @@ impl<W: World> Machine<W> {
             Kind::Epoll(_) | Kind::PidFd(_) | Kind::Closed => return Err(libc::EINVAL.into()),
         };
         Ok((bytes, Parcel::default()))
+    }
+
+    fn take_from_socket(&mut self, object: usize, most: usize, io: Io) -> Result<(Vec<u8>, Parcel), Failure> {
+        let (socket, blocks) = (socket_of(object), self.blocks(object, io));
+        let (mut bytes, sockets) = (vec![0; most], self.world.sockets());
+        let control = io.header().map(|_| sockets.control_messages(socket)).unwrap_or_default();
+        let (length, sender) = match sockets.read(socket, &mut bytes, io.has(libc::MSG_PEEK)) {
+            // A datagram socket that is shut down: only a call that would block reports its end.
+            Err(Failure::Wait) if blocks && sockets.ready(socket) & libc::EPOLLRDHUP as u32 != 0 => (0, None),
+            read => read?,
+        };
+        bytes.truncate(length);
+        Ok((bytes, Parcel { control, sender: sender.map(encode_address).unwrap_or_default(), ..Parcel::default() }))
     }
 
     pub(super) fn write(&mut self, thread: usize, fd: Fd, io: Io) -> CallResult {
@@ -429,43 +417,6 @@ impl<W: World> Machine<W> {
         };
         self.note_data(thread, "writes", &bytes[..count.min(bytes.len())]);
         Ok(count)
-    }
-
-    fn put_into_file(&mut self, thread: usize, object: usize, bytes: &[u8], at: Option<u64>) -> Result<usize, Errno> {
-        let largest = self.process(thread).limit(libc::RLIMIT_FSIZE as _)[0];
-        let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
-        let (file, length) = (open.file, self.world.files().length(open.file));
-        let from = if open.appends { length } else { at.unwrap_or(open.position) };
-        if from >= largest && !bytes.is_empty() {
-            self.send_signal(0, (self.threads[thread].process, Some(thread)), libc::SIGXFSZ);
-            return Err(libc::EFBIG);
-        }
-        let bytes = &bytes[..bytes.len().min(largest.saturating_sub(from) as usize)];
-        let end = Some(from.saturating_add(bytes.len() as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
-        if end > length && self.world.is_full() {
-            return Err(libc::ENOSPC);
-        }
-        let tree = self.world.files();
-        let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
-        if more.saturating_sub(bytes.len() as u64) > HELD {
-            return Err(self.unsupported(
-                thread,
-                &format!("a hole of more than {} MiB in a file", HELD >> 20),
-                libc::EFBIG,
-            ));
-        }
-        if more > 0 && tree.held() + more > HELD {
-            self.give_up(thread, &format!("fills files with more than {} MiB; let it keep less data", HELD >> 20));
-            return Err(libc::ENOSPC);
-        }
-        if at.is_none() {
-            open.position = end;
-        }
-        self.files.direct.extend(open.is_direct.then_some(file));
-        if !bytes.is_empty() {
-            self.change_disk(Change::Write { file, at: from, data: bytes.into(), time: self.file_time() });
-        }
-        Ok(bytes.len())
     }
 
     /// `sendmmsg` and `recvmmsg`. `transfer` sends or receives one message.

@@ -1,0 +1,69 @@
+//! Reads and writes the data of files on the simulated disk.
+
+use seedstorm_machine::files::{Change, LARGEST};
+
+use crate::abi::Errno;
+use crate::machine::Machine;
+use crate::object::Kind;
+use crate::world::World;
+
+/// How many bytes the files of a machine may hold. The simulation keeps three copies of them in memory.
+pub(super) const HELD: u64 = 512 << 20;
+
+impl<W: World> Machine<W> {
+    pub(super) fn take_from_file(&mut self, object: usize, most: usize, at: Option<u64>) -> Result<Vec<u8>, Errno> {
+        let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
+        let (from, file) = (at.unwrap_or(open.position), open.file);
+        let data = self.world.files().data.get(&file);
+        let mut bytes = vec![0; most.min(data.map_or(0, |data| data.len()).saturating_sub(from) as usize)];
+        data.into_iter().for_each(|data| _ = data.read(from, &mut bytes));
+        open.position += if at.is_none() { bytes.len() as u64 } else { 0 };
+        if !bytes.is_empty() {
+            self.notify_inotify(file, libc::IN_ACCESS);
+        }
+        Ok(bytes)
+    }
+
+    pub(super) fn put_into_file(
+        &mut self,
+        thread: usize,
+        object: usize,
+        bytes: &[u8],
+        at: Option<u64>,
+    ) -> Result<usize, Errno> {
+        let largest = self.process(thread).limit(libc::RLIMIT_FSIZE as _)[0];
+        let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
+        let (file, length) = (open.file, self.world.files().length(open.file));
+        let from = if open.appends { length } else { at.unwrap_or(open.position) };
+        if from >= largest && !bytes.is_empty() {
+            self.send_signal(0, (self.threads[thread].process, Some(thread)), libc::SIGXFSZ);
+            return Err(libc::EFBIG);
+        }
+        let bytes = &bytes[..bytes.len().min(largest.saturating_sub(from) as usize)];
+        let end = Some(from.saturating_add(bytes.len() as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
+        if end > length && self.world.is_full() {
+            return Err(libc::ENOSPC);
+        }
+        let tree = self.world.files();
+        let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
+        if more.saturating_sub(bytes.len() as u64) > HELD {
+            return Err(self.unsupported(
+                thread,
+                &format!("a hole of more than {} MiB in a file", HELD >> 20),
+                libc::EFBIG,
+            ));
+        }
+        if more > 0 && tree.held() + more > HELD {
+            self.give_up(thread, &format!("fills files with more than {} MiB; let it keep less data", HELD >> 20));
+            return Err(libc::ENOSPC);
+        }
+        if at.is_none() {
+            open.position = end;
+        }
+        self.files.direct.extend(open.is_direct.then_some(file));
+        if !bytes.is_empty() {
+            self.change_disk(Change::Write { file, at: from, data: bytes.into(), time: self.file_time() });
+        }
+        Ok(bytes.len())
+    }
+}
