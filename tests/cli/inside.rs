@@ -162,11 +162,11 @@ fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
 }
 
 #[test]
-fn a_direct_write_lasts_once_any_file_is_synced() {
+fn a_direct_overwrite_lasts_once_any_file_is_synced() {
     let left = |flag: &str| {
         let script = format!(
-            "[ -e a ] && echo has $(stat -c %s a) && sleep 99; touch a b; sync; \
-                              dd if=/dev/zero of=a bs=4096 count=1 {flag}; sync b; sleep 99"
+            "[ -e a ] && echo has $(tr -d y < a | wc -c) && sleep 99; printf %4096s | tr ' ' y > a; touch b; sync; \
+             dd if=/dev/zero of=a bs=4096 count=1 conv=notrunc {flag}; sync b; sleep 99"
         );
         let mut scenario = scenario(&script, &json!({ "facts": { "has": "has (\\d+)" } }));
         let power = json!([{ "id": "a", "at": "1s", "lasts": "1s", "who": 1, "kind": { "power": {} } }]);

@@ -412,7 +412,7 @@ refused = 0
 while True:
     time.sleep(0.02)
     try:
-        diary.write(b"another line\n")
+        diary.write(bytes(4096))
     except OSError as error:
         assert error.errno == errno.ENOSPC
         refused += 1

@@ -46,12 +46,15 @@ fn shrinks(name: &str, bug: &str, seeds: u32) {
 /// The tests of a scenario with a bug.
 macro_rules! server {
     ($(#[$reason:meta])? $module:ident: $name:literal, $bug:literal, $seeds:literal) => {
+        server!($(#[$reason])? $module: $name, $bug, $seeds, "linearizable");
+    };
+    ($(#[$reason:meta])? $module:ident: $name:literal, $bug:literal, $seeds:literal, $property:literal) => {
         mod $module {
             #[test]
             $(#[$reason])?
             fn holds_and_breaks() {
                 super::holds($name, $seeds);
-                super::breaks($name, $bug, $seeds, "linearizable");
+                super::breaks($name, $bug, $seeds, $property);
             }
 
             #[test]
@@ -63,7 +66,7 @@ macro_rules! server {
     };
 }
 
-server!(zookeeper: "zookeeper", "no-sync", 4);
+server!(zookeeper: "zookeeper", "no-sync", 4, "clean_boot");
 server!(sentinel: "sentinel", "no-wait", 6);
 server!(postgres: "postgres", "async-commit", 8);
 server!(postgres_standby: "postgres-standby", "async-standby", 6);

@@ -4,9 +4,12 @@
 
 mod causes;
 mod control;
+mod engines;
 mod exits;
 mod false_alarms;
 mod files;
+mod processes;
+mod storage;
 mod unchecked;
 
 use std::path::Path;
@@ -71,7 +74,8 @@ fn with_http_store(rules: &str, changes: &Value) -> Option<Sandbox> {
     let program = format!(
         r#"
 import _socket, sys
-listener = _socket.socket(); listener.bind(("", 80)); listener.listen(); held = None
+listener = _socket.socket(); listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
+listener.bind(("", 80)); listener.listen(); held = None
 def handle(method, old, body):
     global held
     {rules}
@@ -93,6 +97,19 @@ while True:
     let mut scenario = json!({ "params": { "client": { "http": requests } } });
     merge(&mut scenario, changes);
     with_python_server(&program, &scenario)
+}
+
+/// The faults of a scenario in which this one strikes the first server.
+fn strike(at: &str, lasts: &str, kind: &Value) -> Value {
+    json!({ "timeline": [{ "id": "fault", "at": at, "lasts": lasts, "who": 1, "kind": kind }] })
+}
+
+/// The lines that the programs print in a run that holds.
+#[track_caller]
+fn logs(lab: &Sandbox) -> Vec<String> {
+    let said = expect(lab, "run s.json --logs", 0, &[]);
+    let lines = said.err.lines().filter_map(|line| line.split_once(" n1 ").or_else(|| line.split_once(" n2 ")));
+    lines.map(|(_, text)| text.to_owned()).collect()
 }
 
 fn run(lab: &Sandbox, command: &str) -> ProgramOutput {

@@ -18,6 +18,7 @@ mod error;
 mod exit;
 mod explore;
 mod failure_files;
+mod file_systems;
 mod first_steps;
 mod gate;
 mod guide;

@@ -88,7 +88,7 @@ fn scenario_of(rules: &Rules<'_>, schedule: &Schedule, goes_on: bool) -> Scenari
     let sync = Distribution::Constant(if rules.syncs_at_once() { Span::ZERO } else { SYNC });
     let mut scenario = Scenario {
         network: NetworkConfig { latency: model.network.latency, ..NetworkConfig::default() },
-        disk: DiskConfig { sync, write_back: Distribution::Constant(KEPT) },
+        disk: DiskConfig { sync, write_back: Distribution::Constant(KEPT), model: None },
         node: NodeConfig::default(),
         faults: Faults::default(),
         boot: None,

@@ -121,6 +121,7 @@ fn check_faults(scenario: &Scenario) -> Result<(), ScenarioError> {
             FaultKind::SyncFail | FaultKind::DiskFull => "syncs that fail",
             FaultKind::Drift | FaultKind::Jump => "faults of clocks",
             FaultKind::Upgrade => "upgrades",
+            FaultKind::DiskStall => "stalled disks",
             FaultKind::Start | FaultKind::Retire => "nodes that join or leave",
             _ => continue,
         };

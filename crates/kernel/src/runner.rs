@@ -11,6 +11,7 @@ mod find;
 mod lockstep;
 mod node_params;
 mod observe;
+mod reach;
 pub mod remote;
 mod settings;
 #[doc(hidden)]

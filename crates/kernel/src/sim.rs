@@ -83,6 +83,7 @@ use seedstorm_base::ids::{Endpoint, NodeId, NodeSet, OpId, Voters};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Seeds, content_hash};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{FaultPlan, Reseed, SharedBoot};
+use seedstorm_model::process::os::Conditions;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{ClusterLayout, FaultPoints, Outbox, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Phase, Properties, PropertyResults, Violation, WorldEvent};
@@ -171,6 +172,8 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     /// Where messages were lost, or the sender has restarted, since the last one arrived: each sender with its
     /// receiver. Kept only for protocols that [want to be told](Process::NOTICES_RECONNECTS).
     broken_connections: BTreeSet<(NodeId, NodeId)>,
+    /// Those of the machine whose turn it is. Its `moves` are the same for all machines.
+    conditions: Conditions,
     phase_state: PhaseState,
     leadership: LeadershipStats,
     majority: MajorityUptime,
@@ -238,6 +241,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             faults: Faults::new(&plan),
             held_messages: Vec::new(),
             broken_connections: BTreeSet::new(),
+            conditions: Conditions::default(),
             phase_state: PhaseState::new(&world),
             leadership: LeadershipStats::default(),
             majority: MajorityUptime::new(NodeSet::range(
@@ -316,6 +320,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Input::Synced(upto) => content_hash(upto),
             Input::SyncFailed(write, error) => content_hash(&(write, error)),
             Input::Reconnected(peer) => content_hash(peer),
+            Input::Wake => 0,
         };
         self.log.record_event(self.now, RecordKind::Request, node.0.into(), u64::MAX, content);
         self.input(node, input);
@@ -387,6 +392,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Event::ClientTimer { client, timer_id } => self.handle_timer(client, timer_id),
             Event::Restart { node, life } => self.restart(node, life),
             Event::SendAgain { node, life, wait } => self.send_left(node, life, wait),
+            Event::GraceEnds { node, life } => self.end_grace(node, life),
             Event::FaultBegins { entry } => self.onset(entry),
             Event::FaultEnds { entry } => self.end(entry),
             Event::Flap { entry } => self.flap(entry),

@@ -1,16 +1,16 @@
 //! The names under which the machines of a cluster find each other.
 
-use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::ClusterLayout;
+use seedstorm_model::process::os::{Conditions, LookupFault, Moves};
 use seedstorm_model::protocol::ParamError;
 
-use crate::net::address_of;
+use crate::net::address_after;
 
 /// The names of each machine. The first is that of its group with its number there, such as `server0`.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Hosts(Vec<Vec<String>>);
 
 fn is_host_name(name: &str) -> bool {
@@ -50,23 +50,33 @@ impl Hosts {
 
     /// The addresses of a name; none if no machine has it.
     #[must_use]
-    pub fn find(&self, name: &str) -> Vec<IpAddr> {
+    pub fn find(&self, name: &str, moves: &Moves) -> Vec<IpAddr> {
         let name = name.strip_suffix('.').unwrap_or(name).to_ascii_lowercase();
         if name == "localhost" {
             return vec![Ipv4Addr::LOCALHOST.into()];
         }
-        self.machines().filter(|(_, names)| names.contains(&name)).map(|(address, _)| address).collect()
+        self.machines(moves).filter(|(.., names)| names.contains(&name)).map(|(_, address, _)| address).collect()
     }
 
-    fn machines(&self) -> impl Iterator<Item = (IpAddr, &Vec<String>)> {
-        (0..).map(|node| address_of(NodeId(node), 0).ip()).zip(&self.0)
+    fn machines(&self, moves: &Moves) -> impl Iterator<Item = (NodeId, IpAddr, &Vec<String>)> {
+        (0..).map(NodeId).zip(&self.0).map(|(node, names)| (node, address_after(moves, node, 0).ip(), names))
     }
-}
 
-/// The machines as lines of `/etc/hosts`.
-impl fmt::Display for Hosts {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.machines().try_for_each(|(address, names)| writeln!(f, "{address} {}", names.join(" ")))
+    /// What the name server of a machine knows, and the machine's `/etc/hosts`, both in the format of that file.
+    ///
+    /// The file lacks the other machines while lookups fail or are slow, and those that have moved, so that programs
+    /// ask the name server about them.
+    #[must_use]
+    pub fn tables(&self, me: NodeId, conditions: &Conditions) -> [String; 2] {
+        let (moves, is_working) = match &conditions.lookups {
+            Some((LookupFault::Stale, then)) => (then, true),
+            fault => (&conditions.moves, fault.is_none()),
+        };
+        let table = |has: &dyn Fn(NodeId) -> bool| {
+            let machines = self.machines(moves).filter(|&(node, ..)| has(node));
+            machines.map(|(_, address, names)| format!("{address} {}\n", names.join(" "))).collect::<Vec<_>>().concat()
+        };
+        [table(&|_| true), table(&|node| node == me || is_working && conditions.moves.of(node) == 0)]
     }
 }
 
@@ -81,7 +91,7 @@ mod tests {
     #[test]
     fn servers_and_their_spares_have_the_names_of_the_scenario() {
         let lines = "10.0.0.1 client0\n10.0.0.2 server0 db-0.a\n10.0.0.3 server1 db-1.a\n";
-        assert_eq!(hosts("DB-{index}.a").unwrap().to_string(), lines);
+        assert_eq!(hosts("DB-{index}.a").unwrap().tables(NodeId(0), &Conditions::default()), [lines; 2]);
     }
 
     #[test]

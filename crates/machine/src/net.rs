@@ -3,9 +3,11 @@
 
 mod address;
 mod calls;
+mod conditions;
 mod connection;
 mod datagrams;
 mod dns;
+mod held_ports;
 mod incoming;
 mod keep_alive;
 mod listing;
@@ -22,10 +24,12 @@ use std::fmt::{self, Debug};
 
 use libc::{EBADF, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, c_int};
 use seedstorm_base::ids::NodeId;
+use seedstorm_model::process::os::{LookupFault, Moves};
 
-pub use address::{Family, Way, address_of, address6_of};
+pub use address::{Family, Way, address_after, address_of, address6_of, place_after};
 pub use connection::Sent;
 use connection::{Connection, Ends};
+pub use held_ports::HeldPorts;
 pub use listing::Listed;
 pub use segment::Segment;
 use segment::{Link, Progress};
@@ -80,6 +84,15 @@ pub struct Sockets {
     touched: Vec<Key>,
     /// The lines of `/etc/hosts` that the name server of the machine answers from. Without them there is none.
     pub hosts: Option<std::rc::Rc<str>>,
+    /// What is wrong with that name server, its answers that are late, and whether it has given a bad one.
+    lookups: Option<LookupFault>,
+    late_answers: Vec<(u64, Segment)>,
+    has_bad_lookup: bool,
+    moves: Moves,
+    /// Whether its timers stand still.
+    is_frozen: bool,
+    /// The ports of connections that have ended, also those of earlier processes.
+    pub held_ports: HeldPorts,
     has_served: bool,
     /// Until it has served: the nodes and ports from which a socket has taken a datagram.
     requesters: Vec<(NodeId, u16)>,
@@ -128,6 +141,12 @@ impl Sockets {
             streams: BTreeMap::new(),
             touched: Vec::new(),
             hosts: None,
+            lookups: None,
+            late_answers: Vec::new(),
+            has_bad_lookup: false,
+            moves: Moves::default(),
+            is_frozen: false,
+            held_ports: HeldPorts::default(),
             has_served: false,
             requesters: Vec::new(),
             changed: VecDeque::new(),
@@ -151,10 +170,11 @@ impl Sockets {
         {
             // Never 0, which stands for an unknown token.
             let link = Link { token: draw() as u32 | 1, ..link.reverse() };
-            return self.receive_open(Ends { peer: from, ports: [here, there], way }, link, progress);
+            let (place, is_own) = (self.place_of(from), from == self.me);
+            return self.receive_open(Ends { peer: from, place, is_own, ports: [here, there], way }, link, progress);
         }
         let Some(connection) = self.connections.get_mut(&key).filter(|connection| connection.owns(from, link)) else {
-            if !matches!(segment, Segment::Reset { .. }) {
+            if !matches!(segment, Segment::Reset { .. } | Segment::HostUnreachable { .. }) {
                 self.sent.push((from, Segment::Reset { link: link.reverse() }));
             }
             return;
@@ -217,20 +237,33 @@ impl Sockets {
 
     /// Sends again what has waited too long.
     pub fn resend(&mut self) {
-        let mut broken = Vec::new();
+        if self.is_frozen {
+            return;
+        }
+        let due = self.late_answers.extract_if(.., |(at, _)| *at <= self.now);
+        self.sent.extend(due.map(|(_, answer)| (self.me, answer)));
+        let (mut broken, mut over) = (Vec::new(), Vec::new());
         for (&key, connection) in &mut self.connections {
             if connection.resend(self.now, &mut self.sent) {
                 broken.push(key);
             }
+            over.extend(connection.is_over(self.now).then_some(key));
         }
         broken.into_iter().for_each(|key| self.hear(key));
-        self.connections.retain(|_, connection| !connection.is_over(self.now));
+        over.into_iter().for_each(|key| self.remove(key));
+    }
+
+    /// Forgets a connection that is over.
+    fn remove(&mut self, key: Key) {
+        let waits = self.connections.remove(&key).filter(|connection| connection.would_close_first());
+        waits.and_then(|it| it.holder()).into_iter().for_each(|holder| self.held_ports.add(holder, self.now));
     }
 
     /// When [`resend`](Self::resend) has to be called.
     #[must_use]
     pub fn resend_at(&self) -> Option<u64> {
-        self.connections.values().filter_map(|it| it.resend_at()).min()
+        let late = self.late_answers.iter().map(|&(at, _)| at);
+        self.connections.values().filter_map(|it| it.resend_at()).chain(late).min().filter(|_| !self.is_frozen)
     }
 
     /// Whether the turn has something to send, or has used a connection.
@@ -245,7 +278,7 @@ impl Sockets {
             if let Some(connection) = self.connections.get_mut(&key) {
                 connection.settle(self.now, &mut self.sent);
                 if connection.is_over(self.now) {
-                    self.connections.remove(&key);
+                    self.remove(key);
                 }
             }
         }

@@ -38,12 +38,12 @@ impl<T> Syncs<T> {
         self.waiting.drain(..count).map(|(_, sync)| sync).collect()
     }
 
-    /// The disk has refused data.
+    /// A fault has given a program an error, or has killed a process.
     pub fn refuse(&mut self, now: u64) {
         self.failed_at = Some(now);
     }
 
-    /// Whether a process that ends now may do so because of the disk.
+    /// Whether a process that ends now may do so because of a fault.
     #[must_use]
     pub fn excuses(&self, now: u64) -> bool {
         self.failed_at.is_some_and(|at| now <= at + EXCUSES_FOR)

@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::process::Damage;
+use crate::process::os::LookupFault;
 pub use kind::FaultKind;
 use links::Links;
 pub use overrides::{DrawOverride, DrawValue, FixedFate, LinkEnd, MessageOverride, Wait, WaitOverride};
@@ -306,9 +307,11 @@ pub enum Fault {
     /// The next sync fails, which crashes the node; it restarts after `lasts`. Programs and tokio services get an
     /// error.
     SyncFail {},
-    /// Every sync fails until `lasts` is over, and crashes the node each time. Programs and tokio services get errors.
+    /// Every sync fails until `lasts` is over, and crashes the node each time. Programs and tokio services get ENOSPC
+    /// for new blocks instead.
     DiskFull {
         /// How long the node is down after each failed sync.
+        #[serde(default)]
         down: Span,
     },
     /// Both clocks run faster or slower.
@@ -335,6 +338,57 @@ pub enum Fault {
         #[serde(default, skip_serializing_if = "Map::is_empty")]
         params: Map<String, Value>,
     },
+    /// An `upgrade` in which the program first gets SIGTERM.
+    GracefulUpgrade {
+        /// The settings that change, as for `upgrade`.
+        #[serde(default, skip_serializing_if = "Map::is_empty")]
+        params: Map<String, Value>,
+        /// How long the program may take to exit before it gets SIGKILL.
+        #[serde(default = "default_grace")]
+        grace: Span,
+    },
+    /// The disk finishes no sync until `lasts` is over.
+    DiskStall {},
+    /// Until `lasts` is over, reading a file fails with EIO, unless the file has changes that are not synced.
+    ReadError {},
+    /// Until `lasts` is over, each change of a file fails with EROFS.
+    ReadOnly {},
+    /// Until `lasts` is over, each call that makes a descriptor fails with EMFILE.
+    TooManyFiles {},
+    /// Lookups of the names of other machines go wrong until `lasts` is over.
+    Dns {
+        /// What happens to them.
+        #[serde(default)]
+        how: LookupFault,
+    },
+    /// The established TCP connections on some links break.
+    Reset {
+        /// The affected links. Default: all.
+        #[serde(default)]
+        links: Links,
+        /// Whether the connections drop all segments from now on, as behind a gateway that has forgotten them, instead
+        /// of failing with ECONNRESET.
+        #[serde(default, skip_serializing_if = "is_false")]
+        silent: bool,
+        /// The probability for each connection.
+        #[serde(default = "spec::always", skip_serializing_if = "spec::is_always")]
+        odds: Ratio,
+    },
+    /// The program gets SIGTERM. It restarts `lasts` after it has exited or was killed.
+    Terminate {
+        /// How long the program may take to exit before it gets SIGKILL.
+        #[serde(default = "default_grace")]
+        grace: Span,
+    },
+    /// A random child process of the program gets SIGKILL.
+    KillChild {},
+    /// The machine stops, and restarts after `lasts` at a new IP address. All issued writes survive.
+    NewAddress {},
+}
+
+/// That of Docker.
+const fn default_grace() -> Span {
+    Span::secs(10)
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde requires a reference")]
@@ -365,7 +419,16 @@ impl Fault {
             Self::Jump { .. } => FaultKind::Jump,
             Self::Start {} => FaultKind::Start,
             Self::Retire {} => FaultKind::Retire,
-            Self::Upgrade { .. } => FaultKind::Upgrade,
+            Self::Upgrade { .. } | Self::GracefulUpgrade { .. } => FaultKind::Upgrade,
+            Self::DiskStall {} => FaultKind::DiskStall,
+            Self::ReadError {} => FaultKind::ReadError,
+            Self::ReadOnly {} => FaultKind::ReadOnly,
+            Self::TooManyFiles {} => FaultKind::TooManyFiles,
+            Self::Dns { .. } => FaultKind::Dns,
+            Self::Reset { .. } => FaultKind::Reset,
+            Self::Terminate { .. } => FaultKind::Terminate,
+            Self::KillChild {} => FaultKind::KillChild,
+            Self::NewAddress {} => FaultKind::NewAddress,
         }
     }
 
@@ -389,7 +452,8 @@ impl Fault {
             | Self::Clog { links }
             | Self::Loss { links, .. }
             | Self::Delay { links, .. }
-            | Self::Duplicate { links, .. } => Some(links),
+            | Self::Duplicate { links, .. }
+            | Self::Reset { links, .. } => Some(links),
             _ => None,
         }
     }
@@ -401,7 +465,8 @@ impl Fault {
             | Self::Clog { links }
             | Self::Loss { links, .. }
             | Self::Delay { links, .. }
-            | Self::Duplicate { links, .. } => Some(links),
+            | Self::Duplicate { links, .. }
+            | Self::Reset { links, .. } => Some(links),
             _ => None,
         }
     }
@@ -414,12 +479,12 @@ impl Fault {
 pub enum Unsynced {
     /// None.
     None,
-    /// A random prefix.
+    /// A random prefix. For programs and services, what `disk.model` allows.
     #[default]
     Prefix,
     /// All.
     All,
-    /// A random prefix of each file, drawn independently.
+    /// A random prefix of each file, drawn independently. For programs and services, the same as `prefix`.
     Independent,
     /// Those whose bits are set in this number. The oldest record has the lowest bit.
     Only(u64),

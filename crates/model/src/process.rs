@@ -10,6 +10,7 @@ mod embed;
 mod foreign;
 mod io;
 mod layout;
+pub mod os;
 mod points;
 mod shared;
 pub mod turn;
@@ -86,6 +87,17 @@ pub trait Durable: Default + Payload {
     fn flushes(_write: &Self::Write) -> bool {
         false
     }
+
+    /// Whether this is a file system with a page cache. It then gets [`advance`](Durable::advance) and
+    /// [`fail_flush`](Durable::fail_flush), and its node gets [`Io::conditions`]. A full disk fails no sync, because
+    /// the node refuses writes that need room.
+    const HAS_PAGE_CACHE: bool = false;
+
+    /// Time has passed. This is called before each record and before each power failure.
+    fn advance(&mut self, _clock: os::DiskClock) {}
+
+    /// This record, which [flushes](Durable::flushes) the cache, has failed.
+    fn fail_flush(&mut self, _write: &Self::Write) {}
 
     /// Damages this disk. Returns `false` if damage is not modelled; a scenario with disk damage is then rejected.
     fn damage(&mut self, _damage: Damage, _rng: &mut dyn RandomSource) -> bool {
@@ -188,7 +200,7 @@ pub trait Process: Sized + Debug + 'static {
         false
     }
 
-    /// This write, which [flushes](Durable::flushes) the disk's cache, has failed, and has no effect.
+    /// This write, which [flushes](Durable::flushes) the disk's cache, has failed.
     fn on_sync_failed(&mut self, _write: WriteId, _error: DiskError, _io: &mut Io<'_, Self>) {}
 
     /// Whether the operating system sends messages for a node whose process was killed while its machine is up:
@@ -203,6 +215,27 @@ pub trait Process: Sized + Debug + 'static {
 
     /// What the operating system answers to a message for a process that is dead.
     fn answer_for_dead(_msg: &Self::Msg) -> Option<Self::Msg> {
+        None
+    }
+
+    /// Whether the node simulates an operating system with sockets, for a disk with a
+    /// [page cache](Durable::HAS_PAGE_CACHE). It then gets messages and timers while it is
+    /// [paused](os::Conditions::paused), and the next four functions are called.
+    const HAS_SOCKETS: bool = false;
+
+    /// Applies a fault at once, without running any program. Returns whether it had an effect.
+    fn strike(&mut self, _strike: &os::Strike) -> bool {
+        false
+    }
+
+    /// A pause has ended, or a [strike](Process::strike) has had an effect.
+    fn on_wake(&mut self, _io: &mut Io<'_, Self>) {}
+
+    /// The process is about to be killed. Stores what its operating system keeps for the next one.
+    fn leave_behind(&mut self, _now: MonotonicTime, _disk: &mut Self::Disk) {}
+
+    /// What the sender's network reports about a message for a machine that is switched off.
+    fn answer_for_absent(_msg: &Self::Msg) -> Option<Self::Msg> {
         None
     }
 

@@ -15,6 +15,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::net::{Segment, Sent};
+use seedstorm_model::process::os::Strike;
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 
@@ -100,6 +101,7 @@ struct TurnOutput {
     sent: Sent,
     next_turn: Option<u64>,
     ended: Option<ProgramExit>,
+    is_terminating: bool,
     fingerprint: u64,
 }
 
@@ -122,10 +124,10 @@ impl TurnInput {
     fn apply(self, server: &mut Server, points: &mut FaultPoints) -> TurnOutput {
         let (now, world) = (self.situation.now, server.world());
         world.reseed(self.seed);
-        world.sockets.now = now;
+        world.begin_turn(now, &self.situation.conditions);
         match self.cause {
             Cause::Boot => {}
-            Cause::Message(from, segment) => world.receive(from, segment, now),
+            Cause::Message(from, segment) => world.receive(from, segment),
             Cause::Timer => world.sockets.resend(),
             Cause::Synced(upto) => server.synced(upto),
             Cause::SyncFailed(write, error) => server.sync_failed(write, error, now),
@@ -138,6 +140,7 @@ impl TurnInput {
             sent,
             next_turn,
             ended: server.exit(),
+            is_terminating: server.is_terminating(),
             fingerprint: server.fingerprint(),
         }
     }
@@ -149,7 +152,11 @@ impl TurnOutput {
         let syncs = self.written.pass_on(io);
         self.facts.into_iter().for_each(|fact| io.fact(fact));
         alarm.send(self.sent, self.next_turn, P::ALARM, io);
-        self.ended.into_iter().for_each(|exit| io.refuse(exit.to_string()));
+        match self.ended {
+            Some(_) if self.is_terminating => io.exit(),
+            Some(exit) => io.refuse(exit.to_string()),
+            None => {}
+        }
         syncs
     }
 }
@@ -180,7 +187,8 @@ impl CachedServer {
     }
 
     pub(crate) fn turn<P: Host>(&mut self, cause: Cause, alarm: &mut Alarm, io: &mut Io<'_, P>) {
-        let input = TurnInput { cause, situation: Situation::of(io), seed: io.choose(u64::MAX) };
+        let situation = Situation::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
+        let input = TurnInput { cause, situation, seed: io.choose(u64::MAX) };
         if let Some(turn) = self.play_back(&input) {
             self.fingerprint = turn.output.fingerprint;
             turn.output.clone().pass_on(alarm, io);
@@ -238,6 +246,13 @@ impl CachedServer {
     /// The server, which runs from now on.
     pub(crate) fn running(&mut self) -> &mut Server {
         self.server.get_or_insert_with(|| after(&self.boot_params, &self.turns, std::mem::take(&mut self.checkpoints)))
+    }
+
+    /// Applies a fault. No other run has the turns after it.
+    pub(crate) fn strike(&mut self, strike: &Strike) -> bool {
+        let has_effect = self.running().strike(strike);
+        (self.forks, self.turns) = Default::default();
+        has_effect
     }
 
     /// The server, unless it is played back.

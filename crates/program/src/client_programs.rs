@@ -7,7 +7,6 @@ use seedstorm_base::json;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
-use seedstorm_machine::net::address_of;
 use seedstorm_operations::{Call, Completion, excerpt};
 use serde_json::Value;
 
@@ -44,7 +43,7 @@ impl ClientPrograms {
     pub fn begin(&mut self, machine: &mut Server, (id, op): (OpId, Op), server: NodeId) {
         let mut line = json::to_value(&Call::of(&op));
         line["client"] = id.client.0.into();
-        line["server"] = address_of(server, 0).ip().to_string().into();
+        line["server"] = machine.sockets().address_of(server, 0).ip().to_string().into();
         let talker = match self.clients.remove(&id.client) {
             Some(Client { talker, open: None }) => talker,
             busy => {

@@ -12,7 +12,8 @@ use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
-use seedstorm_model::process::{ClusterLayout, DiskError, Io, Process, WriteId};
+use seedstorm_model::process::os::Strike;
+use seedstorm_model::process::{ClusterLayout, DiskError, Io, MonotonicTime, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
@@ -23,7 +24,7 @@ use crate::client_programs::ClientPrograms;
 use crate::fact::Fact;
 use crate::records::{Record, Records};
 use crate::server::{BootParams, Server};
-use crate::settings::{Settings, servers};
+use crate::settings::{Placement, Settings, servers};
 use crate::talker::Talker;
 
 /// What all nodes of a run share.
@@ -68,7 +69,7 @@ impl Node {
         match &mut self.role {
             Role::Server(server) => server.turn(cause, &mut self.alarm, io),
             Role::Clients(clients) => {
-                clients.sockets().now = io.now().0;
+                clients.sockets().begin_turn(io.now().0, &io.conditions());
                 match cause {
                     Cause::Message(from, segment) => clients.receive(from, segment),
                     Cause::Timer => clients.sockets().resend(),
@@ -77,7 +78,7 @@ impl Node {
                 self.serve_clients(io);
             }
             Role::ClientPrograms(machine, _) => {
-                machine.sockets().now = io.now().0;
+                machine.world().begin_turn(io.now().0, &io.conditions());
                 match cause {
                     Cause::Boot => {}
                     Cause::Message(from, segment) => machine.receive(from, segment, io),
@@ -101,8 +102,8 @@ impl Node {
 
     fn serve_clients(&mut self, io: &mut Io<'_, Self>) {
         let Role::Clients(clients) = &mut self.role else { return };
-        clients.sockets().now = io.now().0;
-        let replies = clients.go_on();
+        clients.sockets().begin_turn(io.now().0, &io.conditions());
+        let replies = if io.conditions().paused.is_none() { clients.go_on() } else { Vec::new() };
         clients.take_errors().into_iter().for_each(|(server, error)| self.records.error(server, error));
         pass_on(replies, &mut self.records, io);
         self.alarm.end_turn(&mut clients.sockets(), None, Timer::Next, io);
@@ -131,8 +132,9 @@ impl Process for Node {
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
         let (Config { settings, layout, hosts, .. }, me) = (io.config(), io.me());
+        let placement = &Placement { node: me, layout, moves: io.conditions().moves };
         let invalid = |why: ParamError| -> ! { give_up(ScenarioError::new("params", why.message)) };
-        let of_clients = (layout.group_of(me) == 0).then(|| settings.client_program(me, layout));
+        let of_clients = (layout.group_of(me) == 0).then(|| settings.client_program(placement));
         let role = if let Some(program) = of_clients.and_then(|program| program.unwrap_or_else(|why| invalid(why))) {
             Role::ClientPrograms(Box::new(Talker::machine(program, hosts, disk, io)), ClientPrograms::default())
         } else if layout.group_of(me) == 0 {
@@ -140,12 +142,12 @@ impl Process for Node {
             let manner = Rc::new(Manner { kind: client, sql, port, plain_reads, servers: servers(layout).len() });
             Role::Clients(Clients::new(manner, Sockets::new(me, layout.len()), io.choose(u64::MAX)))
         } else {
-            let mut program = settings.program(me, layout).unwrap_or_else(|why| invalid(why));
+            let mut program = settings.program(placement).unwrap_or_else(|why| invalid(why));
             let Shortcuts { is_plain, mut forks } = Shortcuts::current();
             program.is_plain |= is_plain;
             // What a disk has after a crash is rarely the same in two runs.
             forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
-            Role::Server(Box::new(CachedServer::new(BootParams::new(program, hosts, io), &disk.seen, forks)))
+            Role::Server(Box::new(CachedServer::new(BootParams::new(program, hosts, disk, io), &disk.seen, forks)))
         };
         let mut node = Self { role, alarm: Alarm::default(), records: Records::default() };
         node.turn(Cause::Boot, io);
@@ -171,7 +173,7 @@ impl Process for Node {
                 self.serve_clients(io);
             }
             Role::ClientPrograms(machine, clients) => {
-                machine.sockets().now = io.now().0;
+                machine.world().begin_turn(io.now().0, &io.conditions());
                 clients.begin(machine, (id, op), server);
                 self.serve_client_programs(io);
             }
@@ -242,6 +244,33 @@ impl Process for Node {
 
     fn answer_for_dead(segment: &Segment) -> Option<Segment> {
         segment.answer_for_dead()
+    }
+
+    const HAS_SOCKETS: bool = true;
+
+    fn strike(&mut self, strike: &Strike) -> bool {
+        match (&mut self.role, strike) {
+            (Role::Server(server), _) => server.strike(strike),
+            (Role::ClientPrograms(machine, _), _) => machine.strike(strike),
+            (Role::Clients(clients), &Strike::Reset { ref peers, silent, odds, drawn }) => {
+                clients.sockets().reset(peers, silent, odds, drawn)
+            }
+            (Role::Clients(_), _) => false,
+        }
+    }
+
+    fn on_wake(&mut self, io: &mut Io<'_, Self>) {
+        self.on_timer(Timer::Next, io);
+    }
+
+    fn leave_behind(&mut self, now: MonotonicTime, disk: &mut Files) {
+        if let Role::Server(server) = &mut self.role {
+            disk.held_ports = server.running().sockets().held_after_kill(now.0);
+        }
+    }
+
+    fn answer_for_absent(segment: &Segment) -> Option<Segment> {
+        segment.answer_for_absent()
     }
 }
 

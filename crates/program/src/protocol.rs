@@ -19,7 +19,7 @@ use crate::node::{Config, Node};
 use crate::program::Program;
 use crate::runner::{ProgramRunner, all_settings};
 use crate::served::AllServersServe;
-use crate::settings::{Settings, servers};
+use crate::settings::{Placement, Settings, servers};
 
 /// What a healed cluster may take besides the time that segments wait until they are sent again.
 const RECOVERY: Span = Span::secs(30);
@@ -74,7 +74,7 @@ impl Protocol for AnyProgram {
                 format!("the group {:?} gives names to hosts, so it must have letters a to z only", group.name);
             return Err(ParamError::new("", message));
         }
-        if settings.client_program(NodeId(0), &layout)?.is_none() && settings.port == 0 {
+        if settings.client_program(&Placement::first(NodeId(0), &layout))?.is_none() && settings.port == 0 {
             return Err(ParamError::new("port", "name the port that clients ask, such as 6379"));
         }
         if settings.plain_reads && !matches!(settings.client, ClientKind::Zookeeper | ClientKind::Nats) {
@@ -85,7 +85,7 @@ impl Protocol for AnyProgram {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
         for server in servers(&layout) {
-            settings.program(server, &layout)?;
+            settings.program(&Placement::first(server, &layout))?;
         }
         Ok(Config { hosts: Hosts::new(&layout, &settings.names)?, settings, layout, judgement: Judgement::default() })
     }
@@ -125,8 +125,9 @@ impl Protocol for AnyProgram {
 fn programs(scenario: &Scenario) -> Vec<Program> {
     let Ok(layout) = scenario.nodes.layout(AnyProgram::GROUPS) else { return Vec::new() };
     let programs = |settings: Settings| {
-        let of_server = servers(&layout).first().and_then(|&server| settings.program(server, &layout).ok());
-        of_server.into_iter().chain(settings.client_program(NodeId(0), &layout).ok().flatten())
+        let of_server =
+            servers(&layout).first().and_then(|&server| settings.program(&Placement::first(server, &layout)).ok());
+        of_server.into_iter().chain(settings.client_program(&Placement::first(NodeId(0), &layout)).ok().flatten())
     };
     all_settings(scenario).flat_map(programs).collect()
 }

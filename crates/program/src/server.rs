@@ -7,10 +7,11 @@ use seedstorm_base::time::Time;
 use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
-use seedstorm_machine::files::{Change, Files, Tree};
+use seedstorm_machine::files::{Change, Files, LostPage, Tree};
 use seedstorm_machine::hosts::Hosts;
-use seedstorm_machine::net::{Segment, Sockets};
+use seedstorm_machine::net::{HeldPorts, Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
+use seedstorm_model::process::os::{Condition, Conditions, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
@@ -45,16 +46,16 @@ pub(crate) struct BootParams {
     program: Program,
     /// Its node, and how many there are.
     place: (NodeId, u32),
-    name: String,
-    hosts: String,
+    hosts: Hosts,
+    held_ports: HeldPorts,
     seed: u64,
     now: u64,
 }
 
 impl BootParams {
-    pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, io: &mut Io<'_, P>) -> Self {
-        let (name, place) = (hosts.name_of(io.me()).to_owned(), (io.me(), io.layout().len()));
-        Self { program, place, name, hosts: hosts.to_string(), seed: io.choose(u64::MAX), now: io.now().0 }
+    pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
+        let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
+        Self { program, place, hosts, held_ports, seed: io.choose(u64::MAX), now: io.now().0 }
     }
 
     pub(crate) fn node(&self) -> NodeId {
@@ -63,23 +64,32 @@ impl BootParams {
 }
 
 /// How things are in a turn.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, PartialEq)]
 pub(crate) struct Situation {
     pub(crate) now: u64,
     wall: u64,
-    has_full_disk: bool,
+    pub(crate) conditions: Conditions,
+    lost_pages: Vec<LostPage>,
 }
 
 impl Situation {
-    pub(crate) fn of<P: Process>(io: &mut Io<'_, P>) -> Self {
-        Self { now: io.now().0, wall: START.saturating_add_signed(io.wall().0), has_full_disk: io.disk_is_full() }
+    /// `may_have_lost` says whether the disk may have lost pages that the machine does not know of.
+    pub(crate) fn of<P: Process<Disk = Files>>(io: &Io<'_, P>, may_have_lost: bool) -> Self {
+        let lost_pages = io.disk().filter(|_| may_have_lost).map(Files::lost_pages).unwrap_or_default();
+        Self {
+            now: io.now().0,
+            wall: START.saturating_add_signed(io.wall().0),
+            conditions: io.conditions(),
+            lost_pages,
+        }
     }
 }
 
 /// What programs have done to the disk in a turn.
 #[derive(Clone, Default)]
 pub(crate) struct Written {
-    was_refused: bool,
+    /// The conditions that have given them errors.
+    noticed: Vec<Condition>,
     /// Of a sync, also its number.
     changes: Vec<(Change, Option<u64>)>,
     /// What they have used although it is not supported.
@@ -93,9 +103,7 @@ impl Written {
     pub(crate) fn pass_on<P: Process<Disk = Files>>(self, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         unsupported::note(self.unsupported);
         environment::note(self.used_files);
-        if self.was_refused {
-            io.write_refused();
-        }
+        self.noticed.into_iter().for_each(|condition| io.affected(condition));
         self.changes.into_iter().filter_map(|(change, sync)| Some(io.write(change)).zip(sync)).collect()
     }
 }
@@ -106,9 +114,14 @@ struct ServerState {
     program: Program,
     /// The syncs that the disk has not finished.
     syncs: Syncs<u64>,
-    /// When its program, which has ended because of a bad disk, is started again.
+    /// When its program, which has ended because of a fault, is started again.
     restarts_at: Option<u64>,
     has_restarted: bool,
+    /// Whether a sync may have failed since its last turn.
+    may_have_lost: bool,
+    /// Whether its program has got SIGTERM, and whether a child has been killed since its last turn.
+    is_terminating: bool,
+    has_lost_child: bool,
     /// Until when its program must listen on the port that clients ask, unless it has done so.
     listens_by: Option<u64>,
     /// How the program has ended, if it has.
@@ -134,13 +147,16 @@ impl ServerSnapshot {
 impl Server {
     /// Switches the machine on.
     pub fn boot<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
-        Self::switch_on(BootParams::new(program, hosts, io), disk.seen.clone())
+        Self::switch_on(BootParams::new(program, hosts, disk, io), disk.seen.clone())
     }
 
-    pub(crate) fn switch_on(BootParams { program, place, name, hosts, seed, now }: BootParams, files: Tree) -> Self {
+    pub(crate) fn switch_on(
+        BootParams { program, place, hosts, held_ports, seed, now }: BootParams,
+        files: Tree,
+    ) -> Self {
         let mut world = NodeWorld::new(place, seed, files);
-        world.sockets.hosts = Some(hosts.as_str().into());
-        (world.name, world.hosts) = (name, hosts);
+        world.set_names(hosts);
+        world.sockets.held_ports = held_ports;
         let (machine, listens_by) = (start(&program, world), program.port.map(|_| now + LISTENS_WITHIN));
         let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));
         Self {
@@ -150,6 +166,9 @@ impl Server {
                 syncs,
                 restarts_at: None,
                 has_restarted: false,
+                may_have_lost: true,
+                is_terminating: false,
+                has_lost_child: false,
                 listens_by,
                 ended: None,
                 inquiries,
@@ -177,7 +196,7 @@ impl Server {
         self.machine.start_session(&self.state.program.command).unwrap_or_else(|why| end_run(why.to_string()))
     }
 
-    /// Whether a program may end now because of what the disk has told it.
+    /// Whether a program may end now because of a fault.
     #[must_use]
     pub fn excuses_end(&self, now: u64) -> bool {
         self.state.syncs.excuses(now)
@@ -190,22 +209,27 @@ impl Server {
 
     /// A message has arrived.
     pub fn receive<P: Process>(&mut self, from: NodeId, segment: Segment, io: &Io<'_, P>) {
-        self.machine.world.receive(from, segment, io.now().0);
+        self.machine.world.begin_turn(io.now().0, &io.conditions());
+        self.machine.world.receive(from, segment);
     }
 
     /// Lets its program run, and passes on what that has written. Returns when it goes on by itself.
     pub fn turn<P: Process<Disk = Files>>(&mut self, io: &mut Io<'_, P>) -> Option<u64> {
-        let (written, wakes_at) = self.work(Situation::of(io), io.points());
+        let (written, wakes_at) = self.work(Situation::of(io, self.state.may_have_lost), io.points());
         self.await_syncs(&written.pass_on(io));
         wakes_at
     }
 
     /// Lets its program run. Returns what that has written, and when it goes on by itself.
     pub(crate) fn work(&mut self, situation: Situation, points: &mut FaultPoints) -> (Written, Option<u64>) {
-        let Situation { now, wall, has_full_disk } = situation;
+        let Situation { now, wall, conditions, lost_pages } = situation;
         activity::check_cancelled();
         activity::reach(Time(now));
-        (self.machine.world.sockets.now, self.machine.world.has_full_disk) = (now, has_full_disk);
+        self.machine.world.begin_turn(now, &conditions);
+        if conditions.paused.is_some() {
+            return (Written::default(), None);
+        }
+        self.lose_pages(&lost_pages, now);
         if self.state.restarts_at.is_some_and(|at| at <= now) {
             self.restart(now);
         }
@@ -219,7 +243,6 @@ impl Server {
                 let world = &mut self.machine.world;
                 world.log.close_lines((Time(now), world.sockets.me()));
             }
-            self.check_libraries();
         }
         self.check_port(now);
         if let Some(Fact { name, .. }) = self.machine.world.log.facts.get(MOST_FACTS) {
@@ -227,25 +250,58 @@ impl Server {
                 "a server reports more than {MOST_FACTS} facts at once; let the pattern of {name} match less"
             ));
         }
-        let was_refused = std::mem::take(&mut self.machine.world.has_refused_write);
-        if was_refused {
-            self.state.syncs.refuse(now);
-        }
-        if self.state.ended.is_some() && self.state.syncs.excuses(now) {
+        let noticed = self.take_noticed(now);
+        if !self.state.syncs.excuses(now) {
+            self.check_libraries();
+        } else if self.state.ended.is_some_and(|exit| !exit.is_crash(true)) && !self.state.is_terminating {
             self.state.restarts_at = Some(now + RESTARTS_AFTER);
             (wakes_at, self.state.ended) = (self.state.restarts_at, None);
         }
         let used_files = self.machine.take_used_files();
         let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
-        (
-            Written {
-                was_refused,
-                changes: std::mem::take(changes),
-                unsupported: std::mem::take(unsupported),
-                used_files,
-            },
-            wakes_at,
-        )
+        let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
+        (Written { noticed, changes, unsupported, used_files }, wakes_at)
+    }
+
+    /// Learns of the pages that failed syncs have lost, and evicts those whose time has come.
+    fn lose_pages(&mut self, pages: &[LostPage], now: u64) {
+        self.state.may_have_lost = false;
+        if !pages.is_empty() {
+            self.machine.world.lose(pages, now).into_iter().for_each(|file| self.machine.set_sync_error(file, true));
+        }
+        let due = self.machine.world.faults.take_due_pages(now);
+        self.machine.evict(due);
+    }
+
+    /// The conditions that programs have noticed in this turn. Their errors, and a killed child, excuse an exit.
+    fn take_noticed(&mut self, now: u64) -> Vec<Condition> {
+        let world = &mut self.machine.world;
+        if world.sockets.take_bad_lookup() {
+            world.faults.notice(Condition::Lookups);
+        }
+        let noticed = world.faults.take_noticed();
+        let is_error = |&condition: &Condition| world.faults.gives_errors(condition);
+        if std::mem::take(&mut self.state.has_lost_child) || noticed.iter().any(is_error) {
+            self.state.syncs.refuse(now);
+        }
+        noticed
+    }
+
+    /// Applies a fault, and returns whether it had an effect. Programs notice it in the next turn.
+    pub fn strike(&mut self, strike: &Strike) -> bool {
+        let has_program = !self.state.program.is_idle && self.state.restarts_at.is_none();
+        match *strike {
+            Strike::Reset { ref peers, silent, odds, drawn } => self.sockets().reset(peers, silent, odds, drawn),
+            Strike::Terminate => {
+                self.state.is_terminating = has_program && self.machine.terminate();
+                self.state.is_terminating
+            }
+            Strike::KillChild(drawn) => {
+                let has_killed = has_program && self.machine.kill_child(drawn);
+                self.state.has_lost_child |= has_killed;
+                has_killed
+            }
+        }
     }
 
     /// A turn of the machine, between the steps of its inquiries. Returns when either goes on.
@@ -278,7 +334,17 @@ impl Server {
 
     /// Ends a turn, after all that was sent in it: a program that has ended refuses to run.
     pub fn finish<P: Process>(&mut self, io: &mut Io<'_, P>) {
-        self.exit().into_iter().for_each(|exit| io.refuse(exit.to_string()));
+        match self.exit() {
+            Some(_) if self.is_terminating() => io.exit(),
+            Some(exit) => io.refuse(exit.to_string()),
+            None => {}
+        }
+    }
+
+    /// Whether its program has been asked to exit, and has not crashed since.
+    pub(crate) fn is_terminating(&self) -> bool {
+        let may_abort = self.state.syncs.excuses(self.machine.world.sockets.now);
+        self.state.is_terminating && !self.state.ended.is_some_and(|exit| exit.is_crash(may_abort))
     }
 
     /// How its program has ended in the last turn, if it has.
@@ -357,6 +423,7 @@ impl Server {
 
     /// A write has failed. The program gets an error for it.
     pub fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
+        self.state.may_have_lost = true;
         if let Some((sync, error)) = self.state.syncs.fail(failed, error, now) {
             self.machine.world.end_sync(sync, error);
         }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
-use seedstorm_machine::net::{address_of, address6_of};
+use seedstorm_machine::net::{address_after, address6_of, place_after};
+use seedstorm_model::process::os::Moves;
 use seedstorm_model::process::{ClusterLayout, Group};
 use seedstorm_model::protocol::{OwnFact, ParamError};
 use seedstorm_supervisor::Command;
@@ -192,18 +193,34 @@ pub(crate) fn servers(layout: &ClusterLayout) -> Vec<NodeId> {
     layout.groups()[1].members.clone().map(NodeId).collect()
 }
 
+/// A node in its cluster, at a time when machines have had these moves.
+#[derive(Clone)]
+pub(crate) struct Placement<'a> {
+    pub(crate) node: NodeId,
+    pub(crate) layout: &'a ClusterLayout,
+    pub(crate) moves: Moves,
+}
+
+impl<'a> Placement<'a> {
+    /// At the start of a run.
+    pub(crate) fn first(node: NodeId, layout: &'a ClusterLayout) -> Self {
+        Self { node, layout, moves: Moves::default() }
+    }
+}
+
 /// Puts the facts about a node into a text.
-fn fill(text: &str, node: NodeId, layout: &ClusterLayout) -> String {
+fn fill(text: &str, &Placement { node, layout, ref moves }: &Placement<'_>) -> String {
     let index = node.0 - layout.groups()[layout.group_of(node)].members.start;
     text.replace("{index}", &index.to_string())
-        .replace("{address}", &address_of(node, 0).ip().to_string())
-        .replace("{address6}", &address6_of(node).to_string())
+        .replace("{address}", &address_after(moves, node, 0).ip().to_string())
+        .replace("{address6}", &address6_of(place_after(moves, node)).to_string())
 }
 
 /// Puts the facts about a node and its cluster into a text.
-fn expand(text: &str, node: NodeId, layout: &ClusterLayout) -> Result<String, String> {
+fn expand(text: &str, at: &Placement<'_>) -> Result<String, String> {
     const EACH: &str = "{each ";
-    let Some((before, rest)) = text.split_once(EACH) else { return Ok(fill(text, node, layout)) };
+    let Some((before, rest)) = text.split_once(EACH) else { return Ok(fill(text, at)) };
+    let layout = at.layout;
     let mut depth = 1;
     let end = rest.char_indices().find(|&(_, char)| {
         depth += match char {
@@ -217,8 +234,9 @@ fn expand(text: &str, node: NodeId, layout: &ClusterLayout) -> Result<String, St
     let named = |group: &Group| Some((group.members.clone(), rest[..end].strip_prefix(&format!("{}: ", group.name))?));
     let of_servers = (layout.groups()[1].members.clone(), &rest[..end]);
     let (members, each) = layout.groups().iter().find_map(named).unwrap_or(of_servers);
-    let all: Vec<String> = members.map(|member| fill(each, NodeId(member), layout)).collect();
-    Ok(fill(before, node, layout) + &all.join(",") + &expand(&rest[end + 1..], node, layout)?)
+    let all: Vec<String> =
+        members.map(|member| fill(each, &Placement { node: NodeId(member), ..at.clone() })).collect();
+    Ok(fill(before, at) + &all.join(",") + &expand(&rest[end + 1..], at)?)
 }
 
 impl Settings {
@@ -277,13 +295,13 @@ impl Settings {
     }
 
     /// What the clients on a node run, if they are programs. They have the environment and the files of servers.
-    pub(crate) fn client_program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Option<Program>, ParamError> {
+    pub(crate) fn client_program(&self, at: &Placement<'_>) -> Result<Option<Program>, ParamError> {
         let ClientKind::Program(command) = self.client.clone() else { return Ok(None) };
         let (facts, logs, status) = Default::default();
         if command.trim().is_empty() {
             return Err(ParamError::new("client.program", "name a program, such as \"python3 client.py\""));
         }
-        match (Self { command, facts, logs, status, ..self.clone() }).program(node, layout) {
+        match (Self { command, facts, logs, status, ..self.clone() }).program(at) {
             Ok(program) => Ok(Some(program.with_own_files())),
             Err(error) if error.field == "command" => Err(ParamError::new("client.program", error.message)),
             Err(error) => Err(error),
@@ -306,9 +324,9 @@ impl Settings {
     }
 
     /// What a server runs.
-    pub(crate) fn program(&self, node: NodeId, layout: &ClusterLayout) -> Result<Program, ParamError> {
+    pub(crate) fn program(&self, at: &Placement<'_>) -> Result<Program, ParamError> {
         let read_only = self.checked_paths()?;
-        let filled = |text: &str| expand(text, node, layout);
+        let filled = |text: &str| expand(text, at);
         let expand = |field: &str, text: &str| filled(text).map_err(|why| ParamError::new(field, why));
         let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));
         let env: Vec<String> = env.collect::<Result<_, ParamError>>()?;
@@ -344,7 +362,7 @@ impl Settings {
             Ok((path.clone(), expand(&field, text)?))
         });
         let files = files.collect::<Result<_, _>>()?;
-        let is_asked = layout.group_of(node) == 1 && self.port != 0;
+        let is_asked = at.layout.group_of(at.node) == 1 && self.port != 0;
         Ok(Program {
             command,
             files,
@@ -375,11 +393,11 @@ mod tests {
         let layout = ClusterLayout::new(&[("client", 1, 0), ("server", 2, 0), ("sentinel", 2, 0)]);
         let text = "n{index} at {address} in {each n{index}=http://{address}:2380} now";
         let whole = "n1 at 10.0.0.3 in n0=http://10.0.0.2:2380,n1=http://10.0.0.3:2380 now";
-        assert_eq!(expand(text, NodeId(2), &layout).unwrap(), whole);
+        assert_eq!(expand(text, &Placement::first(NodeId(2), &layout)).unwrap(), whole);
         assert_eq!(
-            expand("{index} of {each sentinel: {address}}", NodeId(3), &layout).unwrap(),
+            expand("{index} of {each sentinel: {address}}", &Placement::first(NodeId(3), &layout)).unwrap(),
             "0 of 10.0.0.4,10.0.0.5"
         );
-        assert!(expand("{each {index}", NodeId(2), &layout).is_err());
+        assert!(expand("{each {index}", &Placement::first(NodeId(2), &layout)).is_err());
     }
 }

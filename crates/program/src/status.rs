@@ -5,7 +5,7 @@ use std::fmt;
 use std::net::Ipv4Addr;
 
 use seedstorm_base::time::Span;
-use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, address_of};
+use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Command, Helper, Machine, StartError, World};
 use serde::{Deserialize, Serialize};
@@ -168,7 +168,8 @@ impl Inquiry {
             &Way::Port { port, .. } => {
                 let (drawn, sockets) = (machine.world.random(), &mut machine.world.sockets);
                 let is_near = sockets.listened().any(|listener| listener == (port, false));
-                let to = if is_near { (Ipv4Addr::LOCALHOST, port).into() } else { address_of(sockets.me(), port) };
+                let to =
+                    if is_near { (Ipv4Addr::LOCALHOST, port).into() } else { sockets.address_of(sockets.me(), port) };
                 sockets.open(self.socket, Family::V4, true, false);
                 // How it goes shows later.
                 let _ = sockets.connect(self.socket, to, sockets.me(), drawn);

@@ -1,16 +1,19 @@
 //! What the programs of a node see of the simulated world, and what they do to it in a turn.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_machine::alarm::outgoing;
-use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, OWNER, Tree};
+use seedstorm_machine::faults::ActiveFaults;
+use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, LostPage, OWNER, Tree};
+use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
+use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{COMPUTE_LIMIT, Limits, World};
 
 use crate::log::Log;
@@ -72,12 +75,11 @@ pub(crate) struct NodeWorld {
     /// The results of syncs.
     synced: BTreeMap<u64, i32>,
     syncs: u64,
-    /// Whether the disk is full, and whether a program was told so in this turn.
-    pub(crate) has_full_disk: bool,
-    pub(crate) has_refused_write: bool,
-    /// The name of the machine, and the lines of `/etc/hosts` for all machines.
+    pub(crate) faults: ActiveFaults,
+    /// The name of the machine, the names of all machines, and the lines of `/etc/hosts`.
     pub(crate) name: String,
-    pub(crate) hosts: String,
+    names: Hosts,
+    hosts: String,
     /// How many processors programs see.
     pub(crate) processors: u32,
     pub(crate) log: Log,
@@ -105,8 +107,8 @@ impl NodeWorld {
             changes: Vec::new(),
             synced: BTreeMap::new(),
             syncs: 0,
-            has_full_disk: false,
-            has_refused_write: false,
+            faults: ActiveFaults::default(),
+            names: Hosts::default(),
             name: String::new(),
             hosts: String::new(),
             processors: 1,
@@ -121,6 +123,31 @@ impl NodeWorld {
         }
     }
 
+    /// Gives the machine its name, and those of all others.
+    pub(crate) fn set_names(&mut self, names: Hosts) {
+        (self.name, self.names) = (names.name_of(self.sockets.me()).to_owned(), names);
+        self.update_hosts();
+    }
+
+    fn update_hosts(&mut self) {
+        let [served, file] = self.names.tables(self.sockets.me(), &self.faults.conditions);
+        (self.sockets.hosts, self.hosts) = (Some(served.into()), file);
+    }
+
+    /// Begins a turn at this time.
+    pub(crate) fn begin_turn(&mut self, now: u64, conditions: &Conditions) {
+        self.sockets.begin_turn(now, conditions);
+        let before = std::mem::replace(&mut self.faults.conditions, conditions.clone());
+        if (&before.moves, &before.lookups) != (&conditions.moves, &conditions.lookups) {
+            self.update_hosts();
+        }
+    }
+
+    /// Learns which pages failed syncs have lost. Returns the files that have lost new ones.
+    pub(crate) fn lose(&mut self, pages: &[LostPage], now: u64) -> BTreeSet<FileId> {
+        self.faults.lose(pages, &self.files, now, self.random.next())
+    }
+
     /// Draws from this seed from now on.
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.random = RngKey::new(Seed(seed)).stream();
@@ -133,8 +160,7 @@ impl NodeWorld {
     }
 
     /// A message has arrived.
-    pub(crate) fn receive(&mut self, from: NodeId, segment: Segment, now: u64) {
-        self.sockets.now = now;
+    pub(crate) fn receive(&mut self, from: NodeId, segment: Segment) {
         let drawn = self.random();
         self.sockets.receive(from, segment, || drawn);
     }
@@ -158,21 +184,15 @@ impl NodeWorld {
         for (end, _) in path.match_indices('/').skip(1) {
             if self.files.at(&path[..end]).is_none() {
                 let is_shared = self.owner[0] == 0 && ["/tmp", "/var/tmp"].contains(&&path[..end]);
-                self.create(&path[..end], FileKind::Folder, if is_shared { 0o1777 } else { folder_mode });
+                self.install(&path[..end], FileKind::Folder, if is_shared { 0o1777 } else { folder_mode }, "");
             }
         }
-        let file = self.create(path, FileKind::File, file_mode);
-        self.change(Change::Write { file, at: 0, data: text.as_bytes().into(), time: INSTALLED_AT });
-        self.sync(Change::Sync { file: Some(file) });
+        self.install(path, FileKind::File, file_mode, text);
     }
 
-    fn create(&mut self, path: &str, kind: FileKind, mode: u32) -> FileId {
-        let file = self.files.new_file();
-        self.change(Change::Create { path: path.to_owned(), file, kind, mode, time: INSTALLED_AT });
-        if self.owner != [OWNER; 2] {
-            self.change(Change::SetOwner { file, owner: self.owner, time: INSTALLED_AT });
-        }
-        file
+    fn install(&mut self, path: &str, kind: FileKind, mode: u32, text: &str) {
+        let (path, file, data) = (path.to_owned(), self.files.new_file(), text.as_bytes().into());
+        self.change(Change::Install { path, file, kind, mode, owner: self.owner, data, time: INSTALLED_AT });
     }
 }
 
@@ -197,11 +217,13 @@ impl World for NodeWorld {
             self.log.add(Some(index), data, (Time(self.sockets.now), self.sockets.me()));
         }
         self.files.apply(&change);
+        self.faults.note(&change);
         self.changes.push((change, None));
     }
 
     fn sync(&mut self, sync: Change) -> u64 {
         self.syncs += 1;
+        self.faults.note(&sync);
         self.changes.push((sync, Some(self.syncs)));
         self.syncs
     }
@@ -211,8 +233,15 @@ impl World for NodeWorld {
     }
 
     fn is_full(&mut self) -> bool {
-        self.has_refused_write |= self.has_full_disk;
-        self.has_full_disk
+        self.faults.check_room().is_err()
+    }
+
+    fn faults(&self) -> Option<&ActiveFaults> {
+        Some(&self.faults)
+    }
+
+    fn evict(&mut self, file: FileId, range: [u64; 2]) -> Vec<Change> {
+        self.faults.take_pages(file, range)
     }
 
     fn node(&self) -> NodeId {

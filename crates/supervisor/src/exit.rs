@@ -32,6 +32,14 @@ impl Exit {
         }
     }
 
+    /// Whether the program has crashed. A call of `abort` counts unless `may_abort`.
+    #[must_use]
+    pub fn is_crash(self, may_abort: bool) -> bool {
+        // Some runtimes abort with a trap instruction.
+        let aborts = [libc::SIGABRT, libc::SIGTRAP, libc::SIGILL];
+        matches!(self, Self::Signal(number) if CRASHES.contains(&number) && !(may_abort && aborts.contains(&number)))
+    }
+
     /// Whether the program itself has reported a failure. Shells report the death of a child by signal N as the code
     /// 128 + N, which is no such report.
     #[must_use]

@@ -208,6 +208,10 @@ pub(crate) struct OpenFile {
     pub(crate) syncs: bool,
     /// Whether writes go past the memory of the system, into the cache of the disk.
     pub(crate) is_direct: bool,
+    /// Whether the file was truncated to zero through it.
+    pub(crate) has_emptied: bool,
+    /// Whether a sync of the file has failed since its own last one. Linux reports that to each open file once.
+    pub(crate) has_sync_error: bool,
 }
 
 /// An open directory, with what is in it: names, and the type of each.
@@ -310,8 +314,6 @@ pub(crate) struct FileState {
     pub(crate) viewed: BTreeSet<FileId>,
     /// The files that programs can change through memory.
     pub(crate) mapped: BTreeSet<FileId>,
-    /// The files that were written with `O_DIRECT` since the last sync.
-    pub(crate) direct: BTreeSet<FileId>,
     /// The inotify objects.
     pub(crate) watchers: Vec<usize>,
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
@@ -329,7 +331,6 @@ impl FileState {
             closed: self.closed.clone(),
             viewed: self.viewed.clone(),
             mapped: self.mapped.clone(),
-            direct: self.direct.clone(),
             watchers: self.watchers.clone(),
             fifos: self.fifos.clone(),
             aio: self.aio.clone(),

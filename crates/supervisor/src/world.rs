@@ -2,7 +2,8 @@
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
-use seedstorm_machine::files::{Change, Tree};
+use seedstorm_machine::faults::ActiveFaults;
+use seedstorm_machine::files::{Change, FileId, Tree};
 use seedstorm_machine::net::Sockets;
 
 /// The default of [`World::compute_limit`].
@@ -50,6 +51,16 @@ pub trait World {
     /// Whether the disk has no room for more data. If the answer is yes, programs are told so.
     fn is_full(&mut self) -> bool {
         false
+    }
+
+    /// The faults that give programs errors, if there can be any.
+    fn faults(&self) -> Option<&ActiveFaults> {
+        None
+    }
+
+    /// The changes that drop a range of a file from the page cache. Only pages that a failed sync has lost need one.
+    fn evict(&mut self, _file: FileId, _range: [u64; 2]) -> Vec<Change> {
+        Vec::new()
     }
 
     /// The node that the machine is.

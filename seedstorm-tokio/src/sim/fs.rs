@@ -19,7 +19,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use seedstorm_machine::files::{Change, Data, Last};
+use seedstorm_machine::files::{Change, Data, Last, WHOLE_FILE};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use disk::{Disk, on_node};
@@ -37,6 +37,8 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     let path = path.as_ref();
     let act = |disk: Disk<'_>| {
         let (file, _) = disk.tree().open(&disk.find(path, Last::Target)?, libc::O_RDONLY, 0, disk.now())?;
+        disk.0.faults.borrow().check_descriptor()?;
+        disk.check_readable(file, WHOLE_FILE)?;
         disk.tree().data.get(&file).map(Data::to_vec).ok_or(libc::EISDIR)
     };
     match on_node(act).await {

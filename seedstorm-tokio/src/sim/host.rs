@@ -10,9 +10,10 @@ use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use seedstorm::process::{FaultPoints, MonotonicTime, NodeId, RandomSource, Ratio, WallTime};
+use seedstorm::process::{FaultPoints, Io, NodeId, RandomSource, Ratio};
 use seedstorm::rng::{RngKey, Seed, Stream};
 use seedstorm::runner::panic_text;
+use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Sockets;
@@ -20,7 +21,7 @@ use seedstorm_machine::net::Sockets;
 use crate::report::View;
 use crate::sim::blocking::Pool;
 use crate::sim::fs::Writes;
-use crate::sim::node::{Config, Fact};
+use crate::sim::node::{Config, Fact, Node};
 use crate::sim::os::refusals::{IN_PROCESSES, refuse};
 use crate::sim::process;
 
@@ -56,9 +57,7 @@ pub(crate) struct Host {
     changes: RefCell<Vec<(Change, Option<Arc<Signal>>)>>,
     /// What was written to open files, and is still on its way.
     pub(crate) writes: RefCell<Writes>,
-    /// Whether the disk is full, and whether a task was told so in this turn.
-    pub(crate) has_full_disk: Cell<bool>,
-    pub(crate) has_refused_write: Cell<bool>,
+    pub(crate) faults: RefCell<ActiveFaults>,
     facts: RefCell<Vec<Fact>>,
     shown: RefCell<Vec<Show>>,
     panic: RefCell<Option<[String; 2]>>,
@@ -142,8 +141,7 @@ impl Host {
             files: RefCell::new(files),
             changes: RefCell::default(),
             writes: RefCell::default(),
-            has_full_disk: Cell::default(),
-            has_refused_write: Cell::default(),
+            faults: RefCell::default(),
             facts: RefCell::default(),
             shown: RefCell::default(),
             panic: RefCell::default(),
@@ -152,8 +150,11 @@ impl Host {
         })
     }
 
-    pub(crate) fn set_clocks(&self, monotonic: MonotonicTime, wall: WallTime) {
-        self.sockets.borrow_mut().now = monotonic.0;
+    /// Sets the clocks and the conditions.
+    pub(crate) fn begin_turn(&self, io: &Io<'_, Node>) {
+        let (monotonic, wall, conditions) = (io.now(), io.wall(), io.conditions());
+        self.sockets.borrow_mut().begin_turn(monotonic.0, &conditions);
+        self.faults.borrow_mut().conditions = conditions;
         let wall = Duration::from_nanos(START.saturating_add_signed(wall.0));
         self.clocks.set([UPTIME + Duration::from_nanos(monotonic.0), wall]);
     }
@@ -202,21 +203,17 @@ impl Host {
     /// Changes the files.
     pub(crate) fn change(&self, change: Change) {
         self.files.borrow_mut().apply(&change);
+        self.faults.borrow_mut().note(&change);
         self.changes.borrow_mut().push((change, None));
     }
 
     /// Changes the files, and returns a signal for when everything up to here is on the disk.
     pub(crate) fn sync(&self, change: Change) -> Arc<Signal> {
         self.files.borrow_mut().apply(&change);
+        self.faults.borrow_mut().note(&change);
         let signal = Arc::<Signal>::default();
         self.changes.borrow_mut().push((change, Some(Arc::clone(&signal))));
         signal
-    }
-
-    /// Whether there is room for data that makes a file longer. If not, the task must be told.
-    pub(crate) fn has_room(&self) -> bool {
-        self.has_refused_write.set(self.has_refused_write.get() || self.has_full_disk.get());
-        !self.has_full_disk.get()
     }
 
     pub(crate) fn take_changes(&self) -> Vec<(Change, Option<Arc<Signal>>)> {

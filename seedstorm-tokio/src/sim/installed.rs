@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use seedstorm::process::os::Strike;
 use seedstorm::process::{DiskError, Io, NodeId, OpId, WriteId};
 use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
@@ -62,6 +63,7 @@ impl Resident for Installed {
     fn request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Node>) {
         let servers = io.layout().groups()[1].members.clone();
         let server = NodeId(servers.start + io.choose(servers.len() as u64) as u32);
+        self.server.sockets().begin_turn(io.now().0, &io.conditions());
         self.clients.begin(&mut self.server, (id, op), server);
     }
 
@@ -97,6 +99,10 @@ impl Resident for Installed {
     fn finish(&mut self, io: &mut Io<'_, Node>) {
         self.replies.drain(..).for_each(|(id, reply)| io.reply(id, reply));
         self.server.finish(io);
+    }
+
+    fn signal(&mut self, strike: &Strike) -> bool {
+        self.server.strike(strike)
     }
 
     fn kill(&mut self) -> Sent {

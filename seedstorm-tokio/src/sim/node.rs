@@ -7,7 +7,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use seedstorm::operations::{Judged, Judgement};
-use seedstorm::process::{ClusterLayout, DiskError, Io, NodeId, NodeStatus, OpId, Process, Voters, WriteId};
+use seedstorm::process::os::Strike;
+use seedstorm::process::{
+    ClusterLayout, DiskError, Io, MonotonicTime, NodeId, NodeStatus, OpId, Process, Voters, WriteId,
+};
 use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm::protocol::raft::RaftConfig;
@@ -115,6 +118,10 @@ pub(crate) trait Resident {
     fn turn(&mut self, shown: &mut Shown, io: &mut Io<'_, Node>) -> Option<u64>;
     /// Ends the turn, after all that was sent in it.
     fn finish(&mut self, io: &mut Io<'_, Node>);
+    /// Applies a fault that concerns processes. Returns whether it had an effect.
+    fn signal(&mut self, _strike: &Strike) -> bool {
+        false
+    }
     /// It is killed. Returns what its sockets then send.
     fn kill(&mut self) -> Sent;
     /// A number that differs if two runs do, if it has more to tell than what it sends.
@@ -176,10 +183,13 @@ impl Node {
 
     /// Lets it run, and passes on what it has done.
     fn turn(&mut self, io: &mut Io<'_, Self>) {
-        let wakes_at = self.resident.turn(&mut self.shown, io);
+        let runs = io.conditions().paused.is_none();
+        let wakes_at = if runs { self.resident.turn(&mut self.shown, io) } else { None };
         let alarm = &mut self.alarm;
         self.resident.with_sockets(&mut |sockets| alarm.end_turn(sockets, wakes_at, Timer::Next, io));
-        self.resident.finish(io);
+        if runs {
+            self.resident.finish(io);
+        }
     }
 }
 
@@ -202,7 +212,7 @@ impl Process for Node {
     type Fact = Fact;
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
-        let cluster = Cluster::new(io.layout(), io.me());
+        let cluster = Cluster::new(io.layout(), io.me()).after(io.conditions().moves);
         let shown = Shown::new(io.config());
         let servers = cluster.voters();
         let mut node = Self { resident: resident(cluster, disk, io), servers, shown, alarm: Alarm::default() };
@@ -218,7 +228,7 @@ impl Process for Node {
     fn on_timer(&mut self, _: Timer, io: &mut Io<'_, Self>) {
         self.alarm.rings();
         self.resident.with_sockets(&mut |sockets| {
-            sockets.now = io.now().0;
+            sockets.begin_turn(io.now().0, &io.conditions());
             sockets.resend();
         });
         self.turn(io);
@@ -251,6 +261,27 @@ impl Process for Node {
 
     fn answer_for_dead(segment: &Segment) -> Option<Segment> {
         segment.answer_for_dead()
+    }
+
+    const HAS_SOCKETS: bool = true;
+
+    fn strike(&mut self, strike: &Strike) -> bool {
+        let &Strike::Reset { ref peers, silent, odds, drawn } = strike else { return self.resident.signal(strike) };
+        let mut has_effect = false;
+        self.resident.with_sockets(&mut |sockets| has_effect = sockets.reset(peers, silent, odds, drawn));
+        has_effect
+    }
+
+    fn on_wake(&mut self, io: &mut Io<'_, Self>) {
+        self.on_timer(Timer::Next, io);
+    }
+
+    fn leave_behind(&mut self, now: MonotonicTime, disk: &mut Files) {
+        self.resident.with_sockets(&mut |sockets| disk.held_ports = sockets.held_after_kill(now.0));
+    }
+
+    fn answer_for_absent(segment: &Segment) -> Option<Segment> {
+        segment.answer_for_absent()
     }
 
     fn fingerprint(&self) -> Option<u64> {

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::sync::atomic::AtomicBool;
 
-use seedstorm::fault::FaultPlan;
+use seedstorm::fault::{FaultKind, FaultPlan};
 use seedstorm::operations::{self, Confinement, Judgement, Requests};
 use seedstorm::process::{NodeId, NodeSet, RandomSource, Span, Voters};
 use seedstorm::property::{ClusterView, PropertyInfo};
@@ -224,6 +224,11 @@ impl Runner for ServiceRunner {
     }
 
     fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
+        if self.service.shares_process() && scenario.faults.includes(FaultKind::KillChild) {
+            let message = "kill_child cannot reach servers that share a process; \
+                use kill, or give them processes of their own with Service::in_processes";
+            return Err(ScenarioError::new("faults", message));
+        }
         self.with(|typed| typed.check(scenario))
     }
 

@@ -9,6 +9,7 @@ use std::process::ExitCode;
 
 use seedstorm::campaign::Check;
 use seedstorm::operations::{Call, Completion};
+use seedstorm::process::os::Moves;
 use seedstorm::process::{ClusterLayout, NodeId, Voters};
 use seedstorm::property::Property;
 use seedstorm::protocol::BugInfo;
@@ -16,7 +17,7 @@ use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm::protocol::raft::check as raft;
 use seedstorm::runner::Runner;
 use seedstorm::scenario::Document;
-use seedstorm_machine::net::address_of;
+use seedstorm_machine::net::address_after;
 #[cfg(feature = "programs")]
 use seedstorm_program::Program;
 
@@ -238,11 +239,17 @@ impl Service {
 pub struct Cluster {
     layout: ClusterLayout,
     me: NodeId,
+    moves: Moves,
 }
 
 impl Cluster {
     pub(crate) fn new(layout: &ClusterLayout, me: NodeId) -> Self {
-        Self { layout: layout.clone(), me }
+        Self { layout: layout.clone(), me, moves: Moves::default() }
+    }
+
+    /// The same with the addresses after these moves.
+    pub(crate) fn after(self, moves: Moves) -> Self {
+        Self { moves, ..self }
     }
 
     pub(crate) fn voters(&self) -> Voters {
@@ -264,14 +271,14 @@ impl Cluster {
     /// The address of a port of this node.
     #[must_use]
     pub fn address(&self, port: u16) -> SocketAddr {
-        address_of(self.me, port)
+        address_after(&self.moves, self.me, port)
     }
 
     /// The addresses of a port of all servers, in order.
     #[must_use]
     pub fn servers(&self, port: u16) -> Vec<SocketAddr> {
         let servers = self.layout.groups()[1].members.clone();
-        servers.map(|node| address_of(NodeId(node), port)).collect()
+        servers.map(|node| address_after(&self.moves, NodeId(node), port)).collect()
     }
 }
 

@@ -42,8 +42,10 @@ pub(crate) struct Tasks {
     exit: Option<String>,
     /// The syncs that the disk has not finished.
     syncs: Syncs<Arc<Signal>>,
-    /// When the process, which has ended because of a bad disk, is started again.
+    /// When the process, which has ended because of a fault, is started again.
     restarts_at: Option<u64>,
+    /// Whether a sync may have failed since its last turn.
+    may_have_lost: bool,
     input: Option<Input>,
     /// When the next timer of the runtime is due.
     wakes_at: Option<u64>,
@@ -54,6 +56,7 @@ impl Tasks {
     pub(crate) fn boot(cluster: Cluster, disk: &Files, io: &mut Io<'_, Node>) -> Self {
         let (config, layout) = (io.config(), io.layout());
         let host = Host::new(io.me(), config, io.choose(u64::MAX), disk.seen.clone());
+        host.sockets.borrow_mut().held_ports = disk.held_ports.clone();
         let serves = layout.group_of(io.me()) > 0;
         let mut tasks = Self {
             runtime: Runtime::default(),
@@ -66,6 +69,7 @@ impl Tasks {
             exit: None,
             syncs: Syncs::default(),
             restarts_at: None,
+            may_have_lost: true,
             input: None,
             wakes_at: None,
         };
@@ -74,7 +78,7 @@ impl Tasks {
     }
 
     fn begin(&mut self, io: &Io<'_, Node>) {
-        self.host.set_clocks(io.now(), io.wall());
+        self.host.begin_turn(io);
         {
             let _inside = Inside::of(Some(&self.host));
             self.runtime = Runtime::new(io.now().0);
@@ -112,6 +116,7 @@ impl Tasks {
         let (config, files) = (io.config(), self.host.files.take());
         let host = Host::new(io.me(), config, io.choose(u64::MAX), files);
         host.sockets.swap(&self.host.sockets);
+        host.faults.swap(&self.host.faults);
         self.host = host;
         self.restarts_at = None;
         *shown = Shown::new(config);
@@ -144,10 +149,24 @@ impl Tasks {
                 self.syncs.add(write, sync);
             }
         }
-        if self.host.has_refused_write.take() {
-            self.syncs.refuse(io.now().0);
-            io.write_refused();
+        let faults = self.host.faults.borrow();
+        for condition in faults.take_noticed() {
+            if faults.gives_errors(condition) {
+                self.syncs.refuse(io.now().0);
+            }
+            io.affected(condition);
         }
+    }
+
+    /// Learns of the pages that failed syncs have lost, and evicts those whose time has come.
+    fn lose_pages(&mut self, io: &Io<'_, Node>) {
+        let (host, disk) = (&self.host, io.disk().filter(|_| std::mem::take(&mut self.may_have_lost)));
+        if let Some(pages) = disk.map(Files::lost_pages).filter(|pages| !pages.is_empty()) {
+            let files = host.faults.borrow_mut().lose(&pages, &host.files.borrow(), io.now().0, host.random());
+            files.into_iter().for_each(|file| host.writes.borrow_mut().add_sync_error(file));
+        }
+        let due = host.faults.borrow_mut().take_due_pages(io.now().0);
+        due.into_iter().for_each(|page| host.change(page));
     }
 }
 
@@ -157,12 +176,13 @@ impl Resident for Tasks {
     }
 
     fn receive(&mut self, from: NodeId, segment: Segment, io: &Io<'_, Node>) {
-        self.host.set_clocks(io.now(), io.wall());
+        self.host.begin_turn(io);
         self.host.sockets.borrow_mut().receive(from, segment, || self.host.random());
     }
 
-    fn request(&mut self, id: OpId, op: Op, _: &mut Io<'_, Node>) {
-        let (service, cluster, replies) = (self.service, self.cluster.clone(), Rc::clone(&self.replies));
+    fn request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Node>) {
+        let (service, replies) = (self.service, Rc::clone(&self.replies));
+        let cluster = self.cluster.clone().after(io.conditions().moves);
         self.input = Some(Box::new(move || {
             spawn_local(async move {
                 if let Some(reply) = (service.client)(cluster, op).await {
@@ -184,6 +204,7 @@ impl Resident for Tasks {
     }
 
     fn sync_failed(&mut self, failed: WriteId, error: DiskError, now: u64) {
+        self.may_have_lost = true;
         if let Some((signal, error)) = self.syncs.fail(failed, error, now) {
             self.input = Some(Box::new(move || signal.set(error)));
         }
@@ -193,8 +214,8 @@ impl Resident for Tasks {
         if self.restarts_at.is_some_and(|at| at <= io.now().0) {
             self.restart(shown, io);
         }
-        self.host.set_clocks(io.now(), io.wall());
-        self.host.has_full_disk.set(io.disk_is_full());
+        self.host.begin_turn(io);
+        self.lose_pages(io);
         self.run(io, shown);
         // First, since a crash in the middle of a turn must not lose what an answer promises.
         self.pass_on_changes(io);

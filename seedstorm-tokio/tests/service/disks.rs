@@ -29,7 +29,7 @@ async fn keep_a_diary() -> io::Result<()> {
     let mut works = true;
     loop {
         tokio::time::sleep(Duration::from_millis(10)).await;
-        let _ = diary.write_all(b"another line\n").await;
+        let _ = diary.write_all(&[0; 4096]).await;
         let event = match diary.flush().await {
             Err(error) => Event::Refused(error.kind(), error.raw_os_error()),
             Ok(()) => match diary.sync_all().await {
@@ -108,7 +108,7 @@ fn anxious() -> Service {
             loop {
                 tokio::time::sleep(Duration::from_millis(10)).await;
                 let mut diary = OpenOptions::new().append(true).create(true).open("/diary").await.unwrap();
-                diary.write_all(b"another line\n").await.unwrap();
+                diary.write_all(&[0; 4096]).await.unwrap();
                 diary.sync_all().await.expect("a disk that works");
             }
         }
@@ -196,4 +196,36 @@ fn a_write_without_flush_may_come_late() {
     let seen: BTreeSet<String> = (0..20).flat_map(|seed| facts(hasty, "", seed)).collect();
     let seen: BTreeSet<&str> = seen.iter().map(|fact| &fact[4..]).collect();
     assert_eq!(seen, BTreeSet::from(["[0, 4]", "[4, 4]"]));
+}
+
+/// Overwrites a synced file during a fault, and reports the errors of two open files and what it reads much later.
+fn retrying() -> Service {
+    Service::new("test", "retries").server(|cluster| async move {
+        if cluster.index() == 0 {
+            let (mut file, other) = (fs::File::create("/file").await?, fs::File::open("/file").await?);
+            file.write_all(b"old").await?;
+            file.sync_all().await?;
+            tokio::time::sleep(Duration::from_secs(2)).await;
+            file.rewind().await?;
+            file.write_all(b"new").await?;
+            let results = [file.flush().await, file.sync_all().await, file.sync_all().await, other.sync_all().await];
+            fact(results.map(|result| result.err().and_then(|error| error.raw_os_error()).unwrap_or(0)));
+            tokio::time::sleep(Duration::from_secs(11)).await;
+            fact(fs::read_to_string("/file").await?);
+        }
+        pending::<io::Result<()>>().await
+    })
+}
+
+#[test]
+fn a_service_loses_the_pages_of_a_failed_sync_and_can_overwrite_on_a_full_disk() {
+    for (kind, errors, content) in [
+        ("sync_fail", [0, libc::EIO, 0, libc::EIO], "old"),
+        ("disk_full", [0; 4], "new"),
+        ("disk_stall", [0; 4], "new"),
+        ("read_only", [libc::EROFS; 4], "old"),
+    ] {
+        let seen = facts(retrying, &fault(&format!(r#"{{ "{kind}": {{}} }}"#), "2s"), 0);
+        assert_eq!(seen, [format!("n1: {errors:?}"), format!("n1: {content:?}")], "{kind}");
+    }
 }

@@ -89,6 +89,9 @@ pub struct Artifacts {
     /// Why the run fails, in a sentence, or why it could not be shrunk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
+    /// Under which file systems the violation was found, if a fault of the run can lose data of programs or services.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file_systems: Option<String>,
 }
 
 /// One failing run.

@@ -116,7 +116,7 @@ impl ExcerptRecorder {
     /// every node. It needs the fault plan to tell crashes from other faults.
     #[must_use]
     pub fn new(violation: Option<&Violation>, notable: &[&'static str], plan: &[FaultEntry]) -> Self {
-        const CRASHES: [FaultKind; 7] = [
+        const CRASHES: [FaultKind; 9] = [
             FaultKind::Crash,
             FaultKind::Kill,
             FaultKind::Power,
@@ -124,6 +124,8 @@ impl ExcerptRecorder {
             FaultKind::Damage,
             FaultKind::SyncFail,
             FaultKind::Upgrade,
+            FaultKind::Terminate,
+            FaultKind::NewAddress,
         ];
         let crashes = plan.iter().filter(|entry| CRASHES.contains(&entry.kind.kind()));
         let evidence = violation.map(|violation| &violation.evidence);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use super::check;
 use super::error::CliError;
 use super::exit::Exit;
+use super::file_systems;
 use super::gate::wall_time;
 use super::reproducer_file::{FAILURES, file_name, reproducer_of};
 use super::run_page::{self, ReplayCommands};
@@ -171,6 +172,8 @@ impl FailureArgs {
         }
         let started = Instant::now();
         if !self.no_shrink {
+            artifacts.file_systems = file_systems::compare(job.runner, reproducer, time.map(|it| it / 4), control.0);
+            let time = time.map(|time| time.saturating_sub(started.elapsed()));
             (artifacts.shrunk, artifacts.why) = shrink_failure(job, reproducer, path, time, control)?;
         }
         Ok((artifacts, started.elapsed()))
@@ -181,7 +184,7 @@ impl Saved {
     fn artifacts(&self) -> Artifacts {
         let reproducer = self.path.display().to_string();
         let replay = command(&format!("replay {}", quote(&reproducer)));
-        Artifacts { reproducer, replay, report: None, shrunk: None, why: None }
+        Artifacts { reproducer, replay, report: None, shrunk: None, why: None, file_systems: None }
     }
 }
 

@@ -79,8 +79,11 @@ pub(super) fn upgrades<'a>(
     (path, timeline): (&str, &'a [FaultEntry]),
 ) -> Vec<(String, &'a Params)> {
     let drawn = scenario.faults.upgrade.iter().map(|spec| ("faults.upgrade.params".to_owned(), &spec.params));
+    let also = scenario.faults.also.iter().enumerate().filter_map(|(n, more)| Some((n, more.upgrade.as_ref()?)));
+    let drawn = drawn.chain(also.map(|(n, spec)| (format!("faults.also[{n}].upgrade.params"), &spec.params)));
     let by_hand = timeline.iter().enumerate().filter_map(|(n, entry)| match &entry.kind {
         Fault::Upgrade { params } => Some((format!("{path}[{n}].kind.upgrade.params"), params)),
+        Fault::GracefulUpgrade { params, .. } => Some((format!("{path}[{n}].kind.graceful_upgrade.params"), params)),
         _ => None,
     });
     let mut all: Vec<(String, &Params)> = Vec::new();

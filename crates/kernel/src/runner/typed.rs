@@ -99,6 +99,8 @@ impl<P: Protocol> ProtocolSetup<P> {
         P::check_network(self.configs.shared(), scenario.network.latency.lower())
             .map_err(|error| error_in("params", error))?;
         self.script()?;
+        let has = [<P::Node as Process>::Disk::HAS_PAGE_CACHE, <P::Node as Process>::HAS_SOCKETS];
+        super::reach::check(scenario, self.settings.info.name, has)?;
         let damages = scenario.faults.includes(FaultKind::Damage);
         let mut rng = RngKey::new(Seed(0)).stream();
         if damages && !<P::Node as Process>::Disk::default().damage(Damage::Bit, &mut rng) {

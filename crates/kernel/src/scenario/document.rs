@@ -13,6 +13,7 @@ use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::suggest::{closest_name, unknown_name};
+use seedstorm_model::fault::FaultKind;
 use seedstorm_model::fault::spec::SeedOverrides;
 use seedstorm_model::process::ClusterLayout;
 
@@ -188,7 +189,7 @@ impl Document {
     fn resolve_with(&self, resolver: &mut OpenSettingsResolver) -> Result<(Scenario, Choices), ScenarioError> {
         let mut choices = Choices::new();
         let resolved = open_settings::resolve(&self.value, resolver, &mut choices);
-        let scenario = resolved.and_then(|value| parse_settings(&value, ""));
+        let scenario = resolved.and_then(|value| check_spellings(&value).and_then(|()| parse_settings(&value, "")));
         scenario.map_err(|error| self.add_place_with(error, &choices)).map(|scenario| (scenario, choices))
     }
 
@@ -228,6 +229,19 @@ impl Document {
             }
         }
     }
+}
+
+/// Explains two likely spellings of faults that are not accepted.
+fn check_spellings(scenario: &Value) -> Result<(), ScenarioError> {
+    let mut timeline = scenario["faults"]["timeline"].as_array().into_iter().flatten();
+    if let Some(n) = timeline.position(|entry| !entry["kind"]["upgrade"]["grace"].is_null()) {
+        let message = r#"in a timeline, an upgrade with "grace" is written "graceful_upgrade""#;
+        return Err(ScenarioError::new(format!("faults.timeline[{n}].kind.upgrade"), message));
+    }
+    let is_list = |kind: &&FaultKind| scenario["faults"][kind.name()][0].is_object();
+    let Some(kind) = FaultKind::ALL.iter().find(is_list) else { return Ok(()) };
+    let message = format!(r#"expected one object; write further ones as "also": [{{"{kind}": {{…}}}}]"#);
+    Err(ScenarioError::new(format!("faults.{kind}"), message))
 }
 
 /// Replaces comments and trailing commas with spaces, so that everything else keeps its line and column.

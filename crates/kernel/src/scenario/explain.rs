@@ -121,7 +121,7 @@ fn not_odds(value: &Value) -> String {
 }
 
 const TARGET_WORDS: [&str; 3] = ["any", "majority", "all"];
-const TARGET_KINDS: [&str; 4] = ["group", "zone", "role", "fact"];
+const TARGET_KINDS: [&str; 7] = ["group", "all_of", "links_between", "zone", "share", "role", "fact"];
 
 fn explain_target(value: &Value) -> (String, String) {
     match value {
@@ -147,7 +147,13 @@ fn explain_target(value: &Value) -> (String, String) {
                 at_subpath(&format!(".{name}"), at_value(unknown_name("unknown kind of target", name, TARGET_KINDS)))
             }
             Some((name, inner)) if fields.len() == 1 => {
-                at_subpath(&format!(".{name}"), at_value(format!("expected a name, found {}", show(inner))))
+                let expected = match name.as_str() {
+                    "group" | "all_of" => "a name or a list of names",
+                    "links_between" => "a list with the names of two groups",
+                    "share" => "a share such as \"30%\"",
+                    _ => "a name",
+                };
+                at_subpath(&format!(".{name}"), at_value(format!("expected {expected}, found {}", show(inner))))
             }
             _ => at_value(unknown_name("expected one kind of target", "", TARGET_KINDS)),
         },

@@ -196,7 +196,9 @@ fn remove_unknown_entries(value: &mut Value) -> Vec<String> {
     let timeline = value.pointer_mut("/plan/timeline").and_then(Value::as_array_mut);
     let Some(timeline) = timeline else { return Vec::new() };
     let is_known = |entry: &Value| match entry.get("kind").and_then(Value::as_object) {
-        Some(kind) if kind.len() == 1 => kind.keys().all(|name| FaultKind::ALL.iter().any(|kind| kind.name() == name)),
+        Some(kind) if kind.len() == 1 => {
+            kind.keys().all(|name| name == "graceful_upgrade" || FaultKind::ALL.iter().any(|kind| kind.name() == name))
+        }
         _ => true,
     };
     let strange = (0..).zip(timeline.iter()).filter(|(_, entry)| !is_known(entry));

@@ -13,6 +13,7 @@ use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
+use seedstorm_model::process::os::FileSystem;
 
 /// All settings that concern neither the protocol nor the faults.
 #[derive(Clone, Debug, PartialEq)]
@@ -167,6 +168,9 @@ pub struct DiskConfig {
     pub sync: Distribution,
     /// How long a write that no node forces to the disk stays in the page cache.
     pub write_back: Distribution,
+    /// The file system of programs and services, which decides what survives a power failure. Default: "ext4".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub model: Option<FileSystem>,
 }
 
 impl Default for DiskConfig {
@@ -175,6 +179,7 @@ impl Default for DiskConfig {
         Self {
             sync: Distribution::Uniform(Span::us(500), Span::ms(2)),
             write_back: Distribution::Uniform(Span::secs(1), Span::secs(30)),
+            model: None,
         }
     }
 }

@@ -9,6 +9,7 @@ use seedstorm_base::ids::{Endpoint, NodeId};
 use seedstorm_base::rng::{RandomSource, RngKey, content_hash, scale};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{self, Fault};
+use seedstorm_model::process::os::DiskClock;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Damage, DiskError, Durable, Process, WriteId};
 use seedstorm_model::property::{Properties, WorldEvent};
@@ -32,9 +33,23 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Whether this node's writes are synced at once and cannot fail.
     fn syncs_immediately(&self, node: NodeId) -> bool {
         let calm = |cold: &super::node::ColdState<P>| {
-            cold.unsynced.is_empty() && cold.cached.is_empty() && cold.next_sync_failure().is_none()
+            cold.unsynced.is_empty()
+                && cold.cached.is_empty()
+                && cold.next_sync_failure().is_none()
+                && cold.stalls.is_empty()
         };
         self.world.disk.sync.is_zero() && self.nodes.0[node.index()].cold.as_ref().is_none_or(|cold| calm(cold))
+    }
+
+    /// Tells a disk with a page cache the time.
+    #[inline(always)]
+    fn advance_disk(&mut self, node: NodeId) {
+        if P::Disk::HAS_PAGE_CACHE {
+            let key = self.service_rng_key.fold_in(4).fold_in4([node.0.into(), 0, self.now.0, 0]);
+            let (disk, now) = (&self.world.disk, self.now);
+            let (file_system, write_back) = (disk.model.unwrap_or_default(), disk.write_back.sample(key.bits()));
+            self.nodes.0[node.index()].disk.advance(DiskClock { now, file_system, write_back });
+        }
     }
 
     pub(super) fn persist(&mut self, node: NodeId, write: <P::Disk as Durable>::Write) -> Flow {
@@ -60,6 +75,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.trace(RecordKind::Write, Endpoint::Node(node), None, || format!("{write:?}"));
         self.counters.syncs += 1;
         if self.syncs_immediately(node) {
+            self.advance_disk(node);
             let slot = &mut self.nodes.0[node.index()];
             slot.disk.apply(write);
             let life = slot.life;
@@ -124,12 +140,38 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.queue.push(cold.synced_by.0, Event::Synced { node, epoch });
     }
 
+    /// A stalled disk keeps each sync, and the records behind it. Returns whether it keeps the next record.
+    #[cold]
+    fn stall(&mut self, entry: u32, node: NodeId) -> bool {
+        let cold = self.nodes.0[node.index()].cold();
+        let next = cold.unsynced.get(cold.stalled);
+        let is_sync = next.is_some_and(|next| !P::Disk::HAS_PAGE_CACHE || P::Disk::flushes(&next.write));
+        let keeps = is_sync || cold.stalled > 0;
+        cold.stalled += usize::from(keeps);
+        if is_sync {
+            self.took_effect(entry, Some(node));
+        }
+        keeps
+    }
+
+    pub(super) fn end_stall(&mut self, entry: u32, node: NodeId) {
+        let cold = self.nodes.0[node.index()].cold();
+        cold.stalls.retain(|&stall| stall != entry);
+        for _ in 0..std::mem::take(&mut cold.stalled) {
+            self.queue.push(self.now.0, Event::Synced { node, epoch: cold.disk_epoch });
+        }
+    }
+
     pub(super) fn synced(&mut self, node: NodeId, epoch: u32) {
-        let slot = &mut self.nodes.0[node.index()];
-        let cold = slot.cold();
+        self.advance_disk(node);
+        let cold = self.nodes.0[node.index()].cold();
         if cold.disk_epoch != epoch {
             return;
         }
+        if cold.stalls.last().copied().is_some_and(|entry| self.stall(entry, node)) {
+            return;
+        }
+        let slot = &mut self.nodes.0[node.index()];
         // A crashed process leaves its writes to the operating system. If their sync fails, the machine crashes too,
         // unless its processes are told of such errors: then the failure waits for a sync of the next one.
         if slot.status != Status::Removed
@@ -171,6 +213,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let error = if cold.full_disks.contains(&entry) { DiskError::Full } else { DiskError::Bad };
         cold.failing_syncs.retain(|&failing| failing != entry);
         let failed = cold.unsynced.pop_front();
+        failed.iter().for_each(|failed| self.nodes.0[node.index()].disk.fail_flush(&failed.write));
         self.took_effect(entry, Some(node));
         let life = self.nodes.0[node.index()].life;
         self.log.record_event(self.now, RecordKind::Synced, node.0.into(), life.into(), 1);
@@ -209,12 +252,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if let Some(handles) = self.nodes.0[node.index()].state.as_ref().map(P::handles_disk_errors) {
             self.nodes.0[node.index()].cold().handled_disk_errors = handles;
         }
-        let state = self.nodes.0[node.index()].state.as_mut();
-        let last_messages = match state.filter(|_| P::OUTLIVED_BY_MACHINE && crash.machine.is_none()) {
-            Some(state) => state.last_messages(),
-            None => Vec::new(),
-        };
+        let last_messages = if crash.machine.is_none() { self.kill_process(node) } else { Vec::new() };
         self.stop_node(node);
+        self.advance_disk(node);
         let slot = &mut self.nodes.0[node.index()];
         slot.status = Status::Down;
         let mut kept = (0, 0);
@@ -257,8 +297,18 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.world_event(&WorldEvent::Crash { node, lost_disk: crash.lost_disk });
     }
 
+    /// Returns what the operating system sends for a process that is killed.
+    fn kill_process(&mut self, node: NodeId) -> Vec<(NodeId, P::Msg)> {
+        let slot = &mut self.nodes.0[node.index()];
+        let now = slot.local(self.now);
+        let Some(state) = slot.state.as_mut().filter(|_| P::OUTLIVED_BY_MACHINE) else { return Vec::new() };
+        state.leave_behind(now, &mut slot.disk);
+        state.last_messages()
+    }
+
     /// Discards a node's memory, its timers and all effects that have not left. The node does not restart by itself.
     pub(super) fn stop_node(&mut self, node: NodeId) {
+        self.end_termination(node);
         let slot = &mut self.nodes.0[node.index()];
         slot.state = None;
         slot.status = Status::Removed;
@@ -316,13 +366,18 @@ fn apply_surviving_writes<P: Process>(
 ) -> (u64, u64) {
     let Some(cold) = &mut slot.cold else { return (0, 0) };
     cold.disk_epoch += 1;
-    cold.synced_by = Time::ZERO;
+    (cold.synced_by, cold.stalled) = (Time::ZERO, 0);
     let mut records = Vec::new();
     while let Some(unsynced) = cold.unsynced.pop_front() {
         records.push(unsynced.write);
     }
     while let Some((_, write)) = cold.cached.pop_front() {
         records.push(write);
+    }
+    if P::Disk::HAS_PAGE_CACHE && matches!(keep, fault::Unsynced::Prefix | fault::Unsynced::Independent) {
+        // All writes are in the page cache, and no sync is finished. The disk itself decides what survives.
+        records.into_iter().filter(|write| !P::Disk::flushes(write)).for_each(|write| slot.disk.apply(write));
+        return (0, 0);
     }
     let total = records.len() as u64;
     let survives = draw_surviving_writes(&records.iter().map(P::Disk::file).collect::<Vec<u8>>(), keep, key);

@@ -37,6 +37,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 return Flow::Stop;
             }
             Effect::WriteRefused => self.write_refused(node),
+            Effect::Affected(condition) => self.note_affected(node, condition),
+            Effect::Exit => self.queue.push(self.now.0, Event::GraceEnds { node, life: self.life(node) }),
         }
         Flow::Next
     }

@@ -30,6 +30,8 @@ pub(crate) enum Event<P: Process> {
     Restart { node: NodeId, life: u32 },
     /// The operating system sends again what a killed process has left, and then waits for this long.
     SendAgain { node: NodeId, life: u32, wait: Span },
+    /// A program that got SIGTERM has exited, or its grace period is over.
+    GraceEnds { node: NodeId, life: u32 },
     /// An entry of the fault plan begins.
     FaultBegins { entry: u32 },
     /// An entry ends.

@@ -2,6 +2,7 @@
 
 mod awaiting;
 mod links;
+mod machines;
 mod nodes;
 mod onset;
 mod progress;
@@ -112,6 +113,16 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             // These take effect only when a sync fails.
             Fault::SyncFail {} => self.prepare_for(nodes, |cold| cold.failing_syncs.push_back(entry)),
             Fault::DiskFull { .. } => self.prepare_for(nodes, |cold| cold.full_disks.push(entry)),
+            Fault::DiskStall {} => self.prepare_for(nodes, |cold| cold.stalls.push(entry)),
+            Fault::ReadError {}
+            | Fault::ReadOnly {}
+            | Fault::TooManyFiles {}
+            | Fault::Dns { .. }
+            | Fault::Reset { .. }
+            | Fault::Terminate { .. }
+            | Fault::GracefulUpgrade { .. }
+            | Fault::KillChild {}
+            | Fault::NewAddress {} => self.apply_to_machines(entry, nodes, fault),
             Fault::Drift { ppm } => self.drift(entry, nodes, *ppm),
             Fault::Jump { by, back } => self.change(entry, nodes, |cold| cold.clock.jump(*by, *back)),
             Fault::Start {} => nodes.iter().for_each(|node| self.start(entry, node)),
@@ -184,6 +195,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             if let Some(cold) = &mut slot.cold {
                 cold.waiting_for_turn.clear();
                 cold.failing_syncs.clear();
+                if cold.terminated_by.is_some() {
+                    self.queue.push(self.now.0, Event::GraceEnds { node, life: slot.life });
+                }
                 if core.contains(node) {
                     cold.full_disks.clear();
                     cold.due_in_turn.clear();
@@ -265,7 +279,12 @@ fn describe(entry: &FaultEntry) -> String {
         Fault::Slow { by } => format!("each turn takes {by} longer"),
         Fault::Drift { ppm } => format!("{ppm} ppm"),
         Fault::Jump { by, back } => format!("{}{by}", if *back { "-" } else { "+" }),
-        Fault::Upgrade { params } if !params.is_empty() => format!("to {}", Value::Object(params.clone())),
+        Fault::Upgrade { params } | Fault::GracefulUpgrade { params, .. } if !params.is_empty() => {
+            format!("to {}", Value::Object(params.clone()))
+        }
+        Fault::Reset { links, silent, .. } => {
+            format!("{}on {}", if *silent { "silently " } else { "" }, describe_links(links))
+        }
         _ => String::new(),
     };
     format!("{what}{lasts}")

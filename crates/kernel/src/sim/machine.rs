@@ -1,9 +1,10 @@
-//! What the operating system sends for a process that was killed while its machine is up.
+//! What the operating system sends for a process that is paused, or that was killed while its machine is up.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
 use seedstorm_model::process::Process;
+use seedstorm_model::process::turn::Input;
 use seedstorm_model::property::Properties;
 use seedstorm_model::workload::Workload;
 
@@ -48,10 +49,23 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if let Some(cold) = &mut self.nodes.0[from.index()].cold {
             cold.last_messages.retain(|(_, receiver, left)| (*receiver, content_hash(left)) != (to, hash));
         }
-        if self.nodes.0[to.index()].is_only_process_down()
-            && let Some(answer) = P::answer_for_dead(msg)
-        {
+        let answer = match &self.nodes.0[to.index()] {
+            slot if slot.is_up() => None,
+            slot if slot.is_only_process_down() => P::answer_for_dead(msg),
+            _ => P::answer_for_absent(msg),
+        };
+        if let Some(answer) = answer {
             self.send(to, from, answer);
+        }
+    }
+
+    /// Gives a paused node an input for its sockets. What they send leaves at once.
+    pub(super) fn turn_of_sockets(&mut self, node: NodeId, input: Input<P>) {
+        self.prepare(node);
+        self.call_handler(node, input);
+        self.ordinals.new_turn();
+        while let Some(effect) = self.outbox.effects.pop_front() {
+            self.release_effect(node, effect);
         }
     }
 }

@@ -7,6 +7,7 @@ use super::timers::Timers;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{MonotonicTime, Span, Time};
 use seedstorm_model::fault::DrawOverride;
+use seedstorm_model::process::os::Moves;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Durable, Effect, Process, WriteId};
 use seedstorm_model::property::{NodeSource, NodeView};
@@ -76,6 +77,13 @@ pub(crate) struct ColdState<P: Process> {
     pub(crate) failing_syncs: VecDeque<u32>,
     /// Entries during which every sync fails, by index in the plan.
     pub(crate) full_disks: Vec<u32>,
+    /// Entries that stall the disk, and how many records would have been synced meanwhile.
+    pub(crate) stalls: Vec<u32>,
+    pub(crate) stalled: usize,
+    /// Entries that are conditions of its operating system, each with the addresses from when it began.
+    pub(crate) conditions: Vec<(u32, Moves)>,
+    /// The entry that has sent its program SIGTERM.
+    pub(crate) terminated_by: Option<u32>,
     /// The entry that gave the disk a latent error, applied before the next boot.
     pub(crate) latent_error: Option<u32>,
     /// Whether a fault has damaged or wiped the disk at any time.
@@ -160,6 +168,10 @@ impl<P: Process> Default for ColdState<P> {
             disk_epoch: 0,
             failing_syncs: VecDeque::new(),
             full_disks: Vec::new(),
+            stalls: Vec::new(),
+            stalled: 0,
+            conditions: Vec::new(),
+            terminated_by: None,
             latent_error: None,
             has_lost_disk: false,
             machine_is_up: false,
@@ -198,11 +210,15 @@ impl<P: Process> ColdState<P> {
 
     /// Whether a crash, a pause or a failing sync is pending, inside the current turn or a later one.
     pub(crate) fn has_pending_strike(&self) -> bool {
-        !self.waiting_for_turn.is_empty() || !self.due_in_turn.is_empty() || self.next_sync_failure().is_some()
+        let has_bad_disk = !self.full_disks.is_empty() || !self.failing_syncs.is_empty() || !self.stalls.is_empty();
+        !self.waiting_for_turn.is_empty()
+            || !self.due_in_turn.is_empty()
+            || has_bad_disk
+            || self.terminated_by.is_some()
     }
 
     pub(crate) fn next_sync_failure(&self) -> Option<u32> {
-        self.full_disks.last().or_else(|| self.failing_syncs.front()).copied()
+        self.full_disks.last().filter(|_| !P::Disk::HAS_PAGE_CACHE).or_else(|| self.failing_syncs.front()).copied()
     }
 }
 

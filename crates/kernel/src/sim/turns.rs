@@ -9,7 +9,7 @@ use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{MonotonicTime, Span, WallTime};
 use seedstorm_model::process::turn::{self, Input};
-use seedstorm_model::process::{Io, Process};
+use seedstorm_model::process::{Durable, Io, Process};
 use seedstorm_model::property::{EventContext, NodeView, Properties, WorldEvent};
 use seedstorm_model::workload::Workload;
 
@@ -63,7 +63,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn handle_timer_event(&mut self, node: NodeId, order: u64) {
         let slot = &mut self.nodes.0[node.index()];
-        let busy = !slot.plain && !slot.cold().is_ready();
+        let busy = !(slot.plain || slot.cold().is_ready() || P::HAS_SOCKETS && slot.is_paused());
         match slot.timers.check_event(self.now, order, busy) {
             TimerCheck::Void => {}
             TimerCheck::Early(at, order) => self.queue.push_with(at.0, order, Event::Timer { node }),
@@ -127,8 +127,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             self.nodes.0[node.index()].update_plain();
             return self.checkpoint_if_due();
         }
+        if P::HAS_SOCKETS && cold.pauses > 0 && matches!(input, Input::Message { .. } | Input::Timer(_)) {
+            return self.turn_of_sockets(node, input);
+        }
         // Notifications of finished syncs are never dropped, because the node would wait for them for ever.
-        if cold.inbox.len() >= room && !matches!(input, Input::Synced(_) | Input::SyncFailed(..)) {
+        if cold.inbox.len() >= room && !matches!(input, Input::Synced(_) | Input::SyncFailed(..) | Input::Wake) {
             if P::NOTICES_RECONNECTS
                 && let Input::Message { from: peer, .. } | Input::Reconnected(peer) = input
             {
@@ -193,12 +196,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     #[inline(always)]
     pub(super) fn call_handler(&mut self, node: NodeId, input: Input<P>) {
+        self.update_conditions(node);
         let slot = &mut self.nodes.0[node.index()];
         let clocks = clocks(slot, self.now);
         let config = self.configs.numbered(slot.config);
         let disk_is_full = has_full_disk(slot);
         let Some(state) = &mut slot.state else { return };
         let io = Io::new(node, clocks, &self.layout, config, &mut self.outbox).with_full_disk(disk_is_full);
+        let io = if P::Disk::HAS_PAGE_CACHE { io.with_machine(&self.conditions, &slot.disk) } else { io };
         turn::turn(state, input, io);
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);
@@ -233,11 +238,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.prepare(node);
         // The draws of a new process are other ones anyway.
         self.outbox.rng.in_turn = 0;
+        self.update_conditions(node);
         let slot = &mut self.nodes.0[node.index()];
         let clocks = clocks(slot, self.now);
         let config = self.configs.numbered(slot.config);
         let disk_is_full = has_full_disk(slot);
         let io = Io::new(node, clocks, &self.layout, config, &mut self.outbox).with_full_disk(disk_is_full);
+        let io = if P::Disk::HAS_PAGE_CACHE { io.with_machine(&self.conditions, &slot.disk) } else { io };
         let state = slot.state.insert(turn::boot(&slot.disk, io));
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);

@@ -6,6 +6,9 @@ use std::rc::Rc;
 
 use super::inode::{FileId, FileKind, FileTime};
 
+/// The range of all bytes of a file.
+pub const WHOLE_FILE: [u64; 2] = [0, u64::MAX];
+
 /// One change.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum Change {
@@ -87,7 +90,7 @@ pub enum Change {
         /// When it happens.
         time: FileTime,
     },
-    /// Makes all earlier changes to this file or folder durable, with its name.
+    /// `fsync` of a file or a folder.
     Sync {
         /// The file; `None` stands for all names.
         file: Option<FileId>,
@@ -112,6 +115,63 @@ pub enum Change {
         /// Its value; `None` removes it.
         value: Option<Vec<u8>>,
         /// When it happens.
+        time: FileTime,
+    },
+    /// `fdatasync` or `msync`: makes data durable, with the metadata that it takes to read it.
+    SyncData {
+        /// The file.
+        file: FileId,
+        /// The first byte, and the one after the last.
+        range: [u64; 2],
+    },
+    /// `fsync` of a directory that the disk does not have.
+    SyncDirectory {
+        /// Its path.
+        path: String,
+    },
+    /// Says that the last write has overwritten blocks with `O_DIRECT`, so that any sync makes it durable.
+    Direct {
+        /// The file.
+        file: FileId,
+        /// The first byte, and the one after the last.
+        range: [u64; 2],
+    },
+    /// Reserves blocks.
+    Allocate {
+        /// The file.
+        file: FileId,
+        /// The first byte, and the one after the last.
+        range: [u64; 2],
+    },
+    /// Closes a file that was truncated to zero.
+    Close {
+        /// The file.
+        file: FileId,
+    },
+    /// Drops a page that a failed sync has lost from the cache.
+    Evict {
+        /// The file.
+        file: FileId,
+        /// The offset of the page.
+        at: u64,
+        /// What the disk has there.
+        data: Rc<[u8]>,
+    },
+    /// Creates something that counts as installed: it is durable at once.
+    Install {
+        /// Its name, from the root.
+        path: String,
+        /// Its number, which is new.
+        file: FileId,
+        /// What it is.
+        kind: FileKind,
+        /// Its permissions.
+        mode: u32,
+        /// The user and the group.
+        owner: [u32; 2],
+        /// Its data.
+        data: Rc<[u8]>,
+        /// The time that it has.
         time: FileTime,
     },
 }
@@ -140,6 +200,14 @@ impl Debug for Change {
             Self::Sync { file: Some(file) } => write!(f, "sync file {file}"),
             Self::Sync { file: None } => write!(f, "sync names"),
             Self::SyncAll => write!(f, "sync everything"),
+            Self::SyncData { file, range: WHOLE_FILE } => write!(f, "sync the data of file {file}"),
+            Self::SyncData { file, range: [from, to] } => write!(f, "sync file {file} from {from} to {to}"),
+            Self::SyncDirectory { path } => write!(f, "sync the directory {path}"),
+            Self::Direct { file, .. } => write!(f, "the write to file {file} bypasses the page cache"),
+            Self::Allocate { file, range: [from, to] } => write!(f, "allocate file {file} from {from} to {to}"),
+            Self::Close { file } => write!(f, "close file {file}"),
+            Self::Evict { file, at, .. } => write!(f, "evict the lost page of file {file} at {at}"),
+            Self::Install { path, file, .. } => write!(f, "install {path} as file {file}"),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! All files at one moment, and what a change does to them.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use libc::{ENOENT, c_int};
 
@@ -155,11 +156,14 @@ impl Tree {
     pub fn apply(&mut self, change: &Change) {
         match *change {
             Change::Create { ref path, file, ref kind, mode, time } => {
-                self.inodes.insert(file, Inode::new(kind.clone(), mode, time));
-                if *kind == FileKind::File {
-                    self.data.entry(file).or_default();
-                }
+                self.add_inode(file, kind, mode, time);
                 self.set_name(path, Some(file), time);
+            }
+            Change::Install { ref path, file, ref kind, mode, owner, ref data, time } => {
+                self.add_inode(file, kind, mode, time);
+                self.change(file, time, |inode| inode.owner = owner);
+                self.write(file, 0, data, None);
+                self.names.insert(path.clone(), file);
             }
             Change::Link { ref path, file, time } => self.set_name(path, Some(file), time),
             Change::Remove { ref path, time } => self.set_name(path, None, time),
@@ -178,10 +182,12 @@ impl Tree {
                     times.modified = modified.unwrap_or(times.modified);
                 });
             }
-            Change::Write { file, at, ref data, time } => {
-                self.data.entry(file).and_modify(|all| all.write(at, data));
-                self.modify(file, time);
+            Change::Write { file, at, ref data, time } => self.write(file, at, data, Some(time)),
+            Change::Evict { file, at, ref data } => {
+                let length = self.length(file).saturating_sub(at).min(data.len() as u64);
+                self.write(file, at, &data[..length as usize], None);
             }
+            Change::Allocate { file, range } => _ = self.data.entry(file).and_modify(|all| all.allocate(range)),
             Change::SetLength { file, length, time } => {
                 self.data.entry(file).and_modify(|all| all.set_length(length));
                 self.modify(file, time);
@@ -191,7 +197,34 @@ impl Tree {
                 inode.attributes.retain(|(known, _)| known != name);
                 inode.attributes.extend(value.clone().map(|value| (name.clone(), value)));
             }),
-            Change::Sync { .. } | Change::SyncAll => {}
+            Change::Sync { .. }
+            | Change::SyncAll
+            | Change::SyncData { .. }
+            | Change::SyncDirectory { .. }
+            | Change::Direct { .. }
+            | Change::Close { .. } => {}
+        }
+    }
+
+    /// The bytes of the page at this offset, as far as the file goes.
+    #[must_use]
+    pub fn page(&self, file: FileId, at: u64) -> Rc<[u8]> {
+        let mut page = [0; BLOCK as usize];
+        let length = self.data.get(&file).map_or(0, |data| data.read(at, &mut page));
+        page[..length].into()
+    }
+
+    pub(super) fn add_inode(&mut self, file: FileId, kind: &FileKind, mode: u32, time: FileTime) {
+        self.inodes.insert(file, Inode::new(kind.clone(), mode, time));
+        if *kind == FileKind::File {
+            self.data.entry(file).or_default();
+        }
+    }
+
+    pub(super) fn write(&mut self, file: FileId, at: u64, bytes: &[u8], time: Option<FileTime>) {
+        if !bytes.is_empty() {
+            self.data.entry(file).and_modify(|all| all.write(at, bytes));
+            time.into_iter().for_each(|time| self.modify(file, time));
         }
     }
 
@@ -211,7 +244,6 @@ impl Tree {
     }
 
     fn change(&mut self, file: FileId, time: FileTime, act: impl FnOnce(&mut Inode)) {
-        // A power failure may keep a write to a file whose creation it takes.
         let Some(inode) = self.inodes.get_mut(&file) else { return };
         // Data may reach the disk after a later change of names.
         inode.times.changed = inode.times.changed.max(time);

@@ -1,9 +1,11 @@
-//! Addresses: node 0 is 10.0.0.1 and `fd00::1`, node 1 is 10.0.0.2 and `fd00::2`, and so on.
+//! Addresses: node 0 is 10.0.0.1 and `fd00::1`, node 1 is 10.0.0.2 and `fd00::2`, and so on. Each move of a machine
+//! adds one to the second byte of its address: 10.1.0.2, or `fd00::1:2`.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use libc::{AF_INET, AF_INET6, c_int};
 use seedstorm_base::ids::NodeId;
+use seedstorm_model::process::os::Moves;
 
 /// The addresses of the first node.
 const FIRST: u32 = u32::from_be_bytes([10, 0, 0, 1]);
@@ -21,8 +23,25 @@ pub fn address6_of(node: NodeId) -> Ipv6Addr {
     Ipv6Addr::from_bits(FIRST6 + u128::from(node.0))
 }
 
+/// The node that had from the start the address which this one has after these moves. No run has so many nodes.
+#[must_use]
+pub fn place_after(moves: &Moves, node: NodeId) -> NodeId {
+    NodeId(node.0 + ((moves.of(node) % 256) << 16))
+}
+
+/// The address of a port of a node after these moves.
+#[must_use]
+pub fn address_after(moves: &Moves, node: NodeId, port: u16) -> SocketAddr {
+    address_of(place_after(moves, node), port)
+}
+
+/// The node that has or had the address of this place, and after how many moves.
+pub(super) fn owner_of(place: NodeId) -> (NodeId, u32) {
+    (NodeId(place.0 & 0xffff), place.0 >> 16)
+}
+
 /// How a node is reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Way {
     /// By the network, with IPv4.
     Network,
@@ -59,8 +78,8 @@ impl Way {
     }
 }
 
-/// The node at an address; its own if the address is local. Whether there is such a node is not checked.
-pub(super) fn node_at(ip: IpAddr, me: NodeId) -> Option<NodeId> {
+/// The [place](place_after) of an address; `me` if the address is local. Whether a node is there is not checked.
+pub(super) fn place_at(ip: IpAddr, me: NodeId) -> Option<NodeId> {
     match ip.to_canonical() {
         ip if ip.is_loopback() || ip.is_unspecified() => Some(me),
         IpAddr::V4(ip) => ip.to_bits().checked_sub(FIRST).map(NodeId),
@@ -69,7 +88,7 @@ pub(super) fn node_at(ip: IpAddr, me: NodeId) -> Option<NodeId> {
 }
 
 /// The family of a socket.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Family {
     /// IPv4.
     V4,

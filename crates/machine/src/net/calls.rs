@@ -1,7 +1,7 @@
 //! What programs ask of sockets, as the operating system's functions do it. Errors are numbers of `errno`.
 
 use std::collections::VecDeque;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use libc::{
     EADDRINUSE, EADDRNOTAVAIL, EBADF, EINPROGRESS, EINVAL, EISCONN, ENOTCONN, EPIPE, SHUT_RD, SHUT_RDWR, SHUT_WR,
@@ -9,7 +9,7 @@ use libc::{
 };
 use seedstorm_base::ids::NodeId;
 
-use super::address::{Family, Way, node_at};
+use super::address::{Family, Way};
 use super::connection::{Connection, Ends};
 use super::options::{Name, Options};
 use super::socket::{Datagrams, Kind, Socket};
@@ -28,12 +28,6 @@ impl Sockets {
     #[must_use]
     pub fn me(&self) -> NodeId {
         self.me
-    }
-
-    /// The node at an address, if there is one.
-    #[must_use]
-    pub fn node_at(&self, ip: IpAddr) -> Option<NodeId> {
-        node_at(ip, self.me).filter(|node| node.0 < self.nodes)
     }
 
     pub(super) fn socket(&mut self, fd: c_int) -> Result<&mut Socket, c_int> {
@@ -88,7 +82,7 @@ impl Sockets {
             Kind::Datagrams(Datagrams { port: None, .. }) => false,
             _ => return Err(EINVAL),
         };
-        if self.node_at(to.ip()) != Some(self.me) {
+        if self.owner_now(to.ip()) != Some(self.me) {
             return Err(EADDRNOTAVAIL);
         }
         let address = Some(to.ip().to_canonical()).filter(|ip| !ip.is_unspecified());
@@ -98,6 +92,7 @@ impl Sockets {
             port if self.users(port, is_stream).any(|(_, other)| socket.excludes(address, other)) => {
                 return Err(EADDRINUSE);
             }
+            port if is_stream && self.is_held(port, socket, address) => return Err(EADDRINUSE),
             port => port,
         };
         let socket = self.socket(fd)?;
@@ -151,8 +146,8 @@ impl Sockets {
         let key = next.ok_or(Failure::Wait)?;
         self.sockets.insert(new, Socket::new(family, Kind::Stream(key), blocks, options));
         self.streams.insert(key, new);
-        let Ends { peer, ports: [_, port], way } = self.connections[&key].ends;
-        Ok(family.shown(way.address(peer, port)))
+        let Ends { place, ports: [_, port], way, .. } = self.connections[&key].ends;
+        Ok(family.shown(way.address(place, port)))
     }
 
     /// Connects a socket. `drawn` is a number that no other connection has.
@@ -173,19 +168,21 @@ impl Sockets {
         {
             return Err(libc::EALREADY.into());
         }
-        let is_own = node == self.me;
+        let (is_own, place) = (node == self.me, self.place_at(to.ip()).unwrap_or(node));
         let socket = self.socket(fd)?;
         if !socket.reaches(is_own) {
             return Err(EINVAL.into());
         }
         let (tuning, port) = match socket.kind {
-            Kind::Datagrams(_) => return Ok(self.connect_datagrams(fd, to, node)?),
+            Kind::Datagrams(_) => return Ok(self.connect_datagrams(fd, to, place)?),
             Kind::Idle(port) => (socket.options.tuning(), port),
             Kind::Listener { .. } | Kind::Stream(_) => return Err(EISCONN.into()),
         };
         let port = port.unwrap_or_else(|| self.free_port(true));
-        let (key, ends) = ((drawn, false), Ends { peer: node, ports: [port, to.port()], way: Way::to(to.ip()) });
-        self.connections.insert(key, Connection::open(ends, drawn, &tuning, self.now, &mut self.sent));
+        let (key, ends) =
+            ((drawn, false), Ends { peer: node, place, is_own, ports: [port, to.port()], way: Way::to(to.ip()) });
+        let sent = (place == self.place_of(node)).then_some(&mut self.sent);
+        self.connections.insert(key, Connection::open(ends, drawn, &tuning, self.now, sent));
         self.streams.insert(key, fd);
         self.socket(fd)?.kind = Kind::Stream(key);
         Err(EINPROGRESS.into())
@@ -270,6 +267,13 @@ impl Sockets {
         now_or_wait(written)
     }
 
+    /// Says whether the next write to a stream has `MSG_MORE`.
+    pub fn announce_more(&mut self, fd: c_int, has_more: bool) {
+        if let Ok((_, connection)) = self.stream(fd, EPIPE) {
+            connection.announce_more(has_more);
+        }
+    }
+
     /// `how` is as for the C library's function.
     pub fn shutdown(&mut self, fd: c_int, how: c_int) -> Result<(), c_int> {
         if !matches!(how, SHUT_RD | SHUT_WR | SHUT_RDWR) {
@@ -342,7 +346,7 @@ impl Sockets {
 
     /// The address of this side or of the other.
     pub fn address(&self, fd: c_int, of_peer: bool) -> Result<SocketAddr, c_int> {
-        let me = self.me;
+        let me = self.place_of(self.me);
         let socket = self.sockets.get(&fd).ok_or(EBADF)?;
         let address = match &socket.kind {
             Kind::Datagrams(it) if of_peer => it.peer.ok_or(ENOTCONN)?,
@@ -351,10 +355,10 @@ impl Sockets {
             Kind::Listener { port, .. } => socket.bound_to(me, *port),
             Kind::Stream(key) => {
                 let connection = self.connections.get(key).ok_or(ENOTCONN)?;
-                let Ends { peer, ports: [own, other], way } = connection.ends;
+                let Ends { place, ports: [own, other], way, .. } = connection.ends;
                 match of_peer {
                     true if !connection.has_peer() => return Err(ENOTCONN),
-                    true => way.address(peer, other),
+                    true => way.address(place, other),
                     false => way.address(me, own),
                 }
             }
@@ -413,6 +417,9 @@ impl Sockets {
         if let Ok((key, connection)) = self.stream(fd, ENOTCONN) {
             let before = connection.outlook();
             connection.tune(&tuning, now);
+            if name == (libc::IPPROTO_TCP, libc::TCP_QUICKACK) && value.iter().any(|&byte| byte != 0) {
+                connection.acknowledge_quickly();
+            }
             if connection.outlook() == before { self.touch(key) } else { self.hear(key) }
         }
         Ok(())

@@ -1,18 +1,22 @@
 //! One end of a connection. A stream is complete and in order whatever happens to single segments, or it makes no
 //! progress, or it breaks.
 
-use libc::{ECONNREFUSED, ECONNRESET, ENOTCONN, EPIPE, ETIMEDOUT, c_int};
+use libc::{ECONNREFUSED, ECONNRESET, EHOSTUNREACH, ENOTCONN, EPIPE, ETIMEDOUT, c_int};
 use seedstorm_base::ids::NodeId;
 
 use super::address::Way;
+use super::held_ports::Holder;
 use super::incoming::Incoming;
 use super::keep_alive::{Due, KeepAlive, Rule};
-use super::outgoing::{Item, Outgoing, Overdue, stamp};
+use super::outgoing::{Coalescing, Item, MSS, Outgoing, Overdue, SEGMENT_BYTES, stamp};
 use super::segment::{Bytes, Link, Progress, Segment};
 
 /// How long a closed socket waits for the end of the other side (`tcp_fin_timeout`), and an accepted connection for a
 /// sign that the other side knows of it.
 const ORPHANED_FOR: u64 = 60_000_000_000;
+
+/// How long ARP looks for a machine before `connect` fails.
+const UNREACHABLE_AFTER: u64 = 3_000_000_000;
 
 /// Segments on their way, with their receivers.
 pub type Sent = Vec<(NodeId, Segment)>;
@@ -27,12 +31,19 @@ pub(super) struct Tuning {
     pub(super) user_timeout: Option<u64>,
     /// Whether closing breaks the connection, so that data may be lost.
     pub(super) closes_at_once: bool,
+    pub(super) coalescing: Coalescing,
+    /// Whether it has `SO_REUSEADDR`, and `SO_REUSEPORT`.
+    pub(super) reuses: [bool; 2],
 }
 
 /// Where a connection leads.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Ends {
     pub(super) peer: NodeId,
+    /// Stands for the address of the peer.
+    pub(super) place: NodeId,
+    /// Whether the peer is this machine.
+    pub(super) is_own: bool,
     /// The port on this side, and the one on the other.
     pub(super) ports: [u16; 2],
     /// The way by which it was opened.
@@ -50,6 +61,11 @@ pub(super) struct Connection {
     /// As in [`Tuning`].
     user_timeout: Option<u64>,
     closes_at_once: bool,
+    reuses: [bool; 2],
+    /// Whether this side has sent its end before it got the other one.
+    has_closed_first: bool,
+    /// Whether the network drops all of its segments.
+    is_dropped: bool,
     /// Whether the service writes no more, and whether it reads no more than what there is.
     is_write_closed: bool,
     is_read_closed: bool,
@@ -68,14 +84,18 @@ impl Connection {
     /// `first` is the number of the first segment after those that open a connection, in each direction.
     fn new(ends: Ends, link: Link, first: [u32; 2], tuning: &Tuning, now: u64) -> Self {
         let [send, receive] = tuning.buffers;
+        let mss = if ends.is_own { SEGMENT_BYTES } else { MSS };
         let mut it = Self {
             ends,
             link,
-            outgoing: Outgoing::new(first[0], send),
-            incoming: Incoming::new(first[1], receive),
+            outgoing: Outgoing::new(first[0], send, (mss, link.connection)),
+            incoming: Incoming::new(first[1], receive, mss),
             keep_alive: KeepAlive::default(),
             user_timeout: tuning.user_timeout,
             closes_at_once: tuning.closes_at_once,
+            reuses: tuning.reuses,
+            has_closed_first: false,
+            is_dropped: false,
             is_write_closed: false,
             is_read_closed: false,
             is_established: false,
@@ -85,15 +105,19 @@ impl Connection {
             changed_at: now,
         };
         it.keep_alive.set(tuning.keep_alive, now);
+        it.outgoing.coalescing = tuning.coalescing;
         it
     }
 
-    /// Opens a connection.
-    pub(super) fn open(ends: Ends, connection: u64, tuning: &Tuning, now: u64, sent: &mut Sent) -> Box<Self> {
+    /// Opens a connection. Without `sent`, no machine has its address.
+    pub(super) fn open(ends: Ends, connection: u64, tuning: &Tuning, now: u64, sent: Option<&mut Sent>) -> Box<Self> {
         let link = Link { connection, token: 0, is_back: false };
         let mut it = Box::new(Self::new(ends, link, [0, 1], tuning, now));
         it.outgoing.open(now);
-        it.send(0, Item::Open, now, sent);
+        match sent {
+            Some(sent) => it.send(0, Item::Open, now, sent),
+            None => it.drop_silently(),
+        }
         it
     }
 
@@ -109,9 +133,42 @@ impl Connection {
     pub(super) fn tune(&mut self, tuning: &Tuning, now: u64) {
         (self.user_timeout, self.closes_at_once) = (tuning.user_timeout, tuning.closes_at_once);
         [self.outgoing.capacity, self.incoming.capacity] = tuning.buffers;
+        (self.outgoing.coalescing, self.reuses) = (tuning.coalescing, tuning.reuses);
         if !self.is_closed && !self.is_broken {
             self.keep_alive.set(tuning.keep_alive, now);
         }
+    }
+
+    pub(super) fn announce_more(&mut self, has_more: bool) {
+        self.outgoing.coalescing.more = has_more;
+    }
+
+    /// Ends the delaying of acknowledgements, until the program answers quickly again.
+    pub(super) fn acknowledge_quickly(&mut self) {
+        self.incoming.is_interactive = false;
+        self.incoming.owes_answer |= self.incoming.ack_at.take().is_some();
+    }
+
+    /// From now on, none of its segments arrives.
+    pub(super) fn drop_silently(&mut self) {
+        self.is_dropped = true;
+    }
+
+    /// Whether data can still pass in either direction.
+    pub(super) fn carries_data(&self) -> bool {
+        self.has_peer() && !self.is_dropped && !self.is_closed
+    }
+
+    /// What it holds its port with, if it was accepted and is not broken.
+    pub(super) fn holder(&self) -> Option<Holder> {
+        let holder = Holder { port: self.ends.ports[0], way: self.ends.way, reuses: self.reuses };
+        (self.link.is_back && self.is_established && !self.is_broken).then_some(holder)
+    }
+
+    /// Whether it ends in `TIME_WAIT` if it is closed now, or was closed before.
+    pub(super) fn would_close_first(&self) -> bool {
+        let resets = !self.is_closed && (self.closes_at_once || self.incoming.would_lose());
+        !resets && (self.has_closed_first || !self.incoming.has_ended())
     }
 
     /// Whether both sides know of the connection.
@@ -134,13 +191,17 @@ impl Connection {
 
     fn send(&mut self, number: u32, item: Item, now: u64, sent: &mut Sent) {
         let (link, progress) = (self.link, self.incoming.progress(stamp(now)));
-        let Ends { peer, ports, way } = self.ends;
+        let Ends { ports, way, .. } = self.ends;
         let segment = match item {
             Item::Open => Segment::Open { link, ports, way, progress },
             Item::Data(bytes) => Segment::Data { link, number, progress, bytes },
             Item::End => Segment::End { link, number, progress },
         };
-        sent.push((peer, segment));
+        self.emit(segment, sent);
+    }
+
+    fn emit(&self, segment: Segment, sent: &mut Sent) {
+        sent.extend((!self.is_dropped).then_some((self.ends.peer, segment)));
     }
 
     /// Sends all that the other side has room for.
@@ -157,20 +218,30 @@ impl Connection {
 
     /// When [`resend`](Self::resend) has to be called.
     pub(super) fn resend_at(&self) -> Option<u64> {
-        self.outgoing.overdue_at().into_iter().chain(self.keep_alive.look_at()).min()
+        [self.outgoing.overdue_at(), self.keep_alive.look_at(), self.incoming.ack_at].into_iter().flatten().min()
     }
 
     /// Sends again what has waited too long, or asks for a sign of life. Returns whether the connection broke, because
     /// that did not help.
     pub(super) fn resend(&mut self, now: u64, sent: &mut Sent) -> bool {
         let limit = self.user_timeout;
+        if self.incoming.ack_at.is_some_and(|at| at <= now) {
+            self.acknowledge_quickly();
+            self.settle(now, sent);
+        }
+        if self.is_dropped && self.is_unreachable(now) {
+            self.fail(EHOSTUNREACH);
+            return true;
+        }
         match self.outgoing.check(now, limit, self.is_closed) {
             None => {}
-            Some(Overdue::Resend) => {
-                for (number, item) in self.outgoing.on_their_way() {
+            Some(overdue @ (Overdue::Resend | Overdue::ResendFirst)) => {
+                let count = if matches!(overdue, Overdue::Resend) { usize::MAX } else { 1 };
+                for (number, item) in self.outgoing.on_their_way().into_iter().take(count) {
                     self.send(number, item, now, sent);
                 }
             }
+            Some(Overdue::Push) => self.flush(now, sent),
             Some(Overdue::Probe) => self.ask(now, sent),
             Some(Overdue::GiveUp) => {
                 self.fail(ETIMEDOUT);
@@ -197,12 +268,18 @@ impl Connection {
         self.flush(now, sent);
         if self.incoming.has_news() && (self.is_established || self.link.is_back) {
             let progress = self.incoming.progress(stamp(now));
-            sent.push((self.ends.peer, Segment::Read { link: self.link, progress }));
+            self.emit(Segment::Read { link: self.link, progress }, sent);
         }
+    }
+
+    /// Whether `connect` has waited as long as ARP does.
+    fn is_unreachable(&self, now: u64) -> bool {
+        !self.is_established && !self.is_broken && now - self.changed_at >= UNREACHABLE_AFTER
     }
 
     fn fail(&mut self, error: c_int) {
         self.outgoing.clear();
+        self.incoming.ack_at = None;
         self.keep_alive = KeepAlive::default();
         self.is_broken = true;
         self.error = Some(error);
@@ -211,7 +288,7 @@ impl Connection {
     /// Breaks the connection, and tells the other side.
     fn reset(&mut self, error: c_int, sent: &mut Sent) {
         if !self.is_broken {
-            sent.push((self.ends.peer, Segment::Reset { link: self.link }));
+            self.emit(Segment::Reset { link: self.link }, sent);
         }
         self.fail(error);
     }
@@ -222,7 +299,7 @@ impl Connection {
     }
 
     /// The other side has broken the connection, or never accepted it.
-    fn break_off(&mut self) {
+    pub(super) fn break_off(&mut self) {
         if self.is_broken || self.is_finished() {
             return;
         }
@@ -250,10 +327,14 @@ impl Connection {
 
     /// A segment of this connection has arrived.
     pub(super) fn receive(&mut self, segment: Segment, now: u64, sent: &mut Sent) {
+        if self.is_dropped {
+            return;
+        }
         self.keep_alive.hear(now);
         let (link, progress, item) = match segment {
             Segment::Reset { .. } => return self.break_off(),
-            Segment::Datagram { .. } | Segment::Unreachable { .. } => return,
+            Segment::HostUnreachable { .. } if self.is_unreachable(now) => return self.fail(EHOSTUNREACH),
+            Segment::Datagram { .. } | Segment::Unreachable { .. } | Segment::HostUnreachable { .. } => return,
             Segment::Open { link, progress, .. } => (link, progress, Some((0, Item::Open))),
             Segment::Data { link, number, progress, bytes } => (link, progress, Some((number, Item::Data(bytes)))),
             Segment::End { link, number, progress } => (link, progress, Some((number, Item::End))),
@@ -261,7 +342,7 @@ impl Connection {
         };
         if self.is_broken {
             // The news that it is may be lost.
-            return sent.push((self.ends.peer, Segment::Reset { link: self.link }));
+            return self.emit(Segment::Reset { link: self.link }, sent);
         }
         if link.token != 0 && !self.is_established {
             self.establish(link, progress, now);
@@ -274,7 +355,7 @@ impl Connection {
         if reads_no_more && matches!(item, Item::Data(_)) && !self.incoming.knows(number) {
             return self.reset(ECONNRESET, sent);
         }
-        self.incoming.take(number, item, progress.sent_at);
+        self.incoming.take(number, item, progress.sent_at, now);
     }
 
     /// Whether reading would return something: data, the end or an error.
@@ -349,6 +430,7 @@ impl Connection {
             return Ok(None);
         }
         let taken = self.outgoing.write(from);
+        self.incoming.note_reply(now);
         self.flush(now, sent);
         Ok(Some(taken).filter(|&taken| taken > 0 || from.is_empty()))
     }
@@ -356,6 +438,7 @@ impl Connection {
     /// This side writes no more.
     fn close_writing(&mut self, now: u64, sent: &mut Sent) {
         if !self.is_broken && !std::mem::replace(&mut self.is_write_closed, true) {
+            self.has_closed_first = !self.incoming.has_ended();
             self.outgoing.end();
             self.flush(now, sent);
         }

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, IPPROTO_IP, IPPROTO_IPV6, c_int};
 use seedstorm_base::ids::NodeId;
 
-use super::address::{Way, node_at};
+use super::address::{Way, place_at};
 use super::dns;
 use super::options::Name;
 use super::segment::{Bytes, Segment};
@@ -32,18 +32,18 @@ impl Sockets {
         });
         let mut fits: Vec<_> = fits.collect();
         let connected = fits.iter().position(|(_, it)| it.peer.is_some());
-        let sender = usize::from(source.port()) + node_at(source.ip(), self.me).map_or(0, NodeId::index);
+        let sender = usize::from(source.port()) + place_at(source.ip(), self.me).map_or(0, NodeId::index);
         let unconnected = if are_shared { sender.checked_rem(fits.len()) } else { fits.len().checked_sub(1) };
         Some(fits.swap_remove(connected.or(unconnected)?))
     }
 
     pub(super) fn receive_datagram(&mut self, from: NodeId, [source, target]: [u16; 2], way: Way, bytes: Bytes) {
-        let address = way.address(from, source);
+        let address = way.address(self.place_of(from), source);
         let Some((fd, socket)) = self.receiver(target, address, way) else {
-            let hosts = self.hosts.as_ref().filter(|_| from == self.me && target == dns::PORT);
-            let (ports, response) = ([target, source], hosts.and_then(|hosts| dns::answer(hosts, &bytes.0)));
-            let reply = response.map(|bytes| Segment::Datagram { ports, way, bytes: Bytes(bytes.into()) });
-            return self.sent.push((from, reply.unwrap_or(Segment::Unreachable { ports, way })));
+            if from != self.me || target != dns::PORT || !self.serve_names(source, way, &bytes.0) {
+                self.sent.push((from, Segment::Unreachable { ports: [target, source], way }));
+            }
+            return;
         };
         if socket.waiting.len() < DATAGRAMS_WAITING {
             socket.waiting.push_back((address, bytes));
@@ -60,7 +60,7 @@ impl Sockets {
     /// A datagram from this node has reached a port without a socket. As on Linux, only a socket that is connected to
     /// it gets an error.
     pub(super) fn receive_unreachable(&mut self, from: NodeId, [there, here]: [u16; 2], way: Way) {
-        let address = way.address(from, there);
+        let address = way.address(self.place_of(from), there);
         if let Some((fd, socket)) = self.receiver(here, address, way)
             && socket.peer.is_some()
         {
@@ -77,8 +77,8 @@ impl Sockets {
     }
 
     /// Says where datagrams go that are sent without an address.
-    pub(super) fn connect_datagrams(&mut self, fd: c_int, to: SocketAddr, node: NodeId) -> Result<(), c_int> {
-        self.datagrams(fd)?.peer = Some(Way::to(to.ip()).address(node, to.port()));
+    pub(super) fn connect_datagrams(&mut self, fd: c_int, to: SocketAddr, place: NodeId) -> Result<(), c_int> {
+        self.datagrams(fd)?.peer = Some(Way::to(to.ip()).address(place, to.port()));
         self.bind_datagrams(fd).map(|_| ())
     }
 
@@ -99,7 +99,7 @@ impl Sockets {
         let Some(Socket { kind: Kind::Datagrams(it), options, .. }) = self.sockets.get(&fd) else { return Vec::new() };
         let Some(way) = it.waiting.front().map(|(from, _)| Way::to(from.ip())) else { return Vec::new() };
         let interface = if matches!(way, Way::Loopback(_)) { 1_u32 } else { 2 }.to_le_bytes();
-        let (mapped, others) = match way.address(self.me, 0).ip() {
+        let (mapped, others) = match way.address(self.place_of(self.me), 0).ip() {
             IpAddr::V4(own) => {
                 let info = (libc::IP_PKTINFO, libc::IP_PKTINFO, [interface, own.octets(), own.octets()].concat());
                 let marks = [(libc::IP_RECVTTL, libc::IP_TTL, HOPS.into()), (libc::IP_RECVTOS, libc::IP_TOS, vec![0])];
@@ -154,7 +154,7 @@ impl Sockets {
         if let Some(error) = socket.error.take() {
             return Err(error);
         }
-        let node = self.node_at(to.ip());
+        let node = self.owner_now(to.ip());
         if !self.sockets[&fd].reaches(node == Some(self.me)) {
             return Err(EINVAL);
         }

@@ -8,6 +8,7 @@ pub(super) const PORT: u16 = 53;
 const HEADER: usize = 12;
 const TYPE_A: u16 = 1;
 const TYPE_PTR: u16 = 12;
+const SERVER_FAILURE: u8 = 2;
 const NO_SUCH_NAME: u8 = 3;
 const TIME_TO_LIVE: u32 = 30;
 
@@ -26,12 +27,13 @@ fn encoded(name: &str) -> Vec<u8> {
     name.split('.').flat_map(|label| [label.len() as u8].into_iter().chain(label.bytes())).chain([0]).collect()
 }
 
-/// Answers a query from these lines of `/etc/hosts`. Returns `None` if the datagram is no query.
-pub(super) fn answer(hosts: &str, query: &[u8]) -> Option<Vec<u8>> {
+/// Answers a query from these lines of `/etc/hosts`, or with a failure if there are none. Returns `None` if the
+/// datagram is no query.
+pub(super) fn answer(hosts: Option<&str>, query: &[u8]) -> Option<Vec<u8>> {
     let (header, rest) = query.split_first_chunk::<HEADER>().filter(|(header, _)| header[2] & 0xf8 == 0)?;
     let (name, kind, length) = question(rest)?;
     let (mut exists, mut records) = (false, Vec::new());
-    for line in ["127.0.0.1 localhost"].into_iter().chain(hosts.lines()) {
+    for line in ["127.0.0.1 localhost"].into_iter().chain(hosts.unwrap_or_default().lines()) {
         let mut words = line.split(' ');
         let [a, b, c, d] = words.next()?.parse::<Ipv4Addr>().ok()?.octets();
         if name == format!("{d}.{c}.{b}.{a}.in-addr.arpa") {
@@ -43,8 +45,8 @@ pub(super) fn answer(hosts: &str, query: &[u8]) -> Option<Vec<u8>> {
         }
     }
     // An authoritative response from a recursive server, with the identifier and the question of the query.
-    let mut response =
-        vec![header[0], header[1], 0x84 | header[2] & 1, if exists { 0x80 } else { 0x80 | NO_SUCH_NAME }];
+    let code = if exists { 0 } else { hosts.map_or(SERVER_FAILURE, |_| NO_SUCH_NAME) };
+    let mut response = vec![header[0], header[1], 0x84 | header[2] & 1, 0x80 | code];
     response.extend([1, records.len() as u16, 0, 0].into_iter().flat_map(u16::to_be_bytes));
     response.extend(&rest[..length]);
     for data in records {
@@ -61,7 +63,7 @@ pub(super) fn answer(hosts: &str, query: &[u8]) -> Option<Vec<u8>> {
 mod tests {
     use super::*;
 
-    const HOSTS: &str = "10.0.0.2 server0 db\n10.0.0.3 server1 db\n";
+    const HOSTS: Option<&str> = Some("10.0.0.2 server0 db\n10.0.0.3 server1 db\n");
 
     fn query(name: &str, kind: u16) -> Vec<u8> {
         [&[7, 9, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0][..], &encoded(name), &kind.to_be_bytes(), &[0, 1]].concat()

@@ -5,8 +5,20 @@ use std::collections::{BTreeMap, VecDeque};
 use super::outgoing::{Item, SEGMENT_BYTES};
 use super::segment::{Bytes, Progress};
 
+/// How long an acknowledgement waits for data to go with, in nanoseconds.
+const ACK_DELAY: u64 = 40_000_000;
+
 #[derive(Clone, Debug)]
 pub(super) struct Incoming {
+    /// The payload of a full packet.
+    mss: usize,
+    /// Whether the program has answered data quickly. Only then does Linux delay acknowledgements.
+    pub(super) is_interactive: bool,
+    /// When the latest data has arrived.
+    data_at: Option<u64>,
+    /// When a delayed acknowledgement is due, and how many bytes it covers.
+    pub(super) ack_at: Option<u64>,
+    unacknowledged: usize,
     /// The next segment that was not received yet, and what has come before its turn.
     next: u32,
     early: BTreeMap<u32, Item>,
@@ -26,8 +38,13 @@ pub(super) struct Incoming {
 
 impl Incoming {
     /// The first segment will have this number.
-    pub(super) fn new(next: u32, capacity: usize) -> Self {
+    pub(super) fn new(next: u32, capacity: usize, mss: usize) -> Self {
         Self {
+            mss,
+            is_interactive: false,
+            data_at: None,
+            ack_at: None,
+            unacknowledged: 0,
             next,
             early: BTreeMap::new(),
             unread: VecDeque::new(),
@@ -46,14 +63,29 @@ impl Incoming {
         number < self.next
     }
 
+    /// The program sends data.
+    pub(super) fn note_reply(&mut self, now: u64) {
+        self.is_interactive |= self.data_at.is_some_and(|at| now - at < ACK_DELAY);
+    }
+
     /// Takes a segment, and all that have waited for it.
-    pub(super) fn take(&mut self, number: u32, item: Item, sent_at: u32) {
+    pub(super) fn take(&mut self, number: u32, item: Item, sent_at: u32, now: u64) {
         if number > self.next {
             self.early.insert(number, item);
+            // The other side learns of the gap, and once more in case that news is lost.
+            self.owes_answer |= matches!(self.early.len(), 1 | 3);
             return;
         }
-        // Also if it is a copy: the other side does not know yet that it has arrived.
-        (self.echo, self.owes_answer) = (sent_at, true);
+        self.echo = sent_at;
+        match &item {
+            Item::Data(bytes) if number == self.next => {
+                (self.data_at, self.unacknowledged) = (Some(now), self.unacknowledged + bytes.0.len());
+                self.owes_answer |= !self.is_interactive || self.unacknowledged > self.mss || !self.early.is_empty();
+                self.ack_at.get_or_insert(now + ACK_DELAY);
+            }
+            // Also if it is a copy: the other side does not know yet that it has arrived.
+            _ => self.owes_answer = true,
+        }
         let mut due = Some(item).filter(|_| number == self.next);
         while let Some(item) = due {
             match item {
@@ -78,7 +110,9 @@ impl Incoming {
     /// What a segment that is sent now says.
     pub(super) fn progress(&mut self, sent_at: u32) -> Progress {
         (self.owes_answer, self.told_room) = (false, self.room());
-        Progress { next: self.next, room: self.told_room as u32, sent_at, echo: self.echo }
+        (self.ack_at, self.unacknowledged) = (None, 0);
+        let has_gap = !self.early.is_empty();
+        Progress { next: self.next, room: self.told_room as u32, sent_at, echo: self.echo, has_gap }
     }
 
     /// Whether the other side must be told something: what has arrived, or that there is much more room than it knows.

@@ -9,6 +9,7 @@ use libc::{
 use super::address::Family;
 use super::connection::Tuning;
 use super::keep_alive::Rule;
+use super::outgoing::Coalescing;
 
 /// The level of an option, and its number there.
 pub(super) type Name = (c_int, c_int);
@@ -205,6 +206,11 @@ impl Options {
         value.map_or((false, 0), |value| (number(value) == Some(1), number(&value[4..]).unwrap_or(0)))
     }
 
+    /// Whether `SO_REUSEADDR` is set, and whether `SO_REUSEPORT` is.
+    pub(super) fn reuses(&self) -> [bool; 2] {
+        [libc::SO_REUSEADDR, libc::SO_REUSEPORT].map(|option| self.number((SOL_SOCKET, option)) != 0)
+    }
+
     /// What the options mean for a connection.
     pub(super) fn tuning(&self) -> Tuning {
         // Half of what the system gives is for its own data.
@@ -223,6 +229,8 @@ impl Options {
             keep_alive,
             user_timeout: Some(tcp(libc::TCP_USER_TIMEOUT) * 1_000_000).filter(|&time| time > 0),
             closes_at_once: self.linger() == (true, 0),
+            coalescing: Coalescing { nagle: tcp(libc::TCP_NODELAY) == 0, cork: tcp(libc::TCP_CORK) != 0, more: false },
+            reuses: self.reuses(),
         }
     }
 }

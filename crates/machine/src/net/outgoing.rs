@@ -8,8 +8,12 @@ use super::segment::{Bytes, Progress};
 
 /// Number of segments that may be on their way. What a program writes beyond that waits, and is joined.
 const SEGMENTS_SENT: usize = 32;
-/// Largest number of bytes in a segment.
+/// Largest number of bytes in a segment, which stands for packets that arrive together.
 pub(super) const SEGMENT_BYTES: usize = 16 << 10;
+/// The payload of a packet with an MTU of 1,500 bytes and timestamps.
+pub(super) const MSS: usize = 1_448;
+/// How many segments at the start of a burst have one or two packets only.
+const SHORT_SEGMENTS: usize = 4;
 
 /// How often opening a connection is tried again: `tcp_syn_linear_timeouts` times after the same wait, and
 /// `tcp_syn_retries` times after waits that double.
@@ -37,14 +41,38 @@ impl Item {
 pub(super) enum Overdue {
     /// All that is on its way is sent again.
     Resend,
+    /// Only the first segment is, because later ones have arrived (fast retransmit).
+    ResendFirst,
+    /// What `TCP_CORK` has held back is sent.
+    Push,
     /// The other side is asked whether it has room.
     Probe,
     /// The connection breaks.
     GiveUp,
 }
 
+/// When data that does not fill a packet waits for more.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Coalescing {
+    /// While another such packet is not acknowledged: Nagle's algorithm, in Minshall's form.
+    pub(super) nagle: bool,
+    /// Always, for up to 200 ms: `TCP_CORK`, and `MSG_MORE` for the latest write.
+    pub(super) cork: bool,
+    pub(super) more: bool,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Outgoing {
+    /// The payload of a full packet, and bits that vary the sizes of segments.
+    mss: usize,
+    pattern: u64,
+    pub(super) coalescing: Coalescing,
+    /// The number after that of the latest segment that ends with a partial packet.
+    after_partial: u32,
+    /// Whether held data is sent in any case.
+    pushes: bool,
+    /// When the first segment counts as lost because of a gap. It is `u64::MAX` once that was sent again.
+    lost_at: Option<u64>,
     /// Segments that the other side has not received yet, the number of the first, and the number of their bytes.
     sent: VecDeque<Item>,
     first: u32,
@@ -72,9 +100,15 @@ pub(super) fn stamp(now: u64) -> u32 {
 }
 
 impl Outgoing {
-    /// The first segment gets this number.
-    pub(super) fn new(first: u32, capacity: usize) -> Self {
+    /// The first segment gets the number `first`.
+    pub(super) fn new(first: u32, capacity: usize, (mss, pattern): (usize, u64)) -> Self {
         Self {
+            mss,
+            pattern,
+            coalescing: Coalescing::default(),
+            after_partial: 0,
+            pushes: false,
+            lost_at: None,
             sent: VecDeque::new(),
             first,
             sent_bytes: 0,
@@ -133,9 +167,25 @@ impl Outgoing {
         self.wait_anew(now);
     }
 
+    fn is_corked(&self) -> bool {
+        self.coalescing.cork || self.coalescing.more
+    }
+
+    /// How many bytes the segment with this number gets, if the other side has room for them.
+    fn next_length(&self, number: u32) -> usize {
+        let packets = match self.sent.len() {
+            ..SHORT_SEGMENTS => 1 + (self.pattern.rotate_right(number) & 1) as usize,
+            _ => usize::MAX,
+        };
+        let length = self.waiting_bytes().min(packets.min(SEGMENT_BYTES / self.mss) * self.mss);
+        let waits = self.is_corked() || self.coalescing.nagle && self.after_partial > self.first;
+        if waits && !self.pushes && !self.owes_end { length - length % self.mss } else { length }
+    }
+
     /// The next segment that may be sent now, with its number.
     pub(super) fn next(&mut self, now: u64) -> Option<(u32, Item)> {
-        let (length, room) = (self.waiting_bytes().min(SEGMENT_BYTES), self.room.saturating_sub(self.sent_bytes));
+        let number = self.first + self.sent.len() as u32;
+        let (length, room) = (self.next_length(number), self.room.saturating_sub(self.sent_bytes));
         // The rest of some room is not worth a segment, unless there is no answer to wait for.
         let length = if room >= length || self.sent.is_empty() { length.min(room) } else { 0 };
         let item = if length > 0 && self.sent.len() < SEGMENTS_SENT {
@@ -155,7 +205,9 @@ impl Outgoing {
             }
             return None;
         };
-        let number = self.first + self.sent.len() as u32;
+        if !length.is_multiple_of(self.mss) {
+            (self.after_partial, self.pushes) = (number + 1, false);
+        }
         self.sent_bytes += length;
         self.sent.push_back(item.clone());
         if self.sent.len() == 1 {
@@ -195,6 +247,7 @@ impl Outgoing {
                 if self.sent.is_empty() {
                     self.attempts = 0;
                 }
+                self.note_gap(progress, now);
             }
             return;
         }
@@ -207,16 +260,33 @@ impl Outgoing {
         self.room = room;
         self.measure(progress.echo, now);
         self.wait_anew(now);
+        self.lost_at = None;
+        self.note_gap(progress, now);
+    }
+
+    /// As with RACK, a gap counts as a loss if it stays open for a while.
+    fn note_gap(&mut self, progress: Progress, now: u64) {
+        if progress.has_gap && !self.sent.is_empty() {
+            self.lost_at.get_or_insert(now + self.round_trip.reorder_window());
+        }
     }
 
     /// When [`check`](Self::check) has to be called.
     pub(super) fn overdue_at(&self) -> Option<u64> {
-        self.overdue_at
+        self.overdue_at.map(|at| at.min(self.lost_at.unwrap_or(at)))
     }
 
     /// What to do if an answer is overdue. `limit` is what the program has set as `TCP_USER_TIMEOUT`.
     pub(super) fn check(&mut self, now: u64, limit: Option<u64>, is_orphan: bool) -> Option<Overdue> {
+        if self.lost_at.is_some_and(|at| at <= now) {
+            self.lost_at = Some(u64::MAX);
+            return Some(Overdue::ResendFirst);
+        }
         self.overdue_at.filter(|&at| at <= now)?;
+        if self.sent.is_empty() && self.is_corked() && self.room > 0 && !self.pushes {
+            self.pushes = true;
+            return Some(Overdue::Push);
+        }
         let since = *self.stuck_since.get_or_insert(now);
         let (is_opening, is_probe) = (matches!(self.sent.front(), Some(Item::Open)), self.sent.is_empty());
         let gives_up = if is_opening {
@@ -240,6 +310,6 @@ impl Outgoing {
 
     /// Forgets everything, because the connection is broken.
     pub(super) fn clear(&mut self) {
-        *self = Self::new(self.first, self.capacity);
+        *self = Self::new(self.first, self.capacity, (self.mss, self.pattern));
     }
 }

@@ -26,6 +26,11 @@ impl RoundTrip {
         self.usual = Some((7 * usual + took) / 8);
     }
 
+    /// How long a segment may be behind later ones before it counts as lost.
+    pub(super) fn reorder_window(&self) -> u64 {
+        self.usual.unwrap_or(0).max(1_000_000)
+    }
+
     /// How long to wait for an answer.
     pub(super) fn wait(&self) -> u64 {
         let wait = self.usual.map_or(FIRST_WAIT, |usual| usual + LEAST_MARGIN.max(4 * self.variation));

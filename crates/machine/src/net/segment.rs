@@ -63,6 +63,8 @@ pub struct Progress {
     pub sent_at: u32,
     /// The same of the newest segment that was in order.
     pub echo: u32,
+    /// Whether later segments than the next one have arrived.
+    pub has_gap: bool,
 }
 
 /// A message between nodes. Numbers count the segments of one direction; the first has number 0.
@@ -128,20 +130,32 @@ pub enum Segment {
         /// As in the datagram.
         way: Way,
     },
+    /// The machine for which an `Open` was meant is switched off.
+    HostUnreachable {
+        /// The direction from that machine.
+        link: Link,
+    },
 }
 
 impl Segment {
     /// The names of the variants in snake case.
-    pub const KINDS: &'static [&'static str] = &["open", "data", "end", "read", "reset", "datagram", "unreachable"];
+    pub const KINDS: &'static [&'static str] =
+        &["open", "data", "end", "read", "reset", "datagram", "unreachable", "host_unreachable"];
 
     /// What a machine sends back if the process that this is for has ended.
     #[must_use]
     pub fn answer_for_dead(&self) -> Option<Self> {
         match *self {
-            Self::Reset { .. } | Self::Unreachable { .. } => None,
+            Self::Reset { .. } | Self::Unreachable { .. } | Self::HostUnreachable { .. } => None,
             Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
             _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
         }
+    }
+
+    /// What the network reports if the machine that this is for is switched off.
+    #[must_use]
+    pub fn answer_for_absent(&self) -> Option<Self> {
+        if let Self::Open { link, .. } = self { Some(Self::HostUnreachable { link: link.reverse() }) } else { None }
     }
 
     /// The direction that it belongs to, unless it concerns a datagram.
@@ -152,7 +166,8 @@ impl Segment {
             | Self::Data { link, .. }
             | Self::End { link, .. }
             | Self::Read { link, .. }
-            | Self::Reset { link } => Some(link),
+            | Self::Reset { link }
+            | Self::HostUnreachable { link } => Some(link),
             Self::Datagram { .. } | Self::Unreachable { .. } => None,
         }
     }
@@ -169,6 +184,7 @@ impl Debug for Segment {
             }
             Self::Read { link, progress } => write!(f, "Read {link:?} before #{}", progress.next),
             Self::Reset { link } => write!(f, "Reset {link:?}"),
+            Self::HostUnreachable { link } => write!(f, "HostUnreachable {link:?}"),
             Self::Datagram { ports: [from, to], bytes, .. } => write!(f, "Datagram {from} to {to} {bytes:?}"),
             Self::Unreachable { ports: [from, to], .. } => write!(f, "Unreachable {from} from {to}"),
         }

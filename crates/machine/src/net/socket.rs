@@ -70,8 +70,12 @@ impl Socket {
 
     /// Whether it gets what comes this way.
     pub(super) fn hears(&self, way: Way) -> bool {
-        self.families(self.address)[usize::from(way.is_of_version_6())]
-            && self.address.is_none_or(|address| Way::to(address) == way)
+        self.would_hear(self.address, way)
+    }
+
+    /// The same if it is bound to this address.
+    pub(super) fn would_hear(&self, address: Option<IpAddr>, way: Way) -> bool {
+        self.families(address)[usize::from(way.is_of_version_6())] && address.is_none_or(|it| Way::to(it) == way)
     }
 
     /// Whether it can send to its own node, or to another. One on the loopback interface reaches no other.

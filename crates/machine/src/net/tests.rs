@@ -1,6 +1,7 @@
 //! Two nodes with a bad network between them.
 
 mod patience;
+mod streams;
 
 use libc::{
     EADDRINUSE, ECONNREFUSED, ECONNRESET, EINPROGRESS, EMSGSIZE, EPIPE, ETIMEDOUT, IPPROTO_IPV6, IPV6_V6ONLY, SHUT_WR,

@@ -24,12 +24,21 @@ pub struct FaultCounts {
     pub overlapped: u64,
 }
 
-/// The counts for all kinds, in the order of [`FaultKind::ALL`].
+/// The counts for each kind, in the order of [`FaultKind::ALL`]. Those after `upgrade` are added when they are used.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultCoverage(Vec<FaultCounts>);
 
 impl Default for FaultCoverage {
     fn default() -> Self {
+        let mut coverage = Self(Vec::new());
+        coverage.counts_mut(FaultKind::Upgrade);
+        coverage
+    }
+}
+
+impl FaultCoverage {
+    /// The counts for one kind.
+    pub fn counts_mut(&mut self, kind: FaultKind) -> &mut FaultCounts {
         let zero = |&kind| FaultCounts {
             kind,
             configured: false,
@@ -39,19 +48,14 @@ impl Default for FaultCoverage {
             suppressed: 0,
             overlapped: 0,
         };
-        Self(FaultKind::ALL.iter().map(zero).collect())
-    }
-}
-
-impl FaultCoverage {
-    /// The counts for one kind.
-    pub fn counts_mut(&mut self, kind: FaultKind) -> &mut FaultCounts {
+        self.0.extend(FaultKind::ALL[..=kind as usize].iter().skip(self.0.len()).map(zero));
         &mut self.0[kind as usize]
     }
 
     /// Adds the counts of another run.
     pub fn add(&mut self, other: &Self) {
-        for (counts, more) in self.0.iter_mut().zip(&other.0) {
+        for more in &other.0 {
+            let counts = self.counts_mut(more.kind);
             counts.configured |= more.configured;
             counts.planned += more.planned;
             counts.attempted += more.attempted;

@@ -202,7 +202,7 @@ impl EntryGenerator<'_> {
     }
 
     fn id(&self, node: Option<NodeId>, number: u64) -> String {
-        let kind = self.spec.kind;
+        let kind = self.spec.name();
         node.map_or_else(|| format!("{kind}-{number}"), |node| format!("{kind}-{node}-{number}"))
     }
 
@@ -231,7 +231,7 @@ impl EntryGenerator<'_> {
     /// Draws entries that each affect another node of `nodes`, in random order.
     fn draw_one_per_node(&self, nodes: NodeSet, at_most: Option<u32>, timeline: &mut Vec<FaultEntry>) {
         let mut order: Vec<NodeId> = nodes.iter().collect();
-        let order_key = entry_rng_key(self.seed, self.spec.kind.name()).fold_in_str("order");
+        let order_key = entry_rng_key(self.seed, &self.spec.name()).fold_in_str("order");
         super::links::shuffle(&mut order, &mut order_key.stream());
         let late = self.spec.who.is_late_bound();
         let count = at_most.map_or(order.len(), |at_most| order.len().min(at_most as usize));
@@ -259,7 +259,7 @@ impl EntryGenerator<'_> {
 
     fn lasts(&self, key: RngKey) -> Option<Span> {
         let restarts = !matches!(self.spec.form, FaultForm::Pause(_) | FaultForm::Slow(_) | FaultForm::Drift(_))
-            && !matches!(self.spec.form, FaultForm::DiskFull(_) | FaultForm::Links { .. });
+            && !matches!(self.spec.form, FaultForm::DiskFull(_) | FaultForm::Links { .. } | FaultForm::Interval(_));
         let instant = self.swarm.is_some_and(|swarm| restarts && swarm.instant.hit(key.fold_in_str("instant").bits()));
         let lasts = self.spec.lasts.map(|lasts| lasts.sample(key.fold_in_str("lasts").bits()));
         lasts.map(|lasts| if instant { Span::ZERO } else { lasts })
@@ -300,7 +300,7 @@ impl EntryGenerator<'_> {
             }
             FaultForm::Start(_) => Fault::Start {},
             FaultForm::Retire(_) => Fault::Retire {},
-            FaultForm::Upgrade(_, params) => Fault::Upgrade { params: params.clone() },
+            FaultForm::Upgrade(_, fault) | FaultForm::Interval(fault) | FaultForm::Instant(fault) => fault.clone(),
         }
     }
 
@@ -327,6 +327,7 @@ fn link_fault(harm: &LinkHarm, links: super::links::Links) -> Fault {
         LinkHarm::Lose(odds) => Fault::Loss { links, odds },
         LinkHarm::Delay(by) => Fault::Delay { links, by },
         LinkHarm::Duplicate(odds) => Fault::Duplicate { links, odds },
+        LinkHarm::Reset { silent, odds } => Fault::Reset { links, silent, odds },
     }
 }
 

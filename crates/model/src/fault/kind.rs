@@ -58,8 +58,8 @@ fault_kinds! {
     Duplicate = "duplicate",
     /// The next sync of a disk fails, which crashes the node; programs and tokio services get an error instead.
     SyncFail = "sync_fail",
-    /// A disk is full: until the entry ends, every sync fails, and programs and tokio services are also told when
-    /// they write.
+    /// A disk is full: until the entry ends, every sync fails; programs and tokio services get ENOSPC for new blocks
+    /// instead.
     DiskFull = "disk_full",
     /// Both clocks of a node run faster or slower.
     Drift = "drift",
@@ -71,6 +71,38 @@ fault_kinds! {
     Retire = "retire",
     /// A node restarts with other settings, such as another version.
     Upgrade = "upgrade",
+    /// A disk finishes no sync until the entry ends.
+    DiskStall = "disk_stall",
+    /// Programs and services get EIO when they read what is not in the page cache.
+    ReadError = "read_error",
+    /// The file system of programs and services refuses all changes with EROFS.
+    ReadOnly = "read_only",
+    /// Programs and services get EMFILE instead of new descriptors.
+    TooManyFiles = "too_many_files",
+    /// Lookups of host names by programs and services fail, are slow, or return old addresses.
+    Dns = "dns",
+    /// TCP connections of programs and services are reset, or silently dropped, while both ends keep running.
+    Reset = "reset",
+    /// A program gets SIGTERM, and SIGKILL after a grace period; it restarts after `down`.
+    Terminate = "terminate",
+    /// One child process of a program gets SIGKILL, as from the OOM killer.
+    KillChild = "kill_child",
+    /// The machine of a program or service restarts at a new IP address, with all of its data.
+    NewAddress = "new_address",
+}
+
+impl FaultKind {
+    /// Whether it only applies to nodes whose disk has a page cache.
+    #[must_use]
+    pub const fn needs_page_cache(self) -> bool {
+        matches!(self, Self::ReadError | Self::ReadOnly | Self::TooManyFiles)
+    }
+
+    /// Whether it only applies to nodes that have sockets.
+    #[must_use]
+    pub const fn needs_sockets(self) -> bool {
+        matches!(self, Self::Dns | Self::Reset | Self::Terminate | Self::KillChild | Self::NewAddress)
+    }
 }
 
 impl fmt::Display for FaultKind {

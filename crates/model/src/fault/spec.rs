@@ -6,6 +6,7 @@
 
 mod budget;
 mod kind_spec;
+mod machine;
 
 use std::collections::BTreeMap;
 
@@ -22,6 +23,7 @@ use seedstorm_base::time::Span;
 
 pub use budget::{Budget, Durability};
 pub(super) use kind_spec::{FaultForm, KindSpec, LinkHarm};
+pub use machine::{DnsSpec, IntervalSpec, KillChildSpec, NewAddressSpec, ResetSpec, TerminateSpec};
 
 /// The faults of a scenario: kinds to draw from the seed, and entries given by hand. Both apply.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -97,6 +99,37 @@ pub struct Faults {
     /// Nodes restart with other settings, one after another.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<UpgradeSpec>,
+    /// Disks finish no sync.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_stall: Option<IntervalSpec>,
+    /// Programs and services get EIO when they read files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read_error: Option<IntervalSpec>,
+    /// The file systems of programs and services become read-only.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read_only: Option<IntervalSpec>,
+    /// Programs and services get EMFILE instead of new descriptors.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub too_many_files: Option<IntervalSpec>,
+    /// Lookups of host names fail, are slow, or return old addresses.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dns: Option<DnsSpec>,
+    /// TCP connections are reset, or silently dropped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reset: Option<ResetSpec>,
+    /// Programs get SIGTERM, and SIGKILL after a grace period.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub terminate: Option<TerminateSpec>,
+    /// Child processes of programs get SIGKILL.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kill_child: Option<KillChildSpec>,
+    /// Machines restart at a new IP address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub new_address: Option<NewAddressSpec>,
+    /// More kinds to draw, so that one kind can have several targets or rates: `[{"crash": {…}}, {"crash": {…}}]`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schemars(with = "Vec<Map<String, Value>>"))]
+    pub also: Vec<Faults>,
     /// Entries given by hand.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub timeline: Vec<FaultEntry>,
@@ -218,11 +251,11 @@ pub struct AfterSpec {
     pub plus: Option<Distribution>,
 }
 
-const fn always() -> Ratio {
+pub(super) const fn always() -> Ratio {
     Ratio::ALWAYS
 }
 
-fn is_always(odds: &Ratio) -> bool {
+pub(super) fn is_always(odds: &Ratio) -> bool {
     *odds == Ratio::ALWAYS
 }
 
@@ -252,6 +285,8 @@ macro_rules! spec {
         }
     };
 }
+
+use spec;
 
 macro_rules! link_spec {
     ($(#[doc = $doc:literal])+ $name:ident, $shapes:literal { $($(#[$meta:meta])+ $field:ident: $type:ty),* $(,)? }) => {
@@ -416,13 +451,19 @@ spec! {
 }
 
 spec! {
-    /// A disk is full: every sync fails, and crashes the node. Programs and tokio services get errors instead.
+    /// A disk is full: every sync fails, and crashes the node. Programs and tokio services get ENOSPC for new
+    /// blocks instead.
     DiskFullSpec {
         /// For how long.
         lasts: Distribution,
         /// How long the node is down after each failed sync.
+        #[serde(default = "no_time")]
         down: Distribution,
     }
+}
+
+const fn no_time() -> Distribution {
+    Distribution::Constant(Span::ZERO)
 }
 
 spec! {
@@ -491,6 +532,9 @@ pub struct UpgradeSpec {
     pub at_most: Option<u32>,
     /// How long a node is down.
     pub down: Distribution,
+    /// If this is given, a program gets SIGTERM first, and SIGKILL after this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace: Option<Span>,
     /// The settings that change, in the form of the scenario's `params`. All others return to those with which the node
     /// started. Invariants go by those that the scenario states for all nodes.
     #[serde(default, skip_serializing_if = "Map::is_empty")]

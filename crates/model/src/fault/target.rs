@@ -33,6 +33,12 @@ pub enum Target {
     Role(String),
     /// The node that reported the last fact of this kind before the fault begins.
     Fact(String),
+    /// A random member of any of these groups; for `power`, all of them.
+    Groups(Vec<String>),
+    /// All nodes of these groups.
+    AllOfGroups(Vec<String>),
+    /// For link faults: the links between two groups.
+    LinksBetween([String; 2]),
 }
 
 impl Target {
@@ -57,7 +63,7 @@ impl Target {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(
     untagged,
-    expecting = "expected a node number, a list of nodes, \"any\", \"majority\", \"all\", {\"group\": …}, {\"all_of\": …}, {\"zone\": …}, {\"share\": …}, {\"role\": …} or {\"fact\": …}"
+    expecting = "expected a node number, a list of nodes, \"any\", \"majority\", \"all\", {\"group\": …}, {\"all_of\": …}, {\"links_between\": […, …]}, {\"zone\": …}, {\"share\": …}, {\"role\": …} or {\"fact\": …}"
 )]
 enum TargetSpelling {
     Node(u32),
@@ -79,10 +85,13 @@ enum TargetWord {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 enum NamedTarget {
-    /// One random member of this group; for `power`, all of it.
-    Group(String),
-    /// All nodes of this group.
-    AllOf(String),
+    /// One random member of this group, or of a list of groups; for `power`, all of them.
+    Group(GroupNames),
+    /// All nodes of this group, or of a list of groups.
+    AllOf(GroupNames),
+    /// For link faults: the links between two groups. The shape `link` selects one of them, and `one_way` those from
+    /// the first group to the second.
+    LinksBetween([String; 2]),
     /// All nodes of this zone.
     Zone(String),
     /// This share of all members, chosen at random; at least one.
@@ -93,6 +102,14 @@ enum NamedTarget {
     Fact(String),
 }
 
+#[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
+#[serde(untagged)]
+enum GroupNames {
+    One(String),
+    Several(Vec<String>),
+}
+
 impl From<TargetSpelling> for Target {
     fn from(spelling: TargetSpelling) -> Self {
         match spelling {
@@ -101,8 +118,11 @@ impl From<TargetSpelling> for Target {
             TargetSpelling::Word(TargetWord::Any) => Self::Any,
             TargetSpelling::Word(TargetWord::Majority) => Self::Majority,
             TargetSpelling::Word(TargetWord::All) => Self::All,
-            TargetSpelling::Named(NamedTarget::Group(name)) => Self::Group(name),
-            TargetSpelling::Named(NamedTarget::AllOf(name)) => Self::AllOf(name),
+            TargetSpelling::Named(NamedTarget::Group(GroupNames::One(name))) => Self::Group(name),
+            TargetSpelling::Named(NamedTarget::AllOf(GroupNames::One(name))) => Self::AllOf(name),
+            TargetSpelling::Named(NamedTarget::Group(GroupNames::Several(names))) => Self::Groups(names),
+            TargetSpelling::Named(NamedTarget::AllOf(GroupNames::Several(names))) => Self::AllOfGroups(names),
+            TargetSpelling::Named(NamedTarget::LinksBetween(names)) => Self::LinksBetween(names),
             TargetSpelling::Named(NamedTarget::Zone(name)) => Self::Zone(name),
             TargetSpelling::Named(NamedTarget::Share(share)) => Self::Share(share),
             TargetSpelling::Named(NamedTarget::Role(name)) => Self::Role(name),
@@ -117,8 +137,11 @@ impl From<Target> for TargetSpelling {
             Target::Any => Self::Word(TargetWord::Any),
             Target::Majority => Self::Word(TargetWord::Majority),
             Target::All => Self::Word(TargetWord::All),
-            Target::Group(name) => Self::Named(NamedTarget::Group(name)),
-            Target::AllOf(name) => Self::Named(NamedTarget::AllOf(name)),
+            Target::Group(name) => Self::Named(NamedTarget::Group(GroupNames::One(name))),
+            Target::AllOf(name) => Self::Named(NamedTarget::AllOf(GroupNames::One(name))),
+            Target::Groups(names) => Self::Named(NamedTarget::Group(GroupNames::Several(names))),
+            Target::AllOfGroups(names) => Self::Named(NamedTarget::AllOf(GroupNames::Several(names))),
+            Target::LinksBetween(names) => Self::Named(NamedTarget::LinksBetween(names)),
             Target::Zone(name) => Self::Named(NamedTarget::Zone(name)),
             Target::Share(share) => Self::Named(NamedTarget::Share(share)),
             Target::Role(name) => Self::Named(NamedTarget::Role(name)),

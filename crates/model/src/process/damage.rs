@@ -14,21 +14,23 @@ pub enum Damage {
     /// One bit of a record has changed.
     #[default]
     Bit,
-    /// A block was overwritten with other data.
+    /// A block was overwritten with other data; for programs and services, with zeros.
     Block,
     /// A record was overwritten with another intact one, because a block was written to the wrong place.
     Misplaced,
+    /// A file has lost its end. It is only for programs and services, and is drawn only if `what` names it.
+    Truncated,
 }
 
 impl Damage {
-    /// Every kind.
+    /// The kinds that are drawn by default.
     pub const ALL: [Self; 4] = [Self::Unreadable, Self::Bit, Self::Block, Self::Misplaced];
 
     /// What a node finds that checks each record when it boots, with a checksum that covers the record's place.
     #[must_use]
     pub const fn finding(self) -> &'static str {
         match self {
-            Self::Unreadable => "a record on its disk cannot be read",
+            Self::Unreadable | Self::Truncated => "a record on its disk cannot be read",
             Self::Bit | Self::Block => "a record on its disk does not match its checksum",
             Self::Misplaced => "a record on its disk belongs elsewhere",
         }

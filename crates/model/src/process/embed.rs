@@ -65,6 +65,7 @@ impl<P: Process> Io<'_, P> {
         };
         let result = inner(&mut Io {
             disk_is_full: self.disk_is_full,
+            machine: None,
             me: self.me,
             now: self.now,
             wall: self.wall,
@@ -100,6 +101,8 @@ fn convert_effect<W: Embed>(embedding: &mut W, effect: Effect<W::Inner>) -> Opti
         Effect::Fact(fact) => Effect::Fact(embedding.fact(fact)?),
         Effect::Refuse(why) => Effect::Refuse(why),
         Effect::WriteRefused => Effect::WriteRefused,
+        Effect::Affected(condition) => Effect::Affected(condition),
+        Effect::Exit => Effect::Exit,
     })
 }
 

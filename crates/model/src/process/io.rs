@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::os::{Condition, Conditions};
 use super::{ClusterLayout, Durable, FaultPoints, Process, TurnRng, WriteId};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::time::{MonotonicTime, Span, Time, WallTime};
@@ -58,6 +59,10 @@ pub enum Effect<P: Process> {
     Refuse(String),
     /// Notes that the node has been told of its full disk, and not only by a failed sync.
     WriteRefused,
+    /// Notes that a program has been affected by this condition of its machine.
+    Affected(Condition),
+    /// The program has ended after [`Strike::Terminate`](super::os::Strike::Terminate).
+    Exit,
 }
 
 /// Collects the effects of a turn, and provides its random draws. One outbox is reused for all turns.
@@ -94,6 +99,7 @@ pub struct Io<'a, P: Process> {
     pub(super) layout: &'a ClusterLayout,
     pub(super) config: &'a P::Config,
     pub(super) disk_is_full: bool,
+    pub(super) machine: Option<(&'a Conditions, &'a P::Disk)>,
     pub(super) outbox: &'a mut Outbox<P>,
 }
 
@@ -107,7 +113,7 @@ impl<'a, P: Process> Io<'a, P> {
         config: &'a P::Config,
         outbox: &'a mut Outbox<P>,
     ) -> Self {
-        Self { me, now, wall, group: usize::MAX, layout, config, disk_is_full: false, outbox }
+        Self { me, now, wall, group: usize::MAX, layout, config, disk_is_full: false, machine: None, outbox }
     }
 
     /// Says whether the node's disk is full.
@@ -115,6 +121,13 @@ impl<'a, P: Process> Io<'a, P> {
     #[must_use]
     pub fn with_full_disk(self, disk_is_full: bool) -> Self {
         Self { disk_is_full, ..self }
+    }
+
+    /// Gives a node whose disk has a page cache its conditions and its disk.
+    #[inline]
+    #[must_use]
+    pub fn with_machine(self, conditions: &'a Conditions, disk: &'a P::Disk) -> Self {
+        Self { disk_is_full: conditions.is_full, machine: Some((conditions, disk)), ..self }
     }
 
     /// The id of this node.
@@ -163,6 +176,28 @@ impl<'a, P: Process> Io<'a, P> {
     /// A write was refused because the disk is full.
     pub fn write_refused(&mut self) {
         self.outbox.effects.push_back(Effect::WriteRefused);
+    }
+
+    /// What faults do to this machine now, if its disk has a [page cache](Durable::HAS_PAGE_CACHE).
+    #[must_use]
+    pub fn conditions(&self) -> Conditions {
+        self.machine.map(|(conditions, _)| conditions.clone()).unwrap_or_default()
+    }
+
+    /// The disk, if it has a page cache. It lacks the records that are still on their way.
+    #[must_use]
+    pub fn disk(&self) -> Option<&'a P::Disk> {
+        self.machine.map(|(_, disk)| disk)
+    }
+
+    /// A program has been affected by this condition.
+    pub fn affected(&mut self, condition: Condition) {
+        self.outbox.effects.push_back(Effect::Affected(condition));
+    }
+
+    /// The program has ended after it was asked to.
+    pub fn exit(&mut self) {
+        self.outbox.effects.push_back(Effect::Exit);
     }
 
     fn own_group(&self) -> usize {

@@ -27,6 +27,8 @@ pub enum Input<P: Process> {
     SyncFailed(WriteId, DiskError),
     /// The connection to this node is a new one.
     Reconnected(NodeId),
+    /// A pause has ended, or a fault has struck the machine.
+    Wake,
 }
 
 /// Boots a node from its disk. The effects that it requests are in the outbox of `io` afterwards.
@@ -45,5 +47,6 @@ pub fn turn<P: Process>(state: &mut P, input: Input<P>, mut io: Io<'_, P>) {
         Input::Synced(upto) => state.on_synced(upto, &mut io),
         Input::SyncFailed(write, error) => state.on_sync_failed(write, error, &mut io),
         Input::Reconnected(peer) => state.on_reconnect(peer, &mut io),
+        Input::Wake => state.on_wake(&mut io),
     }
 }

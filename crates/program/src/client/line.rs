@@ -8,7 +8,7 @@ use std::task::Poll;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
-use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, Sockets, address_of};
+use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family, Sockets};
 use seedstorm_operations::excerpt;
 
 use super::Failed;
@@ -88,8 +88,14 @@ impl Line {
             is_kept: false,
         };
         if line.is_new {
-            network.sockets.borrow_mut().open(socket, Family::V4, true, false);
-            let result = network.sockets.borrow_mut().connect(socket, address_of(to.0, to.1), to.0, network.draw());
+            let result = {
+                let mut sockets = network.sockets.borrow_mut();
+                sockets.open(socket, Family::V4, true, false);
+                // As client libraries do.
+                let _ = sockets.set_option(socket, (libc::IPPROTO_TCP, libc::TCP_NODELAY), &1_i32.to_ne_bytes());
+                let address = sockets.address_of(to.0, to.1);
+                sockets.connect(socket, address, to.0, network.draw())
+            };
             if matches!(result, Err(Failure::Error(error)) if error != libc::EINPROGRESS) {
                 return Err(Failed::Busy);
             }
@@ -114,10 +120,11 @@ impl Line {
 
     /// What an error of the connection means for its operation.
     fn failed(&self, error: i32) -> Failed {
-        if error != libc::ECONNREFUSED {
-            return Failed::Unclear;
+        match error {
+            libc::ECONNREFUSED => self.note_error("connection refused"),
+            libc::EHOSTUNREACH => self.note_error("no route to host"),
+            _ => return Failed::Unclear,
         }
-        self.note_error("connection refused");
         Failed::Busy
     }
 

@@ -86,6 +86,8 @@ impl<P: CommitNode + Protocol<Node = P>> Cluster<P> {
                 | Effect::Disarm(_)
                 | Effect::Refuse(_)
                 | Effect::WriteRefused
+                | Effect::Affected(_)
+                | Effect::Exit
                 | Effect::Invoke { .. }
                 | Effect::Return { .. } => {}
             }

@@ -73,7 +73,7 @@ impl<W: World> Machine<W> {
         let result = match operation {
             0 => self.read(thread, fd, io(Io::one(buffer, length))?),
             1 => self.write(thread, fd, io(Io::one(buffer, length))?),
-            2 | 3 => self.fsync(thread, fd),
+            2 | 3 => self.fsync(thread, fd, operation == 3),
             7 => self.read(thread, fd, io(Io::vector(buffer, length))?),
             8 => self.write(thread, fd, io(Io::vector(buffer, length))?),
             _ => return Err(libc::EINVAL),

@@ -1,6 +1,6 @@
 //! Reads and writes the data of files on the simulated disk.
 
-use seedstorm_machine::files::{Change, LARGEST};
+use seedstorm_machine::files::{Change, IN_MEMORY, LARGEST, is_in};
 
 use crate::abi::Errno;
 use crate::machine::Machine;
@@ -11,9 +11,17 @@ use crate::world::World;
 pub(super) const HELD: u64 = 512 << 20;
 
 impl<W: World> Machine<W> {
+    /// Checks that no fault has made the file system of this path read-only.
+    pub(super) fn check_writable(&self, path: &str) -> Result<(), Errno> {
+        self.world.faults().map_or(Ok(()), |faults| faults.check_writable(path))
+    }
+
     pub(super) fn take_from_file(&mut self, object: usize, most: usize, at: Option<u64>) -> Result<Vec<u8>, Errno> {
         let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
         let (from, file) = (at.unwrap_or(open.position), open.file);
+        if let Some(faults) = self.world.faults() {
+            faults.check_readable(self.world.files(), file, [from, from.saturating_add(most as u64)])?;
+        }
         let data = self.world.files().data.get(&file);
         let mut bytes = vec![0; most.min(data.map_or(0, |data| data.len()).saturating_sub(from) as usize)];
         data.into_iter().for_each(|data| _ = data.read(from, &mut bytes));
@@ -39,11 +47,14 @@ impl<W: World> Machine<W> {
             self.send_signal(0, (self.threads[thread].process, Some(thread)), libc::SIGXFSZ);
             return Err(libc::EFBIG);
         }
-        let bytes = &bytes[..bytes.len().min(largest.saturating_sub(from) as usize)];
-        let end = Some(from.saturating_add(bytes.len() as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
-        if end > length && self.world.is_full() {
-            return Err(libc::ENOSPC);
+        let mut fits = bytes.len().min(largest.saturating_sub(from) as usize);
+        if let Some(faults) = self.world.faults().filter(|_| !is_in(&open.path, IN_MEMORY) && fits > 0) {
+            faults.check_writable(&open.path)?;
+            fits =
+                Some(faults.room(self.world.files(), file, from, fits)).filter(|&fits| fits > 0).ok_or(libc::ENOSPC)?;
         }
+        let bytes = &bytes[..fits];
+        let end = Some(from.saturating_add(fits as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
         let tree = self.world.files();
         let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
         if more.saturating_sub(bytes.len() as u64) > HELD {
@@ -60,9 +71,13 @@ impl<W: World> Machine<W> {
         if at.is_none() {
             open.position = end;
         }
-        self.files.direct.extend(open.is_direct.then_some(file));
+        let has_blocks = tree.data.get(&file).is_some_and(|data| data.room_at(from) >= fits as u64);
+        let overwrites_directly = open.is_direct && end <= length && has_blocks;
         if !bytes.is_empty() {
             self.change_disk(Change::Write { file, at: from, data: bytes.into(), time: self.file_time() });
+        }
+        if overwrites_directly {
+            self.world.change(Change::Direct { file, range: [from, end] });
         }
         Ok(bytes.len())
     }

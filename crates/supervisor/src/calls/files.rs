@@ -5,7 +5,7 @@
 use std::collections::btree_map::Entry;
 use std::os::unix::fs::FileExt;
 
-use seedstorm_machine::files::{Change, DISK, FileId, FileTime};
+use seedstorm_machine::files::{Change, DISK, FileId, FileTime, IN_MEMORY, WHOLE_FILE, is_in};
 
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd};
@@ -42,7 +42,7 @@ impl<W: World> Machine<W> {
     /// Changes the disk, and the memfd of the file.
     pub(super) fn change_disk(&mut self, change: Change) {
         let written = match &change {
-            Change::Write { file, at, data, .. } => {
+            Change::Write { file, at, data, .. } | Change::Evict { file, at, data } => {
                 self.files.contents.get(file).map_or(Ok(()), |content| content.write_all_at(data, *at))
             }
             Change::SetLength { file, length, .. } => {
@@ -131,7 +131,7 @@ impl<W: World> Machine<W> {
     fn writable_file(&mut self, thread: usize, fd: Fd, otherwise: Errno) -> Result<FileId, Errno> {
         let object = self.current_object(thread, fd)?;
         match &self.objects[object].kind {
-            Kind::File(open) if open.writes => Ok(open.file),
+            Kind::File(open) if open.writes => self.check_writable(&open.path).and(Ok(open.file)),
             _ => Err(otherwise),
         }
     }
@@ -142,6 +142,10 @@ impl<W: World> Machine<W> {
         if length > self.process(thread).limit(libc::RLIMIT_FSIZE as _)[0].max(self.world.files().length(file)) {
             self.send_signal(0, (self.threads[thread].process, Some(thread)), libc::SIGXFSZ);
             return Err(libc::EFBIG);
+        }
+        let object = self.object(thread, fd)?;
+        if let Kind::File(open) = &mut self.objects[object].kind {
+            open.has_emptied |= length == 0;
         }
         self.set_length(file, length)
     }
@@ -164,9 +168,16 @@ impl<W: World> Machine<W> {
         }
         let (at, end, before) = (at as u64, at as u64 + length as u64, self.world.files().length(file));
         match mode {
-            0 | libc::FALLOC_FL_KEEP_SIZE if end > before && self.world.is_full() => Err(libc::ENOSPC),
-            0 => self.set_length(file, before.max(end)),
-            libc::FALLOC_FL_KEEP_SIZE => DONE,
+            0 | libc::FALLOC_FL_KEEP_SIZE if end > DISK => Err(libc::EFBIG),
+            0 | libc::FALLOC_FL_KEEP_SIZE => {
+                if self.world.files().data.get(&file).is_some_and(|data| data.room_at(at) < end - at) {
+                    if self.world.is_full() {
+                        return Err(libc::ENOSPC);
+                    }
+                    self.world.change(Change::Allocate { file, range: [at, end] });
+                }
+                if mode == 0 { self.set_length(file, before.max(end)) } else { DONE }
+            }
             PUNCHES => {
                 let written = self.world.files().data.get(&file).map_or(0, |data| data.written().len() as u64);
                 if let zeros @ 1.. = end.min(written).saturating_sub(at) {
@@ -185,32 +196,72 @@ impl<W: World> Machine<W> {
         if self.is_pipe(self.object(thread, fd)?) { Err(libc::ESPIPE) } else { DONE }
     }
 
-    pub(super) fn fsync(&mut self, thread: usize, fd: Fd) -> CallResult {
+    pub(super) fn fadvise(&mut self, thread: usize, fd: Fd, [at, length]: [i64; 2], advice: i32) -> CallResult {
         let object = self.current_object(thread, fd)?;
-        match &self.objects[object].kind {
-            Kind::File(open) => self.sync_file(thread, Some(open.file)),
-            Kind::Directory(open) => self.sync_file(thread, self.world.files().at(&open.path)),
-            Kind::Installed(_) => DONE,
-            _ => Err(libc::EINVAL),
+        if let (Kind::File(open), libc::POSIX_FADV_DONTNEED) = (&self.objects[object].kind, advice) {
+            let end = if length == 0 { u64::MAX } else { (at as u64).saturating_add(length as u64) };
+            let evicted = self.world.evict(open.file, [at as u64, end]);
+            self.evict(evicted);
+        }
+        self.advise(thread, fd)
+    }
+
+    /// Drops pages that a failed sync has lost from the page cache.
+    pub fn evict(&mut self, pages: Vec<Change>) {
+        pages.into_iter().for_each(|page| self.change_disk(page));
+    }
+
+    /// Sets whether the next sync of each open file for this file fails, because pages of it were lost.
+    pub fn set_sync_error(&mut self, file: FileId, has_error: bool) {
+        for object in &mut self.objects {
+            if let Kind::File(open) = &mut object.kind
+                && open.file == file
+            {
+                open.has_sync_error = has_error && !open.syncs;
+            }
         }
     }
 
-    /// Blocks until a file is durable. `None` stands for all names.
-    pub(super) fn sync_file(&mut self, thread: usize, file: Option<FileId>) -> CallResult {
+    pub(super) fn fsync(&mut self, thread: usize, fd: Fd, is_data_only: bool) -> CallResult {
+        let object = self.current_object(thread, fd)?;
+        let (sync, path) = match &self.objects[object].kind {
+            Kind::File(open) if is_data_only => (Change::SyncData { file: open.file, range: WHOLE_FILE }, &open.path),
+            Kind::File(open) => (Change::Sync { file: Some(open.file) }, &open.path),
+            Kind::Directory(open) => match self.world.files().at(&open.path) {
+                None => (Change::SyncDirectory { path: open.path.clone() }, &open.path),
+                file => (Change::Sync { file }, &open.path),
+            },
+            Kind::Installed(_) => return DONE,
+            _ => return Err(libc::EINVAL),
+        };
         if self.threads[thread].sync.is_none() {
-            // The disk flushes its whole cache, with what was written there directly. InnoDB relies on that.
-            for other in std::mem::take(&mut self.files.direct).into_iter().filter(|&other| Some(other) != file) {
-                self.world.sync(Change::Sync { file: Some(other) });
-            }
-            self.threads[thread].sync = Some(self.world.sync(Change::Sync { file }));
+            self.check_writable(path)?;
         }
+        let result = self.begin_sync(thread, sync);
+        if let Kind::File(open) = &mut self.objects[object].kind
+            && !matches!(result, Ok(Answer::Block(_)))
+            && std::mem::take(&mut open.has_sync_error)
+        {
+            return Err(libc::EIO);
+        }
+        result
+    }
+
+    /// Blocks until a sync is finished. A file that is only in memory needs none.
+    pub(super) fn begin_sync(&mut self, thread: usize, sync: Change) -> CallResult {
+        if let Change::Sync { file: Some(file) } | Change::SyncData { file, .. } = sync
+            && self.threads[thread].sync.is_none()
+            && self.world.files().names_of(file).next().is_some_and(|path| is_in(path, IN_MEMORY))
+        {
+            return Ok(Answer::Return(self.threads[thread].written as i64));
+        }
+        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(sync));
         self.await_sync(thread)
     }
 
     pub(super) fn sync_all(&mut self, thread: usize) -> CallResult {
         self.note_all_writes();
-        self.threads[thread].sync.get_or_insert_with(|| self.world.sync(Change::SyncAll));
-        self.await_sync(thread)
+        self.begin_sync(thread, Change::SyncAll)
     }
 
     /// Blocks until the sync that a thread has begun is finished. The call then returns the bytes that it has written.

@@ -179,7 +179,7 @@ impl<W: World> Machine<W> {
             | Change::SetOwner { file, .. }
             | Change::SetAttribute { file, .. } => self.notify_inotify(*file, IN_ATTRIB),
             Change::Write { file, .. } | Change::SetLength { file, .. } => self.notify_inotify(*file, IN_MODIFY),
-            Change::Sync { .. } | Change::SyncAll => {}
+            _ => {}
         }
     }
 

@@ -9,7 +9,7 @@ use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 
-use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, LARGEST};
+use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, LARGEST, WHOLE_FILE};
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Fd, Ptr};
@@ -108,7 +108,13 @@ impl<W: World> Machine<W> {
                 // `mprotect` may have made the memory writable, which is not seen.
                 self.files.mapped.insert(file);
                 self.note_writes(file);
-                self.sync_file(thread, Some(file))
+                let range = match self.process(thread).shared_at(from) {
+                    Some((Memory::File(_), offset)) => [offset, offset.saturating_add(length)],
+                    _ => WHOLE_FILE,
+                };
+                // The open file behind the mapping is not known, so the error counts as reported to all of them.
+                self.begin_sync(thread, Change::SyncData { file, range })
+                    .inspect_err(|_| self.set_sync_error(file, false))
             }
             _ => Err(self.unsupported(thread, "one msync for several files", libc::EINVAL)),
         }

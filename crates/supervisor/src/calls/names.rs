@@ -1,6 +1,6 @@
 //! Creates, removes and renames directory entries, and reads symbolic links.
 
-use seedstorm_machine::files::{FileKind, Found, Last, renamed};
+use seedstorm_machine::files::{FileKind, Found, IN_MEMORY, Last, is_in, renamed};
 
 use super::paths::{Node, PathAt, is_of_kernel};
 use super::{CallResult, DONE, value};
@@ -9,6 +9,11 @@ use crate::machine::Machine;
 use crate::object::{FifoEnd, Kind, OpenDirectory, OpenFile};
 use crate::root::Entry;
 use crate::world::World;
+
+/// Shared memory is a file system of its own.
+fn check_same_file_system(from: &Found, to: &Found) -> Result<(), Errno> {
+    if is_in(&from.path, IN_MEMORY) == is_in(&to.path, IN_MEMORY) { Ok(()) } else { Err(libc::EXDEV) }
+}
 
 impl<W: World> Machine<W> {
     /// Resolves a name that a call creates.
@@ -44,6 +49,9 @@ impl<W: World> Machine<W> {
 
     pub(super) fn mkdir(&mut self, thread: usize, path: PathAt, mode: u32) -> CallResult {
         let at = self.new_name(thread, path)?;
+        if !is_in(&at.path, IN_MEMORY) && self.world.is_full() {
+            return Err(libc::ENOSPC);
+        }
         self.change_as(at.user.ids, self.world.files().make_folder(&at, self.masked(thread, mode), self.file_time())?);
         DONE
     }
@@ -78,6 +86,7 @@ impl<W: World> Machine<W> {
             (_, Node::Lower(Entry::Directory { .. })) => return Err(libc::EPERM),
             _ => return Err(libc::EXDEV),
         };
+        check_same_file_system(&from, &to)?;
         self.change_disk(self.world.files().link(&from, &to, self.file_time())?);
         DONE
     }
@@ -112,6 +121,7 @@ impl<W: World> Machine<W> {
         let (mut from, source) = self.locate(thread, from, Last::Name)?;
         self.check_removable(thread, (&from, &source))?;
         let (to, replaced) = self.locate(thread, to, Last::Name)?;
+        check_same_file_system(&from, &to)?;
         match replaced {
             Node::Absent => self.check_parent(thread, &to)?,
             _ if flags != 0 => return Err(libc::EEXIST),

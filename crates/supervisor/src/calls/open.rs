@@ -70,6 +70,9 @@ impl<W: World> Machine<W> {
             Some(file) if is_path_only && (flags & libc::O_DIRECTORY == 0 || tree.is_folder(file)) => (file, None),
             _ => tree.open(found, flags, self.masked(thread, mode), self.file_time())?,
         };
+        if flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0 && tree.kind(file) == Some(&FileKind::File) {
+            self.check_writable(&found.path)?;
+        }
         change.into_iter().for_each(|change| self.change_as(found.user.ids, change));
         match self.world.files().kind(file) {
             Some(FileKind::Folder) => self.open_new(thread, directory(found.path.clone()), flags),
@@ -80,7 +83,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn open_file(&mut self, thread: usize, path: &str, file: FileId, flags: i32) -> CallResult {
         let has_data = flags & libc::O_PATH == 0;
-        let access = flags & libc::O_ACCMODE;
+        let (access, has_emptied) = (flags & libc::O_ACCMODE, flags & libc::O_TRUNC != 0);
         let real = self.real_path(file).map_err(|why| self.end_run(why))?;
         let real_access = if access == libc::O_RDONLY { libc::O_RDONLY } else { libc::O_RDWR };
         let open = OpenFile {
@@ -93,6 +96,8 @@ impl<W: World> Machine<W> {
             // `O_SYNC` contains it.
             syncs: flags & libc::O_DSYNC != 0,
             is_direct: flags & libc::O_DIRECT != 0,
+            has_emptied,
+            has_sync_error: false,
         };
         self.notify_inotify(file, libc::IN_OPEN);
         self.open_as(thread, Kind::File(open), &real, real_access | flags & libc::O_CLOEXEC)

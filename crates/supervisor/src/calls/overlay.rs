@@ -28,6 +28,7 @@ impl<W: World> Machine<W> {
     /// Checks that a name may be added to its directory or removed, as far as the lower layer decides that.
     pub(super) fn check_parent(&self, thread: usize, found: &Found) -> Result<(), Errno> {
         let parent = folder_of(&found.path);
+        self.check_writable(&found.path)?;
         match self.node(thread, parent) {
             _ if is_of_kernel(parent) => Err(if found.file.is_some() { libc::EPERM } else { libc::ENOENT }),
             _ if found.file.is_none() && self.root.is_read_only(&found.path) => Err(libc::EROFS),
@@ -57,6 +58,7 @@ impl<W: World> Machine<W> {
     /// Returns the file on the disk that is to be changed. One of the lower layer is copied there first.
     pub(super) fn copy_up(&mut self, thread: usize, (found, node): (&Found, &Node)) -> Result<FileId, Errno> {
         let path = found.path.clone();
+        self.check_writable(&path)?;
         let (kind, mode, data) = match *node {
             Node::Disk(file) => return Ok(file),
             _ if is_of_kernel(&path) => return Err(libc::EPERM),
@@ -78,16 +80,7 @@ impl<W: World> Machine<W> {
             _ => return Err(libc::EPERM),
         };
         let (file, time, owner) = (self.world.files().new_file(), self.root.modified(&path), self.owner);
-        let is_file = kind == FileKind::File;
-        self.world.change(Change::Create { path, file, kind, mode, time });
-        if owner != [OWNER; 2] {
-            self.world.change(Change::SetOwner { file, owner, time });
-        }
-        if is_file {
-            // A power failure must not lose data that was installed.
-            self.world.change(Change::Write { file, at: 0, data: data.into(), time });
-            self.world.sync(Change::Sync { file: Some(file) });
-        }
+        self.world.change(Change::Install { path, file, kind, mode, owner, data: data.into(), time });
         Ok(file)
     }
 }

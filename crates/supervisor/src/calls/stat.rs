@@ -130,7 +130,9 @@ impl<W: World> Machine<W> {
             Some(&(_, kind)) => [kind, 0, 0, 0],
             None => [EXT4, 16 << 20, if self.world.is_full() { 0 } else { 8 << 20 }, 4 << 20],
         };
-        let fields = [kind, BLOCK, blocks, free, free, inodes, inodes, 0, 255, BLOCK, 0, 0, 0, 0, 0];
+        // Without `ST_VALID`, glibc ignores the flags.
+        let flags = if self.check_writable(&found.path).is_ok() { 0 } else { libc::ST_RDONLY | 0x20 };
+        let fields = [kind, BLOCK, blocks, free, free, inodes, inodes, 0, 255, BLOCK, flags, 0, 0, 0, 0];
         self.store(thread, to, &u64s(&fields)).and(DONE)
     }
 

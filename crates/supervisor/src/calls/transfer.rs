@@ -15,7 +15,7 @@ pub(super) const MOST: usize = 1 << 24;
 /// The alignment that `O_DIRECT` requires.
 const SECTOR: u64 = 512;
 
-/// The supported flags of messages. The last three change nothing here.
+/// The supported flags of messages. `MSG_CONFIRM` and `MSG_EOR` change nothing here.
 const FLAGS: i32 = libc::MSG_DONTWAIT
     | libc::MSG_NOSIGNAL
     | libc::MSG_PEEK
@@ -351,8 +351,12 @@ impl<W: World> Machine<W> {
         match (&count, &self.objects[object].kind) {
             (&Ok(count), Kind::File(open)) if open.syncs || io.syncs => {
                 self.threads[thread].written = count;
-                self.threads[thread].sync = Some(self.world.sync(Change::Sync { file: Some(open.file) }));
-                return self.await_sync(thread);
+                let file = open.file;
+                let start = match io.offset {
+                    Some(_) if open.appends => self.world.files().length(file).saturating_sub(count as u64),
+                    offset => offset.unwrap_or(open.position.saturating_sub(count as u64)),
+                };
+                return self.begin_sync(thread, Change::SyncData { file, range: [start, start + count as u64] });
             }
             (Err(Failure::Error(libc::EPIPE)), _)
                 if self.threads[thread].written == 0 && !io.has(libc::MSG_NOSIGNAL) =>
@@ -375,6 +379,7 @@ impl<W: World> Machine<W> {
             Kind::Socket => {
                 let has_datagrams = self.world.sockets().has_datagrams(socket_of(object));
                 let to = to.filter(|_| has_datagrams).map(|to| self.load_address(thread, to)).transpose()?;
+                self.world.sockets().announce_more(socket_of(object), io.has(libc::MSG_MORE));
                 self.world.sockets().send_to(socket_of(object), bytes, to)?
             }
             Kind::Netlink(_) => self.netlink_request(thread, object, bytes),

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use seedstorm_machine::faults::ActiveFaults;
+
 use super::{Machine, Process, State};
 use crate::abi::{Errno, Fd};
 use crate::guest::LARGE_MAPPING;
@@ -62,6 +64,9 @@ impl<W: World> Machine<W> {
 
     /// Checks that a thread may get another descriptor, whose number is at least `lowest`.
     pub(crate) fn check_descriptors(&mut self, thread: usize, lowest: u64) -> Result<(), Errno> {
+        // The fault spares status probes, which are seedstorm's own.
+        let is_program = self.process(thread).origin == 0;
+        self.world.faults().filter(|_| is_program).map_or(Ok(()), ActiveFaults::check_descriptor)?;
         let (process, most) = (self.process(thread), self.world.limits().open_files);
         let end = process.limit(libc::RLIMIT_NOFILE as _)[0].min(i32::MAX as u64);
         let room = end.saturating_sub(lowest) as usize;

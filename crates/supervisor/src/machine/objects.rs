@@ -1,6 +1,7 @@
 //! The life cycle of open file descriptions, and their readiness for `epoll` and `poll`.
 
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
+use seedstorm_machine::files::Change;
 
 use super::{Event, Machine};
 use crate::object::{Channel, Kind, Object, WHOLE, socket_of};
@@ -112,6 +113,9 @@ impl<W: World> Machine<W> {
             Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {
                 self.notify_inotify(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
+                if open.has_emptied {
+                    self.world.change(Change::Close { file: open.file });
+                }
                 self.close_content(open.file);
                 self.wake_for_files();
             }

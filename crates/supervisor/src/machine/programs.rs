@@ -130,6 +130,23 @@ impl<W: World> Machine<W> {
         self.release(session.input[1]);
     }
 
+    /// Sends SIGTERM to the first program, as a service manager does. Returns whether it runs.
+    pub fn terminate(&mut self) -> bool {
+        let runs = self.processes.first().is_some_and(|first| first.ended.is_none());
+        if runs {
+            self.send_signal(0, (0, None), libc::SIGTERM);
+        }
+        runs
+    }
+
+    /// Kills the descendant of the first program that these random bits select. Returns whether there is one.
+    pub fn kill_child(&mut self, drawn: u64) -> bool {
+        let is_child = |&index: &usize| self.processes[index].origin == 0 && self.processes[index].ended.is_none();
+        let children: Vec<usize> = (1..self.processes.len()).filter(is_child).collect();
+        let victim = drawn.checked_rem(children.len() as u64).map(|place| children[place as usize]);
+        victim.inspect(|&victim| self.send_signal(0, (victim, None), libc::SIGKILL)).is_some()
+    }
+
     /// Ends all programs at once. Their sockets are closed.
     pub fn kill(&mut self) {
         self.kill_those(|_| true);

@@ -52,12 +52,13 @@ emulated {
     lseek(fd: Fd, offset: Offset, whence: Int) "Files have no holes." => m.seek(t, fd, offset, whence).and_then(value);
     ftruncate(fd: Fd, length: Offset) => m.ftruncate(t, fd, length);
     fallocate(fd: Fd, mode: Flags, at: Offset, length: Offset) "Files have no holes." => m.fallocate(t, fd, mode, [at, length]);
-    fsync(fd: Fd) => m.fsync(t, fd);
-    fdatasync(fd: Fd) => m.fsync(t, fd);
+    fsync(fd: Fd) => m.fsync(t, fd, false);
+    fdatasync(fd: Fd) => m.fsync(t, fd, true);
     sync() => m.sync_all(t);
     syncfs(fd: Fd) => m.object(t, fd).and_then(|_| m.sync_all(t));
     sync_file_range(fd: Fd, at: Offset, length: Offset, flags: Flags) "It has no effect." => m.advise(t, fd);
-    fadvise64(fd: Fd, at: Offset, length: Offset, advice: Int) "It has no effect." => m.advise(t, fd);
+    fadvise64(fd: Fd, at: Offset, length: Offset, advice: Int) "It only evicts pages that a failed sync has lost."
+        => m.fadvise(t, fd, [at, length], advice);
     readahead(fd: Fd, at: Offset, length: Size) "It has no effect." => m.advise(t, fd);
     getdents64(fd: Fd, buffer: Ptr, size: Uint) "The seed decides the order, except in installed directories."
         => m.getdents(t, fd, buffer, size);
@@ -138,7 +139,7 @@ emulated {
     mmap(address: Ptr, length: Size, protection: Flags, flags: Flags, fd: Fd, offset: Size)
         "Small private mappings of data do not stop the program." => m.mmap(t, address, length, [protection, flags], (fd, offset));
     mremap(address: Ptr, length: Size, new_length: Size, flags: Flags, new: Ptr) => m.mremap(t, address, [length, new_length], flags);
-    msync(address: Ptr, length: Size, flags: Flags) "It syncs the whole file." => m.msync(t, address, length, flags);
+    msync(address: Ptr, length: Size, flags: Flags) => m.msync(t, address, length, flags);
     madvise(address: Ptr, length: Size, advice: Int) "Only advice that needs a privilege stops the program, and fails."
         => Err(if advice <= libc::MADV_SOFT_OFFLINE && advice > 0 { libc::EPERM } else { libc::EINVAL });
     mincore(address: Ptr, length: Size, vector: Ptr) "All pages are resident." => m.mincore(t, length, vector);

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -88,6 +89,9 @@ int main(void) {
     }
     ends[1] = accept4(listener, NULL, NULL, SOCK_NONBLOCK);
     fcntl(ends[0], F_SETFL, O_NONBLOCK);
+    for (int side = 0; side < 2; side++) {
+        setsockopt(ends[side], IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    }
     pthread_t disturber;
     threads[0] = pthread_self();
     pthread_create(&threads[1], NULL, talk, ends);

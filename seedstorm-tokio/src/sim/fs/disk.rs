@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 
 use libc::c_int;
-use seedstorm_machine::files::{Change, FileId, FileTime, Found, Last, Tree};
+use seedstorm_machine::files::{Change, FileId, FileKind, FileTime, Found, Last, Tree, WHOLE_FILE};
 
 use super::writes;
 use crate::sim::host::{self, Host};
@@ -34,6 +34,11 @@ impl<'a> Disk<'a> {
         self.tree().resolve("/", &path, last, |_| false)
     }
 
+    /// Checks that a range of a file can be read.
+    pub(super) fn check_readable(self, file: FileId, range: [u64; 2]) -> Result<(), c_int> {
+        self.0.faults.borrow().check_readable(&self.tree(), file, range)
+    }
+
     /// Makes the change, if any, that a call comes to.
     pub(super) fn change<C: Into<Option<Change>>>(
         self,
@@ -41,6 +46,12 @@ impl<'a> Disk<'a> {
     ) -> Result<(), c_int> {
         let change = call(&self.tree(), self.now())?;
         if let Some(change) = change.into() {
+            let faults = self.0.faults.borrow();
+            faults.check_writable("/")?;
+            if let Change::Create { kind: FileKind::Folder, .. } = change {
+                faults.check_room()?;
+            }
+            drop(faults);
             self.0.change(change);
         }
         Ok(())
@@ -76,9 +87,12 @@ async fn suspend() {
     }
 }
 
-/// Waits until a file or a folder is on the disk.
-pub(super) async fn synced(file: FileId) -> io::Result<()> {
-    match host::with(|host| host.sync(Change::Sync { file: Some(file) })) {
+/// Waits until a file or a directory is on the disk.
+pub(super) async fn synced(file: FileId, is_data_only: bool) -> io::Result<()> {
+    let sync =
+        || if is_data_only { Change::SyncData { file, range: WHOLE_FILE } } else { Change::Sync { file: Some(file) } };
+    with(|disk| disk.0.faults.borrow().check_writable("/")).transpose()?;
+    match host::with(|host| host.sync(sync())) {
         Some(signal) => poll_fn(|context| signal.poll(context)).await,
         None => Ok(()),
     }

@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::task::{Context, Poll, ready};
 use std::time::SystemTime;
 
@@ -35,16 +35,26 @@ enum Kind {
 }
 
 /// An open file of a node.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 struct Handle {
     number: FileNumber,
     file: FileId,
     /// The position, which clones share.
     at: Arc<AtomicU64>,
+    shared: Arc<Shared>,
     /// The flags of `open`.
     flags: c_int,
     /// How many bytes one read or write moves at most.
     buffer: usize,
+}
+
+/// What else the clones of a handle share.
+#[derive(Debug, Default)]
+struct Shared {
+    /// Whether the file was truncated to zero through them.
+    has_emptied: AtomicBool,
+    /// How many failed syncs of the file they know of. Linux reports one to each open file once.
+    sync_errors: AtomicU64,
 }
 
 impl Handle {
@@ -62,9 +72,24 @@ impl Handle {
         self.flags & libc::O_ACCMODE == access
     }
 
+    async fn sync(&self, is_data_only: bool) -> io::Result<()> {
+        let result = synced(self.with(|_, file| Ok(file))?, is_data_only).await;
+        let errors = self.with(|disk, file| Ok(disk.0.writes.borrow().sync_errors(file)))?;
+        let has_missed = self.shared.sync_errors.swap(errors, Relaxed) != errors && self.flags & libc::O_DSYNC == 0;
+        if has_missed { result.and(Err(io::Error::from_raw_os_error(libc::EIO))) } else { result }
+    }
+
     /// The result of its last write.
     fn poll_written(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         host::with(|host| writes::poll_result(host, self.number, &self.at, context)).unwrap_or(Poll::Ready(Ok(())))
+    }
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        if self.shared.has_emptied.load(Relaxed) && Arc::strong_count(&self.shared) == 1 {
+            host::with(|host| writes::close(host, self.number, self.file));
+        }
     }
 }
 
@@ -81,7 +106,9 @@ impl File {
 
     pub(super) fn simulated(disk: Disk<'_>, file: FileId, flags: c_int) -> Self {
         let number = disk.0.writes.borrow_mut().open();
-        Self(Kind::Simulated(Handle { number, file, at: Arc::default(), flags, buffer: BUFFER }))
+        let sync_errors = disk.0.writes.borrow().sync_errors(file).into();
+        let shared = Arc::new(Shared { has_emptied: (flags & libc::O_TRUNC != 0).into(), sync_errors });
+        Self(Kind::Simulated(Handle { number, file, at: Arc::default(), shared, flags, buffer: BUFFER }))
     }
 
     /// A file that `std` has opened. It needs threads, so in a simulation only servers in processes can use it.
@@ -127,18 +154,18 @@ impl File {
     pub async fn sync_all(&self) -> io::Result<()> {
         match &self.0 {
             Kind::Real(file) => file.sync_all().await,
-            Kind::Simulated(handle) => synced(handle.with(|_, file| Ok(file))?).await,
+            Kind::Simulated(handle) => handle.sync(false).await,
         }
     }
 
-    /// As [`sync_all`](Self::sync_all).
+    /// The same for its data and its length only.
     ///
     /// # Errors
     /// The disk failed.
     pub async fn sync_data(&self) -> io::Result<()> {
         match &self.0 {
             Kind::Real(file) => file.sync_data().await,
-            Kind::Simulated(_) => self.sync_all().await,
+            Kind::Simulated(handle) => handle.sync(true).await,
         }
     }
 
@@ -151,7 +178,10 @@ impl File {
             Kind::Real(file) => file.set_len(length).await,
             Kind::Simulated(handle) => handle.with(|disk, file| match length {
                 _ if handle.is_only_for(libc::O_RDONLY) => Err(EINVAL),
-                0..=DISK => disk.change(|_, time| Ok(Change::SetLength { file, length, time })),
+                0..=DISK => {
+                    handle.shared.has_emptied.fetch_or(length == 0, Relaxed);
+                    disk.change(|_, time| Ok(Change::SetLength { file, length, time }))
+                }
                 _ => Err(libc::EFBIG),
             }),
         }
@@ -176,8 +206,14 @@ impl File {
         match &self.0 {
             Kind::Real(file) => file.try_clone().await.map(Self::real),
             Kind::Simulated(handle) => {
+                handle.with(|disk, _| disk.0.faults.borrow().check_descriptor())?;
                 let number = handle.with(|disk, _| Ok(disk.0.writes.borrow_mut().open()))?;
-                Ok(Self(Kind::Simulated(Handle { number, ..handle.clone() })))
+                Ok(Self(Kind::Simulated(Handle {
+                    number,
+                    at: Arc::clone(&handle.at),
+                    shared: Arc::clone(&handle.shared),
+                    ..*handle
+                })))
             }
         }
     }
@@ -248,7 +284,9 @@ impl AsyncRead for File {
                 return Err(EBADF);
             }
             let room = into.initialize_unfilled_to(into.remaining().min(handle.buffer));
-            let length = disk.tree().data.get(&file).ok_or(libc::EISDIR)?.read(handle.at.load(Relaxed), room);
+            let at = handle.at.load(Relaxed);
+            disk.check_readable(file, [at, at + room.len() as u64])?;
+            let length = disk.tree().data.get(&file).ok_or(libc::EISDIR)?.read(at, room);
             into.advance(length);
             handle.at.fetch_add(length as u64, Relaxed);
             Ok(())

@@ -96,6 +96,10 @@ impl OpenOptions {
 }
 
 fn open(disk: Disk<'_>, path: &Path, flags: c_int, mode: u32) -> Result<File, c_int> {
+    disk.0.faults.borrow().check_descriptor()?;
+    if flags & libc::O_ACCMODE != libc::O_RDONLY {
+        disk.0.faults.borrow().check_writable("/")?;
+    }
     let found = disk.find(path, Last::of_open(flags, &path.to_string_lossy()))?;
     let (file, change) = disk.tree().open(&found, flags, mode & !UMASK, disk.now())?;
     disk.change(|_, _| Ok(change))?;

@@ -1,7 +1,7 @@
 //! Writes that a file has accepted, and that are still on their way to the operating system. As tokio leaves them to other
 //! threads, a program that reads a file right after a write without `flush` may find it as it was.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -34,9 +34,21 @@ pub(crate) struct Writes {
     failed: BTreeMap<FileNumber, (c_int, Option<u64>)>,
     /// Writes that wait for the disk.
     syncing: BTreeMap<FileNumber, Arc<Signal>>,
+    /// The open files that are closed after their write.
+    closing: BTreeSet<FileNumber>,
+    /// How often syncs have lost pages of each file.
+    sync_errors: BTreeMap<FileId, u64>,
 }
 
 impl Writes {
+    pub(super) fn sync_errors(&self, file: FileId) -> u64 {
+        self.sync_errors.get(&file).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn add_sync_error(&mut self, file: FileId) {
+        *self.sync_errors.entry(file).or_default() += 1;
+    }
+
     pub(super) fn open(&mut self) -> FileNumber {
         self.opened += 1;
         self.opened
@@ -51,21 +63,37 @@ pub(super) fn begin(host: &Host, number: FileNumber, write: Write) {
 /// Ends the write of an open file, if there is one.
 pub(super) fn end(host: &Host, number: FileNumber) {
     let Some(Write { file, at, data, syncs }) = host.writes.borrow_mut().begun.remove(&number) else { return };
-    let length = host.files.borrow().length(file);
-    let from = at.unwrap_or(length);
-    let to = from + data.len() as u64;
-    if to > LARGEST || to > length && !host.has_room() {
-        let error = if to > LARGEST { libc::EFBIG } else { libc::ENOSPC };
-        host.writes.borrow_mut().failed.insert(number, (error, at));
-        return;
+    let from = at.unwrap_or_else(|| host.files.borrow().length(file));
+    let (fits, error) = match host.faults.borrow() {
+        _ if from + data.len() as u64 > LARGEST => (0, libc::EFBIG),
+        faults if faults.check_writable("/").is_err() => (0, libc::EROFS),
+        faults => (faults.room(&host.files.borrow(), file, from, data.len()), libc::ENOSPC),
+    };
+    if fits > 0 {
+        host.change(Change::Write { file, at: from, data: data[..fits].into(), time: Disk(host).now() });
     }
-    host.change(Change::Write { file, at: from, data: data.into(), time: Disk(host).now() });
-    if syncs {
-        host.writes.borrow_mut().syncing.insert(number, host.sync(Change::Sync { file: Some(file) }));
+    let mut writes = host.writes.borrow_mut();
+    if fits < data.len() {
+        writes.failed.insert(number, (error, at.map(|at| at + fits as u64)));
+    } else if syncs {
+        writes.syncing.insert(number, host.sync(Change::SyncData { file, range: [from, from + fits as u64] }));
+    }
+    if writes.closing.remove(&number) {
+        host.change(Change::Close { file });
     }
 }
 
-/// Ends it. If it was refused, `position` is again where it was to begin.
+/// Closes a file that was truncated to zero, after its last write.
+pub(super) fn close(host: &Host, number: FileNumber, file: FileId) {
+    let mut writes = host.writes.borrow_mut();
+    if writes.begun.contains_key(&number) {
+        writes.closing.insert(number);
+    } else {
+        host.change(Change::Close { file });
+    }
+}
+
+/// Ends it. If it was refused, `position` is where it has stopped.
 pub(super) fn poll_result(
     host: &Host,
     number: FileNumber,

@@ -4,7 +4,6 @@ use std::ffi::{c_int, c_uint};
 use std::net::{Ipv4Addr, SocketAddr};
 
 use libc::{ifaddrs, sockaddr, socklen_t};
-use seedstorm_machine::net::address_of;
 
 use super::address::write_address;
 use super::{answer, result};
@@ -50,5 +49,5 @@ answer! {
     /// Lists the interfaces with their addresses.
     fn getifaddrs(list: *mut *mut ifaddrs) -> c_int =>
         // SAFETY: as the caller guarantees.
-        host::with(|host| result(unsafe { list_interfaces(address_of(host.me, 0), list) }));
+        host::with(|host| result(unsafe { list_interfaces(host.sockets.borrow().address_of(host.me, 0), list) }));
 }

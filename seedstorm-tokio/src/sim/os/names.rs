@@ -3,24 +3,41 @@
 use std::ffi::{CStr, CString, c_char, c_int};
 use std::net::{IpAddr, Ipv4Addr};
 use std::ptr;
-use std::sync::Arc;
+use std::rc::Rc;
 
 use libc::addrinfo;
-use seedstorm_machine::hosts::Hosts;
+use seedstorm::process::Span;
+use seedstorm::process::os::{Condition, LookupFault};
 
 use super::{answer, result};
-use crate::sim::host::{self, Inside};
+use crate::sim::host::{self, Host, Inside};
 
-fn addresses(hosts: &Hosts, name: Option<&CStr>, flags: c_int) -> Vec<IpAddr> {
-    match name.map(CStr::to_string_lossy) {
+/// Returns the addresses, or an error of `getaddrinfo`.
+fn addresses(host: &Host, name: Option<&CStr>, flags: c_int) -> Result<Vec<IpAddr>, c_int> {
+    Ok(match name.map(CStr::to_string_lossy) {
         None if flags & libc::AI_PASSIVE != 0 => vec![Ipv4Addr::UNSPECIFIED.into()],
         None => vec![Ipv4Addr::LOCALHOST.into()],
         Some(name) => match name.parse() {
             Ok(address) => vec![address],
             Err(_) if flags & libc::AI_NUMERICHOST != 0 => Vec::new(),
-            Err(_) => hosts.find(&name),
+            Err(_) => look_up(host, &name)?,
         },
-    }
+    })
+}
+
+/// A lookup takes no time here, so a slow one only has an effect if the resolver would give up.
+fn look_up(host: &Host, name: &str) -> Result<Vec<IpAddr>, c_int> {
+    const GIVES_UP_AFTER: Span = Span::secs(10);
+    let faults = host.faults.borrow();
+    let is_own = name == "localhost" || name == host.hosts.name_of(host.me);
+    let result = match faults.conditions.lookups.as_ref().filter(|_| !is_own) {
+        Some((LookupFault::Stale, then)) => Ok(host.hosts.find(name, then)),
+        Some((LookupFault::Fail, _)) => Err(libc::EAI_AGAIN),
+        Some((LookupFault::Slow(by), _)) if *by >= GIVES_UP_AFTER => Err(libc::EAI_AGAIN),
+        _ => return Ok(host.hosts.find(name, &faults.conditions.moves)),
+    };
+    faults.notice(Condition::Lookups);
+    result
 }
 
 /// Finds the addresses of a name. The C library makes the entries from their numbers, so that it can free them, too.
@@ -33,12 +50,15 @@ unsafe fn find(
     hints: *const addrinfo,
     found: *mut *mut addrinfo,
 ) -> Option<c_int> {
-    let hosts = host::with(|host| Arc::clone(&host.hosts))?;
+    let host = host::with(Rc::clone)?;
     let _outside = Inside::of(None);
     // SAFETY: the pointers are valid, as the caller guarantees; `end` is where the list ends so far.
     unsafe {
         let mut hints = hints.as_ref().copied().unwrap_or(std::mem::zeroed());
-        let addresses = addresses(&hosts, (!name.is_null()).then(|| CStr::from_ptr(name)), hints.ai_flags);
+        let addresses = match addresses(&host, (!name.is_null()).then(|| CStr::from_ptr(name)), hints.ai_flags) {
+            Ok(addresses) => addresses,
+            Err(error) => return Some(error),
+        };
         // With `AI_ADDRCONFIG`, the answer would depend on the real machine's interfaces.
         hints.ai_flags = hints.ai_flags & !libc::AI_ADDRCONFIG | libc::AI_NUMERICHOST;
         found.write(ptr::null_mut());

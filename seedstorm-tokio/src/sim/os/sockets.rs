@@ -55,6 +55,10 @@ fn new_descriptor() -> c_int {
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
+fn check_descriptor() -> Result<(), c_int> {
+    host::with(|host| host.faults.borrow().check_descriptor()).unwrap_or(Ok(()))
+}
+
 fn open(domain: c_int, kind: c_int) -> Option<c_int> {
     host::with(|_| ())?;
     let (family, is_stream) = match (Family::of(domain), kind & 0xf) {
@@ -63,10 +67,8 @@ fn open(domain: c_int, kind: c_int) -> Option<c_int> {
         _ => return refuse(|| "opens a socket that is not simulated".to_owned(), "only TCP and UDP over IP are"),
     };
     let fd = new_descriptor();
-    host::with(|host| {
-        host.sockets.borrow_mut().open(fd, family, is_stream, kind & libc::SOCK_NONBLOCK == 0);
-        fd
-    })
+    let open = |host: &Host| host.sockets.borrow_mut().open(fd, family, is_stream, kind & libc::SOCK_NONBLOCK == 0);
+    host::with(|host| result(check_descriptor().map(|()| open(host)).and(Ok(fd))))
 }
 
 /// # Safety
@@ -265,6 +267,7 @@ answer! {
     /// Accepts a connection.
     fn accept4(fd: c_int, address: *mut sockaddr, length: *mut socklen_t, flags: c_int) -> c_int =>
         waiting(fd, |sockets| {
+            check_descriptor()?;
             let new = new_descriptor();
             let from = sockets.accept(fd, new, flags & libc::SOCK_NONBLOCK == 0)?;
             // SAFETY: the caller provides room for an address, or none.

@@ -144,6 +144,7 @@ fn finding_text(scenario: &ScenarioResults, finding: &Finding) -> String {
         lines.extend(artifacts.report.iter().map(|page| format!("report: {page}")));
         lines.extend(artifacts.shrunk.iter().map(|shrunk| format!("shrunk: {shrunk}")));
         lines.extend(artifacts.why.clone());
+        lines.extend(artifacts.file_systems.clone());
     }
     lines.join("\n")
 }

@@ -306,6 +306,9 @@ pub(super) fn add_artifacts(out: &mut TextReport, artifacts: &Artifacts) {
     if let Some(why) = &artifacts.why {
         out.row("why", why);
     }
+    if let Some(file_systems) = &artifacts.file_systems {
+        out.row("disk", file_systems);
+    }
 }
 
 fn verdict_word(verdict: CampaignVerdict) -> (TextStyle, &'static str) {

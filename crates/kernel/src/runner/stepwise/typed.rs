@@ -119,7 +119,7 @@ impl<N: Process> Values<N> {
             Of::Return { id, reply } => Effect::Return(id, self.replies.add(reply)),
             Of::Fact(fact) => Effect::Fact(self.facts.add(fact)),
             Of::Refuse(why) => Effect::Refuse(why),
-            Of::WriteRefused => return None,
+            Of::WriteRefused | Of::Affected(_) | Of::Exit => return None,
         })
     }
 

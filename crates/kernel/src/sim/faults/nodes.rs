@@ -7,12 +7,13 @@ use crate::sim::Sim;
 use crate::sim::clock::Clock;
 use crate::sim::disk::CrashEffect;
 use crate::sim::event::Event;
-use crate::sim::node::{ColdState, Status, Work};
+use crate::sim::node::{ColdState, Status, Waiting, Work};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RngKey, Seed, scale};
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::{Fault, FaultEntry, StrikePoint, Target, Unsynced};
 use seedstorm_model::process::Process;
+use seedstorm_model::process::turn::Input;
 use seedstorm_model::property::{Properties, WorldEvent};
 use seedstorm_model::workload::Workload;
 
@@ -113,7 +114,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let original = self.entry(entry);
         let key = self.plan.entry_rng(&original.id).fold_in_str("unsynced").fold_in(node.0.into());
         let machine = match original.kind {
-            Fault::Kill { .. } | Fault::Upgrade { .. } => None,
+            Fault::Kill { .. } | Fault::Upgrade { .. } | Fault::GracefulUpgrade { .. } | Fault::Terminate { .. } => {
+                None
+            }
+            Fault::NewAddress {} => Some((Unsynced::All, key)),
             Fault::Crash { unsynced, .. } | Fault::Power { unsynced } | Fault::Damage { unsynced, .. } => {
                 Some((unsynced, key))
             }
@@ -133,7 +137,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             cold.has_lost_disk = true;
             cold.latent_error = damaged.then_some(entry).or(cold.latent_error);
         }
-        let down = self.entry(entry).lasts;
+        // A grace period may reach into the liveness phase, in which no node stays down.
+        let is_late = P::HAS_SOCKETS
+            && self.nodes.0[node.index()].cold().terminated_by == Some(entry)
+            && !self.phase_state.admits_faults(self.now);
+        let down = if is_late { Some(Span::ZERO) } else { self.entry(entry).lasts };
         self.took_effect(entry, Some(node));
         self.begin_on_node(entry, node);
         self.take_down(node, CrashEffect { machine, down, wiped, lost_disk: wiped || damaged });
@@ -165,6 +173,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let now = self.now;
         let cold = slot.cold();
         cold.pauses += 1;
+        if P::HAS_SOCKETS {
+            cold.inbox.push_back(Waiting::Input(Input::Wake));
+        }
         if cold.pauses == 1 && cold.work == Work::Serving {
             cold.remaining_service = cold.service_ends.since(now);
         }
@@ -205,6 +216,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 cold.slow = cold.slow - *by;
             }
             Fault::DiskFull { .. } => slot.cold().full_disks.retain(|&full| full != entry),
+            Fault::DiskStall {} => self.end_stall(entry, node),
+            Fault::ReadError {} | Fault::ReadOnly {} | Fault::TooManyFiles {} | Fault::Dns { .. } => {
+                slot.cold().conditions.retain(|(active, _)| *active != entry);
+            }
             Fault::Drift { ppm } => self.add_drift(node, ppm.saturating_neg()),
             _ => {}
         }

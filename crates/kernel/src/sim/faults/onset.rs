@@ -118,5 +118,9 @@ fn stops_nodes(fault: &Fault) -> bool {
             | Fault::DiskFull { .. }
             | Fault::Retire {}
             | Fault::Upgrade { .. }
+            | Fault::GracefulUpgrade { .. }
+            | Fault::DiskStall {}
+            | Fault::Terminate { .. }
+            | Fault::NewAddress {}
     )
 }

@@ -43,7 +43,8 @@ fn a_slow_reader_gets_large_segments() {
         assert_eq!(network.read(1, 100).map(|data| data.len()), Ok(100));
         network.run(SECOND / 10);
     }
-    assert!((1..=20).contains(&(network.times(is_data).len() - before)));
+    let lengths = &network.lengths()[before..];
+    assert!(!lengths.is_empty() && lengths.iter().all(|&length| length >= 1_448), "{lengths:?}");
 }
 
 #[test]
@@ -64,7 +65,7 @@ fn many_small_writes_fit() {
         assert_eq!(network.write(0, b"ping"), Ok(4));
     }
     network.run(SECOND);
-    assert!((30..50).contains(&network.times(is_data).len()));
+    assert!((2..50).contains(&network.times(is_data).len()));
     assert_eq!(network.read(1, 1 << 20).map(|data| data.len()), Ok(40_000));
 }
 

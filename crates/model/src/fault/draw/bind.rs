@@ -58,7 +58,10 @@ impl<'a> Targets<'a> {
                 }
                 if links.cut.is_empty() && !late {
                     let around = self.resolve(&entry.who, kind, key);
-                    links.cut = cuts_around(links.shape, &around, &self.all_nodes, key);
+                    match &entry.who {
+                        Target::LinksBetween(groups) => self.link_groups(groups, links, key),
+                        _ => links.cut = cuts_around(links.shape, &around, &self.all_nodes, key),
+                    }
                     entry.who = Target::Nodes(around);
                 }
             }
@@ -68,13 +71,40 @@ impl<'a> Targets<'a> {
         entry
     }
 
+    /// Selects links between two groups: one for the shape `link`, those from the first to the second for `one_way`,
+    /// and all of them for any other shape.
+    fn link_groups(&self, groups: &[String; 2], links: &mut Links, key: RngKey) {
+        let mut rng = key.fold_in_str("cut").stream();
+        let [mut from, mut to] = groups.each_ref().map(|name| self.in_groups(std::slice::from_ref(name)));
+        match links.shape {
+            Shape::Link => {
+                from = one_of(&from, &mut rng);
+                to = one_of(&to.without(&from), &mut rng);
+            }
+            Shape::OneWay | Shape::Flapping => {}
+            _ => links.shape = Shape::Link,
+        }
+        if !from.is_empty() && !to.is_empty() {
+            let back = (links.shape != Shape::OneWay).then(|| Cut { from: to.clone(), to: from.clone() });
+            links.cut = [Cut { from, to }].into_iter().chain(back).collect();
+        }
+    }
+
+    fn in_groups(&self, names: &[String]) -> NodeSet {
+        names.iter().filter_map(|name| self.layout.named(name)).flat_map(members_and_spares).map(NodeId).collect()
+    }
+
     /// Returns the nodes of a target. Random choices use the entry's own draws.
     fn resolve(&self, who: &Target, kind: FaultKind, key: RngKey) -> NodeSet {
         let mut rng = key.fold_in_str("who").stream();
         match who {
             Target::Any if kind == FaultKind::Power => self.draw_power_loss(&mut rng),
-            Target::Any | Target::Group(_) if kind == FaultKind::Start => one_of(&self.spares(who), &mut rng),
-            Target::All | Target::AllOf(_) | Target::Zone(_) if kind == FaultKind::Start => self.spares(who),
+            Target::Any | Target::Group(_) | Target::Groups(_) if kind == FaultKind::Start => {
+                one_of(&self.spares(who), &mut rng)
+            }
+            Target::All | Target::AllOf(_) | Target::AllOfGroups(_) | Target::Zone(_) if kind == FaultKind::Start => {
+                self.spares(who)
+            }
             Target::Any => match self.may_lose_data {
                 Some(may_lose_data) if self.is_confined(kind) => one_of(may_lose_data, &mut rng),
                 _ => some_of(0..self.layout.len(), 1, &mut rng),
@@ -82,9 +112,13 @@ impl<'a> Targets<'a> {
             Target::Majority => self.members_of(|all| all / 2 + 1, &mut rng),
             Target::Share(share) => self.members_of(|all| share.part_of(all).max(1), &mut rng),
             Target::Group(name) => self.in_group(name, kind, &mut rng),
-            Target::Nodes(_) | Target::All | Target::AllOf(_) | Target::Zone(_) | Target::Role(_) | Target::Fact(_) => {
-                self.all_of(who)
+            Target::Groups(names) if kind != FaultKind::Power => {
+                let all = self.in_groups(names);
+                let allowed = self.may_lose_data.filter(|_| self.is_confined(kind));
+                let both: NodeSet = all.iter().filter(|&node| allowed.is_some_and(|it| it.contains(node))).collect();
+                one_of(if both.is_empty() { &all } else { &both }, &mut rng)
             }
+            _ => self.all_of(who),
         }
     }
 
@@ -129,6 +163,8 @@ impl<'a> Targets<'a> {
             Target::Group(name) | Target::AllOf(name) => {
                 NodeSet::range(self.layout.named(name).map_or(0..0, members_and_spares))
             }
+            Target::Groups(names) | Target::AllOfGroups(names) => self.in_groups(names),
+            Target::LinksBetween(names) => self.in_groups(names),
             Target::Zone(name) => self.zones.get(name).cloned().unwrap_or_default(),
             Target::Role(_) | Target::Fact(_) => NodeSet::new(),
         }

@@ -30,13 +30,14 @@ impl Faults {
             return Err(PlanError::new("swarm", message));
         }
         self.check_budget(context)?;
+        self.check_also()?;
         for spec in &specs {
             check_kind_spec(spec, &checker)?;
             check_share(spec, self.swarm)?;
         }
         checker.check_timeline(&self.timeline)?;
         for (n, entry) in self.timeline.iter().enumerate() {
-            if let Some(kind) = specs.iter().map(|spec| spec.kind).find(|&kind| is_drawn_name(&entry.id, kind)) {
+            if let Some(kind) = specs.iter().find(|spec| is_drawn_name(&entry.id, spec)).map(|spec| spec.kind) {
                 let message = format!(
                     "the name {:?} is reserved for drawn entries, because {kind} is drawn too; choose another",
                     entry.id
@@ -45,6 +46,18 @@ impl Faults {
             }
         }
         self.check_overrides(context)
+    }
+
+    fn check_also(&self) -> Result<(), PlanError> {
+        for (index, more) in self.also.iter().enumerate() {
+            let fields = seedstorm_base::json::to_value(more);
+            let is_kind = |field: &&String| FaultKind::ALL.iter().any(|kind| kind.name() == *field);
+            if let Some(field) = fields.as_object().and_then(|fields| fields.keys().find(|field| !is_kind(field))) {
+                let message = "only kinds of faults can stand under \"also\"; move this directly under \"faults\"";
+                return Err(PlanError::new(format!("also[{index}].{field}"), message));
+            }
+        }
+        Ok(())
     }
 
     fn check_budget(&self, context: &PlanContext<'_>) -> Result<(), PlanError> {
@@ -79,20 +92,21 @@ impl Faults {
 }
 
 /// Whether a drawn entry of this kind could have this name.
-fn is_drawn_name(id: &str, kind: FaultKind) -> bool {
+fn is_drawn_name(id: &str, spec: &KindSpec) -> bool {
     let number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let Some(rest) = id.strip_prefix(kind.name()).and_then(|rest| rest.strip_prefix('-')) else { return false };
+    let Some(rest) = id.strip_prefix(&spec.name()).and_then(|rest| rest.strip_prefix('-')) else { return false };
     let per_node = rest.strip_prefix('n').and_then(|rest| rest.split_once('-'));
     number(rest) || per_node.is_some_and(|(node, n)| number(node) && number(n))
 }
 
 fn check_kind_spec(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
-    let path = |field: &str| format!("{}.{field}", spec.kind);
+    let path = |field: &str| format!("{}.{field}", spec.path());
     if spec.every == Span::ZERO {
         return Err(PlanError::new(path("every"), "must be longer than zero, such as \"5s\""));
     }
-    checker.check_target(&spec.who, &path("who"))?;
-    if spec.per == Per::Node && (spec.who.is_late_bound() || matches!(spec.who, Target::Majority | Target::Share(_))) {
+    checker.check_target(&spec.who, matches!(spec.form, FaultForm::Links { .. }), &path("who"))?;
+    let is_several = matches!(spec.who, Target::Majority | Target::Share(_) | Target::LinksBetween(_));
+    if spec.per == Per::Node && (spec.who.is_late_bound() || is_several) {
         let message = "entries can only be drawn for each node if the target is fixed; \
             omit \"per\", or name nodes, a group or a zone";
         return Err(PlanError::new(path("per"), message));
@@ -116,7 +130,7 @@ fn check_share(spec: &KindSpec, swarm: bool) -> Result<(), PlanError> {
         () if spec.who.is_late_bound() => return Ok(()),
         () => "a share needs a role or a fact as its target; give \"who\": {\"role\": …}",
     };
-    Err(PlanError::new(format!("{}.aimed", spec.kind), message))
+    Err(PlanError::new(format!("{}.aimed", spec.path()), message))
 }
 
 fn check_form(spec: &KindSpec, checker: &PlanChecker<'_>, path: &dyn Fn(&str) -> String) -> Result<(), PlanError> {
@@ -178,7 +192,7 @@ fn check_amount(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), PlanEr
             Time(checker.horizon.0),
             checker.layout.len(),
         );
-        return Err(PlanError::new(format!("{}.every", spec.kind), message));
+        return Err(PlanError::new(format!("{}.every", spec.path()), message));
     }
     Ok(())
 }

@@ -58,7 +58,7 @@ impl Faults {
                 context,
                 ruled_out,
             );
-            (spec.kind.to_string(), why.or_else(|| why_not_drawn(spec, context.horizon)))
+            (spec.path(), why.or_else(|| why_not_drawn(spec, context.horizon)))
         });
         let given = self.timeline.iter().enumerate().map(|(n, entry)| {
             let after = entry
@@ -87,7 +87,8 @@ impl Faults {
 
     fn why_futile(&self, aim: &Aim<'_>, context: &PlanContext<'_>, ruled_out: RuledOut<'_>) -> Option<String> {
         use FaultKind::{
-            Clog, Damage, Delay, DiskFull, Drift, Duplicate, Jump, Loss, Partition, Slow, Start, SyncFail, Wipe,
+            Clog, Damage, Delay, DiskFull, DiskStall, Dns, Drift, Duplicate, Jump, KillChild, Loss, Partition,
+            ReadError, ReadOnly, Reset, Slow, Start, SyncFail, TooManyFiles, Wipe,
         };
         let target = match aim.who {
             Target::Role(name) | Target::Fact(name) if aim.is_aimed => ruled_out.why(name),
@@ -116,9 +117,10 @@ impl Faults {
             Partition | Clog | Loss | Delay | Duplicate if context.layout.len() < 2 => {
                 "it strikes links between nodes, and there is only one node"
             }
-            SyncFail | DiskFull if ruled_out.disk => "the nodes of this protocol write nothing",
+            SyncFail | DiskFull | DiskStall if ruled_out.disk => "the nodes of this protocol write nothing",
             Wipe | Damage if may_lose == 0 => "under budget.durability, no node of this protocol may lose its data",
-            Loss | Delay | Duplicate | Slow | Drift | Jump | Start | Partition | Clog => return None,
+            Loss | Delay | Duplicate | Slow | Drift | Jump | Start | Partition | Clog | Dns | KillChild | ReadError
+            | ReadOnly | Reset | TooManyFiles => return None,
             _ if self.budget.availability == Some(0) => "budget.availability allows no node to stop",
             _ => return None,
         };
@@ -139,6 +141,7 @@ fn why_not_drawn(spec: &KindSpec, horizon: Span) -> Option<String> {
         | FaultForm::Slow(_)
         | FaultForm::Drift(_)
         | FaultForm::DiskFull(_)
+        | FaultForm::Interval(_)
             if spec.lasts.is_some_and(|lasts| lasts.is_zero()) =>
         {
             "it lasts no time"

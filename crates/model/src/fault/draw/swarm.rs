@@ -91,7 +91,7 @@ fn scaled_form(form: &FaultForm, factor: &dyn Fn(&str) -> f64) -> FaultForm {
             shapes: shapes.clone(),
             flaps: flaps.map(|flaps| flaps.scaled(factor("flaps"))),
             harm: match harm {
-                LinkHarm::Cut | LinkHarm::Clog => harm.clone(),
+                LinkHarm::Cut | LinkHarm::Clog | LinkHarm::Reset { .. } => harm.clone(),
                 LinkHarm::Lose(odds) => LinkHarm::Lose(share_of(*odds, factor("by"))),
                 LinkHarm::Delay(extra) => LinkHarm::Delay(by(extra)),
                 LinkHarm::Duplicate(odds) => LinkHarm::Duplicate(share_of(*odds, factor("by"))),

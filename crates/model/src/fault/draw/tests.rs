@@ -106,6 +106,15 @@ fn everything() -> Value {
         "start": { "every": "10s" },
         "retire": { "every": "20s", "at_most": 2 },
         "upgrade": { "every": "10s", "down": "100ms", "params": { "version": 2 } },
+        "disk_stall": { "every": "8s", "lasts": "1s" },
+        "read_error": { "every": "8s", "lasts": "1s" },
+        "read_only": { "every": "8s", "lasts": "1s" },
+        "too_many_files": { "every": "8s", "lasts": "1s" },
+        "dns": { "every": "8s", "lasts": "1s", "how": { "slow": "2s" } },
+        "reset": { "every": "8s", "silent": true, "odds": "50%" },
+        "terminate": { "every": "8s", "down": "1s", "grace": "2s" },
+        "kill_child": { "every": "8s" },
+        "new_address": { "every": "8s", "down": "1s" },
     })
 }
 
@@ -201,7 +210,7 @@ fn a_swarm_draws_a_subset_and_never_exceeds_the_stated_values() {
     }
     assert!(sizes.iter().all(|&size| size > 0));
     let mean = sizes.iter().sum::<usize>() / sizes.len();
-    assert!((8..=10).contains(&mean), "{mean} of 18");
+    assert!((12..=15).contains(&mean), "{mean} of 28");
     let alone = Swarm::new(seeds(1).plan, &context);
     let crash = faults(json!({ "crash": { "every": "1s", "down": "1s" } }));
     assert_eq!(alone.subset(crash.kind_specs()).len(), 1, "at least one");

@@ -116,7 +116,7 @@ impl PlanChecker<'_> {
             (Some(at), _) => self.check_instant(at, &format!("{path}.at"))?,
             (None, Some(_)) => {}
         }
-        self.check_target(&entry.who, &format!("{path}.who"))?;
+        self.check_target(&entry.who, entry.kind.links().is_some(), &format!("{path}.who"))?;
         if entry.kind.kind() == FaultKind::Start {
             self.check_spares_only(&entry.who, &format!("{path}.who"))?;
         }
@@ -165,14 +165,24 @@ impl PlanChecker<'_> {
         Ok(())
     }
 
-    pub(super) fn check_target(&self, who: &Target, path: &str) -> Result<(), PlanError> {
+    pub(super) fn check_target(&self, who: &Target, has_links: bool, path: &str) -> Result<(), PlanError> {
+        let check_groups = |field: &str, names: &[String]| {
+            let groups = || self.layout.groups().iter().map(|group| group.name.as_str()).collect();
+            if names.is_empty() {
+                return Err(PlanError::new(format!("{path}.{field}"), "the list of groups is empty"));
+            }
+            names.iter().try_for_each(|name| check_name(name, "group", groups(), &format!("{path}.{field}")))
+        };
         match who {
             Target::Nodes(nodes) if nodes.is_empty() => Err(PlanError::new(path, "the target list is empty")),
             Target::Nodes(nodes) => self.check_nodes(nodes, path),
-            Target::Group(name) | Target::AllOf(name) => {
-                let field = if matches!(who, Target::Group(_)) { "group" } else { "all_of" };
-                let groups = self.layout.groups().iter().map(|group| group.name.as_str());
-                check_name(name, "group", groups.collect(), &format!("{path}.{field}"))
+            Target::Group(name) => check_groups("group", std::slice::from_ref(name)),
+            Target::AllOf(name) => check_groups("all_of", std::slice::from_ref(name)),
+            Target::Groups(names) => check_groups("group", names),
+            Target::AllOfGroups(names) => check_groups("all_of", names),
+            Target::LinksBetween(names) if has_links => check_groups("links_between", names),
+            Target::LinksBetween(_) => {
+                Err(PlanError::new(path, "this fault strikes nodes, not links; use {\"group\": …} or {\"all_of\": …}"))
             }
             Target::Zone(name) => {
                 let zones = self.zones.keys().map(String::as_str);
@@ -188,12 +198,18 @@ impl PlanChecker<'_> {
     pub(super) fn check_spares_only(&self, who: &Target, path: &str) -> Result<(), PlanError> {
         let nodes = match who {
             Target::Nodes(nodes) => nodes,
-            Target::Any | Target::All | Target::Group(_) | Target::AllOf(_) | Target::Zone(_) => {
+            Target::Any
+            | Target::All
+            | Target::Group(_)
+            | Target::AllOf(_)
+            | Target::Groups(_)
+            | Target::AllOfGroups(_)
+            | Target::Zone(_) => {
                 let any = self.layout.groups().iter().any(|group| !group.spares.is_empty());
                 let message = "there are no spare nodes to start; give some: \"nodes\": {\"replica\": {\"members\": 3, \"spare\": 2}}";
                 return if any { Ok(()) } else { Err(PlanError::new(path, message)) };
             }
-            Target::Majority | Target::Share(_) | Target::Role(_) | Target::Fact(_) => {
+            Target::Majority | Target::Share(_) | Target::Role(_) | Target::Fact(_) | Target::LinksBetween(_) => {
                 let message = "a node that has not started yet has no role and belongs to no majority or share";
                 return Err(PlanError::new(path, message));
             }

@@ -1,14 +1,13 @@
 //! The form that all kinds have in common, from which entries are drawn.
 
-use serde_json::{Map, Value};
-
 use super::{
-    AfterSpec, ClogSpec, CrashSpec, DamageSpec, DelaySpec, Direction, DiskFullSpec, DriftSpec, DuplicateSpec, Faults,
-    JumpSpec, KillSpec, LossSpec, PartitionSpec, PauseSpec, Per, SlowSpec, StrikeSpec, SyncFailSpec, WipeSpec,
+    AfterSpec, ClogSpec, CrashSpec, DamageSpec, DelaySpec, Direction, DiskFullSpec, DnsSpec, DriftSpec, DuplicateSpec,
+    Faults, IntervalSpec, JumpSpec, KillSpec, LossSpec, NewAddressSpec, PartitionSpec, PauseSpec, Per, ResetSpec,
+    SlowSpec, StrikeSpec, SyncFailSpec, TerminateSpec, WipeSpec,
 };
 use crate::fault::FaultKind;
 use crate::fault::links::Shape;
-use crate::fault::{Target, Unsynced};
+use crate::fault::{Fault, Target, Unsynced};
 use crate::process::Damage;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Ratio;
@@ -18,6 +17,8 @@ use seedstorm_base::time::Span;
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::fault) struct KindSpec {
     pub(in crate::fault) kind: FaultKind,
+    /// Its index under `also`, if it stands there.
+    pub(in crate::fault) also: Option<usize>,
     pub(in crate::fault) every: Span,
     pub(in crate::fault) per: Per,
     pub(in crate::fault) who: Target,
@@ -30,6 +31,18 @@ pub(in crate::fault) struct KindSpec {
     pub(in crate::fault) form: FaultForm,
 }
 
+impl KindSpec {
+    /// Its place in the `faults` section.
+    pub(in crate::fault) fn path(&self) -> String {
+        self.also.map_or_else(|| self.kind.to_string(), |index| format!("also[{index}].{}", self.kind))
+    }
+
+    /// How the names of its entries begin: `crash`, or `crash.1` for the first item under `also`.
+    pub(in crate::fault) fn name(&self) -> String {
+        self.also.map_or_else(|| self.kind.to_string(), |index| format!("{}.{}", self.kind, index + 1))
+    }
+}
+
 /// The settings that only this kind has.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::fault) enum FaultForm {
@@ -40,14 +53,22 @@ pub(in crate::fault) enum FaultForm {
     Damage(Unsynced, Vec<Damage>),
     Pause(StrikeSpec),
     Slow(Distribution),
-    Links { shapes: Vec<Shape>, flaps: Option<Distribution>, harm: LinkHarm },
+    Links {
+        shapes: Vec<Shape>,
+        flaps: Option<Distribution>,
+        harm: LinkHarm,
+    },
     SyncFail,
     DiskFull(Distribution),
     Drift([i64; 2]),
     Jump(Distribution, Direction),
     Start(Option<u32>),
     Retire(Option<u32>),
-    Upgrade(Option<u32>, Map<String, Value>),
+    Upgrade(Option<u32>, Fault),
+    /// Each entry is this fault, which holds for a time.
+    Interval(Fault),
+    /// Each entry is this fault, which acts at an instant.
+    Instant(Fault),
 }
 
 /// What happens to links.
@@ -58,12 +79,14 @@ pub(in crate::fault) enum LinkHarm {
     Lose(Ratio),
     Delay(Distribution),
     Duplicate(Ratio),
+    Reset { silent: bool, odds: Ratio },
 }
 
 macro_rules! kind_spec {
     ($spec:expr, $kind:ident, $lasts:expr, $form:expr) => {
         $spec.as_ref().map(|spec| KindSpec {
             kind: FaultKind::$kind,
+            also: None,
             every: spec.every,
             per: spec.per,
             who: spec.who.clone(),
@@ -82,6 +105,10 @@ impl Faults {
     }
 
     fn draws(&self, kind: FaultKind) -> bool {
+        self.has_field(kind) || self.also.iter().any(|more| more.has_field(kind))
+    }
+
+    fn has_field(&self, kind: FaultKind) -> bool {
         match kind {
             FaultKind::Crash => self.crash.is_some(),
             FaultKind::Kill => self.kill.is_some(),
@@ -102,6 +129,15 @@ impl Faults {
             FaultKind::Start => self.start.is_some(),
             FaultKind::Retire => self.retire.is_some(),
             FaultKind::Upgrade => self.upgrade.is_some(),
+            FaultKind::DiskStall => self.disk_stall.is_some(),
+            FaultKind::ReadError => self.read_error.is_some(),
+            FaultKind::ReadOnly => self.read_only.is_some(),
+            FaultKind::TooManyFiles => self.too_many_files.is_some(),
+            FaultKind::Dns => self.dns.is_some(),
+            FaultKind::Reset => self.reset.is_some(),
+            FaultKind::Terminate => self.terminate.is_some(),
+            FaultKind::KillChild => self.kill_child.is_some(),
+            FaultKind::NewAddress => self.new_address.is_some(),
         }
     }
 
@@ -113,11 +149,46 @@ impl Faults {
 
     /// The drawn kinds in their common form, in the order of [`FaultKind::ALL`].
     pub(in crate::fault) fn kind_specs(&self) -> Vec<KindSpec> {
-        let kinds: [&mut [_]; 3] =
-            [&mut self.node_kind_specs(), &mut self.link_kind_specs(), &mut self.cluster_kind_specs()];
+        let mut specs = self.own_kind_specs();
+        for (index, more) in self.also.iter().enumerate() {
+            specs.extend(more.own_kind_specs().into_iter().map(|spec| KindSpec { also: Some(index), ..spec }));
+        }
+        specs
+    }
+
+    fn own_kind_specs(&self) -> Vec<KindSpec> {
+        let kinds: [&mut [_]; 4] = [
+            &mut self.node_kind_specs(),
+            &mut self.link_kind_specs(),
+            &mut self.cluster_kind_specs(),
+            &mut self.machine_kind_specs(),
+        ];
         let mut specs: Vec<KindSpec> = kinds.into_iter().flatten().filter_map(Option::take).collect();
         specs.sort_by_key(|kind_spec| kind_spec.kind);
         specs
+    }
+
+    fn machine_kind_specs(&self) -> [Option<KindSpec>; 9] {
+        use FaultForm::{Instant, Interval};
+        let lasts = |s: &IntervalSpec| Some(s.lasts);
+        [
+            kind_spec!(self.disk_stall, DiskStall, lasts, |_| Interval(Fault::DiskStall {})),
+            kind_spec!(self.read_error, ReadError, lasts, |_| Interval(Fault::ReadError {})),
+            kind_spec!(self.read_only, ReadOnly, lasts, |_| Interval(Fault::ReadOnly {})),
+            kind_spec!(self.too_many_files, TooManyFiles, lasts, |_| Interval(Fault::TooManyFiles {})),
+            kind_spec!(self.dns, Dns, |s: &DnsSpec| Some(s.lasts), |s: &DnsSpec| Interval(Fault::Dns { how: s.how })),
+            kind_spec!(self.reset, Reset, |_| None, |s: &ResetSpec| {
+                let harm = LinkHarm::Reset { silent: s.silent, odds: s.odds };
+                FaultForm::Links { shapes: s.shapes.clone(), flaps: None, harm }
+            }),
+            kind_spec!(self.terminate, Terminate, |s: &TerminateSpec| Some(s.down), |s: &TerminateSpec| {
+                Instant(Fault::Terminate { grace: s.grace })
+            }),
+            kind_spec!(self.kill_child, KillChild, |_| None, |_| Instant(Fault::KillChild {})),
+            kind_spec!(self.new_address, NewAddress, |s: &NewAddressSpec| Some(s.down), |_| {
+                Instant(Fault::NewAddress {})
+            }),
+        ]
     }
 
     fn node_kind_specs(&self) -> [Option<KindSpec>; 10] {
@@ -165,6 +236,7 @@ impl Faults {
     fn cluster_kind_specs(&self) -> [Option<KindSpec>; 4] {
         let kind_spec = |kind, every, who: &Target, lasts, form| KindSpec {
             kind,
+            also: None,
             every,
             per: Per::Cluster,
             who: who.clone(),
@@ -184,7 +256,11 @@ impl Faults {
                 .as_ref()
                 .map(|s| kind_spec(FaultKind::Retire, s.every, &s.who, None, FaultForm::Retire(s.at_most))),
             self.upgrade.as_ref().map(|s| {
-                let form = FaultForm::Upgrade(s.at_most, s.params.clone());
+                let fault = match (s.params.clone(), s.grace) {
+                    (params, None) => Fault::Upgrade { params },
+                    (params, Some(grace)) => Fault::GracefulUpgrade { params, grace },
+                };
+                let form = FaultForm::Upgrade(s.at_most, fault);
                 kind_spec(FaultKind::Upgrade, s.every, &s.who, Some(s.down), form)
             }),
         ]

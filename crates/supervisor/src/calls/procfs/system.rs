@@ -26,7 +26,7 @@ pub(super) const CONSTANT: &[(&str, &str)] = &[
     ("/etc/host.conf", "multi on\n"),
     ("/etc/machine-id", "5eed5eed5eed5eed5eed5eed5eed5eed\n"),
     ("/etc/mtab", MOUNTS),
-    ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n"),
+    ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
     ("/etc/passwd", "root:x:0:0::/root:/bin/sh\nuser:x:1000:1000::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"),
     ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
     ("/etc/timezone", "Etc/UTC\n"),

@@ -1,0 +1,46 @@
+//! Refuses faults and settings that cannot reach the nodes of a protocol.
+
+use crate::scenario::{Scenario, ScenarioError};
+use seedstorm_model::fault::{Fault, FaultKind};
+use seedstorm_model::process::Damage;
+
+/// `has` says whether the nodes of the protocol have a page cache, and whether they have sockets.
+pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 2]) -> Result<(), ScenarioError> {
+    let [has_page_cache, has_sockets] = has;
+    let reaches =
+        |kind: FaultKind| (has_page_cache || !kind.needs_page_cache()) && (has_sockets || !kind.needs_sockets());
+    let refuse = |path: &str, what: &str| {
+        let choices: Vec<&str> = FaultKind::ALL.iter().filter(|&&kind| reaches(kind)).map(|kind| kind.name()).collect();
+        let message = format!(
+            "{what} only reaches programs and services, not the nodes of {protocol}; their faults are {}",
+            choices.join(", ")
+        );
+        Err(ScenarioError::new(path, message))
+    };
+    if scenario.disk.model.is_some() && !has_page_cache {
+        let message = format!("the nodes of {protocol} write records and have no file system; remove this");
+        return Err(ScenarioError::new("disk.model", message));
+    }
+    let also = scenario.faults.also.iter().enumerate().map(|(n, more)| (format!("faults.also[{n}]"), more));
+    for (path, faults) in also.chain([("faults".to_owned(), &scenario.faults)]) {
+        if let Some(kind) = faults.kinds().find(|&kind| !reaches(kind)) {
+            return refuse(&format!("{path}.{kind}"), kind.name());
+        }
+        if !has_sockets && faults.upgrade.as_ref().is_some_and(|spec| spec.grace.is_some()) {
+            return refuse(&format!("{path}.upgrade.grace"), "SIGTERM");
+        }
+        if !has_page_cache && faults.damage.as_ref().is_some_and(|spec| spec.what.contains(&Damage::Truncated)) {
+            return refuse(&format!("{path}.damage.what"), "a truncated file");
+        }
+    }
+    for (n, entry) in scenario.faults.timeline.iter().enumerate() {
+        let what = match &entry.kind {
+            Fault::GracefulUpgrade { .. } if !has_sockets => "SIGTERM",
+            Fault::Damage { what: Damage::Truncated, .. } if !has_page_cache => "a truncated file",
+            fault if !reaches(fault.kind()) => fault.kind().name(),
+            _ => continue,
+        };
+        return refuse(&format!("faults.timeline[{n}].kind"), what);
+    }
+    Ok(())
+}

@@ -1,0 +1,31 @@
+//! Damages a file on the disk.
+
+use seedstorm_model::process::{Damage, RandomSource};
+
+use super::inode::{BLOCK, FileId, INSTALLED_AT};
+use super::tree::Tree;
+
+/// Selects one of the files that programs have written, whatever its size, and one of its written bytes.
+pub(super) fn strike(tree: &mut Tree, damage: Damage, rng: &mut dyn RandomSource) {
+    let is_own = |file: FileId| tree.status(file).is_ok_and(|status| status.times.modified != INSTALLED_AT);
+    // Zeros at the end are usually room that was reserved.
+    let used = |written: &[u8]| written.iter().rposition(|&byte| byte != 0).map(|last| last as u64 + 1);
+    let files = tree.data.iter().filter_map(|(&file, data)| Some((file, used(data.written())?)));
+    let files: Vec<(FileId, u64)> = files.filter(|&(file, _)| is_own(file)).collect();
+    let Some(&(file, used)) = files.get(rng.below(files.len().max(1) as u64) as usize) else { return };
+    let at = rng.below(used);
+    let (page, pages) = (at / BLOCK * BLOCK, used.div_ceil(BLOCK));
+    let mut bytes = tree.page(file, page).to_vec();
+    match damage {
+        Damage::Bit => bytes[(at - page) as usize] ^= 1 << rng.below(8),
+        Damage::Misplaced if pages > 1 => {
+            let (other, length) = ((at / BLOCK + 1 + rng.below(pages - 1)) % pages * BLOCK, bytes.len());
+            bytes = tree.page(file, other).to_vec();
+            bytes.resize(length, 0);
+        }
+        Damage::Block | Damage::Misplaced => bytes.fill(0),
+        Damage::Truncated => return tree.data.get_mut(&file).into_iter().for_each(|data| data.set_length(at)),
+        Damage::Unreadable => return tree.data.get_mut(&file).into_iter().for_each(|data| data.spoil(page)),
+    }
+    tree.write(file, page, &bytes, None);
+}

@@ -1,0 +1,132 @@
+//! What the simulator tells nodes that simulate an operating system: unmodified binaries, and services on tokio.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{NodeId, NodeSet, Ratio, Span, Time};
+
+/// The file system whose rules decide what survives a power failure.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum FileSystem {
+    /// One journal for all metadata. An append can read back as zeros, and a rename over a file writes the data first.
+    #[default]
+    Ext4,
+    /// One journal for all metadata. The length of a file follows its data, and a rename writes no data.
+    Xfs,
+    /// Only what POSIX promises: each directory and each file needs its own sync.
+    Posix,
+}
+
+impl FileSystem {
+    /// All of them, with their names in scenarios.
+    pub const ALL: [(Self, &'static str); 3] = [(Self::Ext4, "ext4"), (Self::Xfs, "xfs"), (Self::Posix, "posix")];
+}
+
+/// The instant at which a disk with a page cache gets a record, and its settings.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct DiskClock {
+    /// The true time.
+    pub now: Time,
+    /// The file system.
+    pub file_system: FileSystem,
+    /// How long a file that becomes dirty now stays in the page cache.
+    pub write_back: Span,
+}
+
+/// How often each machine has got a new address.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Moves(Option<Rc<BTreeMap<NodeId, u32>>>);
+
+impl Moves {
+    /// The count of one machine.
+    #[must_use]
+    pub fn of(&self, node: NodeId) -> u32 {
+        self.0.as_ref().and_then(|all| all.get(&node)).copied().unwrap_or(0)
+    }
+
+    /// A machine gets a new address.
+    pub fn add(&mut self, node: NodeId) {
+        *Rc::make_mut(self.0.get_or_insert_default()).entry(node).or_default() += 1;
+    }
+}
+
+/// What is wrong with lookups of host names.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum LookupFault {
+    /// The name server answers SERVFAIL.
+    #[default]
+    Fail,
+    /// It answers after this time.
+    Slow(Span),
+    /// It answers with the addresses that machines had when the fault began.
+    Stale,
+}
+
+/// How a node is paused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Paused {
+    /// Between two turns.
+    BetweenTurns,
+    /// Inside a turn, whose messages have not left yet. They must not be retransmitted either.
+    InsideTurn,
+}
+
+/// What faults do to a machine during a turn.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Conditions {
+    /// If its programs are paused, only its sockets may act.
+    pub paused: Option<Paused>,
+    /// Its disk has no free blocks.
+    pub is_full: bool,
+    /// Its file system refuses all changes.
+    pub is_read_only: bool,
+    /// Its disk cannot read.
+    pub reads_fail: bool,
+    /// Its programs get no new descriptors.
+    pub lacks_descriptors: bool,
+    /// What is wrong with its lookups, and the addresses from when that began.
+    pub lookups: Option<(LookupFault, Moves)>,
+    /// The addresses of all machines.
+    pub moves: Moves,
+}
+
+/// One of the [`Conditions`] that has given a program an error, a late answer or a wrong one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Condition {
+    /// [`Conditions::is_full`].
+    Full,
+    /// [`Conditions::is_read_only`].
+    ReadOnly,
+    /// [`Conditions::reads_fail`].
+    ReadsFail,
+    /// [`Conditions::lacks_descriptors`].
+    LacksDescriptors,
+    /// [`Conditions::lookups`].
+    Lookups,
+}
+
+/// A fault that acts on a machine at one instant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Strike {
+    /// Established connections to other machines break.
+    Reset {
+        /// Those machines.
+        peers: NodeSet,
+        /// Whether their segments are dropped from now on, without any error.
+        silent: bool,
+        /// The probability for each connection.
+        odds: Ratio,
+        /// Random bits that both ends get, so that they select the same connections.
+        drawn: u64,
+    },
+    /// The program gets SIGTERM. The node calls [`Io::exit`](super::Io::exit) once it has ended.
+    Terminate,
+    /// A child process, which these random bits select, gets SIGKILL.
+    KillChild(u64),
+}
