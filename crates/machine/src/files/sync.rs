@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use seedstorm_base::rng::content_hash;
 use seedstorm_model::process::os::FileSystem;
 
 use super::Files;
@@ -133,8 +134,22 @@ impl Files {
         self.direct.clear();
     }
 
+    /// Every other failed sync writes some of its pages, but never all of them.
+    fn write_some_pages(&mut self, file: FileId, [from, to]: [u64; 2]) {
+        let Some(dirty) = self.cache.get(file).filter(|_| from < to) else { return };
+        let pages: Vec<u64> = dirty.pages.range(from / BLOCK * BLOCK..to).map(|(&start, _)| start).collect();
+        // The clock has a drawn time, so these are random bits.
+        let clock = self.clock;
+        let draw = |what: u64| content_hash(&(clock, file, what));
+        let failed = pages.iter().min_by_key(|&&start| draw(start + 1));
+        for start in pages.iter().filter(|&start| draw(2) % 2 == 0 && Some(start) != failed && draw(*start) % 2 == 0) {
+            self.write_back(file, [*start, start + 1]);
+        }
+    }
+
     /// A sync has failed. Linux marks its pages clean, so no later sync writes them.
     pub(super) fn lose_pages(&mut self, file: FileId, range: [u64; 2]) {
+        self.write_some_pages(file, range);
         let (pieces, length) = (self.cache.take(file, range, u64::MAX), self.seen.length(file));
         self.lost.extend(pieces.iter().filter(|piece| piece.at < length).map(|piece| (file, piece.at / BLOCK * BLOCK)));
         let has_grown = pieces.iter().any(|piece| piece.end() > self.durable.length(file));

@@ -188,6 +188,17 @@ fn a_failed_sync_loses_its_pages_unless_they_are_written_again() {
 }
 
 #[test]
+fn a_failed_sync_writes_any_of_its_pages_but_never_all() {
+    let lost = |seconds| {
+        let mut disk = Disk::with(Ext4, &[("/db", &[0; 2 * PAGE])]);
+        let file = disk.wait(seconds).write("/db", 0, &[1; 2 * PAGE]).id("/db");
+        disk.0.fail_flush(&Change::Sync { file: Some(file) });
+        disk.0.lost_pages().iter().map(|page| page.at / BLOCK).collect()
+    };
+    assert_eq!((0..60).map(lost).collect::<BTreeSet<Vec<u64>>>(), [vec![0], vec![0, 1], vec![1]].into());
+}
+
+#[test]
 fn the_cache_holds_a_limited_amount() {
     let (mut disk, megabyte) = (Disk::with(Xfs, &[("/big", b"x")]), vec![1; 1 << 20]);
     (0..page_cache::MOST_DIRTY >> 20).for_each(|_| _ = disk.write("/big", 0, &megabyte));
