@@ -1,5 +1,5 @@
-//! The file system of a node. Programs see every change at once, but a change of metadata waits in the [`journal`] and
-//! data waits in the [`page_cache`] until a sync or write-back makes it durable. [`power_failure`] decides what is left
+//! The file system of a node. Programs see every change at once, but a change of metadata waits in the `journal` and
+//! data waits in the `page_cache` until a sync or write-back makes it durable. `power_failure` decides what is left
 //! of both.
 
 mod calls;
