@@ -29,13 +29,14 @@ CLONE_NEWNS = 0x20000
 
 def simulate(seedstorm: str, model: str, case: str) -> set[str]:
     period = CASES[case].waits + 1
-    power: dict[str, object] = {"lasts": "0s", "who": 1, "kind": {"power": {}}}
+    timeline = [{"id": f"at-{n}", "at": f"{n * period}s", "lasts": "0s", "who": 1, "kind": {"power": {}}}
+                for n in range(1, FAILURES + 1)]
     scenario = {
         "seedstorm": 1, "protocol": "program", "nodes": {"client": 1, "server": 1}, "disk": {"model": model},
         "params": {"command": f"/usr/bin/python3 -SI /root/cases.py {case}", "port": 1,
                    "files": {"/root/cases.py": (HERE / "cases.py").read_text()}},
         "workload": {"ops": 0}, "run_for": f"{FAILURES * period + 1}s", "settle": "0s",
-        "faults": {"timeline": [{"id": f"at-{n}", "at": f"{n * period}s", **power} for n in range(1, FAILURES + 1)]},
+        "faults": {"timeline": timeline},
     }
     with tempfile.TemporaryDirectory() as directory:
         run = subprocess.run([seedstorm, "run", "-", "--logs"], input=json.dumps(scenario), cwd=directory,
