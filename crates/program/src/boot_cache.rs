@@ -110,7 +110,9 @@ struct Turn {
     output: TurnOutput,
     syncs: Vec<(WriteId, u64)>,
     /// The server's last error after this turn.
-    last_error: Option<String>,
+    last_error: Option<Rc<str>>,
+    /// The length of its log then.
+    logged: u64,
 }
 
 /// The first turns of a server, and what it was after them.
@@ -202,8 +204,10 @@ impl CachedServer {
         let syncs = output.pass_on(alarm, io);
         self.running().await_syncs(&syncs);
         if let Some((input, output)) = noted {
-            let last_error = self.running().last_error();
-            self.turns.push(Rc::new(Turn { input, output, syncs, last_error }));
+            let logged = self.running().world().log.length;
+            let known = self.turns.last().filter(|turn| turn.logged == logged).map(|turn| turn.last_error.clone());
+            let last_error = known.unwrap_or_else(|| self.running().last_error().map(Rc::from));
+            self.turns.push(Rc::new(Turn { input, output, syncs, last_error, logged }));
         }
     }
 
@@ -270,7 +274,9 @@ impl CachedServer {
 
     /// The last error in its log.
     pub(crate) fn last_error(&self) -> Option<String> {
-        self.server.as_ref().map_or_else(|| self.turns.last()?.last_error.clone(), Server::last_error)
+        self.server
+            .as_ref()
+            .map_or_else(|| self.turns.last()?.last_error.as_deref().map(str::to_owned), Server::last_error)
     }
 
     /// A number that differs if two runs do.

@@ -24,6 +24,8 @@ pub(crate) struct Log {
     pub(crate) patterns: Vec<(String, Pattern)>,
     /// The facts that were found and not taken yet.
     pub(crate) facts: Vec<Fact>,
+    /// How many bytes it has had in all.
+    pub(crate) length: u64,
     end: VecDeque<u8>,
     /// The lines that have no end yet, by the indexes of their files. What is printed has none.
     begun: BTreeMap<Option<usize>, Vec<u8>>,
@@ -31,6 +33,7 @@ pub(crate) struct Log {
 
 impl Log {
     pub(crate) fn add(&mut self, file: Option<usize>, bytes: &[u8], (now, node): (Time, NodeId)) {
+        self.length += bytes.len() as u64;
         self.end.extend(bytes);
         self.end.drain(..self.end.len().saturating_sub(KEPT));
         let reader = logs::reader();

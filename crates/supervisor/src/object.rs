@@ -308,6 +308,8 @@ pub(crate) struct AioEvent {
 pub(crate) struct FileState {
     /// A memfd with the data of each file that has been opened, so that programs can map and lock it.
     pub(crate) contents: BTreeMap<FileId, File>,
+    /// How many open file descriptions each file has, if any.
+    pub(crate) open: BTreeMap<FileId, u32>,
     /// The files that are closed but still have a memfd, the oldest first.
     pub(crate) closed: VecDeque<FileId>,
     /// The files of which programs have made a shared mapping. These keep their memfds.
@@ -328,6 +330,7 @@ impl FileState {
     pub(crate) fn with_contents(&self, contents: BTreeMap<FileId, File>) -> Self {
         Self {
             contents,
+            open: self.open.clone(),
             closed: self.closed.clone(),
             viewed: self.viewed.clone(),
             mapped: self.mapped.clone(),

@@ -3,6 +3,8 @@
 //! The data of a file is on the machine's disk, and once more in a memfd, so that programs can map it.
 
 use std::collections::btree_map::Entry;
+use std::fs::File;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 
 use seedstorm_machine::files::{Change, DISK, FileId, FileTime, IN_MEMORY, WHOLE_FILE, is_in};
@@ -15,8 +17,9 @@ use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
 use crate::world::World;
 
-/// How many closed files keep their memfds, so that opening them again copies no data.
-const KEPT_AFTER_CLOSE: usize = 24;
+/// How many closed files keep their memfds, so that opening them again copies no data: if the supervisor is short of
+/// descriptors, and otherwise.
+const KEPT_AFTER_CLOSE: [usize; 2] = [24, 2_048];
 
 impl<W: World> Machine<W> {
     /// The object of a descriptor whose data a call uses. Writes through memory reach the disk first.
@@ -59,7 +62,7 @@ impl<W: World> Machine<W> {
 
     /// Frees the memfd of a file that has neither a name nor a descriptor any more. Returns whether it is still open.
     pub(crate) fn forget_content(&mut self, file: FileId) -> bool {
-        let is_open = self.objects.iter().rev().any(|it| matches!(&it.kind, Kind::File(open) if open.file == file));
+        let is_open = self.files.open.contains_key(&file);
         if !is_open && self.is_unnamed(file) {
             self.files.contents.remove(&file);
             self.files.mapped.remove(&file);
@@ -71,17 +74,28 @@ impl<W: World> Machine<W> {
     /// A descriptor of a file was closed. Only the files that were closed last keep their memfds, each of which takes a
     /// descriptor of the supervisor.
     pub(crate) fn close_content(&mut self, file: FileId) {
+        if let Entry::Occupied(mut count) = self.files.open.entry(file) {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
+        // The kernel gives out the lowest free number, so a low one shows that few descriptors were in use.
+        let is_low = |content: &File| (content.as_raw_fd() as u64) < host::most_descriptors() / 8;
+        let kept = KEPT_AFTER_CLOSE[usize::from(self.files.contents.get(&file).is_none_or(is_low))];
         if !self.forget_content(file) && !self.files.viewed.contains(&file) {
             self.files.closed.push_back(file);
         }
-        if self.files.closed.len() > KEPT_AFTER_CLOSE {
+        while self.files.closed.len() > kept {
             self.files.closed.pop_front().into_iter().for_each(|oldest| _ = self.files.contents.remove(&oldest));
         }
     }
 
     /// The path by which a guest opens the memfd of a file.
     pub(crate) fn real_path(&mut self, file: FileId) -> Result<String, String> {
-        self.files.closed.retain(|&closed| closed != file);
+        if let Some(place) = self.files.closed.iter().rposition(|&closed| closed == file) {
+            self.files.closed.remove(place);
+        }
         Ok(path_of(match self.files.contents.entry(file) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {

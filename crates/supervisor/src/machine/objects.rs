@@ -10,6 +10,9 @@ use crate::world::World;
 impl<W: World> Machine<W> {
     pub(crate) fn add_object(&mut self, kind: Kind) -> usize {
         self.usage.open_files += 1;
+        if let Kind::File(open) = &kind {
+            *self.files.open.entry(open.file).or_default() += 1;
+        }
         self.objects.push(Object { kind, users: 0, is_blocking: true, async_owner: None, flock: None, changes: 1 });
         self.objects.len() - 1
     }
