@@ -88,6 +88,10 @@ const ESCAPES: u32 = 0x10_ff00;
 
 /// Turns the bytes of a path into a string without losing any, also if they are not UTF-8.
 pub(crate) fn decode_path(bytes: &[u8]) -> String {
+    // Each escape begins with this byte.
+    if let Some(plain) = str::from_utf8(bytes).ok().filter(|_| memchr::memchr(0xf4, bytes).is_none()) {
+        return plain.to_owned();
+    }
     let escape = |byte: u8| char::from_u32(ESCAPES + u32::from(byte)).expect("a code point");
     let mut path = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
