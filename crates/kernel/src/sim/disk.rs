@@ -43,8 +43,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     /// Tells a disk with a page cache the time.
     #[inline(always)]
-    fn advance_disk(&mut self, node: NodeId) {
-        if P::Disk::HAS_PAGE_CACHE {
+    pub(super) fn advance_disk(&mut self, node: NodeId) {
+        // A stalled disk writes nothing back.
+        if P::Disk::HAS_PAGE_CACHE && self.nodes.0[node.index()].cold.as_ref().is_none_or(|it| it.stalls.is_empty()) {
             let key = self.service_rng_key.fold_in(4).fold_in4([node.0.into(), 0, self.now.0, 0]);
             let (disk, now) = (&self.world.disk, self.now);
             let (file_system, write_back) = (disk.model.unwrap_or_default(), disk.write_back.sample(key.bits()));

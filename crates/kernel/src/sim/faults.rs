@@ -113,7 +113,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             // These take effect only when a sync fails.
             Fault::SyncFail {} => self.prepare_for(nodes, |cold| cold.failing_syncs.push_back(entry)),
             Fault::DiskFull { .. } => self.prepare_for(nodes, |cold| cold.full_disks.push(entry)),
-            Fault::DiskStall {} => self.prepare_for(nodes, |cold| cold.stalls.push(entry)),
+            Fault::DiskStall {} => {
+                nodes.iter().for_each(|node| self.advance_disk(node));
+                self.prepare_for(nodes, |cold| cold.stalls.push(entry));
+            }
             Fault::ReadError {}
             | Fault::ReadOnly {}
             | Fault::TooManyFiles {}
