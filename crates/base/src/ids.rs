@@ -1,11 +1,13 @@
 //! Identifiers of nodes, clients and operations, and sets of nodes.
 
+mod names;
 mod sets;
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub use names::NodeNames;
 pub use sets::{NodeSet, Voters};
 
 /// A node of the cluster. Nodes are numbered from 0, group by group.

@@ -34,7 +34,7 @@ use find::with_known;
 pub use find::{absent_engine, runner_for, runner_named};
 pub use lockstep::FirstDifference;
 pub use observe::{NodeSnapshot, StateObserver};
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::json;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
@@ -200,6 +200,25 @@ pub trait Runner: Sync {
     /// it finds it in a folder.
     fn missing(&self, _scenario: &Scenario) -> Option<String> {
         None
+    }
+
+    /// All that is [missing](Runner::missing), each with the path of its setting.
+    fn all_missing(&self, scenario: &Scenario) -> Vec<ScenarioError> {
+        self.missing(scenario).map(|why| ScenarioError::new("params", why)).into_iter().collect()
+    }
+
+    /// Fills in what a valid scenario leaves to a run without faults, such as how long its boot takes. `stated` is the
+    /// scenario as its file has it. Returns whether anything has changed.
+    ///
+    /// # Errors
+    /// That run shows a mistake in the scenario.
+    fn complete(&self, _scenario: &mut Scenario, _stated: &Value) -> Result<bool, ScenarioError> {
+        Ok(false)
+    }
+
+    /// The names that reports give the nodes of a scenario.
+    fn node_names(&self, _scenario: &Scenario) -> NodeNames {
+        NodeNames::default()
     }
 
     /// The version of the installed program that a scenario runs, if it does. Reproducers state it as the setting
@@ -369,6 +388,9 @@ impl<'r> DrawnRun<'r> {
             Ok(())
         };
         let mut scenario = with_known(&[runner], |known| document.resolve_checked(seeds.plan, known, &mut check))?;
+        if runner.complete(&mut scenario, document.value()).map_err(|error| document.add_place(error))? {
+            typed = Some(runner.typed(&scenario).map_err(|error| document.add_place(error))?);
+        }
         scenario.boot = scenario.boot.map(|boot| boot.of(seed));
         let typed = typed.expect("a scenario is valid only if this check was made");
         Ok(Self { plan: typed.plan(&scenario, seeds)?, scenario, typed })

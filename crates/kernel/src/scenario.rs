@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 pub use boot::Boot;
-pub use document::{Document, ProtocolCheck, unreadable_error};
+pub use document::{Document, Origin, ProtocolCheck, unreadable_error};
 pub use environment::Environment;
 pub use error::ScenarioError;
 pub use explore::{Explore, TimerBudget, Timing};

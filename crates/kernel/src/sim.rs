@@ -17,6 +17,7 @@
 //! | handlers and their effects | `turns`, `effects` |
 //! | retries and redirects of clients | `clients` |
 //! | healing, and the liveness check | `phases` |
+//! | the order of services and tests | `orchestration` |
 //! | why a core did not converge | `standstill` |
 //! | nodes that repeat themselves | `repetition` |
 //! | order of events | `queue` |
@@ -41,6 +42,7 @@ mod measures;
 mod network;
 mod node;
 mod options;
+mod orchestration;
 mod outcome;
 mod phases;
 mod queue;
@@ -72,6 +74,7 @@ use measures::messages::MessageCounter;
 pub use measures::messages::{MessageKindStats, MessageStats};
 use network::{Network, Ordinals};
 use node::{Slot, Table};
+use orchestration::Orchestration;
 pub use outcome::{
     Counters, ENDLESS, Ending, Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC, PropertyCounts,
 };
@@ -175,6 +178,7 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     /// Those of the machine whose turn it is. Its `moves` are the same for all machines.
     conditions: Conditions,
     phase_state: PhaseState,
+    orchestration: Option<Orchestration<P>>,
     leadership: LeadershipStats,
     majority: MajorityUptime,
     counters: Counters,
@@ -243,6 +247,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             broken_connections: BTreeSet::new(),
             conditions: Conditions::default(),
             phase_state: PhaseState::new(&world),
+            orchestration: None,
             leadership: LeadershipStats::default(),
             majority: MajorityUptime::new(NodeSet::range(
                 layout.groups().first().map_or(0..0, |group| group.members.clone()),
@@ -398,6 +403,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Event::Flap { entry } => self.flap(entry),
             Event::Reseed { seed } => self.reseed(seed),
             Event::Booted => self.draw_from(self.plan.seeds),
+            Event::Orchestrate => self.run_orchestrator(),
         }
         self.check_event_budget();
     }
@@ -442,7 +448,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             _ => {}
         }
         self.majority.observe(self.now, event);
-        self.properties.on_world_event(self.now, event, &mut self.property_results);
+        let now = self.now;
+        self.properties.on_world_event(now, event, &mut self.property_results);
+        self.tell_orchestrator(|it| it.on_world_event(now, event));
     }
 
     /// Lets the properties check all nodes at once.

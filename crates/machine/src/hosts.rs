@@ -1,5 +1,6 @@
 //! The names under which the machines of a cluster find each other.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use seedstorm_base::ids::NodeId;
@@ -7,45 +8,98 @@ use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::os::{Conditions, LookupFault, Moves};
 use seedstorm_model::protocol::ParamError;
 
-use crate::net::address_after;
+use crate::net::{address_after, address_of};
 
-/// The names of each machine. The first is that of its group with its number there, such as `server0`.
+/// The names and the address of a machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Hosts(Vec<Vec<String>>);
+pub struct Host {
+    /// Its names in `/etc/hosts`. It calls itself by the first.
+    pub names: Vec<String>,
+    /// Further names, which only the name server knows.
+    pub aliases: Vec<String>,
+    /// Its networks, each with further names there. Machines that have some find each other only if they share one.
+    pub networks: BTreeMap<String, Vec<String>>,
+    /// The address that programs see instead of that in the simulated network.
+    pub address: Option<Ipv4Addr>,
+    /// Further entries of its own `/etc/hosts`.
+    pub extra: Vec<(String, Ipv4Addr)>,
+}
 
-fn is_host_name(name: &str) -> bool {
+impl Host {
+    /// The further names by which another machine finds this one; `None` if it does not find it at all.
+    fn aliases_for<'a>(&'a self, other: &'a Self) -> Option<impl Iterator<Item = &'a String>> {
+        let shared = || self.networks.iter().filter(|(name, _)| other.networks.contains_key(*name));
+        let is_found = self.networks.is_empty() || other.networks.is_empty() || shared().next().is_some();
+        is_found.then(|| self.aliases.iter().chain(shared().flat_map(|(_, aliases)| aliases)))
+    }
+}
+
+/// All machines of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Hosts(Vec<Host>);
+
+/// Whether a text can be the name of a machine.
+#[must_use]
+pub fn is_host_name(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
     let is_label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(is_allowed);
     name.len() <= 253 && name.split('.').all(is_label) && name.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
+fn first_address(node: NodeId) -> IpAddr {
+    address_of(node, 0).ip()
+}
+
 impl Hosts {
-    /// The machines of a cluster whose servers also have these names, in which `{index}` is a server's number.
+    /// The machines of a cluster. Each has the name of its group with its number there, such as `server0`. Servers also
+    /// have these names, in which `{index}` is that number.
     ///
     /// # Errors
     /// One of them is no name for a server.
     pub fn new(layout: &ClusterLayout, of_servers: &[String]) -> Result<Self, ParamError> {
-        let filled = |name: &String, index: u32| name.replace("{index}", &index.to_string()).to_ascii_lowercase();
-        let is_wrong =
-            |name: &&String| !is_host_name(&filled(name, 0)) || ["localhost", "client0"].contains(&&*filled(name, 0));
-        if let Some(name) = of_servers.iter().find(is_wrong) {
-            let message = format!("{name:?} is no name for a server; write one such as \"db-{{index}}.internal\"");
-            return Err(ParamError::new("names", message));
-        }
-        let names = |node: NodeId| {
+        Self::check_names(of_servers)?;
+        let host = |node: NodeId| {
             let number = layout.group_of(node);
             let group = &layout.groups()[number];
             let index = node.0 - group.members.start;
-            let more = of_servers.iter().filter(|_| number == 1).map(|name| filled(name, index));
-            [format!("{}{index}", group.name)].into_iter().chain(more).collect()
+            let more = of_servers.iter().filter(|_| number == 1).map(|name| Self::filled(name, index));
+            Host { names: [format!("{}{index}", group.name)].into_iter().chain(more).collect(), ..Host::default() }
         };
-        Ok(Self(layout.nodes().map(names).collect()))
+        Ok(Self(layout.nodes().map(host).collect()))
+    }
+
+    /// These machines. If any has a static address, the others get free ones near it.
+    #[must_use]
+    pub fn of(mut hosts: Vec<Host>) -> Self {
+        let taken: Vec<Ipv4Addr> = hosts.iter().filter_map(|host| host.address).collect();
+        let near = taken.first().into_iter().flat_map(|first| (first.to_bits() & !0xff)..u32::MAX);
+        let mut free =
+            near.map(Ipv4Addr::from_bits).filter(|ip| (2..255).contains(&ip.octets()[3]) && !taken.contains(ip));
+        hosts.iter_mut().filter(|host| host.address.is_none()).for_each(|host| host.address = free.next());
+        Self(hosts)
+    }
+
+    /// A name for the machine with this number in its group.
+    #[must_use]
+    pub fn filled(name: &str, index: u32) -> String {
+        name.replace("{index}", &index.to_string()).to_ascii_lowercase()
+    }
+
+    /// Checks the setting `names`.
+    ///
+    /// # Errors
+    /// One of them is no name for a server.
+    pub fn check_names(names: &[String]) -> Result<(), ParamError> {
+        let is_wrong = |name: String| !is_host_name(&name) || ["localhost", "client0"].contains(&&*name);
+        let Some(name) = names.iter().find(|name| is_wrong(Self::filled(name, 0))) else { return Ok(()) };
+        let message = format!("{name:?} is no name for a server; write one such as \"db-{{index}}.internal\"");
+        Err(ParamError::new("names", message))
     }
 
     /// What a machine calls itself.
     #[must_use]
     pub fn name_of(&self, node: NodeId) -> &str {
-        &self.0[node.index()][0]
+        &self.0[node.index()].names[0]
     }
 
     /// The addresses of a name; none if no machine has it.
@@ -55,11 +109,31 @@ impl Hosts {
         if name == "localhost" {
             return vec![Ipv4Addr::LOCALHOST.into()];
         }
-        self.machines(moves).filter(|(.., names)| names.contains(&name)).map(|(_, address, _)| address).collect()
+        self.machines(moves).filter(|(.., host)| host.names.contains(&name)).map(|(_, address, _)| address).collect()
     }
 
-    fn machines(&self, moves: &Moves) -> impl Iterator<Item = (NodeId, IpAddr, &Vec<String>)> {
-        (0..).map(NodeId).zip(&self.0).map(|(node, names)| (node, address_after(moves, node, 0).ip(), names))
+    /// The address that programs see for one of the simulated network.
+    #[must_use]
+    pub fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        let owner = (0..).map(NodeId).zip(&self.0).find(|(node, _)| first_address(*node) == ip);
+        owner.and_then(|(_, host)| host.address).unwrap_or(ip)
+    }
+
+    /// The inverse of [`static_address`](Self::static_address).
+    #[must_use]
+    pub fn network_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        let owner = (0..).map(NodeId).zip(&self.0).find(|(_, host)| host.address == Some(ip));
+        match owner.map(|(node, _)| first_address(node)) {
+            Some(IpAddr::V4(own)) => own,
+            _ => ip,
+        }
+    }
+
+    fn machines(&self, moves: &Moves) -> impl Iterator<Item = (NodeId, IpAddr, &Host)> {
+        (0..).map(NodeId).zip(&self.0).map(|(node, host)| {
+            let fixed = host.address.filter(|_| moves.of(node) == 0);
+            (node, fixed.map_or_else(|| address_after(moves, node, 0).ip(), IpAddr::V4), host)
+        })
     }
 
     /// What the name server of a machine knows, and the machine's `/etc/hosts`, both in the format of that file.
@@ -72,11 +146,20 @@ impl Hosts {
             Some((LookupFault::Stale, then)) => (then, true),
             fault => (&conditions.moves, fault.is_none()),
         };
-        let table = |has: &dyn Fn(NodeId) -> bool| {
-            let machines = self.machines(moves).filter(|&(node, ..)| has(node));
-            machines.map(|(_, address, names)| format!("{address} {}\n", names.join(" "))).collect::<Vec<_>>().concat()
-        };
-        [table(&|_| true), table(&|node| node == me || is_working && conditions.moves.of(node) == 0)]
+        let [mut served, mut file] = [String::new(), String::new()];
+        let Some(own) = self.0.get(me.index()) else { return [served, file] };
+        for (name, address) in &own.extra {
+            file += &format!("{address} {name}\n");
+        }
+        for (node, address, host) in self.machines(moves) {
+            let Some(aliases) = host.aliases_for(own) else { continue };
+            let line = format!("{address} {}", host.names.join(" "));
+            if node == me || is_working && conditions.moves.of(node) == 0 {
+                file += &format!("{line}\n");
+            }
+            served += &(aliases.fold(line, |line, alias| line + " " + alias).to_ascii_lowercase() + "\n");
+        }
+        [served, file]
     }
 }
 

@@ -5,6 +5,7 @@ extern crate self as seedstorm;
 
 mod evidence;
 pub mod fault;
+pub mod orchestrator;
 pub mod process;
 pub mod property;
 pub mod protocol;

@@ -7,6 +7,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::fault::FaultPlan;
+use crate::orchestrator::Orchestrator;
 use crate::process::{ClusterLayout, Process};
 use crate::property::{ClusterView, Properties};
 use crate::workload::Workload;
@@ -189,6 +191,21 @@ pub trait Protocol: 'static {
     /// Returns the invalid setting, as a path under `workload`, and the reason.
     fn adopt_workload(_config: &mut ConfigOf<Self>, _workload: &WorkloadParams<Self>) -> Result<(), ParamError> {
         Ok(())
+    }
+
+    /// Lets all configurations learn about each other. `place_of` says with which of them a node starts.
+    ///
+    /// # Errors
+    /// Returns the invalid setting, as a path in the scenario, and the reason.
+    #[doc(hidden)]
+    fn link_configs(_all: &mut [&mut ConfigOf<Self>], _place_of: &dyn Fn(NodeId) -> usize) -> Result<(), ParamError> {
+        Ok(())
+    }
+
+    /// The orchestrator of a run. Only protocols whose nodes [have sockets](Process::HAS_SOCKETS) can have one.
+    #[doc(hidden)]
+    fn orchestrator(_config: &ConfigOf<Self>, _plan: &FaultPlan) -> Option<Box<dyn Orchestrator<Self::Node>>> {
+        None
     }
 
     /// Tells a configuration that the run goes on after violations, for nodes that must then cope with what follows.

@@ -24,6 +24,7 @@ use crate::params::Params;
 #[derive(Clone, Debug, Default)]
 pub struct Judgement {
     has_own_operations: bool,
+    lacks_clients: bool,
     model: Option<Judge>,
     checker: Option<Checker>,
 }
@@ -64,7 +65,13 @@ impl Judgement {
             let message = "nothing would judge them: name a \"model\" or a \"checker\", or say what each \"does\"";
             return Err(ParamError::new("operations", message));
         }
-        Ok(Self { has_own_operations, model, checker })
+        Ok(Self { has_own_operations, lacks_clients: false, model, checker })
+    }
+
+    /// For a scenario without any node for clients, which has no history to check.
+    #[must_use]
+    pub fn without_clients() -> Self {
+        Self { lacks_clients: true, ..Self::default() }
     }
 
     /// Whether the scenario has a table of operations.
@@ -195,7 +202,7 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Lineari
     const ABOUT: &'static str = <check::Linearizable as Property<P>>::ABOUT;
 
     fn applies(config: &P::Config) -> bool {
-        !config.judgement().has_own_operations
+        !config.judgement().has_own_operations && !config.judgement().lacks_clients
     }
 
     fn new(_: &P::Config, _: &ClusterLayout) -> Self {

@@ -19,6 +19,7 @@ use seedstorm_model::process::os::Strike;
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 
+use crate::event::Order;
 use crate::exit::ProgramExit;
 use crate::fact::Fact;
 use crate::server::{BootParams, Server, ServerSnapshot, Situation, Written};
@@ -80,6 +81,7 @@ pub(crate) enum Cause {
     Boot,
     Message(NodeId, Segment),
     Timer,
+    Orders(Vec<Order>),
     Synced(WriteId),
     SyncFailed(WriteId, DiskError),
 }
@@ -131,6 +133,10 @@ impl TurnInput {
             Cause::Boot => {}
             Cause::Message(from, segment) => world.receive(from, segment),
             Cause::Timer => world.sockets.resend(),
+            Cause::Orders(orders) => {
+                world.sockets.resend();
+                server.add_orders(orders);
+            }
             Cause::Synced(upto) => server.synced(upto),
             Cause::SyncFailed(write, error) => server.sync_failed(write, error, now),
         }

@@ -13,7 +13,7 @@ use seedstorm_machine::files::Tree;
 use seedstorm_operations::{CheckerCommand, CheckerOutput};
 use seedstorm_supervisor::{Clocks, Command, Cpu, Machine};
 
-use crate::local::{entries, interpreter_name, is_shared};
+use crate::local::{entries, installation, interpreter_name, is_shared};
 use crate::server::{START, UPTIME};
 use crate::world::NodeWorld;
 
@@ -128,7 +128,7 @@ fn launcher(CheckerCommand { program, args }: &CheckerCommand) -> Result<Command
         read_only: readable.iter().map(|path| text(path)).collect(),
         // A checker must run on any host.
         cpu: Cpu::V2,
-        user: None,
+        ..Command::default()
     })
 }
 
@@ -137,14 +137,4 @@ fn contents(directory: &Path) -> Vec<PathBuf> {
     let is_system = ["/usr", "/bin", "/sbin", "/etc", "/opt"].iter().any(|system| directory.starts_with(system));
     let all = if is_system { Vec::new() } else { entries(directory) };
     all.into_iter().filter(|entry| !is_shared(directory) || entry.is_file()).collect()
-}
-
-/// The directories in which a program and the target of its link are installed, such as a virtual environment.
-fn installation(program: &Path) -> Vec<PathBuf> {
-    let home = env::var_os("HOME").map(PathBuf::from);
-    let prefix = |program: PathBuf| {
-        let directory = program.parent().filter(|it| it.ends_with("bin") || it.ends_with("shims"))?;
-        directory.parent().map(Path::to_owned).filter(|prefix| Some(prefix) != home.as_ref())
-    };
-    fs::canonicalize(program).into_iter().chain([program.to_owned()]).filter_map(prefix).collect()
 }

@@ -13,7 +13,7 @@ use seedstorm_supervisor::{host_kernel, host_processor, listing, project};
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
-const ENGINE: u32 = 2;
+const ENGINE: u32 = 3;
 
 type Paths = BTreeSet<String>;
 type ByDigest = BTreeMap<String, Arc<Paths>>;

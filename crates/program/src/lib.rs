@@ -3,7 +3,12 @@
 //!
 //! | what | module |
 //! |---|---|
-//! | what a scenario says about the programs | `settings` |
+//! | what a scenario says about the programs | `settings`, `service`, `parts` |
+//! | how settings become commands | `programs`, `placeholders`, `container`, `missing` |
+//! | the names and the dependencies of all nodes | `cluster` |
+//! | the order of services and tests, and their results | `orchestrator`, `event`, `commands` |
+//! | assertions that programs report | `reports` |
+//! | what a trial run fills in | `trial`, `templates`, `fault_sets` |
 //! | a machine with its program | `server` |
 //! | turns that an earlier run has had, and snapshots | `boot_cache` |
 //! | the installed files that a run uses | `environment` |
@@ -26,24 +31,38 @@ mod boot_cache;
 mod check;
 mod client;
 mod client_programs;
+mod cluster;
+mod commands;
 mod confined;
+mod container;
 mod environment;
+mod event;
 mod exit;
 mod fact;
+mod fault_sets;
 mod kernel_settings;
 mod local;
 mod log;
+mod missing;
 mod node;
+mod orchestrator;
+mod parts;
+mod placeholders;
 mod program;
+mod programs;
 mod protocol;
 mod records;
+mod reports;
 mod runner;
 mod served;
 mod server;
+mod service;
 mod settings;
 mod start;
 mod status;
 mod talker;
+mod templates;
+mod trial;
 mod unsupported;
 mod version;
 mod world;
@@ -54,12 +73,14 @@ pub use confined::{can_simulate, run_confined};
 pub use fact::Fact;
 pub use kernel_settings::{CpuLevel, MachineLimits};
 pub use node::Node;
+pub use parts::{Parts, joined, texts};
 pub use program::Program;
 pub use protocol::RUNNER;
 pub use runner::{ProgramRunner, all_settings};
 pub use seedstorm_supervisor::Exit;
 pub use server::Server;
-pub use settings::{Injected, Parts, Settings, joined, texts};
+pub use service::{BindMount, Dependency, FaultLevel, Healthcheck, Test, When};
+pub use settings::{Injected, Settings};
 pub use status::Status;
 pub use talker::Talker;
 pub use world::{POINT_PREFIX, REPORT_PREFIX};

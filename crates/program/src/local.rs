@@ -104,8 +104,12 @@ pub(crate) fn seen_as(path: &str) -> String {
     real.flatten().map_or_else(|| path.to_owned(), |real| project::in_guest(&real))
 }
 
-/// Makes the paths in a command absolute, and lets it read these files and the code around them.
-pub(crate) fn bring(command: &mut Command) {
+/// Makes the paths in a command absolute, and lets it read these files and the code around them. Relative ones begin
+/// in `base`.
+pub(crate) fn bring(command: &mut Command, base: &Path) {
+    if command.program.contains('/') {
+        command.program = base.join(&command.program).to_string_lossy().into_owned();
+    }
     let Some(program) = installed(&command.program) else { return };
     let mut scripts = Vec::new();
     match interpreter_name(&program) {
@@ -119,7 +123,7 @@ pub(crate) fn bring(command: &mut Command) {
     command.program = command.seen_as(&program);
     for arg in &mut command.args {
         let is_meant = arg == "." || arg.starts_with("./") || arg.starts_with("../") || has_ending(Path::new(arg));
-        if let Some(path) = is_meant.then(|| fs::canonicalize(&*arg).ok()).flatten() {
+        if let Some(path) = is_meant.then(|| fs::canonicalize(base.join(&*arg)).ok()).flatten() {
             *arg = if arg.starts_with('/') { path.to_string_lossy().into_owned() } else { project::in_guest(&path) };
             scripts.push(arg.clone());
         }
@@ -138,4 +142,14 @@ pub(crate) fn bring(command: &mut Command) {
     set_default(command, "PYTHONDONTWRITEBYTECODE=", "1");
     command.read_only.sort();
     command.read_only.dedup();
+}
+
+/// The directories in which a program and the target of its link are installed, such as a virtual environment.
+pub(crate) fn installation(program: &Path) -> Vec<PathBuf> {
+    let home = std::env::var_os("HOME").map(PathBuf::from);
+    let prefix = |program: PathBuf| {
+        let directory = program.parent().filter(|it| it.ends_with("bin") || it.ends_with("shims"))?;
+        directory.parent().map(Path::to_owned).filter(|prefix| Some(prefix) != home.as_ref())
+    };
+    fs::canonicalize(program).into_iter().chain([program.to_owned()]).filter_map(prefix).collect()
 }

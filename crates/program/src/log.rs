@@ -7,6 +7,7 @@ use seedstorm_base::time::Time;
 use seedstorm_kernel::logs;
 
 use crate::fact::{Fact, Pattern};
+use crate::reports::{self, Reports};
 
 /// Number of bytes at its end that are kept.
 const KEPT: usize = 16 << 10;
@@ -27,43 +28,67 @@ pub(crate) struct Log {
     /// How many bytes it has had in all.
     pub(crate) length: u64,
     end: VecDeque<u8>,
-    /// The lines that have no end yet, by the indexes of their files. What is printed has none.
-    begun: BTreeMap<Option<usize>, Vec<u8>>,
+    /// The lines that have no end yet.
+    begun: BTreeMap<Source, Vec<u8>>,
+    reports: Reports,
+}
+
+/// Where a part of the log comes from.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Source {
+    /// The standard output and the standard error of the program.
+    Output,
+    /// The file with this index.
+    File(usize),
+    /// The test command with this number.
+    Command(u32),
 }
 
 impl Log {
-    pub(crate) fn add(&mut self, file: Option<usize>, bytes: &[u8], (now, node): (Time, NodeId)) {
+    pub(crate) fn add(&mut self, source: Source, bytes: &[u8], at: (Time, NodeId)) {
         self.length += bytes.len() as u64;
         self.end.extend(bytes);
         self.end.drain(..self.end.len().saturating_sub(KEPT));
-        let reader = logs::reader();
-        if self.patterns.is_empty() && reader.is_none() {
-            return;
-        }
-        let line = self.begun.entry(file).or_default();
+        let mut line = self.begun.remove(&source).unwrap_or_default();
         for part in bytes.split_inclusive(|&byte| byte == b'\n') {
             line.extend(&part[..part.len().min(LINE - line.len())]);
             if part.ends_with(b"\n") && self.facts.len() <= MOST_FACTS {
-                let text = String::from_utf8_lossy(line);
-                let text = text.trim_end_matches(['\r', '\n']);
-                if let Some(read) = reader {
-                    read(now, node, text);
-                }
-                for (name, pattern) in &self.patterns {
-                    let found = pattern.matches(text).next();
-                    self.facts.extend(found.map(|values| Fact::new(name, values)));
-                }
+                self.read_line(&line, at);
+                self.match_patterns(&line);
                 line.clear();
             }
         }
+        self.begun.extend((!line.is_empty()).then_some((source, line)));
     }
 
-    /// The program has ended, so the lines that it has begun get no end.
-    pub(crate) fn close_lines(&mut self, (now, node): (Time, NodeId)) {
-        let lines = std::mem::take(&mut self.begun).into_values().filter(|line| !line.is_empty());
+    fn read_line(&mut self, line: &[u8], (now, node): (Time, NodeId)) {
         if let Some(read) = logs::reader() {
-            lines.for_each(|line| read(now, node, &String::from_utf8_lossy(&line)));
+            read(now, node, String::from_utf8_lossy(line).trim_end_matches(['\r', '\n']));
         }
+        reports::in_output(line).into_iter().for_each(|report| self.report(report));
+    }
+
+    fn match_patterns(&mut self, line: &[u8]) {
+        for (name, pattern) in &self.patterns {
+            let text = String::from_utf8_lossy(line);
+            let found = pattern.matches(text.trim_end_matches(['\r', '\n'])).next();
+            self.facts.extend(found.map(|values| Fact::new(name, values)));
+        }
+    }
+
+    /// A program has reported a line of JSON.
+    pub(crate) fn report(&mut self, line: &[u8]) {
+        self.facts.extend(self.reports.read(line).into_iter().map(Fact::from));
+    }
+
+    /// A command has ended, so the line that it has begun gets no end.
+    pub(crate) fn close_line(&mut self, source: Source, at: (Time, NodeId)) {
+        self.begun.remove(&source).into_iter().for_each(|line| self.read_line(&line, at));
+    }
+
+    /// The same for the program, and all lines.
+    pub(crate) fn close_lines(&mut self, at: (Time, NodeId)) {
+        std::mem::take(&mut self.begun).into_values().for_each(|line| self.read_line(&line, at));
     }
 
     /// Its end, as text.
@@ -134,11 +159,11 @@ mod tests {
     fn a_line_counts_once_it_is_whole() {
         let mut log =
             Log { patterns: vec![("term".to_owned(), Pattern::new(r"^term (\d+)$").unwrap())], ..Log::default() };
-        log.add(None, b"term 1", PLACE);
-        log.add(Some(0), b"term 7\r\n\xff\nterm 8", PLACE);
-        log.add(None, b"2\n", PLACE);
-        log.add(None, &[b'x'; 3 * LINE], PLACE);
-        log.add(None, b"\nterm 3\n", PLACE);
+        log.add(Source::Output, b"term 1", PLACE);
+        log.add(Source::File(0), b"term 7\r\n\xff\nterm 8", PLACE);
+        log.add(Source::Output, b"2\n", PLACE);
+        log.add(Source::Output, &[b'x'; 3 * LINE], PLACE);
+        log.add(Source::Output, b"\nterm 3\n", PLACE);
         assert_eq!(format!("{:?}", log.facts), "[term(7), term(12), term(3)]");
     }
 }

@@ -10,7 +10,6 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
-use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_model::process::os::Strike;
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, MonotonicTime, Process, WriteId};
@@ -21,10 +20,14 @@ use seedstorm_operations::{Judged, Judgement};
 use crate::boot_cache::{CachedServer, Cause, Host, Shortcuts};
 use crate::client::{Clients, Manner};
 use crate::client_programs::ClientPrograms;
+use crate::cluster::Cluster;
+use crate::event::Order;
 use crate::fact::Fact;
+use crate::placeholders::Placement;
+use crate::program::JudgedExits;
 use crate::records::{Record, Records};
 use crate::server::{BootParams, Server};
-use crate::settings::{Placement, Settings, servers};
+use crate::settings::Settings;
 use crate::talker::Talker;
 
 /// What all nodes of a run share.
@@ -32,7 +35,7 @@ use crate::talker::Talker;
 pub struct Config {
     pub(crate) settings: Settings,
     pub(crate) layout: ClusterLayout,
-    pub(crate) hosts: Hosts,
+    pub(crate) cluster: Rc<Cluster>,
     pub(crate) judgement: Judgement,
 }
 
@@ -53,6 +56,8 @@ enum Role {
     Clients(Clients),
     ClientPrograms(Box<Server>, ClientPrograms),
     Server(Box<CachedServer>),
+    /// A machine whose program the orchestrator has not started.
+    Waiting,
 }
 
 /// A node of the cluster.
@@ -61,6 +66,48 @@ pub struct Node {
     alarm: Alarm,
     /// What its clients know about the servers.
     pub(crate) records: Records,
+    /// The instructions for its next turn.
+    pub(crate) orders: Vec<Order>,
+}
+
+fn invalid(why: ParamError) -> ! {
+    give_up(ScenarioError::new("params", why.message))
+}
+
+impl Role {
+    fn server(disk: &Files, io: &mut Io<'_, Node>) -> Self {
+        let (Config { settings, layout, cluster, .. }, node) = (io.config(), io.me());
+        let placement = &Placement { node, layout, moves: io.conditions().moves };
+        let mut program = settings.program(placement).unwrap_or_else(|why| invalid(why));
+        program.judged_exits = match layout.group_of(node) {
+            _ if cluster.is_managed => JudgedExits::All,
+            1 => JudgedExits::None,
+            _ => JudgedExits::Successes,
+        };
+        if settings.has_containers(layout) && !settings.env.contains_key("HOSTNAME") {
+            let commands = [&mut program.command].into_iter().chain(&mut program.healthcheck).chain(&mut program.tests);
+            commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
+        }
+        let Shortcuts { is_plain, mut forks } = Shortcuts::current();
+        program.is_plain |= is_plain;
+        // What a disk has after a crash is rarely the same in two runs.
+        forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
+        let params = BootParams::new(program, &cluster.hosts, disk, io);
+        Self::Server(Box::new(CachedServer::new(params, &disk.seen, forks)))
+    }
+
+    fn clients(disk: &Files, io: &mut Io<'_, Node>) -> Self {
+        let (Config { settings, layout, cluster, .. }, node) = (io.config(), io.me());
+        let placement = &Placement { node, layout, moves: io.conditions().moves };
+        if let Some(program) = settings.client_program(placement).unwrap_or_else(|why| invalid(why)) {
+            let machine = Talker::machine(program, &cluster.hosts, disk, io);
+            return Self::ClientPrograms(Box::new(machine), ClientPrograms::default());
+        }
+        let Settings { client, sql, port, plain_reads, .. } = settings.clone();
+        let servers = settings.server_nodes(layout).len();
+        let manner = Rc::new(Manner { kind: client, sql, port, plain_reads, servers });
+        Self::Clients(Clients::new(manner, Sockets::new(node, layout.len()), io.choose(u64::MAX)))
+    }
 }
 
 impl Node {
@@ -68,19 +115,24 @@ impl Node {
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
         match &mut self.role {
             Role::Server(server) => server.turn(cause, &mut self.alarm, io),
+            Role::Waiting => {
+                if let Cause::Message(from, segment) = cause {
+                    segment.answer_for_dead().into_iter().for_each(|answer| io.send(from, answer));
+                }
+            }
             Role::Clients(clients) => {
                 clients.sockets().begin_turn(io.now().0, &io.conditions());
                 match cause {
                     Cause::Message(from, segment) => clients.receive(from, segment),
                     Cause::Timer => clients.sockets().resend(),
-                    Cause::Boot | Cause::Synced(_) | Cause::SyncFailed(..) => {}
+                    Cause::Boot | Cause::Orders(_) | Cause::Synced(_) | Cause::SyncFailed(..) => {}
                 }
                 self.serve_clients(io);
             }
             Role::ClientPrograms(machine, _) => {
                 machine.world().begin_turn(io.now().0, &io.conditions());
                 match cause {
-                    Cause::Boot => {}
+                    Cause::Boot | Cause::Orders(_) => {}
                     Cause::Message(from, segment) => machine.receive(from, segment, io),
                     Cause::Timer => machine.sockets().resend(),
                     Cause::Synced(upto) => machine.synced(upto),
@@ -131,25 +183,12 @@ impl Process for Node {
     type Fact = Fact;
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
-        let (Config { settings, layout, hosts, .. }, me) = (io.config(), io.me());
-        let placement = &Placement { node: me, layout, moves: io.conditions().moves };
-        let invalid = |why: ParamError| -> ! { give_up(ScenarioError::new("params", why.message)) };
-        let of_clients = (layout.group_of(me) == 0).then(|| settings.client_program(placement));
-        let role = if let Some(program) = of_clients.and_then(|program| program.unwrap_or_else(|why| invalid(why))) {
-            Role::ClientPrograms(Box::new(Talker::machine(program, hosts, disk, io)), ClientPrograms::default())
-        } else if layout.group_of(me) == 0 {
-            let Settings { client, sql, port, plain_reads, .. } = settings.clone();
-            let manner = Rc::new(Manner { kind: client, sql, port, plain_reads, servers: servers(layout).len() });
-            Role::Clients(Clients::new(manner, Sockets::new(me, layout.len()), io.choose(u64::MAX)))
-        } else {
-            let mut program = settings.program(placement).unwrap_or_else(|why| invalid(why));
-            let Shortcuts { is_plain, mut forks } = Shortcuts::current();
-            program.is_plain |= is_plain;
-            // What a disk has after a crash is rarely the same in two runs.
-            forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
-            Role::Server(Box::new(CachedServer::new(BootParams::new(program, hosts, disk, io), &disk.seen, forks)))
+        let role = match &io.config().cluster {
+            cluster if cluster.members[io.me().index()].is_client => Role::clients(disk, io),
+            cluster if cluster.is_managed => Role::Waiting,
+            _ => Role::server(disk, io),
         };
-        let mut node = Self { role, alarm: Alarm::default(), records: Records::default() };
+        let mut node = Self { role, alarm: Alarm::default(), records: Records::default(), orders: Vec::new() };
         node.turn(Cause::Boot, io);
         node
     }
@@ -164,9 +203,9 @@ impl Process for Node {
     }
 
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
-        let servers = servers(&io.config().layout);
+        let servers = io.config().settings.server_nodes(&io.config().layout);
         let server = servers[io.choose(servers.len() as u64) as usize];
-        self.records.request(id, server, io.config().hosts.name_of(server));
+        self.records.request(id, server, io.config().cluster.hosts.name_of(server));
         match &mut self.role {
             Role::Clients(clients) => {
                 clients.begin(id, op, server);
@@ -177,7 +216,7 @@ impl Process for Node {
                 clients.begin(machine, (id, op), server);
                 self.serve_client_programs(io);
             }
-            Role::Server(_) => {}
+            Role::Server(_) | Role::Waiting => {}
         }
     }
 
@@ -195,7 +234,7 @@ impl Process for Node {
 
     fn fingerprint(&self) -> Option<u64> {
         match &self.role {
-            Role::Clients(..) => None,
+            Role::Clients(..) | Role::Waiting => None,
             Role::ClientPrograms(machine, _) => Some(machine.fingerprint()),
             Role::Server(server) => Some(server.fingerprint()),
         }
@@ -220,6 +259,7 @@ impl Process for Node {
             }
             Role::ClientPrograms(machine, _) => machine.last_error(),
             Role::Server(server) => server.last_error(),
+            Role::Waiting => None,
         }
     }
 
@@ -239,6 +279,7 @@ impl Process for Node {
                 server.running().kill();
                 server.running().sockets().take_sent()
             }
+            Role::Waiting => Vec::new(),
         }
     }
 
@@ -255,12 +296,22 @@ impl Process for Node {
             (Role::Clients(clients), &Strike::Reset { ref peers, silent, odds, drawn }) => {
                 clients.sockets().reset(peers, silent, odds, drawn)
             }
-            (Role::Clients(_), _) => false,
+            (Role::Clients(_) | Role::Waiting, _) => false,
         }
     }
 
     fn on_wake(&mut self, io: &mut Io<'_, Self>) {
-        self.on_timer(Timer::Next, io);
+        match (&self.role, std::mem::take(&mut self.orders), io.disk()) {
+            (Role::Waiting, orders, Some(disk)) if orders.contains(&Order::Start) => {
+                self.role = Role::server(disk, io);
+                self.turn(Cause::Boot, io);
+                if orders.len() > 1 {
+                    self.turn(Cause::Orders(orders), io);
+                }
+            }
+            (_, orders, _) if orders.is_empty() => self.on_timer(Timer::Next, io),
+            (_, orders, _) => self.turn(Cause::Orders(orders), io),
+        }
     }
 
     fn leave_behind(&mut self, now: MonotonicTime, disk: &mut Files) {
@@ -281,6 +332,7 @@ impl Debug for Node {
             Role::Clients(clients) => _ = fields.field("sockets", &*clients.sockets()),
             Role::ClientPrograms(machine, _) => machine.describe(&mut fields),
             Role::Server(server) => server.server().into_iter().for_each(|server| server.describe(&mut fields)),
+            Role::Waiting => _ = fields.field("program", &"not started"),
         }
         fields.finish()
     }

@@ -1,6 +1,7 @@
 //! What a server runs.
 
 use std::fmt;
+use std::path::Path;
 
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::Command;
@@ -33,6 +34,23 @@ pub struct Program {
     pub(crate) facts: Vec<(String, Pattern)>,
     pub(crate) questions: Vec<Question>,
     pub(crate) rules: KernelRules,
+    /// Directories that it has from the start, and those that are emptied whenever it starts.
+    pub(crate) directories: Vec<String>,
+    pub(crate) tmpfs: Vec<String>,
+    /// The commands that the orchestrator can start beside it.
+    pub(crate) healthcheck: Option<Command>,
+    pub(crate) tests: Vec<Command>,
+    pub(crate) judged_exits: JudgedExits,
+}
+
+/// Which exits of a program the orchestrator judges. Any other violates `clean_boot`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum JudgedExits {
+    None,
+    /// Those with code 0, because it may be a job.
+    Successes,
+    /// All but crashes, because it may have a restart policy.
+    All,
 }
 
 impl Program {
@@ -51,6 +69,11 @@ impl Program {
             facts: Vec::new(),
             questions: Vec::new(),
             rules: KernelRules::default(),
+            directories: Vec::new(),
+            tmpfs: Vec::new(),
+            healthcheck: None,
+            tests: Vec::new(),
+            judged_exits: JudgedExits::None,
         }
     }
 
@@ -88,7 +111,7 @@ impl Program {
     /// Lets it find the files of the user's that its command names, also by relative paths, and the code beside them.
     #[must_use]
     pub fn with_own_files(mut self) -> Self {
-        local::bring(&mut self.command);
+        local::bring(&mut self.command, Path::new(""));
         self
     }
 

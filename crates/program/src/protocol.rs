@@ -1,25 +1,32 @@
 //! Clusters of programs as a protocol of seedstorm.
 
+use std::rc::Rc;
+
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::{ProtocolRunner, Runner};
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_machine::hosts::Hosts;
+use seedstorm_machine::hosts::{Hosts, is_host_name};
 use seedstorm_machine::net::Segment;
-use seedstorm_model::process::{Group, Voters};
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::orchestrator::Orchestrator;
+use seedstorm_model::process::{ClusterLayout, Group, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Setup};
 use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHistory};
 
 use crate::check::{ElectionSafety, LogMatching, MonotoneTerms};
 use crate::client::ClientKind;
+use crate::cluster::{Cluster, GROUPS};
 use crate::confined::run_confined;
 use crate::node::{Config, Node};
+use crate::orchestrator::{Application, Recovery};
+use crate::placeholders::Placement;
 use crate::program::Program;
 use crate::runner::{ProgramRunner, all_settings};
 use crate::served::AllServersServe;
-use crate::settings::{Placement, Settings, servers};
+use crate::settings::Settings;
 
 /// What a healed cluster may take besides the time that segments wait until they are sent again.
 const RECOVERY: Span = Span::secs(30);
@@ -27,24 +34,25 @@ const RECOVERY: Span = Span::secs(30);
 /// Programs as they are installed, for seedstorm's commands.
 ///
 /// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
-pub static RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs);
+pub static RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs).of_applications();
 
 /// Clusters of any program.
 struct AnyProgram;
 
 impl Protocol for AnyProgram {
     type Node = Node;
-    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe);
+    type Checks = (ElectionSafety, MonotoneTerms, LogMatching, Linearizable, ValidHistory, AllServersServe, Recovery);
     type Workload = Requests;
     type Params = Settings;
 
     const NAME: &'static str = "program";
     const ABOUT: &'static str = "Linux programs as they are installed, such as Redis or etcd";
-    const GROUPS: &'static [&'static str] = &["client", "server", "*"];
+    const GROUPS: &'static [&'static str] = GROUPS;
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
-    /// Clients go by their own, and all machines must agree on their names.
-    const SHARED_PARAMS: &'static [&'static str] = &["client", "sql", "port", "plain_reads", "names"];
+    /// Clients go by their own, and the others concern the whole application.
+    const SHARED_PARAMS: &'static [&'static str] =
+        &["client", "sql", "port", "plain_reads", "servers", "containers", "fault_level"];
 
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
@@ -61,22 +69,7 @@ impl Protocol for AnyProgram {
 
     fn config(setup: &Setup<'_, Settings>) -> Result<Config, ParamError> {
         let (settings, layout) = (setup.params.clone().with_bug(setup.bug), setup.layout.clone());
-        match layout.groups() {
-            [clients, servers, ..] if !clients.members.is_empty() && !servers.members.is_empty() => {}
-            _ => {
-                let message = "programs need clients and servers, such as { \"client\": 1, \"server\": 3 }";
-                return Err(ParamError::new("", message));
-            }
-        }
-        let is_plain = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase());
-        if let Some(group) = layout.groups().iter().find(|group| !is_plain(&group.name)) {
-            let message =
-                format!("the group {:?} gives names to hosts, so it must have letters a to z only", group.name);
-            return Err(ParamError::new("", message));
-        }
-        if settings.client_program(&Placement::first(NodeId(0), &layout))?.is_none() && settings.port == 0 {
-            return Err(ParamError::new("port", "name the port that clients ask, such as 6379"));
-        }
+        check_groups(&settings, &layout)?;
         if settings.plain_reads && !matches!(settings.client, ClientKind::Zookeeper | ClientKind::Nats) {
             let message = "only the clients zookeeper and nats write when they read; remove this setting";
             return Err(ParamError::new("plain_reads", message));
@@ -84,14 +77,40 @@ impl Protocol for AnyProgram {
         if !(1..=64).contains(&settings.processors) {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
-        for server in servers(&layout) {
-            settings.program(&Placement::first(server, &layout))?;
+        Hosts::check_names(&settings.names)?;
+        if !settings.has_containers(&layout) {
+            for server in settings.server_nodes(&layout) {
+                settings.program(&Placement::first(server, &layout))?;
+            }
         }
-        Ok(Config { hosts: Hosts::new(&layout, &settings.names)?, settings, layout, judgement: Judgement::default() })
+        Ok(Config { cluster: Rc::default(), settings, layout, judgement: Judgement::default() })
+    }
+
+    fn link_configs(all: &mut [&mut Config], place_of: &dyn Fn(NodeId) -> usize) -> Result<(), ParamError> {
+        let Config { layout, settings: shared, .. } = &*all[0];
+        let of_nodes: Vec<&Settings> = layout.nodes().map(|node| &all[place_of(node)].settings).collect();
+        let cluster = Rc::new(Cluster::new(layout, shared, &of_nodes)?);
+        for ((node, settings), member) in layout.nodes().zip(of_nodes).zip(&cluster.members) {
+            if !member.is_client && settings.has_containers(layout) {
+                let program = settings.program(&Placement::first(node, layout));
+                program.map_err(|error| ParamError::new(&member.path(&error.field), error.message))?;
+            }
+        }
+        all.iter_mut().for_each(|config| config.cluster = Rc::clone(&cluster));
+        Ok(())
+    }
+
+    fn orchestrator(config: &Config, plan: &FaultPlan) -> Option<Box<dyn Orchestrator<Node>>> {
+        Some(Box::new(Application::new(Rc::clone(&config.cluster), plan)))
     }
 
     fn adopt_workload(config: &mut Config, workload: &Params) -> Result<(), ParamError> {
         config.judgement = Judgement::with_confinement(workload, Some(run_confined))?;
+        if !config.settings.has_clients(&config.layout) {
+            config.judgement = Judgement::without_clients();
+            let message = r#"clients need a node of their own; add "client": 1 under "nodes""#;
+            return if workload.clients == 0 { Ok(()) } else { Err(ParamError::new("clients", message)) };
+        }
         if config.judgement.has_own_operations() && !matches!(config.settings.client, ClientKind::Program(_)) {
             let message = r#"only a client of your own knows them: write "client": { "program": "…" } under params"#;
             return Err(ParamError::new("operations", message));
@@ -99,7 +118,7 @@ impl Protocol for AnyProgram {
         Ok(())
     }
 
-    /// The clients, and a majority of each other group.
+    /// The clients, and a majority of each other group. An application is never cut apart.
     fn core(
         config: &Config,
         _: ClusterView<'_, Node>,
@@ -111,7 +130,9 @@ impl Protocol for AnyProgram {
             group.members.is_empty() || healed * 2 > group.members.len()
         };
         let layout = &config.layout;
-        (layout.has_clients_and_majority(candidates) && layout.groups()[2..].iter().all(has_majority))
+        let clients = &layout.groups()[0].members;
+        let has_client = clients.is_empty() || candidates.iter().any(|node| clients.contains(&node.0));
+        (config.cluster.is_managed || has_client && layout.groups()[1..].iter().all(has_majority))
             .then(|| candidates.clone())
     }
 
@@ -121,12 +142,40 @@ impl Protocol for AnyProgram {
     }
 }
 
+fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {
+    let is_numbered = |name: &str| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-' || byte == b'_');
+    let is_valid = |name: &str| is_host_name(name) && (settings.has_containers(layout) || is_numbered(name));
+    if let Some(Group { name, .. }) = layout.groups().iter().find(|group| !is_valid(&group.name)) {
+        let allowed =
+            if settings.has_containers(layout) { "letters, digits, - and _" } else { "letters a to z, - and _" };
+        return Err(ParamError::new(
+            "",
+            format!("the group {name:?} gives names to hosts, so it must have {allowed} only"),
+        ));
+    }
+    if !settings.has_clients(layout) {
+        return Ok(());
+    }
+    if settings.server_nodes(layout).is_empty() {
+        return Err(match &settings.servers {
+            Some(name) => {
+                ParamError::new("servers", format!("there is no group {name:?} for clients to send requests to"))
+            }
+            None => ParamError::new("", "clients need servers, such as { \"client\": 1, \"server\": 3 }"),
+        });
+    }
+    if settings.client_program(&Placement::first(NodeId(0), layout))?.is_none() && settings.port == 0 {
+        return Err(ParamError::new("port", "name the port that clients ask, such as 6379"));
+    }
+    Ok(())
+}
+
 /// The programs of the first server and of the clients, also under the settings of single nodes and of upgrades.
 fn programs(scenario: &Scenario) -> Vec<Program> {
     let Ok(layout) = scenario.nodes.layout(AnyProgram::GROUPS) else { return Vec::new() };
     let programs = |settings: Settings| {
-        let of_server =
-            servers(&layout).first().and_then(|&server| settings.program(&Placement::first(server, &layout)).ok());
+        let node = settings.server_nodes(&layout).first().copied().unwrap_or_default();
+        let of_server = settings.program(&Placement::first(node, &layout)).ok();
         of_server.into_iter().chain(settings.client_program(&Placement::first(NodeId(0), &layout)).ok().flatten())
     };
     all_settings(scenario).flat_map(programs).collect()

@@ -2,38 +2,50 @@
 
 use std::collections::BTreeSet;
 
+use seedstorm_base::ids::NodeNames;
 use seedstorm_base::rng::{Digest, Seeds};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::runner::setup_mistake::run_checked;
 use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
 use seedstorm_kernel::{activity, logs};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
-use seedstorm_supervisor::{Command, project};
+use seedstorm_supervisor::Command;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::boot_cache::{Shortcuts, take_slowdowns};
+use crate::cluster::Cluster;
 use crate::confined::can_simulate;
-use crate::environment;
+use crate::fault_sets::apply_grace_periods;
 use crate::program::Program;
-use crate::unsupported;
 use crate::version::version_of;
 use crate::world::{excerpt, recorded};
+use crate::{environment, missing, trial, unsupported};
 
 /// A protocol, which also knows what is installed.
 pub struct ProgramRunner {
     typed: &'static dyn Runner,
     programs: fn(&Scenario) -> Vec<Program>,
+    /// Whether the settings of the protocol are [`Settings`](crate::Settings).
+    has_applications: bool,
 }
 
 impl ProgramRunner {
     /// `programs` returns all that a scenario runs.
     #[must_use]
     pub const fn new(typed: &'static dyn Runner, programs: fn(&Scenario) -> Vec<Program>) -> Self {
-        Self { typed, programs }
+        Self { typed, programs, has_applications: false }
+    }
+
+    pub(crate) const fn of_applications(self) -> Self {
+        Self { has_applications: true, ..self }
+    }
+
+    fn cluster(&self, scenario: &Scenario) -> Option<Cluster> {
+        self.has_applications.then(|| Cluster::of(scenario).ok()).flatten()
     }
 }
 
@@ -101,14 +113,32 @@ impl Runner for ProgramRunner {
     }
 
     fn missing(&self, scenario: &Scenario) -> Option<String> {
-        (self.programs)(scenario).iter().flat_map(Program::commands).find_map(|command| {
-            let absent = command.read_only.iter().map(|path| project::on_host(path)).find(|path| !path.exists());
-            let absent = absent.map(|path| format!("there is no {}, which \"read_only\" names", path.display()));
-            command.find().err().map(|why| why.to_string()).or(absent)
-        })
+        self.all_missing(scenario).into_iter().next().map(|error| error.message)
+    }
+
+    fn all_missing(&self, scenario: &Scenario) -> Vec<ScenarioError> {
+        let mut all =
+            self.cluster(scenario).map(|cluster| missing::of_services(scenario, &cluster)).unwrap_or_default();
+        if all.is_empty() {
+            let why = (self.programs)(scenario).iter().flat_map(Program::commands).find_map(missing::of_command);
+            all.extend(why.map(|why| ScenarioError::new("params", why)));
+        }
+        all
+    }
+
+    fn complete(&self, scenario: &mut Scenario, stated: &Value) -> Result<bool, ScenarioError> {
+        if self.has_applications { trial::complete(self, scenario, stated) } else { Ok(false) }
+    }
+
+    fn node_names(&self, scenario: &Scenario) -> NodeNames {
+        self.cluster(scenario).map(|cluster| cluster.names()).unwrap_or_default()
     }
 
     fn installed(&self, scenario: &Scenario) -> Option<String> {
+        // A job or a test may take `--version` for an argument, and do all its work.
+        if self.cluster(scenario).is_some_and(|cluster| cluster.is_managed) {
+            return None;
+        }
         let mut commands: Vec<Command> = (self.programs)(scenario).into_iter().map(|program| program.command).collect();
         let mut known = BTreeSet::new();
         commands.retain(|command| known.insert(command.program.clone()));
@@ -121,7 +151,11 @@ impl Runner for ProgramRunner {
     }
 
     fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        self.typed.plan(scenario, seeds)
+        let mut plan = self.typed.plan(scenario, seeds)?;
+        if scenario.faults.includes(FaultKind::Terminate) {
+            self.cluster(scenario).into_iter().for_each(|cluster| apply_grace_periods(&mut plan, &cluster));
+        }
+        Ok(plan)
     }
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {

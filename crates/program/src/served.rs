@@ -13,7 +13,6 @@ use seedstorm_model::property::{
 
 use crate::node::{Config, Node};
 use crate::records::Record;
-use crate::settings::servers;
 
 /// How many requests must have gone to a server before it counts as one that does not serve.
 const ENOUGH_REQUESTS: u64 = 3;
@@ -91,9 +90,9 @@ impl Property<Node> for AllServersServe {
         "each server that clients send requests to answers at least one of them successfully, also after a restart";
     const OPTIONAL: bool = true;
 
-    fn new(_: &Config, layout: &ClusterLayout) -> Self {
+    fn new(config: &Config, layout: &ClusterLayout) -> Self {
         Self {
-            count: servers(layout).len(),
+            count: config.settings.server_nodes(layout).len(),
             servers: BTreeMap::new(),
             counted: BTreeMap::new(),
             partitions: 0,

@@ -1,5 +1,7 @@
 //! A server: a machine with its program, as a part of a node.
 
+mod orders;
+
 use std::fmt;
 
 use seedstorm_base::ids::NodeId;
@@ -17,11 +19,13 @@ use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot};
 
+use crate::commands::Commands;
 use crate::environment;
+use crate::event::Order;
 use crate::exit::ProgramExit;
 use crate::fact::{Fact, RESTARTED};
 use crate::log::{MOST_FACTS, last_words, reason};
-use crate::program::Program;
+use crate::program::{JudgedExits, Program};
 use crate::start::start;
 use crate::status::Inquiry;
 use crate::unsupported::{self, Unsupported};
@@ -127,6 +131,11 @@ struct ServerState {
     /// How the program has ended, if it has.
     ended: Option<Exit>,
     inquiries: Vec<Inquiry>,
+    /// The instructions that it has not carried out, and the commands that it has started for others.
+    orders: Vec<Order>,
+    commands: Commands,
+    /// Whether its program has exited, and only the orchestrator may start it again.
+    is_stopped: bool,
 }
 
 /// A machine with its program.
@@ -172,6 +181,9 @@ impl Server {
                 listens_by,
                 ended: None,
                 inquiries,
+                orders: Vec::new(),
+                commands: Commands::default(),
+                is_stopped: false,
             },
         }
     }
@@ -233,11 +245,13 @@ impl Server {
         if self.state.restarts_at.is_some_and(|at| at <= now) {
             self.restart(now);
         }
+        self.follow_orders(now);
         let mut wakes_at = self.state.restarts_at;
-        if self.state.restarts_at.is_none() {
+        if self.state.restarts_at.is_none() && !self.state.is_stopped {
             std::mem::swap(points, &mut self.machine.world.points);
             wakes_at = self.run(now, Clocks { wall, boot: UPTIME + now });
             std::mem::swap(points, &mut self.machine.world.points);
+            self.state.commands.poll(&mut self.machine);
             self.state.ended = self.machine.ended().filter(|_| !self.state.program.is_idle);
             if self.state.ended.is_some() {
                 let world = &mut self.machine.world;
@@ -245,11 +259,7 @@ impl Server {
             }
         }
         self.check_port(now);
-        if let Some(Fact { name, .. }) = self.machine.world.log.facts.get(MOST_FACTS) {
-            end_run(format!(
-                "a server reports more than {MOST_FACTS} facts at once; let the pattern of {name} match less"
-            ));
-        }
+        self.check_facts();
         let noticed = self.take_noticed(now);
         if !self.state.syncs.excuses(now) {
             self.check_libraries();
@@ -257,10 +267,24 @@ impl Server {
             self.state.restarts_at = Some(now + RESTARTS_AFTER);
             (wakes_at, self.state.ended) = (self.state.restarts_at, None);
         }
+        if self.report_exit() {
+            wakes_at = None;
+        }
         let used_files = self.machine.take_used_files();
         let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
         let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
         (Written { noticed, changes, unsupported, used_files }, wakes_at)
+    }
+
+    fn check_facts(&self) {
+        if let Some(Fact { name, .. }) = self.machine.world.log.facts.get(MOST_FACTS) {
+            let remedy = if name.starts_with(char::is_uppercase) {
+                "report less".to_owned()
+            } else {
+                format!("let the pattern of {name} match less")
+            };
+            end_run(format!("a server reports more than {MOST_FACTS} facts at once; {remedy}"));
+        }
     }
 
     /// Learns of the pages that failed syncs have lost, and evicts those whose time has come.
@@ -289,7 +313,7 @@ impl Server {
 
     /// Applies a fault, and returns whether it had an effect. Programs notice it in the next turn.
     pub fn strike(&mut self, strike: &Strike) -> bool {
-        let has_program = !self.state.program.is_idle && self.state.restarts_at.is_none();
+        let has_program = !self.state.program.is_idle && self.state.restarts_at.is_none() && !self.state.is_stopped;
         match *strike {
             Strike::Reset { ref peers, silent, odds, drawn } => self.sockets().reset(peers, silent, odds, drawn),
             Strike::Terminate => {
@@ -320,7 +344,9 @@ impl Server {
         unsupported::note(self.machine.world.unsupported.clone());
         let last = self.last_words();
         let last = if last.is_empty() { last } else { format!("; its last lines{last}") };
-        end_run(if self.state.program.is_idle {
+        end_run(if self.state.program.judged_exits == JudgedExits::All {
+            format!("on {}, {why}{last}", self.machine.world.name)
+        } else if self.state.program.is_idle {
             format!("on {}, {why}{last}", self.machine.world.sockets.me())
         } else {
             why.to_owned()
@@ -403,6 +429,8 @@ impl Server {
     fn restart(&mut self, now: u64) {
         self.state.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
         self.state.inquiries = Inquiry::all(&self.state.program.questions, now);
+        self.state.commands.kill(None, &mut self.machine);
+        self.state.is_stopped = false;
         // Children may have outlived it, with their sockets.
         self.machine.kill();
         let empty = NodeWorld::new((NodeId(0), 0), 0, Tree::default());

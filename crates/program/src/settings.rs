@@ -1,61 +1,27 @@
 //! What a scenario says about the programs.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
-use seedstorm_machine::net::{address_after, address6_of, place_after};
-use seedstorm_model::process::os::Moves;
-use seedstorm_model::process::{ClusterLayout, Group};
+use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::{OwnFact, ParamError};
-use seedstorm_supervisor::Command;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::client::{ClientKind, Sql};
 use crate::fact::{CLIENT_ENDED, Pattern, RESTARTED, unanswered};
-use crate::kernel_settings::{self, CpuLevel, FixedResult, MachineLimits};
-use crate::local;
-use crate::program::{PROCESSORS, Program};
-use crate::status::{Question, Status};
-use crate::world::KernelRules;
+use crate::kernel_settings::{CpuLevel, FixedResult, MachineLimits};
+#[cfg(feature = "schema")]
+use crate::parts::Parts;
+use crate::parts::{joined, texts};
+use crate::program::PROCESSORS;
+use crate::service::{BindMount, Dependency, FaultLevel, Healthcheck, Test, When};
+use crate::status::Status;
 
 /// How many kinds of facts a scenario may have.
 const MOST_FACTS: usize = 100;
-
-/// A text, or its parts.
-#[derive(Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(untagged)]
-pub enum Parts {
-    /// The text.
-    Whole(String),
-    /// Its parts.
-    Parts(Vec<String>),
-}
-
-/// Reads a command, which is a text or a list of its parts.
-///
-/// # Errors
-/// It is neither.
-pub fn joined<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    Ok(match Parts::deserialize(deserializer)? {
-        Parts::Whole(text) => text,
-        Parts::Parts(parts) => parts.join(" "),
-    })
-}
-
-/// Reads files by their paths, each of which is a text or a list of lines.
-///
-/// # Errors
-/// One is neither.
-pub fn texts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
-    let files = BTreeMap::<String, Parts>::deserialize(deserializer)?;
-    let text = |parts: Parts| match parts {
-        Parts::Whole(text) => text,
-        Parts::Parts(lines) => lines.iter().map(|line| format!("{line}\n")).collect(),
-    };
-    Ok(files.into_iter().map(|(path, parts)| (path, text(parts))).collect())
-}
 
 /// The settings under `params`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,8 +45,8 @@ pub struct Settings {
     /// They see a relative path, such as ".", below `/seedstorm/project`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub read_only: Vec<String>,
-    /// More names of each server, besides `server0`, `server1` and so on. In them, `{index}` is its number; a name
-    /// without it stands for all servers.
+    /// More names of each server, besides `server0`, `server1` and so on, or under `params_of` those of another group.
+    /// In them, `{index}` is the number in the group; a name without it stands for all of the group.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,
     /// How clients ask.
@@ -142,6 +108,94 @@ pub struct Settings {
     pub installed: Option<String>,
     /// Bugs that can be injected, by their names: what else each server then gets.
     pub bugs: BTreeMap<String, Injected>,
+    /// The group that clients send requests to. Default: "server".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub servers: Option<String>,
+    /// The groups that must have started, be healthy or have completed before this one starts.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub depends_on: BTreeMap<String, Dependency>,
+    /// A command that shows when the program is ready. Faults begin when all programs are.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub healthcheck: Option<Healthcheck>,
+    /// Whether the program is a job, which exits with 0 before faults begin. A group that another waits for to complete
+    /// is one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub job: bool,
+    /// What happens when the program exits by itself: "no", "always", "on-failure" or "on-failure:3". Without a
+    /// restart, that violates `clean_boot`. A crash always does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restart: Option<String>,
+    /// Makes the command a test, and says when it runs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub test: Option<When>,
+    /// Tests that run beside the program.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub tests: Vec<Test>,
+    /// How long a test may take, not counting the time with faults. Default: 5min.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub test_timeout: Option<Span>,
+    /// Whether faults also wait until a program reports that the set-up is complete. It is set automatically if one
+    /// does.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub wait_for_setup: bool,
+    /// Adds a set of faults that is sized to the run. The kinds under `faults` replace those of the set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fault_level: Option<FaultLevel>,
+    /// Kinds of fault that spare this group unless their `who` names it, or "all". "kill" stands for every kind that
+    /// ends the program.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exempt: Vec<String>,
+    /// The directory that relative paths begin in, seen from the working directory. For a file in YAML, or one without
+    /// the group `server`, the default is the directory of the file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub project: Option<String>,
+    /// Whether machines are set up as Compose does it, which is the default without the group `server`. They are called
+    /// `db` or `worker-2`, and start in the project directory. If this is set, placeholders are not filled in.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub containers: bool,
+    /// The directory in which programs start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub working_dir: Option<String>,
+    /// Directories of the host in which programs are looked for first, such as ".venv/bin".
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub path: Vec<String>,
+    /// Files and directories of the host, at other paths.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub mounts: Vec<BindMount>,
+    /// Directories that exist from the start, such as volumes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub directories: Vec<String>,
+    /// Directories that are empty whenever the program starts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub tmpfs: Vec<String>,
+    /// Whether programs can change files only in `mounts`, `directories` and `tmpfs`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub read_only_root: bool,
+    /// The soft and the hard limit of resources such as "nofile". -1 is no limit.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub ulimits: BTreeMap<String, [i64; 2]>,
+    /// If false, the program has the duties of process 1: it adopts orphans, and ignores a stop signal that it does not
+    /// handle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub init: Option<bool>,
+    /// The signal of the fault `terminate`. Default: "SIGTERM".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stop_signal: Option<String>,
+    /// Replaces the default `grace` of the fault `terminate`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stop_grace_period: Option<Span>,
+    /// What the machine calls itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hostname: Option<String>,
+    /// A static IP address, for a group with one node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<Ipv4Addr>,
+    /// Networks, each with further names of the machine there. Machines find each other by name only if they share one.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub networks: BTreeMap<String, Vec<String>>,
+    /// Further entries of `/etc/hosts`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub extra_hosts: BTreeMap<String, Ipv4Addr>,
 }
 
 impl Default for Settings {
@@ -170,6 +224,33 @@ impl Default for Settings {
             shortcuts: true,
             installed: None,
             bugs: BTreeMap::new(),
+            servers: None,
+            depends_on: BTreeMap::new(),
+            healthcheck: None,
+            job: false,
+            restart: None,
+            test: None,
+            tests: Vec::new(),
+            test_timeout: None,
+            wait_for_setup: false,
+            fault_level: None,
+            exempt: Vec::new(),
+            project: None,
+            containers: false,
+            working_dir: None,
+            path: Vec::new(),
+            mounts: Vec::new(),
+            directories: Vec::new(),
+            tmpfs: Vec::new(),
+            read_only_root: false,
+            ulimits: BTreeMap::new(),
+            init: None,
+            stop_signal: None,
+            stop_grace_period: None,
+            hostname: None,
+            address: None,
+            networks: BTreeMap::new(),
+            extra_hosts: BTreeMap::new(),
         }
     }
 }
@@ -186,57 +267,6 @@ pub struct Injected {
     /// How clients ask instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<ClientKind>,
-}
-
-/// The servers of a cluster, in order.
-pub(crate) fn servers(layout: &ClusterLayout) -> Vec<NodeId> {
-    layout.groups()[1].members.clone().map(NodeId).collect()
-}
-
-/// A node in its cluster, at a time when machines have had these moves.
-#[derive(Clone)]
-pub(crate) struct Placement<'a> {
-    pub(crate) node: NodeId,
-    pub(crate) layout: &'a ClusterLayout,
-    pub(crate) moves: Moves,
-}
-
-impl<'a> Placement<'a> {
-    /// At the start of a run.
-    pub(crate) fn first(node: NodeId, layout: &'a ClusterLayout) -> Self {
-        Self { node, layout, moves: Moves::default() }
-    }
-}
-
-/// Puts the facts about a node into a text.
-fn fill(text: &str, &Placement { node, layout, ref moves }: &Placement<'_>) -> String {
-    let index = node.0 - layout.groups()[layout.group_of(node)].members.start;
-    text.replace("{index}", &index.to_string())
-        .replace("{address}", &address_after(moves, node, 0).ip().to_string())
-        .replace("{address6}", &address6_of(place_after(moves, node)).to_string())
-}
-
-/// Puts the facts about a node and its cluster into a text.
-fn expand(text: &str, at: &Placement<'_>) -> Result<String, String> {
-    const EACH: &str = "{each ";
-    let Some((before, rest)) = text.split_once(EACH) else { return Ok(fill(text, at)) };
-    let layout = at.layout;
-    let mut depth = 1;
-    let end = rest.char_indices().find(|&(_, char)| {
-        depth += match char {
-            '{' => 1,
-            '}' => -1,
-            _ => 0,
-        };
-        depth == 0
-    });
-    let Some((end, _)) = end else { return Err(format!("{EACH:?} has no end: a }} is missing")) };
-    let named = |group: &Group| Some((group.members.clone(), rest[..end].strip_prefix(&format!("{}: ", group.name))?));
-    let of_servers = (layout.groups()[1].members.clone(), &rest[..end]);
-    let (members, each) = layout.groups().iter().find_map(named).unwrap_or(of_servers);
-    let all: Vec<String> =
-        members.map(|member| fill(each, &Placement { node: NodeId(member), ..at.clone() })).collect();
-    Ok(fill(before, at) + &all.join(",") + &expand(&rest[end + 1..], at)?)
 }
 
 impl Settings {
@@ -270,7 +300,7 @@ impl Settings {
         of_status.or_else(|| self.facts.get(name).map(groups)).unwrap_or(0)
     }
 
-    fn check_names(&self) -> Result<(), ParamError> {
+    pub(crate) fn check_names(&self) -> Result<(), ParamError> {
         let all = self.own_facts();
         if all.len() > MOST_FACTS {
             return Err(ParamError::new("facts", format!("there may be at most {MOST_FACTS} kinds of facts")));
@@ -294,110 +324,30 @@ impl Settings {
         Ok(())
     }
 
-    /// What the clients on a node run, if they are programs. They have the environment and the files of servers.
-    pub(crate) fn client_program(&self, at: &Placement<'_>) -> Result<Option<Program>, ParamError> {
-        let ClientKind::Program(command) = self.client.clone() else { return Ok(None) };
-        let (facts, logs, status) = Default::default();
-        if command.trim().is_empty() {
-            return Err(ParamError::new("client.program", "name a program, such as \"python3 client.py\""));
-        }
-        match (Self { command, facts, logs, status, ..self.clone() }).program(at) {
-            Ok(program) => Ok(Some(program.with_own_files())),
-            Err(error) if error.field == "command" => Err(ParamError::new("client.program", error.message)),
-            Err(error) => Err(error),
-        }
+    /// Whether machines are named and set up as Compose does it.
+    pub(crate) fn has_containers(&self, layout: &ClusterLayout) -> bool {
+        self.containers || layout.groups()[1].members.is_empty()
     }
 
-    /// Checks the settings that are paths. Returns those under `read_only`, as programs see them.
-    fn checked_paths(&self) -> Result<Vec<String>, ParamError> {
-        let is_plain = |path: &str| path.starts_with('/') && path != "/" && path.split('/').all(|part| part != "..");
-        let read_only: Vec<String> = self.read_only.iter().map(|path| local::seen_as(path)).collect();
-        for (field, paths, example) in
-            [("read_only", &read_only, "/home/me/app"), ("logs", &self.logs, "/var/log/app.log")]
-        {
-            if let Some(path) = paths.iter().find(|path| !is_plain(path)) {
-                let message = format!("{path:?} must be an absolute path below the root, such as {example:?}");
-                return Err(ParamError::new(field, message));
-            }
-        }
-        Ok(read_only)
+    /// Whether the group `client` runs clients. In a Compose file, it may be a service.
+    pub(crate) fn has_clients(&self, layout: &ClusterLayout) -> bool {
+        !layout.groups()[0].members.is_empty() && (!self.containers || self.servers.is_some())
     }
 
-    /// What a server runs.
-    pub(crate) fn program(&self, at: &Placement<'_>) -> Result<Program, ParamError> {
-        let read_only = self.checked_paths()?;
-        let filled = |text: &str| expand(text, at);
-        let expand = |field: &str, text: &str| filled(text).map_err(|why| ParamError::new(field, why));
-        let env = self.env.iter().map(|(name, value)| Ok(format!("{name}={}", expand(&format!("env.{name}"), value)?)));
-        let env: Vec<String> = env.collect::<Result<_, ParamError>>()?;
-        let user = self.user.as_deref().map(kernel_settings::user).transpose()?;
-        let fixed = kernel_settings::fixed_results(&self.system_calls)?;
-        let command_of = |text: &str, missing: &str| {
-            let words = shlex::split(&filled(text)?).ok_or("a quotation mark has no partner")?;
-            let (program, args) = words.split_first().ok_or(missing)?;
-            Ok(Command {
-                program: program.clone(),
-                args: args.to_vec(),
-                env: env.clone(),
-                read_only: read_only.clone(),
-                user,
-                cpu: self.cpu.map(Into::into).unwrap_or_default(),
-            })
-        };
-        let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
-        let command = command_of(&self.command, missing).map_err(|why: String| ParamError::new("command", why))?;
-        self.check_names()?;
-        let facts = self.facts.iter().map(|(name, text)| {
-            Ok((name.clone(), Pattern::new(text).map_err(|why| ParamError::new(&format!("facts.{name}"), why))?))
-        });
-        let facts = facts.collect::<Result<_, ParamError>>()?;
-        let asks = |text: &str| command_of(text, "name a program, such as \"redis-cli role\"");
-        let questions = self.status.iter().map(|(name, status)| Question::new((name, status), self.port, asks));
-        let questions = questions.collect::<Result<_, _>>()?;
-        let files = self.files.iter().map(|(path, text)| {
-            let field = format!("files.{path}");
-            if !path.starts_with('/') || path.ends_with('/') {
-                return Err(ParamError::new(&field, "a path begins with /, and names a file"));
-            }
-            Ok((path.clone(), expand(&field, text)?))
-        });
-        let files = files.collect::<Result<_, _>>()?;
-        let is_asked = at.layout.group_of(at.node) == 1 && self.port != 0;
-        Ok(Program {
-            command,
-            files,
-            processors: self.processors,
-            port: is_asked.then_some(self.port),
-            is_plain: !self.shortcuts,
-            is_idle: false,
-            logs: self.logs.clone(),
-            facts,
-            questions,
-            rules: KernelRules {
-                is_strict: self.strict,
-                fixed,
-                compute_limit: self.compute_limit,
-                limits: self.limits.unwrap_or_default().checked()?,
-                is_traced: self.strace,
-            },
-        })
+    /// The nodes that clients send requests to, in order.
+    pub(crate) fn server_nodes(&self, layout: &ClusterLayout) -> Vec<NodeId> {
+        let group = layout.named(self.servers.as_deref().unwrap_or("server"));
+        group.map_or(0..0, |group| group.members.clone()).map(NodeId).collect()
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+    /// All tests: first the command itself, if it is one.
+    pub(crate) fn all_tests(&self) -> Vec<Test> {
+        let own = self.test.map(|when| Test { command: self.command.clone(), when, template: None });
+        own.into_iter().chain(self.tests.iter().cloned()).collect()
+    }
 
-    #[test]
-    fn a_command_knows_its_server_and_all_others() {
-        let layout = ClusterLayout::new(&[("client", 1, 0), ("server", 2, 0), ("sentinel", 2, 0)]);
-        let text = "n{index} at {address} in {each n{index}=http://{address}:2380} now";
-        let whole = "n1 at 10.0.0.3 in n0=http://10.0.0.2:2380,n1=http://10.0.0.3:2380 now";
-        assert_eq!(expand(text, &Placement::first(NodeId(2), &layout)).unwrap(), whole);
-        assert_eq!(
-            expand("{index} of {each sentinel: {address}}", &Placement::first(NodeId(3), &layout)).unwrap(),
-            "0 of 10.0.0.4,10.0.0.5"
-        );
-        assert!(expand("{each {index}", &Placement::first(NodeId(2), &layout)).is_err());
+    /// The path on the host of what a setting names.
+    pub(crate) fn in_project(&self, path: &str) -> PathBuf {
+        Path::new(self.project.as_deref().unwrap_or_default()).join(path)
     }
 }

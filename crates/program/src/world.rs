@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
@@ -9,14 +10,14 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::faults::ActiveFaults;
-use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, LostPage, OWNER, Tree};
+use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, LostPage, OWNER, Tree, folder_of};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{COMPUTE_LIMIT, Limits, World};
 
-use crate::log::Log;
+use crate::log::{Log, Source};
 use crate::unsupported::{self, Unsupported};
 
 /// With these bytes begins what a program prints for the simulation, in one system call.
@@ -179,15 +180,35 @@ impl NodeWorld {
             }
             self.change(Change::Remove { path: path.to_owned(), time: INSTALLED_AT });
         }
-        // A program that starts as root may become another user, who must still read them.
-        let [folder_mode, file_mode] = if self.owner[0] == 0 { [0o755, 0o644] } else { [0o700, 0o600] };
-        for (end, _) in path.match_indices('/').skip(1) {
+        self.provide_directory(folder_of(path));
+        self.install(path, FileKind::File, if self.owner[0] == 0 { 0o644 } else { 0o600 }, text);
+    }
+
+    /// Puts a directory on the disk, with those above it, unless it is there.
+    pub(crate) fn provide_directory(&mut self, path: &str) {
+        for end in path.match_indices('/').skip(1).map(|(end, _)| end).chain([path.len()]) {
+            let mode = match self.owner[0] {
+                0 if ["/tmp", "/var/tmp"].contains(&&path[..end]) => 0o1777,
+                // A program that starts as root may become another user, who must still read it.
+                0 => 0o755,
+                _ => 0o700,
+            };
             if self.files.at(&path[..end]).is_none() {
-                let is_shared = self.owner[0] == 0 && ["/tmp", "/var/tmp"].contains(&&path[..end]);
-                self.install(&path[..end], FileKind::Folder, if is_shared { 0o1777 } else { folder_mode }, "");
+                self.install(&path[..end], FileKind::Folder, mode, "");
             }
         }
-        self.install(path, FileKind::File, file_mode, text);
+    }
+
+    /// Gives the machine an empty directory that every user can write to.
+    pub(crate) fn provide_tmpfs(&mut self, path: &str) {
+        let (mut found, mut next) = (Vec::from_iter(self.files.at(path).map(|_| path.to_owned())), 0);
+        while let Some(directory) = found.get(next).cloned() {
+            found.extend(self.files.entries(&directory).map(|(name, _)| format!("{directory}/{name}")));
+            next += 1;
+        }
+        found.into_iter().rev().for_each(|path| self.change(Change::Remove { path, time: INSTALLED_AT }));
+        self.provide_directory(folder_of(path));
+        self.install(path, FileKind::Folder, 0o1777, "");
     }
 
     fn install(&mut self, path: &str, kind: FileKind, mode: u32, text: &str) {
@@ -214,7 +235,7 @@ impl World for NodeWorld {
         if let Change::Write { file, data, .. } = &change
             && let Some(index) = self.log.files.iter().position(|path| at(path) == Some(*file))
         {
-            self.log.add(Some(index), data, (Time(self.sockets.now), self.sockets.me()));
+            self.log.add(Source::File(index), data, (Time(self.sockets.now), self.sockets.me()));
         }
         self.files.apply(&change);
         self.faults.note(&change);
@@ -311,11 +332,23 @@ impl World for NodeWorld {
         Some(self.points.reach(self.sockets.me(), name, odds.parse().ok()?).into())
     }
 
+    fn report(&mut self, line: &[u8]) {
+        self.log.report(line);
+    }
+
+    fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        self.names.static_address(ip)
+    }
+
+    fn network_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        self.names.network_address(ip)
+    }
+
     fn print(&mut self, bytes: &[u8]) {
         if let Some(report) = bytes.strip_prefix(REPORT_PREFIX) {
             self.reports.push(report.to_vec());
             return;
         }
-        self.log.add(None, bytes, (Time(self.sockets.now), self.sockets.me()));
+        self.log.add(Source::Output, bytes, (Time(self.sockets.now), self.sockets.me()));
     }
 }

@@ -25,6 +25,7 @@ mod poll;
 mod prctl;
 mod process;
 mod procfs;
+mod reports;
 mod sched;
 mod signals;
 mod sockets;
@@ -93,6 +94,7 @@ macro_rules! define_dispatch {
                     $handler
                 })*
                 $(Some($(Sysno::$refused)|+) => Err(libc::$errno),)*
+                _ if number == crate::sdk::REPORT_CALL => $machine.report_from_library($thread),
                 _ => Err($machine.unknown_call($thread, number)),
             }
         }

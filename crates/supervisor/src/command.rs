@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::affinity::Affinity;
+use crate::container::Container;
 use crate::cpu::Cpu;
 use crate::elf::is_native;
 use crate::guest::{self, Failure, Stop};
@@ -28,6 +29,8 @@ pub struct Command {
     pub user: Option<[u32; 2]>,
     /// The processor that it sees.
     pub cpu: Cpu,
+    /// Its mounts, its working directory and its limits.
+    pub container: Container,
 }
 
 /// Why a program can't run here.
@@ -103,8 +106,18 @@ impl Command {
     /// The path by which a guest sees its program, which is this file of the host.
     #[must_use]
     pub fn seen_as(&self, found: &Path) -> String {
+        if let Some(mounted) = self.container.in_guest(found) {
+            return mounted;
+        }
         let is_relative = self.program.contains('/') && !self.program.starts_with('/');
         if is_relative || project::contains(&self.program) { project::in_guest(found) } else { project::text(found) }
+    }
+
+    /// The file of the host that it finds by this path.
+    fn on_host(&self, path: &str) -> PathBuf {
+        let directory = self.container.working_directory.as_ref();
+        let whole = directory.map(|directory| Path::new(directory).join(path).components().collect::<PathBuf>());
+        self.container.on_host(&whole.map_or_else(|| path.to_owned(), |whole| project::text(&whole)))
     }
 
     /// The file of the program on the host.
@@ -116,10 +129,13 @@ impl Command {
             |path: &Path| path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
         let name = Path::new(&self.program);
         let found = if self.program.contains('/') {
-            Some(project::on_host(&self.program)).filter(|path| is_program(path))
+            Some(self.on_host(&self.program)).filter(|path| is_program(path))
         } else {
+            let of_guest = self.env.iter().filter(|_| self.container.working_directory.is_some());
+            let of_guest = of_guest.filter_map(|it| it.strip_prefix("PATH=")).flat_map(|path| path.split(':'));
             let own = std::env::var_os("PATH").unwrap_or_default();
-            let directories = std::env::split_paths(&own).chain(PLACES.map(PathBuf::from));
+            let of_host = std::env::split_paths(&own).chain(PLACES.map(PathBuf::from));
+            let directories = of_guest.map(|directory| self.on_host(directory)).chain(of_host);
             directories.map(|folder| folder.join(name)).find(|path| is_program(path))
         };
         let found = found.ok_or_else(|| StartError::Missing(self.program.clone()))?;

@@ -13,6 +13,14 @@ const SIGNALS: [&str; 31] = [
 const CRASHES: [i32; 7] =
     [libc::SIGILL, libc::SIGTRAP, libc::SIGABRT, libc::SIGBUS, libc::SIGFPE, libc::SIGSEGV, libc::SIGSYS];
 
+/// The number of a signal with a name such as `SIGINT`, `INT` or `2`.
+#[must_use]
+pub fn signal_number(name: &str) -> Option<i32> {
+    let short = name.to_ascii_uppercase();
+    let named = (1..).zip(SIGNALS).find(|(_, known)| *known == short.strip_prefix("SIG").unwrap_or(&short));
+    named.map(|(number, _)| number).or_else(|| name.parse().ok().filter(|number| (1..=64).contains(number)))
+}
+
 /// How a process has ended. Its text follows the name of the process: `exited with code 1`, `crashed with SIGSEGV`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {

@@ -19,7 +19,8 @@
 //! | processes, threads, the scheduler and snapshots | `machine` |
 //! | open file descriptions | `object` |
 //! | users, groups and capabilities | `credentials` |
-//! | the host's files, as guests see them | `root`, `project` |
+//! | the host's files, as guests see them | `root`, `project`, `container` |
+//! | the files through which programs report assertions | `sdk` |
 //! | the host's limits | `host` |
 //! | the simulated processor | `cpu`, `elf` |
 //! | the clocks and their vDSO | `clock`, `vdso` |
@@ -36,6 +37,7 @@ mod affinity;
 mod calls;
 mod clock;
 mod command;
+mod container;
 mod cpu;
 mod credentials;
 mod elf;
@@ -48,6 +50,7 @@ mod object;
 mod pages;
 pub mod project;
 mod root;
+pub mod sdk;
 mod syscall_buffer;
 mod syscall_patch;
 mod table;
@@ -55,8 +58,9 @@ mod vdso;
 mod world;
 
 pub use command::{Command, StartError};
+pub use container::{Container, Mount};
 pub use cpu::{Cpu, host_processor};
-pub use exit::Exit;
+pub use exit::{Exit, signal_number};
 pub use host::host_kernel;
 pub use machine::{Clocks, Helper, Machine, Session, Snapshot};
 pub use root::listing;

@@ -164,7 +164,7 @@ impl<W: World> Machine<W> {
     /// The installed files that its programs have opened or executed since the last call, by the paths that they see.
     /// A directory that they have listed ends with a slash.
     pub fn take_used_files(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.root.used)
+        self.root.take_used()
     }
 
     /// How the first program has ended, if it has.

@@ -230,6 +230,8 @@ pub(crate) enum Kind {
     Output,
     /// The unread standard output of a [`Session`](crate::Session).
     Captured(Vec<u8>),
+    /// The [file for reports](crate::sdk::OUTPUT), with the line that has no end yet.
+    Reports(Vec<u8>),
     File(OpenFile),
     Directory(OpenDirectory),
     /// A file that is installed. The real kernel reads it.

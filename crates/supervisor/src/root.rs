@@ -15,8 +15,10 @@ use seedstorm_machine::files::{FileTime, INSTALLED_AT, folder_of, is_in};
 
 use crate::abi::{Errno, SECOND, decode_path, encode_path};
 use crate::command::Command;
+use crate::container::Container;
 use crate::cpu::sites::{self, Patch};
-use crate::project::{self, on_host, text};
+use crate::project::{self, text};
+use crate::sdk;
 
 /// The directories in which programs are installed.
 const SYSTEM: [&str; 9] = ["/usr", "/lib", "/lib32", "/lib64", "/bin", "/sbin", "/etc", "/opt", "/nix"];
@@ -77,6 +79,7 @@ pub(crate) struct Root {
     aliases: Vec<String>,
     /// The paths in `/etc` that the command mentions.
     mentioned: Vec<String>,
+    pub(crate) container: Rc<Container>,
     cache: Rc<RefCell<BTreeMap<String, Option<Entry>>>>,
     /// The files that were opened, and the directories that were listed, since this was last emptied. A directory ends
     /// with a slash.
@@ -90,14 +93,20 @@ fn errno(error: io::Error) -> Errno {
 impl Root {
     /// The system, what a command names, and its program with the libraries beside the program's directory.
     pub(crate) fn new(program: &str, command: &Command) -> Self {
+        let container = Rc::new(command.container.clone());
+        let on_host = |path: &str| container.on_host(path);
         let libraries = Path::new(program).parent().and_then(Path::parent).map(|prefix| text(&prefix.join("lib")));
         let libraries = libraries.filter(|path| on_host(path).is_dir() && !OWN.contains(&path.as_str()));
         let is_in_system = |path: &String| SYSTEM.iter().any(|system| is_in(path, system));
         let own: Vec<String> = libraries.into_iter().chain([program.to_owned()]).collect();
         let given = command.read_only.iter().map(|path| text(&Path::new(path).components().collect::<PathBuf>()));
-        let mut named: Vec<String> = given.collect();
+        // Scripts of a virtual environment name their interpreter by its path on the host.
+        let project = container.mount_at(project::DIRECTORY).map(|mount| mount.target.clone());
+        let mut named: Vec<String> = given.chain(project).collect();
         let real = |path: &String| on_host(path).canonicalize().into_iter().chain([on_host(path)]).map(|it| text(&it));
         let mut aliases: Vec<String> = named.iter().flat_map(real).collect();
+        let own: Vec<String> = own.into_iter().filter(|path| container.mount_at(path).is_none()).collect();
+        named.extend(container.mounts.iter().map(|mount| mount.target.clone()));
         aliases.extend(own.iter().flat_map(real).filter(|path| !is_in_system(path)));
         named.extend(own.into_iter().filter(|path| !is_in_system(path)));
         let words = command.args.iter().chain(&command.env).flat_map(|arg| arg.split([' ', '=', ';', '"', '\'']));
@@ -106,7 +115,27 @@ impl Root {
         aliases.retain(|alias| !named.contains(alias) && is_wanted(alias));
         aliases.dedup();
         let mentioned = words.filter(|word| word.starts_with("/etc/")).map(str::to_owned).collect();
-        Self { named, aliases, mentioned, cache: Rc::default(), used: Vec::new() }
+        Self { named, aliases, mentioned, container, cache: Rc::default(), used: Vec::new() }
+    }
+
+    fn on_host(&self, path: &str) -> PathBuf {
+        sdk::file(path).map_or_else(|| self.container.on_host(path), |(file, _)| file)
+    }
+
+    /// Empties [`used`](Self::used). Files of mounts get the paths under which a reproducer finds them.
+    pub(crate) fn take_used(&mut self) -> Vec<String> {
+        let used = std::mem::take(&mut self.used);
+        let recorded = |path: String| match self.container.mount_at(&path) {
+            None => path,
+            Some(_) if path.ends_with('/') => project::in_guest(&self.on_host(&path)) + "/",
+            Some(_) => project::in_guest(&self.on_host(&path)),
+        };
+        used.into_iter().filter(|path| sdk::file(path).is_none()).map(recorded).collect()
+    }
+
+    /// Whether a mount is somewhere below this path.
+    fn leads_to_mount(&self, path: &str) -> bool {
+        self.container.mounts.iter().any(|mount| mount.target != path && is_in(&mount.target, path))
     }
 
     fn is_named(&self, path: &str) -> bool {
@@ -120,7 +149,11 @@ impl Root {
 
     /// The path by which guests see a file that the real kernel names.
     pub(crate) fn in_guest(&self, real: &str) -> String {
-        let seen = || project::in_guest(Path::new(OsStr::from_bytes(&encode_path(real))));
+        let file = || PathBuf::from(OsStr::from_bytes(&encode_path(real)));
+        if !self.container.mounts.is_empty() {
+            return self.container.in_guest(&file()).unwrap_or_else(|| real.to_owned());
+        }
+        let seen = || project::in_guest(&file());
         let may_differ = self.named.iter().any(|named| project::contains(named));
         may_differ.then(seen).filter(|seen| self.is_named(seen)).unwrap_or_else(|| real.to_owned())
     }
@@ -128,7 +161,9 @@ impl Root {
     /// Whether the machine may not even change its own copy of this path. Python would fill the simulated disk with
     /// compiled modules, which a power failure can tear; on a real system, it lacks the permission.
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
-        self.named.iter().any(|named| is_in(path, named)) || self.contains(path) && path.contains("/__pycache__")
+        let is_named = || self.named.iter().any(|named| is_in(path, named));
+        self.container.mount_at(path).map_or_else(is_named, |mount| mount.is_read_only)
+            || self.contains(path) && path.contains("/__pycache__")
     }
 
     /// Whether this directory exists from the start without being one of the host: by custom, or because it leads to a
@@ -148,7 +183,13 @@ impl Root {
             let parent = folder_of(path);
             parent == path || !self.contains(parent) || matches!(self.entry(parent), Some(Entry::Directory { .. }))
         };
-        let entry = (self.contains(path) && is_reached()).then(|| self.look_up(path)).flatten();
+        let entry = match sdk::file(path) {
+            Some((_, length)) => Some(Entry::File { mode: libc::S_IFREG | 0o755, length }),
+            None if !self.contains(path) || !is_reached() => None,
+            None => self
+                .look_up(path)
+                .or_else(|| self.leads_to_mount(path).then_some(Entry::Directory { mode: libc::S_IFDIR | 0o755 })),
+        };
         self.cache.borrow_mut().insert(path.to_owned(), entry.clone());
         entry
     }
@@ -164,10 +205,10 @@ impl Root {
     }
 
     fn look_up(&self, seen: &str) -> Option<Entry> {
-        let path = &on_host(seen);
+        let (path, is_mounted) = (&self.on_host(seen), self.container.mount_at(seen).is_some());
         let status = fs::symlink_metadata(path).ok().filter(|status| !self.is_hidden(seen, status.mode()))?;
         let mut mode = status.mode();
-        if project::contains(seen) {
+        if is_mounted || project::contains(seen) {
             // The umask of whoever checked it out must not show.
             mode = mode & libc::S_IFMT | if mode & libc::S_IXUSR == 0 { 0o644 } else { 0o755 };
         }
@@ -182,7 +223,7 @@ impl Root {
         let next = path.parent()?.join(&text);
         let next = next.parent().and_then(|directory| Some(directory.canonicalize().ok()?.join(next.file_name()?)));
         let is_direct = text.is_relative() || self.contains(&project::text(&text));
-        let is_visible = is_direct && next.is_none_or(|next| self.contains(&project::text(&next)));
+        let is_visible = is_mounted || is_direct && next.is_none_or(|next| self.contains(&project::text(&next)));
         let last = path
             .canonicalize()
             .ok()
@@ -197,7 +238,7 @@ impl Root {
     pub(crate) fn modified(&self, path: &str) -> FileTime {
         let directory = path.strip_suffix(".py").and_then(|path| path.rsplit_once('/'));
         let is_compiled = directory.is_some_and(|(it, _)| self.entry(&format!("{it}/__pycache__")).is_some());
-        let status = is_compiled.then(|| fs::metadata(on_host(path)).ok()).flatten();
+        let status = is_compiled.then(|| fs::metadata(self.on_host(path)).ok()).flatten();
         status.map_or(INSTALLED_AT, |status| status.mtime().saturating_mul(SECOND.cast_signed()))
     }
 
@@ -215,50 +256,54 @@ impl Root {
             let is_filtered = is_in(directory, "/etc") || self.is_named(directory);
             let is_listed = |(name, _): &(String, u8)| {
                 let path = format!("{directory}/{name}");
-                !is_filtered || self.entry(&path).is_some() && !is_own_output(&on_host(&path))
+                !is_filtered || self.entry(&path).is_some() && !is_own_output(&self.on_host(&path))
             };
             let exists = matches!(self.entry(directory), Some(Entry::Directory { .. }));
-            let entries = exists.then(|| fs::read_dir(on_host(directory)).ok()).into_iter().flatten().flatten();
-            return entries.flatten().filter_map(typed).filter(is_listed).collect();
+            let entries = exists.then(|| fs::read_dir(self.on_host(directory)).ok()).into_iter().flatten().flatten();
+            let mounted = self.container.mounts.iter().filter_map(|mount| self.child(directory, &mount.target));
+            return entries.flatten().filter_map(typed).filter(is_listed).chain(mounted).collect();
         }
-        let child = |path: &str| {
-            let rest = path.strip_prefix(directory.trim_end_matches('/'))?.strip_prefix('/')?;
-            let name = rest.split('/').next().filter(|name| !name.is_empty())?;
-            let kind = match if OWN.contains(&path) { Entry::Directory { mode: 0 } } else { self.entry(path)? } {
-                Entry::File { .. } if name == rest => libc::DT_REG,
-                Entry::Symlink { .. } if name == rest => libc::DT_LNK,
-                _ => libc::DT_DIR,
-            };
-            Some((name.to_owned(), kind))
-        };
         let named = self.named.iter().chain(self.aliases.iter().filter(|_| !OWN.contains(&directory)));
-        OWN.into_iter().chain(SYSTEM).chain(named.map(String::as_str)).filter_map(child).collect()
+        let all = OWN.into_iter().chain(SYSTEM).chain(named.map(String::as_str));
+        all.filter_map(|path| self.child(directory, path)).collect()
+    }
+
+    /// The entry of a directory that leads to this path, if any does.
+    fn child(&self, directory: &str, path: &str) -> Option<(String, u8)> {
+        let rest = path.strip_prefix(directory.trim_end_matches('/'))?.strip_prefix('/')?;
+        let name = rest.split('/').next().filter(|name| !name.is_empty())?;
+        let kind = match if OWN.contains(&path) { Entry::Directory { mode: 0 } } else { self.entry(path)? } {
+            Entry::File { .. } if name == rest => libc::DT_REG,
+            Entry::Symlink { .. } if name == rest => libc::DT_LNK,
+            _ => libc::DT_DIR,
+        };
+        Some((name.to_owned(), kind))
     }
 
     /// Reads up to `most` bytes of an installed file.
     pub(crate) fn read_at(&self, path: &str, offset: u64, most: usize) -> Result<Vec<u8>, Errno> {
-        Ok(read_part(&File::open(on_host(path)).map_err(errno)?, offset, most))
+        Ok(read_part(&File::open(self.on_host(path)).map_err(errno)?, offset, most))
     }
 
     /// Reads a whole installed file.
     pub(crate) fn read(&self, path: &str) -> Result<Vec<u8>, Errno> {
         let mut bytes = Vec::new();
-        File::open(on_host(path)).and_then(|mut file| file.read_to_end(&mut bytes)).map_err(errno)?;
+        File::open(self.on_host(path)).and_then(|mut file| file.read_to_end(&mut bytes)).map_err(errno)?;
         Ok(bytes)
     }
 
     /// The path that the real kernel gets to open or execute an installed file. The run then depends on that file.
     pub(crate) fn host_path(&mut self, path: &str) -> String {
         self.used.push(path.to_owned());
-        text(&on_host(path))
+        text(&self.on_host(path))
     }
 
     /// The patches that make each `cpuid` of an installed file fault. All machines share the result of the search.
-    pub(crate) fn cpuid_patches(path: &str) -> Arc<[Patch]> {
+    pub(crate) fn cpuid_patches(&self, path: &str) -> Arc<[Patch]> {
         /// The device, the inode, the length and the time of the last change.
         type Identity = [u64; 5];
         static KNOWN: Mutex<BTreeMap<Identity, Arc<[Patch]>>> = Mutex::new(BTreeMap::new());
-        let Ok((status, file)) = File::open(on_host(path)).and_then(|file| Ok((file.metadata()?, file))) else {
+        let Ok((status, file)) = File::open(self.on_host(path)).and_then(|file| Ok((file.metadata()?, file))) else {
             return Arc::default();
         };
         let identity = [status.dev(), status.ino(), status.len(), status.ctime() as u64, status.ctime_nsec() as u64];

@@ -1,5 +1,7 @@
 //! The interface through which a machine gets random numbers, its network and its disk.
 
+use std::net::Ipv4Addr;
+
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_machine::faults::ActiveFaults;
@@ -128,6 +130,19 @@ pub trait World {
     /// If what a program prints is a question to the world: the answer, which the system call returns.
     fn answer(&mut self, _printed: &[u8]) -> Option<usize> {
         None
+    }
+
+    /// A program has reported a line of JSON through the [files for that](crate::sdk).
+    fn report(&mut self, _line: &[u8]) {}
+
+    /// If machines have static addresses: the one that programs see for an address of the simulated network.
+    fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        ip
+    }
+
+    /// The inverse of [`static_address`](World::static_address).
+    fn network_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        ip
     }
 
     /// A program has printed something.

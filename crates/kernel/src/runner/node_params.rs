@@ -115,10 +115,12 @@ fn with(params: &Params, changed: &Params) -> Params {
 /// replace those that all nodes share.
 fn own_params(scenario: &Scenario, layout: &ClusterLayout) -> Result<Vec<(String, NodeSet, Params)>, ScenarioError> {
     let own = &scenario.params_of;
+    let single = own.keys().filter(|name| layout.named(name).is_none());
+    let single: NodeSet = single.filter_map(|name| node_named(name, layout).ok()).collect();
     let of_one = |((path, params), name): ((String, &Params), &String)| {
         if let Some(group) = layout.named(name) {
             let members = (group.members.start..group.spares.end).map(NodeId);
-            let nodes = members.filter(|node| !own.contains_key(&node.0.to_string())).collect();
+            let nodes = members.filter(|&node| !single.contains(node)).collect();
             return Ok((path, nodes, with(&scenario.params, params)));
         }
         let node = node_named(name, layout).map_err(|message| ScenarioError::new(&path, message))?;
@@ -136,6 +138,9 @@ fn own_paths(scenario: &Scenario) -> impl Iterator<Item = (String, &Params)> {
 
 fn node_named(name: &str, layout: &ClusterLayout) -> Result<NodeId, String> {
     let groups = layout.groups().iter().map(|group| group.name.as_str());
+    if let Some(nodes) = layout.nodes_named(name).filter(|_| layout.named(name).is_none()) {
+        return Ok(NodeId(nodes.start));
+    }
     match name.parse::<u32>() {
         Ok(node) if node < layout.len() && node.to_string() == name => Ok(NodeId(node)),
         Ok(_) => Err(format!("there is no node {name}; nodes are 0 to {}", layout.len() - 1)),

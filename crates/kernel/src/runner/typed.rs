@@ -87,6 +87,10 @@ impl<P: Protocol> ProtocolSetup<P> {
             }
             P::adopt_workload(config, &load_params).map_err(|error| error_in("workload", error))?;
         }
+        let own: Vec<_> = configs.own().map(|(nodes, number)| (nodes.clone(), number)).collect();
+        let place_of = |node| own.iter().find(|(nodes, _)| nodes.contains(node)).map_or(0, |&(_, it)| it.into());
+        P::link_configs(&mut configs.all_mut().collect::<Vec<_>>(), &place_of)
+            .map_err(|error| ScenarioError::new(error.field, error.message))?;
         let timing = settings::healed_timing(scenario, &policy);
         let stability_window = configs.all().map(P::stability_window).max().unwrap_or_default();
         let bound = configs.all().map(|config| P::bound(config, &timing)).max().unwrap_or_default() + stability_window;
@@ -205,6 +209,7 @@ impl<P: Protocol> ProtocolSetup<P> {
         let counted = counts.then(|| settings::counted(scenario, self.given_up(scenario)));
         let Settings { info, layout, policy } = self.settings;
         let requested = P::operations_within(self.configs.shared(), scenario.run_for + self.bound);
+        let orchestrator = P::orchestrator(self.configs.shared(), &plan);
         let setup = Setup {
             world: scenario.world(self.bound, requested),
             layout,
@@ -224,6 +229,7 @@ impl<P: Protocol> ProtocolSetup<P> {
             },
         };
         let mut sim = Box::new(Sim::new(setup, self.load, script));
+        sim.orchestrate(orchestrator);
         sim.enable_properties(&scenario.optional_properties());
         sim.forbid_facts(&scenario.never);
         if let Some(given_up) = counted {

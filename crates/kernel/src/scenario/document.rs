@@ -1,8 +1,10 @@
 //! A scenario file: its text, its JSON value, and the steps that turn it into a concrete scenario.
 
 use std::borrow::Cow;
+use std::fmt;
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
 
 use serde_json::Value;
 
@@ -26,6 +28,24 @@ pub struct Document {
     file: Option<String>,
     text: String,
     value: Value,
+    origin: Option<Origin>,
+}
+
+/// Where the value of a document comes from, if that is no JSON text.
+#[derive(Clone)]
+pub struct Origin {
+    /// Gives an error the file, the place and the key under which the user has written its setting.
+    pub locate: Arc<dyn Fn(ScenarioError) -> ScenarioError + Send + Sync>,
+    /// What the user should know about the files.
+    pub notes: Vec<String>,
+    /// Whether it is a Compose file, or a scenario that names one.
+    pub is_compose: bool,
+}
+
+impl fmt::Debug for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Origin").field("notes", &self.notes).finish_non_exhaustive()
+    }
 }
 
 impl Document {
@@ -55,6 +75,28 @@ impl Document {
         Self::read(Some(name.to_owned()), text.strip_prefix('\u{feff}').unwrap_or(text).to_owned())
     }
 
+    /// A scenario that was read from this file in another format.
+    ///
+    /// # Errors
+    /// The value is not an object of this version.
+    pub fn translated(file: &str, mut value: Value, origin: Origin) -> Result<Self, ScenarioError> {
+        value.as_object_mut().and_then(|fields| fields.remove("$schema"));
+        let document = Self { file: Some(file.to_owned()), text: String::new(), value, origin: Some(origin) };
+        document.check_version().map_err(|error| document.add_place(error))?;
+        Ok(document)
+    }
+
+    /// Where it comes from, if that is no JSON text.
+    #[must_use]
+    pub fn origin(&self) -> Option<&Origin> {
+        self.origin.as_ref()
+    }
+
+    /// The JSON value, to change it.
+    pub fn value_mut(&mut self) -> &mut Value {
+        &mut self.value
+    }
+
     fn read(file: Option<String>, text: String) -> Result<Self, ScenarioError> {
         let (text, parsed) = match json::parse(&text) {
             Ok(value) => (text, Ok(value)),
@@ -66,14 +108,14 @@ impl Document {
         };
         let mut value = parsed.map_err(|error| {
             let mut error = ScenarioError::not_json(&text, &error);
-            if file.as_deref().is_some_and(|file| [".yaml", ".yml", ".toml"].iter().any(|end| file.ends_with(end))) {
-                error.message += "; scenarios are written in JSON, which may have comments and trailing commas";
+            if file.as_deref().is_some_and(|file| file.ends_with(".toml")) {
+                error.message += "; scenarios are written in YAML, or in JSON with comments and trailing commas";
             }
             ScenarioError { file: file.clone(), ..error }
         })?;
         // This field is only for editors, which use it to find the schema.
         value.as_object_mut().and_then(|fields| fields.remove("$schema"));
-        let document = Self { file, text, value };
+        let document = Self { file, text, value, origin: None };
         document.check_version().map_err(|error| document.add_place(error))?;
         Ok(document)
     }
@@ -200,6 +242,9 @@ impl Document {
     }
 
     fn add_place_with(&self, mut error: ScenarioError, choices: &Choices) -> ScenarioError {
+        if let Some(origin) = &self.origin {
+            return if error.file.is_some() { error } else { (origin.locate)(error) };
+        }
         if error.place.is_none() {
             error.place = Some(json::locate(&self.text, &error.path, &Chosen(choices)));
         }

@@ -105,7 +105,9 @@ impl Scenario {
         };
         let checks = self.checks.iter().enumerate().map(|(n, property)| (format!("checks[{n}]"), property));
         for (path, property) in checks.chain(expected) {
-            if !known.properties.contains(&property.as_str()) {
+            // Any text can be the message of an assertion in a program.
+            let may_be_own = path == "expect.violates" && known.protocol == "program" && property.contains(' ');
+            if !known.properties.contains(&property.as_str()) && !may_be_own {
                 let message = format!("{} has no property {property:?}", known.protocol);
                 let message = unknown_name(&message, property, known.properties.iter().copied());
                 return Err(ScenarioError::new(path, message));

@@ -77,6 +77,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     fn fact(&mut self, node: NodeId, fact: &P::Fact) {
         let at = EventContext { now: self.now, node, life: self.nodes.0[node.index()].life };
         self.properties.on_fact(at, fact, &mut self.property_results);
+        self.tell_orchestrator(|it| it.on_fact(at, fact));
         let place = self.facts.count(fact, P::fact_kind(fact), node, || kind_of(fact));
         let kind = self.facts.counts.name(place).0;
         if self.leadership.leader() == Some(node) && kind == self.hooks.committed_fact {

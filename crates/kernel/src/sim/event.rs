@@ -42,6 +42,8 @@ pub(crate) enum Event<P: Process> {
     Reseed { seed: Seed },
     /// The shared boot is over.
     Booted,
+    /// The orchestrator may have something to do.
+    Orchestrate,
 }
 
 impl<P: Process> Event<P> {

@@ -73,6 +73,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if !self.phase_state.admits_faults(self.now) {
             return;
         }
+        if let Some(why) = self.orchestrator().and_then(|it| it.holds_faults_back(self.now)) {
+            return self.no_effect(entry, why);
+        }
         let late = match &self.entry(entry).who {
             Target::Role(role) => Some(self.node_with_role(role, |_| true).map(|(node, _)| node)),
             Target::Fact(fact) => Some(self.facts.counts.last(fact)),
@@ -181,6 +184,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// On all other nodes the faults stay for ever. Links have been healed before.
     pub(super) fn end_faults_in(&mut self, core: &NodeSet) {
         self.cancel_pending_faults(core);
+        self.faults.stop_waiting();
         for entry in self.faults.take_active(&self.plan) {
             let kind = self.entry(entry).kind.clone();
             for target in std::mem::take(&mut self.faults.entries[entry as usize].nodes) {
@@ -188,6 +192,18 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     self.end_on_node(entry, target, &kind);
                 }
             }
+        }
+    }
+
+    /// Ends all active entries before their time, on all nodes and links.
+    pub(super) fn end_active_entries(&mut self, all: &NodeSet) {
+        self.cancel_pending_faults(all);
+        for entry in self.faults.take_active(&self.plan) {
+            let kind = self.entry(entry).kind.clone();
+            for target in std::mem::take(&mut self.faults.entries[entry as usize].nodes) {
+                self.end_on_node(entry, target, &kind);
+            }
+            self.end_entry(entry, &kind);
         }
     }
 
@@ -214,6 +230,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let kind = self.entry(entry).kind.kind();
         self.faults.record_effect(entry, kind, self.clients.are_waiting());
         self.clients.stats.service.fault(self.now);
+        self.tell_orchestrator(|it| it.on_fault());
         let key = self.entry_key(entry);
         self.log.record_event(self.now, RecordKind::Fault, node.map_or(u32::MAX, |node| node.0).into(), key, 0);
         if self.tracer.is_some() {

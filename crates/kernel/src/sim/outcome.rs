@@ -18,6 +18,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
+use seedstorm_model::orchestrator::Assertions;
 use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
@@ -47,6 +48,9 @@ pub struct Outcome {
     pub empty: Option<String>,
     /// How often each property was evaluated.
     pub properties: Vec<PropertyCounts>,
+    /// The results of the assertions in programs, and of test commands.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assertions: Assertions,
     /// How many faults of each kind were planned, and how many of them took effect.
     pub ledger: FaultCoverage,
     /// How often each fault point was reached and hit.
@@ -177,6 +181,7 @@ impl Outcome {
             ended_at: at,
             empty: None,
             properties: Vec::new(),
+            assertions: Assertions::new(),
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),
             counters: Counters::default(),
@@ -403,6 +408,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         outcome.count_operations(heal, &mut operations.filter_map(|it| Some((W::name_of(&it.op)?, it.returned))));
         if P::IS_OPAQUE && outcome.answered_after_heal == 0 && matches!(outcome.liveness, Liveness::Converged { .. }) {
             outcome.liveness = Liveness::NotAsked;
+        }
+        if let Some(orchestrator) = self.orchestrator() {
+            outcome.conclude(orchestrator.conclusion(), self.layout.nodes().collect());
         }
         if self.requires_faults {
             outcome.note_idle_faults();

@@ -182,7 +182,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.outbox.points.end();
         self.checkpoint();
         self.phase_state.note_facts(&self.facts.counts, self.hooks.progress_facts);
-        if self.phase_state.end == self.phase_state.horizon {
+        if self.phase_state.end == self.phase_state.horizon && !self.is_orchestrator_busy() {
             return self.finish_run(Ending::Completed);
         }
         let Some(core) = self.choose_core() else {
@@ -287,6 +287,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    fn is_orchestrator_busy(&self) -> bool {
+        self.orchestrator().is_some_and(|it| it.is_busy())
+    }
+
     fn poll(&mut self) {
         self.check_core();
         self.await_first_leader();
@@ -296,7 +300,15 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         // Without a leader to watch, the result is final once the core has stayed converged for long enough.
         let settled = self.hooks.leader.is_none() && self.has_stayed_converged();
-        if self.now >= self.phase_state.end || settled {
+        let is_late = self.now >= self.phase_state.end;
+        if self.is_orchestrator_busy() {
+            self.phase_state.next_poll = self.now + MAX_POLL_INTERVAL;
+            return;
+        }
+        if self.phase_state.end == self.phase_state.horizon {
+            return self.finish_run(Ending::Completed);
+        }
+        if is_late || settled {
             return self.conclude();
         }
         self.phase_state.next_poll = (self.now + self.poll_every()).min(self.phase_state.end);

@@ -63,13 +63,31 @@ impl Target {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(
     untagged,
-    expecting = "expected a node number, a list of nodes, \"any\", \"majority\", \"all\", {\"group\": …}, {\"all_of\": …}, {\"links_between\": […, …]}, {\"zone\": …}, {\"share\": …}, {\"role\": …} or {\"fact\": …}"
+    expecting = "expected the number or the name of a node, a list of nodes, \"any\", \"majority\", \"all\", {\"group\": …}, {\"all_of\": …}, {\"links_between\": […, …]}, {\"zone\": …}, {\"share\": …}, {\"role\": …} or {\"fact\": …}"
 )]
 enum TargetSpelling {
     Node(u32),
     Nodes(NodeSet),
     Word(TargetWord),
     Named(NamedTarget),
+    /// One random member of a group, or a single node such as `worker-2`.
+    Name(Name),
+    /// All of these groups and nodes at once.
+    Names(Vec<Name>),
+}
+
+/// A word that may be the name of a group or a node.
+#[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema), schemars(inline))]
+#[serde(try_from = "String")]
+struct Name(String);
+
+impl TryFrom<String> for Name {
+    type Error = &'static str;
+
+    fn try_from(word: String) -> Result<Self, Self::Error> {
+        word.contains(char::is_alphabetic).then_some(Self(word)).ok_or("a name has letters")
+    }
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -115,6 +133,8 @@ impl From<TargetSpelling> for Target {
         match spelling {
             TargetSpelling::Node(node) => Self::node(NodeId(node)),
             TargetSpelling::Nodes(nodes) => Self::Nodes(nodes),
+            TargetSpelling::Name(Name(name)) => Self::Group(name),
+            TargetSpelling::Names(names) => Self::AllOfGroups(names.into_iter().map(|Name(name)| name).collect()),
             TargetSpelling::Word(TargetWord::Any) => Self::Any,
             TargetSpelling::Word(TargetWord::Majority) => Self::Majority,
             TargetSpelling::Word(TargetWord::All) => Self::All,

@@ -111,6 +111,22 @@ impl ClusterLayout {
         self.groups.iter().position(|group| node.0 < group.spares.end).unwrap_or(0)
     }
 
+    /// The nodes that a name stands for: all of a group, such as `worker`, or one of them. The second is both
+    /// `worker-2` and, as a host name that counts from 0, `worker1`.
+    #[must_use]
+    pub fn nodes_named(&self, name: &str) -> Option<Range<u32>> {
+        let all = |group: &Group| group.members.start..group.spares.end;
+        let member = |group: &Group| {
+            let number = name.strip_prefix(&group.name).filter(|rest| !rest.contains('+'))?;
+            let index = match number.strip_prefix('-') {
+                Some(counted) => counted.parse::<usize>().ok()?.checked_sub(1)?,
+                None => number.parse().ok()?,
+            };
+            all(group).nth(index).map(|node| node..node + 1)
+        };
+        self.named(name).map(all).or_else(|| self.groups.iter().find_map(member))
+    }
+
     /// The group of this name.
     #[must_use]
     pub fn named(&self, name: &str) -> Option<&Group> {

@@ -11,7 +11,6 @@ use crate::guest::LARGE_MAPPING;
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::pages::LARGE;
-use crate::root::Root;
 use crate::world::World;
 
 const HUGE_PAGE: u64 = 2 << 20;
@@ -118,7 +117,7 @@ impl<W: World> Machine<W> {
     pub(super) fn patch_library(&self, thread: usize, object: usize, addresses: Range<u64>, offset: u64) {
         let patches = match &self.objects[object].kind {
             _ if cpu::can_fault() => return,
-            Kind::Installed(path) => Root::cpuid_patches(path),
+            Kind::Installed(path) => self.root.cpuid_patches(path),
             Kind::File(open) => sites::patches(&open.path, &|at, most| self.read_disk(open.file, at, most)).into(),
             _ => return,
         };

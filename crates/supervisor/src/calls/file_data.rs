@@ -11,8 +11,11 @@ use crate::world::World;
 pub(super) const HELD: u64 = 512 << 20;
 
 impl<W: World> Machine<W> {
-    /// Checks that no fault has made the file system of this path read-only.
+    /// Checks that neither a setting nor a fault has made the file system of this path read-only.
     pub(super) fn check_writable(&self, path: &str) -> Result<(), Errno> {
+        if self.root.container.protects(path) {
+            return Err(libc::EROFS);
+        }
         self.world.faults().map_or(Ok(()), |faults| faults.check_writable(path))
     }
 

@@ -119,7 +119,7 @@ impl<W: World> Machine<W> {
             Kind::File(open) => (open.position, self.world.files().length(open.file)),
             Kind::Text { bytes, position, .. } => (*position as u64, bytes.len() as u64),
             Kind::Directory(open) => (open.next as u64, open.entries.len() as u64),
-            Kind::Null | Kind::Random | Kind::Zero => return Ok(0),
+            Kind::Null | Kind::Random | Kind::Zero | Kind::Reports(_) => return Ok(0),
             _ => return Err(libc::ESPIPE),
         };
         let base = match whence {
@@ -151,6 +151,9 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn ftruncate(&mut self, thread: usize, fd: Fd, length: i64) -> CallResult {
+        if matches!(self.objects[self.object(thread, fd)?].kind, Kind::Reports(_)) {
+            return DONE;
+        }
         let file = self.writable_file(thread, fd, libc::EINVAL)?;
         let length = u64::try_from(length).map_err(|_| libc::EINVAL)?;
         if length > self.process(thread).limit(libc::RLIMIT_FSIZE as _)[0].max(self.world.files().length(file)) {
@@ -245,10 +248,10 @@ impl<W: World> Machine<W> {
                 None => (Change::SyncDirectory { path: open.path.clone() }, &open.path),
                 file => (Change::Sync { file }, &open.path),
             },
-            Kind::Installed(_) => return DONE,
+            Kind::Installed(_) | Kind::Reports(_) => return DONE,
             _ => return Err(libc::EINVAL),
         };
-        if self.threads[thread].sync.is_none() {
+        if self.threads[thread].sync.is_none() && !self.root.container.protects(path) {
             self.check_writable(path)?;
         }
         let result = self.begin_sync(thread, sync);

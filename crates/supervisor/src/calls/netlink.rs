@@ -164,17 +164,19 @@ impl<W: World> Machine<W> {
         self.open_new(thread, Kind::Netlink(VecDeque::new()), flags)
     }
 
-    /// The place in the network that the machine has now.
-    fn place(&mut self) -> NodeId {
+    /// The interfaces, with the address that the machine has now.
+    fn interfaces(&mut self) -> [Interface; 2] {
         let node = self.world.node();
-        self.world.sockets().place_of(node)
+        let mut all = Interface::all(self.world.sockets().place_of(node));
+        all[1].address = self.world.static_address(all[1].address.into()).octets();
+        all
     }
 
     /// Answers an `ioctl` about interfaces. Its `ifreq` has the name of one, and then room for the answer.
     pub(super) fn interface_ioctl(&mut self, thread: usize, request: u64, at: Ptr) -> CallResult {
         const NAME: usize = 16;
         const SIZE: usize = 40;
-        let all = Interface::all(self.place());
+        let all = self.interfaces();
         if request == libc::SIOCGIFCONF {
             let given = self.load(thread, at, 16)?;
             let entry = |it: &Interface| {
@@ -206,7 +208,7 @@ impl<W: World> Machine<W> {
     pub(super) fn netlink_request(&mut self, thread: usize, object: usize, request: &[u8]) -> usize {
         let Some((header, content)) = request.split_first_chunk::<HEADER>() else { return request.len() };
         let (kind, flags, sequence) = (u32_at(header, 4) as u16, u32_at(header, 4) >> 16, u32_at(header, 8));
-        let interfaces = Interface::all(self.place());
+        let interfaces = self.interfaces();
         let is_dump = flags.cast_signed() & libc::NLM_F_DUMP != 0;
         let family = content.first().map_or(libc::AF_UNSPEC, |&family| family.into());
         let families =

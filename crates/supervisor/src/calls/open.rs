@@ -39,6 +39,7 @@ impl<W: World> Machine<W> {
             Node::Object(object) if self.is_pipe(object) => return value(self.share_object(thread, object, flags)?),
             Node::Object(_) | Node::Device(Device::Terminal) => return Err(libc::ENXIO),
             Node::Device(Device::Null) => Kind::Null,
+            Node::Device(Device::Reports) => Kind::Reports(Vec::new()),
             Node::Device(Device::Random) => Kind::Random,
             // Programs map it too.
             Node::Device(Device::Zero) => {

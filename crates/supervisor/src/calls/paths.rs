@@ -10,6 +10,7 @@ use crate::abi::{Errno, Fd, Ptr, encode_path};
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::root::Entry;
+use crate::sdk;
 use crate::world::World;
 
 /// A path as calls give it: the directory from which it is relative, and the address of its string.
@@ -55,6 +56,8 @@ pub(super) enum Device {
     Random,
     /// `/dev/tty`. No process has a terminal.
     Terminal,
+    /// The [file for reports](sdk::OUTPUT). It looks like an empty regular file.
+    Reports,
 }
 
 /// The names in `/dev`, besides `shm`.
@@ -110,7 +113,8 @@ impl<W: World> Machine<W> {
             return device.map_or_else(|target| Node::symlink(target.to_owned()), Node::Device);
         }
         match path {
-            "/tmp" | "/var/tmp" | "/dev/shm" => Node::directory(0o1777),
+            "/tmp" | "/var/tmp" | "/dev/shm" | sdk::DIRECTORY => Node::directory(0o1777),
+            sdk::OUTPUT => Node::Device(Device::Reports),
             _ if self.root.is_own_directory(path) && self.owner[0] == 0 && path != "/root" => Node::directory(0o755),
             // Databases refuse a directory that others can read.
             _ if self.root.is_own_directory(path) => Node::directory(0o700),
@@ -197,6 +201,7 @@ impl<W: World> Machine<W> {
             Kind::Installed(path) => self.root.entry(path).map_or(Node::Absent, Node::Lower),
             Kind::Text { .. } => Node::Generated,
             Kind::Null => Node::Device(Device::Null),
+            Kind::Reports(_) => Node::Device(Device::Reports),
             Kind::Zero => Node::Device(Device::Zero),
             Kind::Random => Node::Device(Device::Random),
             _ => Node::Object(object),
@@ -215,6 +220,7 @@ impl<W: World> Machine<W> {
             Kind::Directory(open) => &open.path,
             Kind::Installed(path) | Kind::Text { path, .. } => path,
             Kind::Null => "/dev/null",
+            Kind::Reports(_) => sdk::OUTPUT,
             Kind::Zero => "/dev/zero",
             Kind::Random => "/dev/urandom",
             _ => return None,

@@ -53,7 +53,12 @@ impl<W: World> Machine<W> {
         let (epoll, object) = (self.object(thread, epoll)?, self.object(thread, fd)?);
         match self.objects[object].kind {
             // As on Linux: such files are always ready.
-            Kind::File(_) | Kind::Directory(_) | Kind::Installed(_) | Kind::Text { .. } | Kind::Null => {
+            Kind::File(_)
+            | Kind::Directory(_)
+            | Kind::Installed(_)
+            | Kind::Text { .. }
+            | Kind::Null
+            | Kind::Reports(_) => {
                 return Err(libc::EPERM);
             }
             _ if epoll == object => return Err(libc::EINVAL),

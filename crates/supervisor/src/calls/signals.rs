@@ -206,6 +206,14 @@ impl<W: World> Machine<W> {
         }
     }
 
+    /// Whether a process has a handler for a signal, or blocks it. Process 1 gets no others, except for `SIGKILL`.
+    pub(crate) fn takes_signal(&self, process: usize, signal: i32) -> bool {
+        let it = &self.processes[process];
+        signal == libc::SIGKILL
+            || it.signals.handlers[signal as usize] != 0
+            || it.threads.iter().any(|&thread| self.blocks_signal(thread, signal))
+    }
+
     /// The thread of a process that takes a signal: one that waits for it, or else one that does not block it.
     fn taker(&self, process: usize, signal: i32) -> Option<usize> {
         let threads = &self.processes[process].threads;

@@ -1,6 +1,6 @@
 //! The calls for sockets. Those of TCP and UDP go to the machine's [network](seedstorm_machine::net).
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use libc::c_int;
 use seedstorm_machine::net::{Failure, Family};
@@ -29,16 +29,30 @@ pub(super) enum Domain {
     Netlink,
 }
 
-/// An address as a `sockaddr_in` or a `sockaddr_in6`.
-pub(super) fn encode_address(address: SocketAddr) -> Vec<u8> {
-    let port = address.port().to_be_bytes();
-    match address {
-        SocketAddr::V4(it) => [&[libc::AF_INET as u8, 0][..], &port, &it.ip().octets(), &[0; 8]].concat(),
-        SocketAddr::V6(it) => [&[libc::AF_INET6 as u8, 0][..], &port, &[0; 4], &it.ip().octets(), &[0; 4]].concat(),
+/// Changes an address of version 4, also if it is mapped to version 6.
+fn translated(address: SocketAddr, change: impl FnOnce(Ipv4Addr) -> Ipv4Addr) -> SocketAddr {
+    match address.ip().to_canonical() {
+        IpAddr::V4(ip) if address.is_ipv4() => (change(ip), address.port()).into(),
+        IpAddr::V4(ip) => (change(ip).to_ipv6_mapped(), address.port()).into(),
+        IpAddr::V6(_) => address,
     }
 }
 
 impl<W: World> Machine<W> {
+    /// An address of the simulated network, as programs see it.
+    pub(super) fn shown_address(&self, address: SocketAddr) -> SocketAddr {
+        translated(address, |ip| self.world.static_address(ip))
+    }
+
+    /// The same as a `sockaddr_in` or a `sockaddr_in6`.
+    pub(super) fn encode_address(&self, address: SocketAddr) -> Vec<u8> {
+        let port = address.port().to_be_bytes();
+        match self.shown_address(address) {
+            SocketAddr::V4(it) => [&[libc::AF_INET as u8, 0][..], &port, &it.ip().octets(), &[0; 8]].concat(),
+            SocketAddr::V6(it) => [&[libc::AF_INET6 as u8, 0][..], &port, &[0; 4], &it.ip().octets(), &[0; 4]].concat(),
+        }
+    }
+
     pub(super) fn domain(&self, object: usize) -> Result<Domain, Errno> {
         match &self.objects[object].kind {
             Kind::Socket => Ok(Domain::Internet(socket_of(object))),
@@ -80,7 +94,7 @@ impl<W: World> Machine<W> {
             Family::V4 => rest.first_chunk::<4>().filter(|_| length >= 16).map(|&ip| (ip, port).into()),
             Family::V6 => rest.get(4..).and_then(<[u8]>::first_chunk::<16>).map(|&ip| (ip, port).into()),
         };
-        address.ok_or(libc::EINVAL)
+        address.map(|address| translated(address, |ip| self.world.network_address(ip))).ok_or(libc::EINVAL)
     }
 
     fn load_room(&self, thread: usize, length: Ptr) -> Result<usize, Errno> {
@@ -123,7 +137,10 @@ impl<W: World> Machine<W> {
     /// `getsockname` and `getpeername`.
     pub(super) fn socket_name(&mut self, thread: usize, fd: Fd, of_peer: bool, to: Out) -> CallResult {
         let name = match self.socket_at(thread, fd)? {
-            (_, Domain::Internet(socket)) => encode_address(self.world.sockets().address(socket, of_peer)?),
+            (_, Domain::Internet(socket)) => {
+                let address = self.world.sockets().address(socket, of_peer)?;
+                self.encode_address(address)
+            }
             (_, Domain::Netlink) => netlink::address(of_peer),
             (object, Domain::Unix(_)) => match self.unix(object)? {
                 pipe if !of_peer => unix::address_of(&pipe.own.name),
@@ -199,7 +216,7 @@ impl<W: World> Machine<W> {
             Ok(from) => {
                 self.add_object(Kind::Socket);
                 self.objects[new].users = 1;
-                self.open_accepted(thread, new, (to, &encode_address(from)), flags)
+                self.open_accepted(thread, new, (to, &self.encode_address(from)), flags)
             }
         }
     }

@@ -78,6 +78,7 @@ impl<W: World> Machine<W> {
             }
             Node::Generated if is_of_kernel(&found.path) => (libc::S_IFREG | 0o444, 0),
             Node::Generated => (libc::S_IFREG | 0o644, self.configuration(&found.path).map_or(0, |it| it.len() as u64)),
+            Node::Device(Device::Reports) => (libc::S_IFREG | 0o666, 0),
             Node::Device(kind) => {
                 minor = [(Device::Null, 3), (Device::Zero, 5), (Device::Random, 9), (Device::Terminal, 0)]
                     .iter()

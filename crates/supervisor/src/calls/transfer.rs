@@ -3,7 +3,6 @@
 use seedstorm_machine::files::Change;
 use seedstorm_machine::net::Failure;
 
-use super::sockets::encode_address;
 use super::{CallResult, NATIVE, netlink, unix, value};
 use crate::abi::{Errno, Fd, Ptr, u32_at, u32s, u64_at};
 use crate::machine::{Answer, Machine};
@@ -292,7 +291,7 @@ impl<W: World> Machine<W> {
                 let signal = waiting.pop_front().ok_or(Failure::Wait)?;
                 self.signalfd_info(thread, signal)
             }
-            Kind::Null => Vec::new(),
+            Kind::Null | Kind::Reports(_) => Vec::new(),
             Kind::Zero => vec![0; most],
             Kind::Random => self.random_bytes(most),
             Kind::Directory(_) => return Err(libc::EISDIR.into()),
@@ -312,7 +311,8 @@ impl<W: World> Machine<W> {
             read => read?,
         };
         bytes.truncate(length);
-        Ok((bytes, Parcel { control, sender: sender.map(encode_address).unwrap_or_default(), ..Parcel::default() }))
+        let sender = sender.map(|sender| self.encode_address(sender)).unwrap_or_default();
+        Ok((bytes, Parcel { control, sender, ..Parcel::default() }))
     }
 
     pub(super) fn write(&mut self, thread: usize, fd: Fd, io: Io) -> CallResult {
@@ -396,6 +396,7 @@ impl<W: World> Machine<W> {
             }
             Kind::File(open) if open.writes => self.put_into_file(thread, object, bytes, io.offset)?,
             Kind::Null | Kind::Random | Kind::Zero => bytes.len(),
+            Kind::Reports(_) => self.put_into_reports(object, bytes),
             Kind::Captured(output) => {
                 output.extend(bytes);
                 bytes.len()

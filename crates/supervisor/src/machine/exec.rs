@@ -8,7 +8,7 @@ use crate::abi::{Errno, Fd, Ptr, encode_path, u64_at, u64s};
 use crate::clock::Clock;
 use crate::cpu::sites::{self, Patch};
 use crate::pages::{LARGE, PAGE, PLACE, Pages, VDSO};
-use crate::root::{Root, read_part};
+use crate::root::read_part;
 use crate::world::World;
 use crate::{cpu, guest, host};
 
@@ -133,7 +133,7 @@ impl<W: World> Machine<W> {
             }
             let patches = match mapping.is_in_memory() {
                 _ if cpu::can_fault() => Default::default(),
-                false => Root::cpuid_patches(&path),
+                false => self.root.cpuid_patches(&path),
                 true => File::open(format!("/proc/{real}/exe"))
                     .map(|file| sites::patches(&path, &|offset, most| read_part(&file, offset, most)).into())
                     .unwrap_or_default(),

@@ -56,6 +56,7 @@ impl<W: World> Machine<W> {
             Kind::Inotify(watcher) => when(!watcher.events.is_empty(), EPOLLIN),
             Kind::Output | Kind::Captured(_) => EPOLLOUT,
             Kind::Null
+            | Kind::Reports(_)
             | Kind::File(_)
             | Kind::Directory(_)
             | Kind::Installed(_)
@@ -112,6 +113,7 @@ impl<W: World> Machine<W> {
                 let waiting = pipe.backlog.into_iter().flat_map(|(waiting, _)| waiting);
                 passed.chain(waiting).for_each(|object| self.release(object));
             }
+            Kind::Reports(line) if !line.is_empty() => self.world.report(&line),
             Kind::Fifo(end) => self.close_fifo(&end),
             Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {

@@ -48,6 +48,11 @@ impl<W: World> Machine<W> {
         let mut process = Process::new((real, id, index), command.seen_as(path), self.now);
         let descriptors = standard.map(|object| Descriptor { object, closes_on_exec: false });
         process.descriptors = (0..).map(Fd).zip(descriptors).collect();
+        process.limits.extend(command.container.limits.iter().copied());
+        process.is_subreaper = index == 0 && command.container.lacks_init;
+        if let Some(directory) = &command.container.working_directory {
+            process.working_directory.clone_from(directory);
+        }
         self.root.used.push(process.program.clone());
         self.processes.push(process);
         let thread = self.add_thread(real, id, index, Inherited::new(command.owner()));
@@ -81,6 +86,30 @@ impl<W: World> Machine<W> {
     pub fn stop_helper(&mut self, helper: Helper) {
         self.kill_those(|process| process.origin == helper.process);
         self.release(helper.output);
+    }
+
+    /// Starts a command, as `docker exec` does. It runs from the next turn on.
+    ///
+    /// # Errors
+    /// It can't run here.
+    pub fn start_command(&mut self, command: &Command) -> Result<Helper, StartError> {
+        let (real, program) = command.start()?;
+        let [input, output] = [Kind::Null, Kind::Captured(Vec::new())].map(|kind| self.add_object(kind));
+        self.objects[output].users = 1;
+        Ok(Helper { process: self.add_program((real, &program), command, [input, output, output]), output })
+    }
+
+    /// What such a command has printed since the last call, and how it has ended, if it has. It must not be polled or
+    /// stopped after that. The processes that it has left behind go on, and print to the log.
+    pub fn poll_command(&mut self, Helper { process, output }: Helper) -> (Vec<u8>, Option<Exit>) {
+        let kind = &mut self.objects[output].kind;
+        let printed = if let Kind::Captured(printed) = kind { std::mem::take(printed) } else { Vec::new() };
+        let exit = self.processes[process].how_ended();
+        if exit.is_some() {
+            *kind = Kind::Output;
+            self.release(output);
+        }
+        (printed, exit)
     }
 
     /// Starts a program to talk to, which runs from the next turn on.
@@ -130,11 +159,12 @@ impl<W: World> Machine<W> {
         self.release(session.input[1]);
     }
 
-    /// Sends SIGTERM to the first program, as a service manager does. Returns whether it runs.
+    /// Sends its stop signal to the first program, as a service manager does. Returns whether it runs.
     pub fn terminate(&mut self) -> bool {
         let runs = self.processes.first().is_some_and(|first| first.ended.is_none());
-        if runs {
-            self.send_signal(0, (0, None), libc::SIGTERM);
+        let signal = self.root.container.stop_signal.unwrap_or(libc::SIGTERM);
+        if runs && (!self.root.container.lacks_init || self.takes_signal(0, signal)) {
+            self.send_signal(0, (0, None), signal);
         }
         runs
     }

@@ -154,10 +154,14 @@ impl Faults {
         (ended, is_over)
     }
 
+    /// Drops the entries that wait for a fact.
+    pub(super) fn stop_waiting(&mut self) {
+        self.awaiting = Awaiting::default();
+    }
+
     /// Removes and returns all active entries, pauses last: a resumed node continues at once, and no other fault may
     /// affect it then.
     pub(super) fn take_active(&mut self, plan: &FaultPlan) -> Vec<u32> {
-        self.awaiting = Awaiting::default();
         let mut active: Vec<u32> = std::mem::take(&mut self.active).into_iter().map(|(_, entry)| entry).collect();
         active.sort_by_key(|&entry| plan.timeline[entry as usize].kind.kind() == FaultKind::Pause);
         active

@@ -10,7 +10,7 @@ use std::ops::Range;
 use crate::fault::FaultKind;
 use crate::fault::links::{Cut, Links, Shape};
 use crate::fault::{FaultEntry, Target};
-use crate::process::{ClusterLayout, Group};
+use crate::process::ClusterLayout;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RandomSource, RngKey};
@@ -91,7 +91,7 @@ impl<'a> Targets<'a> {
     }
 
     fn in_groups(&self, names: &[String]) -> NodeSet {
-        names.iter().filter_map(|name| self.layout.named(name)).flat_map(members_and_spares).map(NodeId).collect()
+        names.iter().filter_map(|name| self.layout.nodes_named(name)).flatten().map(NodeId).collect()
     }
 
     /// Returns the nodes of a target. Random choices use the entry's own draws.
@@ -123,7 +123,7 @@ impl<'a> Targets<'a> {
     }
 
     fn in_group(&self, name: &str, kind: FaultKind, rng: &mut dyn RandomSource) -> NodeSet {
-        let range = self.layout.named(name).map_or(0..0, members_and_spares);
+        let range = self.layout.nodes_named(name).unwrap_or_default();
         match self.may_lose_data {
             _ if kind == FaultKind::Power => NodeSet::range(range),
             Some(may_lose_data) if self.is_confined(kind) => {
@@ -161,7 +161,7 @@ impl<'a> Targets<'a> {
             Target::Any | Target::All | Target::Majority | Target::Share(_) => self.all_nodes.clone(),
             Target::Nodes(nodes) => nodes.clone(),
             Target::Group(name) | Target::AllOf(name) => {
-                NodeSet::range(self.layout.named(name).map_or(0..0, members_and_spares))
+                NodeSet::range(self.layout.nodes_named(name).unwrap_or_default())
             }
             Target::Groups(names) | Target::AllOfGroups(names) => self.in_groups(names),
             Target::LinksBetween(names) => self.in_groups(names),
@@ -181,10 +181,6 @@ impl<'a> Targets<'a> {
     pub(super) fn members(&self, who: &Target) -> NodeSet {
         if who.is_late_bound() { self.all_nodes.clone() } else { self.all_of(who) }
     }
-}
-
-fn members_and_spares(group: &Group) -> Range<u32> {
-    group.members.start..group.spares.end
 }
 
 /// Whether an entry can never have a target, because it names no node or its shape leaves no links.

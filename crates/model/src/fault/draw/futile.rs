@@ -97,7 +97,7 @@ impl Faults {
         if let Some(why) = target.or_else(|| ruled_out.why(aim.after?.0)) {
             return Some(why);
         }
-        let is_empty = |name| context.layout.named(name).is_none_or(|group| group.members.start == group.spares.end);
+        let is_empty = |name| context.layout.nodes_named(name).is_none_or(|nodes| nodes.is_empty());
         let may_lose = match self.budget.durability {
             Durability::Off => 1,
             Durability::Tolerated => context.tolerated_losses,

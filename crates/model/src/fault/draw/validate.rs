@@ -171,7 +171,8 @@ impl PlanChecker<'_> {
             if names.is_empty() {
                 return Err(PlanError::new(format!("{path}.{field}"), "the list of groups is empty"));
             }
-            names.iter().try_for_each(|name| check_name(name, "group", groups(), &format!("{path}.{field}")))
+            let mut unknown = names.iter().filter(|name| self.layout.nodes_named(name).is_none());
+            unknown.try_for_each(|name| check_name(name, "group", groups(), &format!("{path}.{field}")))
         };
         match who {
             Target::Nodes(nodes) if nodes.is_empty() => Err(PlanError::new(path, "the target list is empty")),

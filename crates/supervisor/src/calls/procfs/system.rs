@@ -229,7 +229,8 @@ impl<W: World> Machine<W> {
             SocketAddr::new(if is_version_6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }, 0);
         let (sockets, user) = (self.world.sockets().list(), self.owner[0]);
         let line = |(number, Listed { fd, local, peer, state, .. }): (usize, &Listed)| {
-            let ([local, peer], inode) = ([*local, peer.unwrap_or(nobody)].map(hex_address), fd - FIRST_DESCRIPTOR);
+            let ([local, peer], inode) =
+                ([*local, peer.unwrap_or(nobody)].map(|it| hex_address(self.shown_address(it))), fd - FIRST_DESCRIPTOR);
             format!(
                 "{number:4}: {local} {peer} {state:02X} 00000000:00000000 00:00000000 00000000 {user:5} 0 {inode} 1 0 0 0 0 0 0\n"
             )

@@ -1,0 +1,144 @@
+//! Starts the services and the tests of an application in their order, as Docker Compose does.
+//!
+//! An orchestrator stands outside of the simulated network, so no fault affects it. It sees facts and events as a
+//! property does, but it can also give nodes instructions, hold faults back, and prolong a run.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::process::Process;
+use crate::property::measure::Measure;
+use crate::property::{EventContext, Violation, WorldEvent};
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+
+/// What an orchestrator asks of the simulator.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Calls [`Orchestrator::instruct`] for this node if it is up, and then [wakes](Process::on_wake) it.
+    Instruct(NodeId),
+    /// Ends all active faults, and restarts the nodes that are down.
+    EndFaults,
+    /// Ends the run, because a safety property is violated.
+    Violate(Violation),
+    /// Ends the run, because a liveness property is violated.
+    GiveUp(Violation),
+}
+
+/// What an assertion in a program claims.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AssertionKind {
+    /// Its condition always holds, and some run reaches it.
+    Always,
+    /// Its condition holds whenever a run reaches it.
+    AlwaysOrUnreachable,
+    /// Its condition holds at least once in a gate.
+    Sometimes,
+    /// Some run of a gate reaches it.
+    Reachable,
+    /// No run reaches it.
+    Unreachable,
+    /// It is a test command, which always exits with 0, and does so in some run.
+    Test,
+}
+
+impl AssertionKind {
+    /// Its name in reports.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Always => "always",
+            Self::AlwaysOrUnreachable => "always or unreachable",
+            Self::Sometimes => "sometimes",
+            Self::Reachable => "reachable",
+            Self::Unreachable => "unreachable",
+            Self::Test => "test",
+        }
+    }
+}
+
+/// The results of an assertion or of a test, in one run or in many.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Assertion {
+    /// What it claims.
+    pub kind: AssertionKind,
+    /// Its place in the source code, if that is known.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub location: String,
+    /// In how many runs it was reached.
+    pub reached: u64,
+    /// In how many runs it passed at least once.
+    pub passed: u64,
+    /// In how many runs it was violated.
+    pub failed: u64,
+}
+
+impl Assertion {
+    /// One that no run has reached.
+    #[must_use]
+    pub fn new(kind: AssertionKind, location: String) -> Self {
+        Self { kind, location, reached: 0, passed: 0, failed: 0 }
+    }
+
+    /// Adds the results of other runs, in any order.
+    pub fn add(&mut self, other: &Self) {
+        if (other.kind, other.location.is_empty(), &other.location)
+            < (self.kind, self.location.is_empty(), &self.location)
+        {
+            (self.kind, self.location) = (other.kind, other.location.clone());
+        }
+        self.reached += other.reached;
+        self.passed += other.passed;
+        self.failed += other.failed;
+    }
+
+    /// Whether it must pass in some run of a gate, and has neither passed nor failed.
+    #[must_use]
+    pub fn is_missing(&self) -> bool {
+        let is_optional = matches!(self.kind, AssertionKind::AlwaysOrUnreachable | AssertionKind::Unreachable);
+        !is_optional && self.passed + self.failed == 0
+    }
+}
+
+/// Assertions by their messages, and tests by their names.
+pub type Assertions = BTreeMap<String, Assertion>;
+
+/// What an orchestrator adds to the outcome of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Conclusion {
+    /// A violation after which the run went on. It replaces any later one.
+    pub violation: Option<Violation>,
+    /// The results of assertions and tests.
+    pub assertions: Assertions,
+    /// How long after the faults the application had recovered, if that was checked.
+    pub recovery: Option<Span>,
+    /// What was measured.
+    pub measures: Vec<Measure>,
+    /// Warnings.
+    pub notes: Vec<String>,
+}
+
+/// The orchestrator of one run.
+pub trait Orchestrator<P: Process> {
+    /// A node has reported a fact.
+    fn on_fact(&mut self, at: EventContext, fact: &P::Fact);
+    /// Something has happened to nodes or links, or the phase has changed.
+    fn on_world_event(&mut self, now: Time, event: &WorldEvent);
+    /// A fault has taken effect.
+    fn on_fault(&mut self);
+    /// When [`act`](Orchestrator::act) has to be called next, if ever.
+    fn due(&self) -> Option<Time>;
+    /// Decides what happens now.
+    fn act(&mut self, now: Time) -> Vec<Action>;
+    /// Gives a node the instructions that wait for it.
+    fn instruct(&mut self, node: NodeId, state: &mut P);
+    /// Why no fault may begin now, if none may.
+    fn holds_faults_back(&self, now: Time) -> Option<&'static str>;
+    /// Whether the run must go on, also beyond the end of its liveness phase.
+    fn is_busy(&self) -> bool;
+    /// Its results so far.
+    fn conclusion(&self) -> Conclusion;
+}

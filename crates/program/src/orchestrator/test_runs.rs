@@ -1,0 +1,272 @@
+//! Starts the test commands of a run at their times, and judges their exits.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{RandomSource, RngKey, Seeds, Stream};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::property::Evidence;
+use seedstorm_supervisor::Exit;
+
+use super::agenda::{Agenda, or_none};
+use super::assertions::Findings;
+use super::selection::{PlannedTest, select};
+use super::services::Services;
+use crate::cluster::Cluster;
+use crate::event::{Order, Task};
+use crate::service::When;
+
+/// How many copies of parallel commands run at most.
+const MOST_COPIES: u64 = 4;
+/// The longest pause before a command starts again.
+const LONGEST_GAP: Span = Span::ms(500);
+/// How long after the faults the final tests begin at the earliest, so that queues can drain.
+const SETTLE: Span = Span::secs(10);
+/// How long a test waits for its service to start, once no other test runs.
+const STARTS_WITHIN: Span = Span::secs(900);
+
+/// Runs one command after another.
+struct Lane {
+    choices: Vec<usize>,
+    /// The command that it runs next, and when.
+    next: Option<(usize, Time)>,
+    has_run: bool,
+}
+
+struct Running {
+    test: usize,
+    since: Time,
+    lane: Option<usize>,
+    /// Why the orchestrator has killed it, if it has.
+    killed: Option<Killed>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Killed {
+    ForTimeout,
+    ForEventually,
+}
+
+pub(super) struct TestRuns {
+    tests: Vec<PlannedTest>,
+    fallback: Option<PlannedTest>,
+    /// Those that run once, and have not started.
+    pending: Vec<usize>,
+    lanes: Vec<Lane>,
+    running: BTreeMap<u32, Running>,
+    rng: Stream,
+    /// When a command has ended last, and whether a fault has ever killed one.
+    last_end: Time,
+    was_interrupted: bool,
+    longest: Option<Span>,
+    skipped: Vec<String>,
+}
+
+impl TestRuns {
+    pub(super) fn new(cluster: &Cluster, seeds: Seeds) -> Self {
+        // Shrinking keeps the seed of the plan, and so keeps the choice.
+        let mut choices = RngKey::new(seeds.plan).fold_in_str("tests").stream();
+        let (tests, fallback) = select(cluster, &mut choices);
+        let those =
+            |kinds: &[When]| -> Vec<usize> { (0..tests.len()).filter(|&it| kinds.contains(&tests[it].when)).collect() };
+        let drivers = those(&[When::Parallel, When::Serial]);
+        let copies = match those(&[When::Parallel]).len() {
+            0 => drivers.len().min(1),
+            _ => 1 + choices.below(MOST_COPIES) as usize,
+        };
+        let lanes = those(&[When::Repeat]).into_iter().map(|test| vec![test]).chain(vec![drivers; copies]);
+        Self {
+            pending: those(&[When::First, When::Once, When::Eventually, When::Finally]),
+            lanes: lanes.map(|choices| Lane { choices, next: None, has_run: false }).collect(),
+            tests,
+            fallback,
+            running: BTreeMap::new(),
+            rng: RngKey::new(seeds.workload).fold_in_str("tests").stream(),
+            last_end: Time::ZERO,
+            was_interrupted: false,
+            longest: None,
+            skipped: Vec::new(),
+        }
+    }
+
+    pub(super) fn runs_on(&self, node: NodeId) -> bool {
+        self.running.values().any(|it| self.tests[it.test].node == node)
+    }
+
+    /// The time of the longest test that runs once during the faults.
+    pub(super) fn longest(&self) -> Option<Span> {
+        self.longest
+    }
+
+    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
+        self.skipped.iter().map(|name| format!("a test did not run, because its service was not up: {name}"))
+    }
+
+    /// Starts a test if its service is up. Returns whether it need not be tried again.
+    fn start(&mut self, (test, lane): (usize, Option<usize>), services: &Services, agenda: &mut Agenda) -> bool {
+        let PlannedTest { node, index, ref name, .. } = self.tests[test];
+        if services.is_running(node) {
+            let id = agenda.run(node, Task::Test(index));
+            self.running.insert(id, Running { test, since: agenda.now, lane, killed: None });
+            // Its deadline is computed then.
+            agenda.wake(agenda.now);
+            return true;
+        }
+        let since = agenda.healed.filter(|_| self.running.is_empty()).map(|healed| healed.max(self.last_end));
+        let is_hopeless = since.is_some_and(|since| agenda.has_come(since + STARTS_WITHIN));
+        self.skipped.extend(is_hopeless.then(|| name.clone()));
+        is_hopeless
+    }
+
+    /// Runs these pending tests one after another. Returns whether all have ended.
+    fn run_in_order(
+        &mut self,
+        is_meant: &dyn Fn(&PlannedTest) -> bool,
+        services: &Services,
+        agenda: &mut Agenda,
+    ) -> bool {
+        while self.running.is_empty() {
+            let meant = || self.pending.iter().copied().filter(|&test| is_meant(&self.tests[test]));
+            // A service that waits for another test goes later.
+            let Some(next) = meant().min_by_key(|&test| !services.is_running(self.tests[test].node)) else {
+                return true;
+            };
+            if !self.start((next, None), services, agenda) {
+                break;
+            }
+            self.pending.retain(|&test| test != next);
+        }
+        false
+    }
+
+    pub(super) fn run_first(&mut self, of_template: bool, services: &Services, agenda: &mut Agenda) -> bool {
+        self.run_in_order(&|test| test.when == When::First && test.template.is_some() == of_template, services, agenda)
+    }
+
+    pub(super) fn run_final(&mut self, services: &Services, agenda: &mut Agenda) -> bool {
+        let is_skipped =
+            |test: &PlannedTest| self.was_interrupted && test.when == When::Finally && test.template.is_some();
+        if let Some(place) = self.pending.iter().position(|&test| is_skipped(&self.tests[test])) {
+            self.pending.remove(place);
+            self.pending.extend(self.fallback.as_ref().map(|_| self.tests.len()));
+            self.tests.extend(self.fallback.take());
+        }
+        let may_begin = self.pending.is_empty() || agenda.healed.is_some_and(|healed| agenda.has_come(healed + SETTLE));
+        may_begin && self.run_in_order(&|_| true, services, agenda)
+    }
+
+    /// Runs the tests of the time with faults. Returns whether the faults have stopped and all these tests have ended.
+    pub(super) fn drive(&mut self, services: &Services, agenda: &mut Agenda) -> bool {
+        for test in self.pending.clone() {
+            if self.tests[test].when == When::Once && self.start((test, None), services, agenda) {
+                self.pending.retain(|&other| other != test);
+            }
+        }
+        for lane in 0..self.lanes.len() {
+            self.drive_lane(lane, services, agenda);
+        }
+        if agenda.healed.is_none() {
+            return false;
+        }
+        let is_pending = |when: When| self.pending.iter().any(|&test| self.tests[test].when == when);
+        let have_started = !is_pending(When::Once) && self.lanes.iter().all(|lane| lane.has_run);
+        if is_pending(When::Eventually) && !agenda.is_trial {
+            // The run always waits for the scenario's own tests that run once.
+            let is_awaited = |test: &PlannedTest| test.when == When::Once && test.template.is_none();
+            for (&id, it) in
+                self.running.iter_mut().filter(|(_, it)| it.killed.is_none() && !is_awaited(&self.tests[it.test]))
+            {
+                agenda.order(self.tests[it.test].node, Order::Kill(id));
+                it.killed = Some(Killed::ForEventually);
+            }
+        }
+        have_started && self.running.is_empty()
+    }
+
+    fn drive_lane(&mut self, number: usize, services: &Services, agenda: &mut Agenda) {
+        let lane = &mut self.lanes[number];
+        // Each runs at least once, also if the faults are over by then.
+        if self.running.values().any(|it| it.lane == Some(number)) || agenda.healed.is_some() && lane.has_run {
+            lane.next = None;
+            return;
+        }
+        let (test, at) = *lane.next.get_or_insert_with(|| {
+            let test = lane.choices[self.rng.below(lane.choices.len() as u64) as usize];
+            (test, agenda.now + Span(self.rng.below(LONGEST_GAP.0)))
+        });
+        let (now, when) = (agenda.now, |test: usize| self.tests[test].when);
+        let is_running = |kind: When| self.running.values().any(|it| when(it.test) == kind);
+        let mut due = self.lanes.iter().filter_map(|lane| lane.next).filter(|&(_, at)| at <= now);
+        let is_blocked = match when(test) {
+            When::Serial => is_running(When::Serial) || is_running(When::Parallel),
+            When::Parallel => is_running(When::Serial) || due.any(|(other, _)| when(other) == When::Serial),
+            _ => false,
+        };
+        if agenda.has_come(at) && !is_blocked && self.start((test, Some(number)), services, agenda) {
+            (self.lanes[number].next, self.lanes[number].has_run) = (None, true);
+        }
+    }
+
+    /// Kills the tests that take too long. The time with faults does not count.
+    pub(super) fn check_timeouts(&mut self, agenda: &mut Agenda) {
+        for (&id, it) in self.running.iter_mut().filter(|(_, it)| it.killed.is_none()) {
+            let test = &self.tests[it.test];
+            let since =
+                if test.when == When::First { Some(it.since) } else { agenda.healed.map(|at| at.max(it.since)) };
+            if since.is_some_and(|since| agenda.has_come(since + test.timeout)) {
+                agenda.order(test.node, Order::Kill(id));
+                it.killed = Some(Killed::ForTimeout);
+            }
+        }
+    }
+
+    /// A fault has killed the commands of a machine.
+    pub(super) fn on_down(&mut self, node: NodeId, now: Time) {
+        let before = self.running.len();
+        self.running.retain(|_, it| self.tests[it.test].node != node);
+        if self.running.len() < before {
+            (self.was_interrupted, self.last_end) = (true, now);
+        }
+    }
+
+    /// A command has ended. Returns whether it is the command of its service, and has passed.
+    pub(super) fn on_end(
+        &mut self,
+        id: u32,
+        (exit, output): (Option<Exit>, &str),
+        findings: &mut Findings,
+        agenda: &mut Agenda,
+    ) -> bool {
+        let Some(Running { test, since, killed, .. }) = self.running.remove(&id) else { return false };
+        let (test, took) = (&self.tests[test], agenda.now.since(since));
+        let evidence = |what: &str| {
+            Evidence::new(&format!("the test {what}")).node(test.node).text("last output", or_none(output))
+        };
+        self.last_end = agenda.now;
+        self.longest = self.longest.max(Some(took).filter(|_| test.when == When::Once));
+        let has_passed = exit == Some(Exit::Code(0));
+        match exit {
+            Some(Exit::Code(0)) => {}
+            // Those are the codes of a shell that cannot find or start a program.
+            Some(exit @ Exit::Code(126 | 127)) if agenda.is_trial => {
+                agenda.give_up(
+                    &test.name,
+                    evidence(&exit.to_string()),
+                    (test.path.clone(), "check that its program exists"),
+                );
+            }
+            Some(exit) => agenda.violate(&test.name, evidence(&exit.to_string())),
+            None if killed == Some(Killed::ForTimeout) => {
+                let evidence = evidence(&format!("did not end within {}", test.timeout));
+                agenda.give_up(&test.name, evidence, (test.path.clone(), "let it end, or raise test_timeout"));
+            }
+            None => {
+                self.was_interrupted = true;
+                findings.add_test(&test.name, None);
+                return false;
+            }
+        }
+        findings.add_test(&test.name, Some(has_passed));
+        has_passed && test.is_main
+    }
+}

@@ -1,0 +1,60 @@
+//! Carries out the instructions of the orchestrator, and reports the exits that it judges.
+
+use seedstorm_supervisor::Exit;
+
+use super::{Server, end_run};
+use crate::event::{Event, Order, Task};
+use crate::program::JudgedExits;
+
+impl Server {
+    /// They are carried out in the next turn in which programs run.
+    pub(crate) fn add_orders(&mut self, orders: Vec<Order>) {
+        self.state.orders.extend(orders);
+    }
+
+    pub(super) fn follow_orders(&mut self, now: u64) {
+        if self.state.restarts_at.is_some() {
+            return;
+        }
+        for order in std::mem::take(&mut self.state.orders) {
+            match order {
+                Order::Start if self.state.is_stopped => self.restart(now),
+                Order::Start => {}
+                Order::Run(id, _) if self.state.is_stopped => {
+                    self.machine.world.log.facts.push(Event::CommandEnded(id, None, String::new()).into());
+                }
+                Order::Run(id, task) => self.run_command(id, task),
+                Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
+            }
+        }
+    }
+
+    fn run_command(&mut self, id: u32, task: Task) {
+        let command = match task {
+            Task::Healthcheck => self.state.program.healthcheck.as_ref(),
+            Task::Test(index) => self.state.program.tests.get(index),
+        };
+        let Some(command) = command else { end_run("an upgrade has removed a test or a health check; keep them") };
+        let started = self.state.commands.start((id, task), command, &mut self.machine);
+        started.unwrap_or_else(|why| end_run(format!("on {}, {why}", self.machine.world.name)));
+    }
+
+    /// If the program has just exited and the orchestrator judges that: stops the machine's other processes, as the end
+    /// of a container does, reports the exit, and returns `true`.
+    pub(super) fn report_exit(&mut self) -> bool {
+        let is_judged = |exit: Exit| match self.state.program.judged_exits {
+            JudgedExits::None => false,
+            JudgedExits::Successes => exit == Exit::Code(0),
+            JudgedExits::All => !exit.is_crash(false),
+        };
+        let Some(ended) = self.exit().filter(|ended| is_judged(ended.exit) && !self.state.is_terminating) else {
+            return false;
+        };
+        self.state.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
+        self.state.commands.kill(None, &mut self.machine);
+        self.machine.kill();
+        (self.state.ended, self.state.is_stopped) = (None, true);
+        self.machine.world.log.facts.push(Event::Exited(ended.exit, ended.program, ended.last_output).into());
+        true
+    }
+}

@@ -1,0 +1,71 @@
+//! The settings of a program that a container runtime would apply: mounts, the working directory and limits.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use seedstorm_machine::files::is_in;
+
+use crate::abi::encode_path;
+use crate::project;
+
+/// A file or a directory of the host that guests see at another path. Their changes never reach the host.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Mount {
+    /// The absolute path on the host, without symbolic links.
+    pub source: PathBuf,
+    /// The absolute path in the guest.
+    pub target: String,
+    /// Whether changes fail with `EROFS`.
+    pub is_read_only: bool,
+}
+
+/// The default is an ordinary process on a machine of its own.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Container {
+    /// Where the program starts, instead of `/root`. If this is set, the program is looked for in its own `PATH` first.
+    pub working_directory: Option<String>,
+    /// The bind mounts.
+    pub mounts: Vec<Mount>,
+    /// If the root file system is read-only: the directories that can be changed all the same.
+    pub writable: Option<Vec<String>>,
+    /// Resources of `setrlimit`, each with its soft and its hard limit.
+    pub limits: Vec<(u32, [u64; 2])>,
+    /// Whether the program has the duties of process 1: it adopts orphans, and only gets the signals that it handles.
+    pub lacks_init: bool,
+    /// The signal that asks it to exit, instead of `SIGTERM`.
+    pub stop_signal: Option<i32>,
+}
+
+impl Container {
+    /// The innermost mount that a guest's path is in.
+    pub(crate) fn mount_at(&self, path: &str) -> Option<&Mount> {
+        self.mounts.iter().filter(|mount| is_in(path, &mount.target)).max_by_key(|mount| mount.target.len())
+    }
+
+    /// The file of the host that a guest sees by this path.
+    #[must_use]
+    pub fn on_host(&self, path: &str) -> PathBuf {
+        let Some(Mount { source, target, .. }) = self.mount_at(path) else { return project::on_host(path) };
+        let rest = encode_path(path[target.len()..].trim_start_matches('/'));
+        source.components().chain(Path::new(OsStr::from_bytes(&rest)).components()).collect()
+    }
+
+    /// The path by which a guest sees a file of the host, if it is in a mount.
+    #[must_use]
+    pub fn in_guest(&self, file: &Path) -> Option<String> {
+        let seen = |mount: &Mount| {
+            let path = Path::new(&mount.target).join(file.strip_prefix(&mount.source).ok()?);
+            Some(project::text(&path.components().collect::<PathBuf>()))
+        };
+        self.mounts.iter().rev().filter_map(seen).find(|seen| self.on_host(seen) == file)
+    }
+
+    /// Whether a read-only root file system forbids changes at this path.
+    pub(crate) fn protects(&self, path: &str) -> bool {
+        let is_mounted = || ["/dev", "/proc", crate::sdk::DIRECTORY].iter().any(|own| is_in(path, own));
+        self.writable.as_ref().is_some_and(|writable| {
+            !writable.iter().any(|it| is_in(path, it)) && self.mount_at(path).is_none() && !is_mounted()
+        })
+    }
+}
