@@ -1,0 +1,30 @@
+//! Reads YAML and Docker Compose files into a typed model. Each error names its file, line and key.
+//!
+//! [`load`] follows the steps of Docker Compose: it parses each file, substitutes variables, resolves `include` and
+//! `extends`, merges the files, and then checks types and references. [`yaml::parse`] reads any other YAML file.
+
+mod documents;
+mod dotenv;
+mod environment;
+mod field;
+mod keys;
+mod lifecycle;
+mod merge;
+mod model;
+mod mounts;
+mod network;
+mod paths;
+mod place;
+mod project;
+mod report;
+mod service;
+mod syntax;
+mod tree;
+mod variables;
+mod words;
+pub mod yaml;
+
+pub use keys::{IGNORED, SUPPORTED, UNSUPPORTED};
+pub use model::{Attachment, Condition, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
+pub use place::{Error, Place, Places};
+pub use project::{FILE_NAMES, load};

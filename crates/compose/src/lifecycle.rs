@@ -1,0 +1,135 @@
+//! Reads how a service starts and restarts: its command, dependencies, health check, restart policy and replicas.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::time::Span;
+
+use crate::field::Field;
+use crate::model::{Condition, Dependency, Healthcheck};
+use crate::words;
+
+/// Reads `command` or `entrypoint`.
+pub(crate) fn command(service: &Field, name: &str) -> Option<Vec<String>> {
+    let field = service.get(name)?;
+    if field.is_list() {
+        return Some(field.texts());
+    }
+    let (words, operator) = words::split(field.text()?).map_err(|message| field.fail(message)).ok()?;
+    if let Some(operator) = operator {
+        let message = format!("no shell runs this, so all from `{operator}` on is dropped; use `sh -c '…'`");
+        field.report.warn(field.error(&message));
+    }
+    Some(words)
+}
+
+/// Returns the services that keys other than `depends_on` refer to, each with the key that does so.
+pub(crate) fn implied_dependencies<'a>(service: &Field<'a>) -> Vec<(&'a str, Field<'a>)> {
+    let mut found = Vec::new();
+    for item in [service.items_of("links"), service.items_of("volumes_from")].concat() {
+        let text = item.text().filter(|text| !text.starts_with("container:"));
+        found.extend(text.and_then(|text| text.split(':').next()).map(|name| (name, item)));
+    }
+    for field in ["network_mode", "ipc", "pid"].iter().filter_map(|name| service.get(name)) {
+        found.extend(field.text().and_then(|text| text.strip_prefix("service:")).map(|name| (name, field)));
+    }
+    found
+}
+
+/// Returns all dependencies, each with the key that declares it.
+pub(crate) fn dependencies<'a>(service: &Field<'a>) -> BTreeMap<&'a str, (Dependency, Field<'a>)> {
+    let mut all = BTreeMap::new();
+    for (name, field) in implied_dependencies(service) {
+        all.insert(name, (Dependency { condition: Condition::Started, is_required: true }, field));
+    }
+    for (name, field) in names(service, "depends_on") {
+        field.check_keys(&["condition", "required", "restart"]);
+        let known = ["service_started", "service_healthy", "service_completed_successfully"];
+        let condition = match field.get("condition").and_then(|condition| condition.choice(&known)) {
+            Some("service_healthy") => Condition::Healthy,
+            Some("service_completed_successfully") => Condition::Completed,
+            _ => Condition::Started,
+        };
+        field.flag_of("restart");
+        all.insert(name, (Dependency { condition, is_required: field.flag_of("required").unwrap_or(true) }, field));
+    }
+    all
+}
+
+/// Returns the entries of a key that can also be a list of names. A valid list has already become a mapping.
+pub(crate) fn names<'a>(service: &Field<'a>, key: &str) -> Vec<(&'a str, Field<'a>)> {
+    match service.get(key) {
+        Some(field) if field.is_map() => return field.entries(),
+        Some(field) => {
+            let is_name = |item: &Field| item.node.text().is_some_and(|text| text.len() <= 1024);
+            field.items().iter().filter(|item| !is_name(item)).for_each(|item| item.expected("a name"));
+        }
+        None => {}
+    }
+    Vec::new()
+}
+
+pub(crate) fn healthcheck(service: &Field) -> Option<Healthcheck> {
+    let field = service.get("healthcheck")?;
+    field.check_keys(&["test", "interval", "timeout", "retries", "start_period", "start_interval", "disable"]);
+    // Docker takes zero to mean the default.
+    let span = |name, default| field.duration_of(name).filter(|&span| span != Span::ZERO).unwrap_or(default);
+    let (interval, timeout) = (span("interval", Span::secs(30)), span("timeout", Span::secs(30)));
+    let start_period = span("start_period", Span::ZERO);
+    field.duration_of("start_interval");
+    let retries = field.count_of("retries").filter(|&count| count != 0).unwrap_or(3);
+    let is_disabled = field.flag_of("disable") == Some(true);
+    let command = test(&field.get("test")?)?;
+    (!is_disabled).then_some(Healthcheck { command, interval, timeout, retries, start_period })
+}
+
+fn test(field: &Field) -> Option<Vec<String>> {
+    let mut command = vec!["/bin/sh".to_owned(), "-c".to_owned()];
+    if !field.is_list() {
+        command.push(field.text()?.to_owned());
+        return Some(command);
+    }
+    match field.items().first()?.choice(&["CMD", "CMD-SHELL", "NONE"])? {
+        "NONE" => return None,
+        "CMD" => command.clear(),
+        _ => {}
+    }
+    let words = field.texts();
+    if words.len() < 2 {
+        field.fail("expected a command after CMD or CMD-SHELL");
+    }
+    command.extend(words.into_iter().skip(1));
+    Some(command)
+}
+
+/// Reads the restart policy. `deploy.restart_policy` takes precedence over `restart`.
+pub(crate) fn restart(service: &Field) -> String {
+    let mut restart = service.text_of("restart").unwrap_or_else(|| "no".to_owned());
+    let is_valid = matches!(restart.as_str(), "no" | "always" | "unless-stopped" | "on-failure")
+        || restart.strip_prefix("on-failure:").is_some_and(|count| count.parse::<u32>().is_ok());
+    if matches!(restart.as_str(), "none" | "any") {
+        restart = if restart == "any" { "always" } else { "no" }.to_owned();
+    } else if let (false, Some(field)) = (is_valid, service.get("restart")) {
+        field.expected("one of no, always, unless-stopped, on-failure, on-failure:N");
+    }
+    let Some(policy) = service.get("deploy").and_then(|deploy| deploy.get("restart_policy")) else { return restart };
+    policy.check_keys(&["condition", "delay", "max_attempts", "window"]);
+    let known = ["none", "no", "on-failure", "any", "always", "unless-stopped"];
+    match (policy.get("condition").and_then(|condition| condition.choice(&known)), policy.count_of("max_attempts")) {
+        (Some("on-failure"), Some(count @ 1..)) => format!("on-failure:{count}"),
+        (Some("any"), _) => "always".to_owned(),
+        (Some("none") | None, _) => "no".to_owned(),
+        (Some(condition), _) => condition.to_owned(),
+    }
+}
+
+pub(crate) fn replicas(service: &Field) -> u32 {
+    let (scale, replicas) = (service.count_of("scale"), service.get("deploy").and_then(|it| it.count_of("replicas")));
+    if let Some(field) = service.get("scale").filter(|_| scale.is_some() && replicas.is_some() && scale != replicas) {
+        field.fail("`scale` and `deploy.replicas` differ; remove one of them");
+    }
+    let count = scale.or(replicas).unwrap_or(1);
+    if let Some(field) = service.get("container_name").filter(|_| count > 1) {
+        field.fail("several replicas cannot have the same container name; remove the key");
+    }
+    count
+}

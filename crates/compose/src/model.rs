@@ -1,0 +1,165 @@
+//! The typed model of a Compose project.
+//!
+//! Host paths are lexically normalised. They are relative to [`Project::directory`], unless the file gave an absolute
+//! path or `~`. `~` is replaced by the variable `HOME` if that is set.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use seedstorm_base::time::Span;
+use serde_json::Value;
+
+use crate::place::{Error, Places};
+
+/// What a project depends on besides its files.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Options {
+    /// The active profiles, where `*` stands for all. If there are none, `COMPOSE_PROFILES` applies.
+    pub profiles: Vec<String>,
+    /// The variables of the process. They take precedence over `.env`.
+    pub environment: BTreeMap<String, String>,
+}
+
+/// The result of merging Compose files.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Project {
+    /// `COMPOSE_PROJECT_NAME`, or else the key `name`, or else the name of the directory.
+    pub name: String,
+    /// The directory of the first file, as the caller spelled it.
+    pub directory: PathBuf,
+    /// All services, including those of inactive profiles.
+    pub services: BTreeMap<String, Service>,
+    /// The top-level `x-seedstorm`, or null.
+    pub settings: Value,
+    /// Problems that do not prevent loading, such as unset variables.
+    pub warnings: Vec<Error>,
+    /// The position of each key of the merged project.
+    pub places: Places,
+}
+
+/// A service, after merging and substitution.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Service {
+    /// Whether it has no profiles, or one of them is active.
+    pub is_active: bool,
+    /// The profiles that it belongs to.
+    pub profiles: Vec<String>,
+    /// The name of its image.
+    pub image: Option<String>,
+    /// The build context: a host path or a URL.
+    pub build: Option<String>,
+    /// The arguments that replace the image's `CMD`.
+    pub command: Option<Vec<String>>,
+    /// The arguments that replace the image's `ENTRYPOINT`.
+    pub entrypoint: Option<Vec<String>>,
+    /// `env_file` and `environment`, merged. Variables without a value are left out.
+    pub environment: BTreeMap<String, String>,
+    /// The working directory of its process.
+    pub working_dir: Option<String>,
+    /// A name or id, optionally followed by `:` and a group.
+    pub user: Option<String>,
+    /// The services that it waits for, including those that `links`, `volumes_from` and `service:NAME` imply.
+    pub depends_on: BTreeMap<String, Dependency>,
+    /// Its health check, unless that is absent, disabled or has no `test`.
+    pub healthcheck: Option<Healthcheck>,
+    /// The restart policy: `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:N`.
+    pub restart: String,
+    /// Whether an init process runs as process 1.
+    pub init: bool,
+    /// The signal that stops it, as written.
+    pub stop_signal: Option<String>,
+    /// The time between the stop signal and SIGKILL.
+    pub stop_grace_period: Option<Span>,
+    /// The host name that it sees.
+    pub hostname: Option<String>,
+    /// The name of its container, which other services can resolve.
+    pub container_name: Option<String>,
+    /// Its networks: `default` if it names none, and none for `network_mode: none`.
+    pub networks: BTreeMap<String, Attachment>,
+    /// The service that each alias in `links` stands for.
+    pub links: BTreeMap<String, String>,
+    /// Names and addresses for its `/etc/hosts`.
+    pub extra_hosts: Vec<(String, String)>,
+    /// Soft and hard resource limits, where -1 is unlimited.
+    pub ulimits: BTreeMap<String, [i64; 2]>,
+    /// Whether its root file system is read-only.
+    pub read_only: bool,
+    /// `deploy.replicas` or `scale`, by default 1.
+    pub replicas: u32,
+    /// `volumes`, `tmpfs`, `secrets` and `configs`, in that order.
+    pub mounts: Vec<Mount>,
+    /// Its `x-seedstorm`, or null.
+    pub settings: Value,
+    /// The keys that would matter in a simulation but are not supported.
+    pub unsupported: Vec<Error>,
+}
+
+/// An entry of `depends_on`.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Dependency {
+    /// What to wait for.
+    pub condition: Condition,
+    /// Whether the service cannot start without it.
+    pub is_required: bool,
+}
+
+/// The state that a dependency must reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// `service_started`.
+    Started,
+    /// `service_healthy`.
+    Healthy,
+    /// `service_completed_successfully`.
+    Completed,
+}
+
+/// A health check, with Docker's defaults filled in.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Healthcheck {
+    /// The program and its arguments. A shell command becomes `["/bin/sh", "-c", text]`.
+    pub command: Vec<String>,
+    /// The time between checks.
+    pub interval: Span,
+    /// The time after which a check fails.
+    pub timeout: Span,
+    /// How many consecutive failures make the service unhealthy.
+    pub retries: u32,
+    /// The time after the start during which failures do not count.
+    pub start_period: Span,
+}
+
+/// How a service joins a network.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Attachment {
+    /// Its additional names in that network.
+    pub aliases: Vec<String>,
+    /// Its static address.
+    pub ipv4_address: Option<String>,
+}
+
+/// A file or directory that is mounted in a service.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Mount {
+    /// What is mounted.
+    pub source: Source,
+    /// The normalised absolute path in the service.
+    pub target: String,
+    /// Whether writes fail.
+    pub read_only: bool,
+    /// Its key path in [`Project::places`].
+    pub key: String,
+}
+
+/// What a [`Mount`] contains.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Source {
+    /// A host path.
+    Bind(String),
+    /// A named volume, or an anonymous one.
+    Volume(Option<String>),
+    /// A file system in memory.
+    Tmpfs,
+    /// A secret or config from `content` or `environment`.
+    Text(String),
+}

@@ -1,0 +1,140 @@
+//! Reads `volumes`, `tmpfs`, `secrets` and `configs` of a service as one list of mounts.
+
+use crate::field::Field;
+use crate::model::{Mount, Source};
+use crate::network::declaration;
+use crate::place::Error;
+use crate::{merge, paths};
+
+#[rustfmt::skip]
+const VOLUME_KEYS: &[&str] = &[
+    "type", "source", "target", "read_only", "consistency", "bind", "volume", "tmpfs", "image",
+];
+
+pub(crate) fn read(root: &Field, service: &Field, unsupported: &mut Vec<Error>) -> Vec<Mount> {
+    let mut reader = Reader { root, unsupported };
+    let mut mounts = Vec::new();
+    for item in service.items_of("volumes") {
+        let volume = if item.is_map() { reader.long_volume(&item) } else { reader.short_volume(&item) };
+        if let Some(Mount { source: Source::Bind(path), .. }) = &volume
+            && matches!(path.rsplit('/').next(), Some("docker.sock" | "podman.sock"))
+        {
+            reader
+                .refuse(&item, "Docker's socket is not supported: a simulation has no Docker daemon; remove the mount");
+        } else {
+            mounts.extend(volume);
+        }
+    }
+    for item in service.items_of("tmpfs") {
+        let Some(text) = item.text() else { continue };
+        let (target, options) = text.split_once(':').unwrap_or((text, ""));
+        mounts.push(mount(&item, Source::Tmpfs, target, is_read_only(options)));
+    }
+    for section in ["secrets", "configs"] {
+        for item in service.items_of(section) {
+            mounts.extend(reader.file(section, &item));
+        }
+    }
+    mounts
+}
+
+fn mount(item: &Field, source: Source, target: &str, read_only: bool) -> Mount {
+    Mount { source, target: paths::clean(&format!("/{target}")), read_only, key: item.key.clone() }
+}
+
+fn is_read_only(options: &str) -> bool {
+    options.rsplit(',').find(|option| matches!(*option, "ro" | "rw")) == Some("ro")
+}
+
+struct Reader<'a> {
+    root: &'a Field<'a>,
+    unsupported: &'a mut Vec<Error>,
+}
+
+impl Reader<'_> {
+    fn refuse(&mut self, field: &Field, message: &str) {
+        self.unsupported.push(field.error(message));
+    }
+
+    fn short_volume(&mut self, item: &Field) -> Option<Mount> {
+        let parts: Vec<&str> = item.text()?.splitn(4, ':').collect();
+        let (source, target, options) = match parts[..] {
+            [target] if !target.is_empty() => return Some(mount(item, Source::Volume(None), target, false)),
+            [source, target] if !parts.contains(&"") => (source, target, ""),
+            [source, target, options] if !parts.contains(&"") => (source, target, options),
+            _ => {
+                item.expected("TARGET, SOURCE:TARGET or SOURCE:TARGET:OPTIONS");
+                return None;
+            }
+        };
+        let source = match source.starts_with(['.', '/', '~']) {
+            true => Source::Bind(paths::resolve(&item.node.origin, source)),
+            false => self.named_volume(source, item)?,
+        };
+        Some(mount(item, source, target, is_read_only(options)))
+    }
+
+    fn long_volume(&mut self, item: &Field) -> Option<Mount> {
+        item.check_keys(VOLUME_KEYS);
+        let (kind, target, read_only) = (item.require("type"), item.require("target"), item.flag_of("read_only"));
+        if let Some(subpath) = item.get("volume").and_then(|options| options.get("subpath")) {
+            self.refuse(&subpath, "`subpath` is not supported: mount the whole volume");
+        }
+        let source = match kind?.choice(&["bind", "volume", "tmpfs", "image", "npipe", "cluster"])? {
+            "bind" => Source::Bind(item.require("source")?.path()?),
+            "volume" => match item.text_of("source") {
+                Some(name) => self.named_volume(&name, item)?,
+                None => Source::Volume(None),
+            },
+            "tmpfs" => Source::Tmpfs,
+            kind => {
+                self.refuse(item, &format!("mounts of type `{kind}` are not supported: use bind, volume or tmpfs"));
+                return None;
+            }
+        };
+        Some(mount(item, source, target?.text()?, read_only == Some(true)))
+    }
+
+    fn named_volume(&mut self, name: &str, item: &Field) -> Option<Source> {
+        if declaration(self.root, "volumes", name, item)?.get("driver_opts").is_some() {
+            let advice = "a volume starts empty; remove them, or use a bind mount";
+            self.refuse(item, &format!("the `driver_opts` of the volume {name:?} are not supported: {advice}"));
+        }
+        Some(Source::Volume(Some(name.to_owned())))
+    }
+
+    /// Reads an item of `secrets` or `configs`.
+    fn file(&mut self, section: &str, item: &Field) -> Option<Mount> {
+        if item.is_map() {
+            item.check_keys(&["source", "target", "uid", "gid", "mode"]);
+        }
+        if item.report.is_exhausted() {
+            return None;
+        }
+        let name = if item.is_map() { item.require("source")?.text()? } else { item.text()? };
+        let declared = declaration(self.root, section, name, item)?;
+        let source = if let Some(file) = declared.get("file") {
+            Source::Bind(file.path()?)
+        } else if let Some(content) = declared.get("content") {
+            Source::Text(content.text()?.to_owned())
+        } else if let Some(field) = declared.get("environment") {
+            let variable = field.text()?;
+            let value = field.node.origin.variables.get(variable);
+            if value.is_none() {
+                field.report.warn(field.error(&format!("the variable {variable} is not set, so it is left blank")));
+            }
+            Source::Text(value.cloned().unwrap_or_default())
+        } else {
+            self.refuse(
+                item,
+                &format!("external {section} are not supported: give {name:?} a `file` or `environment`"),
+            );
+            return None;
+        };
+        if let Source::Text(text) | Source::Bind(text) = &source {
+            item.report.charge(text.len()).map_err(|message| item.fail(&message)).ok()?;
+        }
+        let target = merge::file_target(section, item.text_of("target").as_deref().unwrap_or(name));
+        Some(mount(item, source, &target, true))
+    }
+}

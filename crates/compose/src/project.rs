@@ -1,0 +1,186 @@
+//! Loads a Compose project, and checks what concerns several services: names, references and dependency cycles.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use crate::documents::Loader;
+use crate::field::Field;
+use crate::model::{Options, Project, Service};
+use crate::place::{Error, Place, Places};
+use crate::report::{Report, TOO_LARGE};
+use crate::tree::{Origin, Variables};
+use crate::{lifecycle, paths, service, syntax, variables};
+
+/// The names under which Compose looks for a file, in order of preference.
+pub const FILE_NAMES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+
+/// The top-level sections that declare resources, each with the keys of a declaration besides the common ones.
+const RESOURCES: [(&str, &[&str]); 4] = [
+    ("volumes", &[]),
+    ("networks", &["attachable", "enable_ipv4", "enable_ipv6", "internal", "ipam"]),
+    ("secrets", &["environment", "file", "template_driver"]),
+    ("configs", &["content", "environment", "file", "template_driver"]),
+];
+
+/// Reads and merges `files` in order, as `docker compose -f A -f B` does. It adds no override file by itself.
+///
+/// # Errors
+/// All errors that can be found at once, up to 500, sorted by position. Each file has the limits of
+/// [`yaml::parse`](crate::yaml::parse), except that the 64 MiB apply to the whole project.
+pub fn load(files: &[PathBuf], options: &Options) -> Result<Project, Vec<Error>> {
+    let directory = files.first().and_then(|file| file.parent()).filter(|parent| *parent != Path::new(""));
+    let directory = directory.unwrap_or(Path::new("."));
+    let report = Report::default();
+    let mut loader = Loader::new(directory, &report);
+    let texts: Vec<_> = files.iter().map(|path| (path.clone(), loader.read(path, None))).collect();
+    let mut variables = loader.variables(&options.environment, ".", &[]);
+    let name = project_name(&texts, directory, &variables);
+    variables.insert("COMPOSE_PROJECT_NAME".to_owned(), name.clone());
+    let profiles = active_profiles(options, &variables);
+    let tree = loader.merged(&texts, ".", variables).filter(|_| !loader.is_incomplete && !report.is_exhausted());
+    let project = tree.map(|tree| {
+        let root = Field { node: &tree, key: String::new(), report: &report };
+        let mut places = Places::default();
+        tree.record(String::new(), &mut places);
+        let (services, settings) = (services(&root, directory, &profiles, &mut places), service::settings(&root));
+        Project { name, directory: directory.to_owned(), services, settings, warnings: report.warnings.take(), places }
+    });
+    let mut errors = report.errors.take();
+    if errors.is_empty() {
+        let message = match project {
+            _ if report.is_exhausted() => TOO_LARGE,
+            Some(project) => return Ok(project),
+            None => "expected a Compose file with the key `services`",
+        };
+        let file = files.first().map(|file| file.display().to_string()).unwrap_or_default();
+        let place = Place { file, line: 0, column: 0 };
+        errors.push(Error { place, key: String::new(), message: message.to_owned() });
+    }
+    errors.sort_by(|a, b| a.place.cmp(&b.place));
+    Err(errors)
+}
+
+/// Finds the name before the files are loaded, because they can refer to it as `${COMPOSE_PROJECT_NAME}`.
+fn project_name(texts: &[(PathBuf, Option<String>)], directory: &Path, variables: &Variables) -> String {
+    let origin = Rc::new(Origin { variables: Rc::new(variables.clone()), ..Origin::default() });
+    // Errors are reported when the files are parsed again.
+    let report = Report::default();
+    let mut name = None;
+    for text in texts.iter().filter_map(|(_, text)| text.as_ref()).filter(|text| text.contains("name")) {
+        for document in syntax::documents(&origin, text, &report).unwrap_or_default() {
+            let Some(mut node) = document.get("name").cloned() else { continue };
+            variables::substitute(&mut node, "name", &report);
+            name = node.text().filter(|text| !text.is_empty()).map(str::to_owned).or(name);
+        }
+    }
+    let name = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty()).cloned().or(name);
+    let mut name = name.unwrap_or_else(|| {
+        let absolute = std::path::absolute(directory).unwrap_or_default();
+        paths::clean(&absolute.to_string_lossy()).rsplit('/').next().unwrap_or_default().to_owned()
+    });
+    name.retain(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-');
+    name.trim_start_matches(['_', '-']).to_ascii_lowercase()
+}
+
+fn active_profiles(options: &Options, variables: &Variables) -> Vec<String> {
+    let mut profiles = match variables.get("COMPOSE_PROFILES") {
+        Some(list) if options.profiles.is_empty() => list.split(',').map(|name| name.trim().to_owned()).collect(),
+        _ => options.profiles.clone(),
+    };
+    profiles.sort();
+    profiles
+}
+
+fn services(root: &Field, directory: &Path, profiles: &[String], places: &mut Places) -> BTreeMap<String, Service> {
+    root.check_keys(&["version", "name", "include", "services", "networks", "volumes", "secrets", "configs", "models"]);
+    root.text_of("name");
+    check_resources(root);
+    let fields = root.entries_of("services");
+    let mut services = BTreeMap::new();
+    for (name, field) in &fields {
+        if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
+            field.fail("expected a service name with only letters, digits and ._-");
+        }
+        services.insert((*name).to_owned(), service::read(root, field, directory, profiles));
+    }
+    let mut containers = BTreeMap::new();
+    for (name, field) in &fields {
+        check_dependencies(field, &services[*name], &services, places);
+        if let Service { is_active: true, container_name: Some(container), .. } = &services[*name]
+            && let Some(other) = containers.insert(container, name)
+        {
+            let message = format!("the service {other:?} has the same container name; change one of them");
+            root.report.error(places.error(&format!("{}.container_name", field.key), message));
+        }
+    }
+    check_cycles(&services, places, root.report);
+    services
+}
+
+fn check_resources(root: &Field) {
+    for (section, own_keys) in RESOURCES {
+        let known = [&["name", "external", "labels", "driver", "driver_opts"], own_keys].concat();
+        for (_, field) in root.entries_of(section) {
+            field.check_keys(&known);
+            let has_source =
+                ["file", "environment", "content", "external", "driver"].map(|key| field.get(key).is_some());
+            if own_keys.contains(&"file") && !has_source.contains(&true) {
+                field.fail("expected a source, such as the key `file` or `environment`");
+            }
+        }
+    }
+}
+
+/// Checks that each dependency exists and is active, and records the positions of the implied ones.
+fn check_dependencies(field: &Field, service: &Service, services: &BTreeMap<String, Service>, places: &mut Places) {
+    for (name, (dependency, reference)) in lifecycle::dependencies(field) {
+        places.insert(format!("{}.depends_on.{name}", field.key), reference.node.place());
+        match services.get(name) {
+            None => {
+                let hint = field.report.hint(name, &mut services.keys().map(String::as_str));
+                reference.fail(&format!("there is no service {name:?}{hint}"));
+            }
+            Some(other) if service.is_active && !other.is_active && dependency.is_required => {
+                let profile = other.profiles.first().map_or("", String::as_str);
+                let advice = format!("activate its profile \"{profile:.64}\", or set `required: false`");
+                reference.fail(&format!("the service {name:?} is not active; {advice}"));
+            }
+            Some(_) => {}
+        }
+    }
+}
+
+/// Reports cycles, by a depth-first search with its own stack, so that a long chain cannot overflow the thread's.
+fn check_cycles(services: &BTreeMap<String, Service>, places: &Places, report: &Report) {
+    // For each visited service: its position on the stack, or nothing once it has left the stack.
+    let mut visited: BTreeMap<&str, Option<usize>> = BTreeMap::new();
+    for (start, service) in services {
+        if visited.contains_key(start.as_str()) {
+            continue;
+        }
+        visited.insert(start, Some(0));
+        let mut stack = vec![(start.as_str(), service.depends_on.keys())];
+        while let Some((name, rest)) = stack.last_mut() {
+            let name = *name;
+            let Some(next) = rest.next() else {
+                visited.insert(name, None);
+                stack.pop();
+                continue;
+            };
+            match (visited.get(next.as_str()), services.get(next)) {
+                (Some(&Some(position)), _) => {
+                    let mut cycle: Vec<&str> = stack[position..].iter().take(20).map(|(name, _)| *name).collect();
+                    cycle.extend((stack.len() - position > 20).then_some("…"));
+                    let message = format!("dependency cycle: {} -> {next}; remove one of these", cycle.join(" -> "));
+                    report.error(places.error(&format!("services.{name}.depends_on.{next}"), message));
+                }
+                (None, Some(service)) => {
+                    visited.insert(next, Some(stack.len()));
+                    stack.push((next, service.depends_on.keys()));
+                }
+                _ => {}
+            }
+        }
+    }
+}

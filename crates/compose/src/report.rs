@@ -1,0 +1,60 @@
+//! Collects errors and warnings, and limits how much data a small input can expand to.
+
+use std::cell::{Cell, RefCell};
+
+use seedstorm_base::suggest::closest_name;
+
+use crate::place::Error;
+
+/// The most bytes that aliases, variables, `extends`, `include` and `env_file` together may expand to.
+const EXPANDED_BYTES_MAX: usize = 64 << 20;
+/// The most errors, and the most warnings, that are kept.
+const MESSAGES_MAX: usize = 500;
+/// The message for input that exceeds [`EXPANDED_BYTES_MAX`].
+pub(crate) const TOO_LARGE: &str =
+    "the input takes more than 64 MiB once aliases, variables and other files are expanded; repeat less of it";
+
+/// The errors and warnings so far, and the number of bytes that have been produced.
+#[derive(Default)]
+pub(crate) struct Report {
+    pub(crate) errors: RefCell<Vec<Error>>,
+    pub(crate) warnings: RefCell<Vec<Error>>,
+    bytes: Cell<usize>,
+}
+
+impl Report {
+    pub(crate) fn error(&self, error: Error) {
+        add(&mut self.errors.borrow_mut(), error);
+    }
+
+    pub(crate) fn warn(&self, warning: Error) {
+        add(&mut self.warnings.borrow_mut(), warning);
+    }
+
+    /// Counts `bytes` against the limit. Call it before allocating them.
+    pub(crate) fn charge(&self, bytes: usize) -> Result<(), String> {
+        self.bytes.set(self.bytes.get().saturating_add(bytes));
+        if self.is_exhausted() { Err(TOO_LARGE.to_owned()) } else { Ok(()) }
+    }
+
+    pub(crate) fn is_exhausted(&self) -> bool {
+        self.bytes.get() > EXPANDED_BYTES_MAX
+    }
+
+    /// Returns `; did you mean "…"?` or nothing. The search is bounded, because edit distances take quadratic time.
+    pub(crate) fn hint(&self, word: &str, known: &mut dyn Iterator<Item = &str>) -> String {
+        if word.len() > 64 || self.errors.borrow().len() >= 50 {
+            return String::new();
+        }
+        let near = closest_name(word, known.take(500).filter(|name| name.len() <= 64));
+        near.map(|name| format!("; did you mean {name:?}?")).unwrap_or_default()
+    }
+}
+
+/// Adds a message once, even if aliases repeat its line under several keys.
+fn add(list: &mut Vec<Error>, new: Error) {
+    let repeats = |old: &Error| old.message == new.message && (old.place == new.place || new.message == TOO_LARGE);
+    if list.len() < MESSAGES_MAX && !list.iter().any(repeats) {
+        list.push(new);
+    }
+}

@@ -1,0 +1,94 @@
+//! Reads one service of the merged tree into the model.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::field::Field;
+use crate::model::Service;
+use crate::{documents, environment, keys, lifecycle, mounts, network};
+
+#[rustfmt::skip]
+const BUILD_KEYS: &[&str] = &[
+    "additional_contexts", "args", "cache_from", "cache_to", "context", "dockerfile", "dockerfile_inline",
+    "entitlements", "extra_hosts", "isolation", "labels", "network", "no_cache", "no_cache_filter", "platforms",
+    "privileged", "provenance", "pull", "sbom", "secrets", "shm_size", "ssh", "tags", "target", "ulimits",
+];
+
+/// Reads the service `field` of the project `root`. `active_profiles` must be sorted.
+pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profiles: &[String]) -> Service {
+    let mut unsupported = keys::check(field);
+    let profiles = field.get("profiles").map(|list| list.texts()).unwrap_or_default();
+    let is_active = profiles.is_empty()
+        || ["*"]
+            .into_iter()
+            .chain(profiles.iter().map(String::as_str))
+            .any(|name| active_profiles.binary_search_by(|active| active.as_str().cmp(name)).is_ok());
+    let has_program = ["build", "provider"].iter().any(|name| field.get(name).is_some())
+        || field.get("image").is_some_and(|image| image.node.text() != Some(""));
+    if is_active && !has_program && (field.is_map() || field.node.is_null()) {
+        field.fail("expected the key `image` or `build`");
+    }
+    let dependencies = lifecycle::dependencies(field).into_iter();
+    Service {
+        is_active,
+        profiles,
+        image: field.text_of("image"),
+        build: build(field),
+        command: lifecycle::command(field, "command"),
+        entrypoint: lifecycle::command(field, "entrypoint"),
+        environment: environment::read(field, directory, is_active),
+        working_dir: field.text_of("working_dir"),
+        user: field.text_of("user"),
+        depends_on: dependencies.map(|(name, (dependency, _))| (name.to_owned(), dependency)).collect(),
+        healthcheck: lifecycle::healthcheck(field),
+        restart: lifecycle::restart(field),
+        init: field.flag_of("init") == Some(true),
+        stop_signal: field.text_of("stop_signal"),
+        stop_grace_period: field.duration_of("stop_grace_period"),
+        hostname: field.text_of("hostname"),
+        container_name: field.text_of("container_name"),
+        networks: network::networks(root, field, &mut unsupported),
+        links: network::links(field),
+        extra_hosts: network::extra_hosts(field),
+        ulimits: ulimits(field),
+        read_only: field.flag_of("read_only") == Some(true),
+        replicas: lifecycle::replicas(field),
+        mounts: mounts::read(root, field, &mut unsupported),
+        settings: settings(field),
+        unsupported,
+    }
+}
+
+/// Returns the `x-seedstorm` of a project or service.
+pub(crate) fn settings(parent: &Field) -> Value {
+    let Some(field) = parent.get("x-seedstorm") else { return Value::Null };
+    field.node.to_json(&field.key).map_err(|error| field.report.error(error)).unwrap_or_default()
+}
+
+fn build(service: &Field) -> Option<String> {
+    let build = service.get("build")?;
+    build.check_keys(BUILD_KEYS);
+    match build.get("context") {
+        Some(context) if documents::is_remote(context.text()?) => context.text().map(str::to_owned),
+        Some(context) => context.path(),
+        None => Some(build.node.origin.base.clone()),
+    }
+}
+
+fn ulimits(service: &Field) -> BTreeMap<String, [i64; 2]> {
+    let mut limits = BTreeMap::new();
+    for (name, field) in service.entries_of("ulimits") {
+        let pair = if field.is_map() {
+            field.check_keys(&["soft", "hard"]);
+            ["soft", "hard"].map(|key| field.require(key)?.integer())
+        } else {
+            [field.integer(); 2]
+        };
+        if let [Some(soft), Some(hard)] = pair {
+            limits.insert(name.to_owned(), [soft, hard]);
+        }
+    }
+    limits
+}
