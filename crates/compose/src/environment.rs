@@ -88,7 +88,7 @@ fn reformat(text: &str) -> Option<String> {
     let scientific = format!("{number:e}");
     let (mantissa, exponent) = scientific.split_once('e')?;
     Some(match exponent.parse::<i32>().ok()? {
-        -4..21 => format!("{sign}{number}"),
+        -4..6 => format!("{sign}{number}"),
         exponent => format!("{sign}{mantissa}e{exponent:+03}"),
     })
 }

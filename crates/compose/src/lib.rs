@@ -7,6 +7,7 @@ mod documents;
 mod dotenv;
 mod environment;
 mod field;
+mod indent;
 mod keys;
 mod lifecycle;
 mod merge;
@@ -19,6 +20,8 @@ mod project;
 mod report;
 mod service;
 mod syntax;
+#[cfg(test)]
+mod tests;
 mod tree;
 mod variables;
 mod words;

@@ -1,5 +1,7 @@
 //! Reads `volumes`, `tmpfs`, `secrets` and `configs` of a service as one list of mounts.
 
+use std::collections::BTreeSet;
+
 use crate::field::Field;
 use crate::model::{Mount, Source};
 use crate::network::declaration;
@@ -25,10 +27,15 @@ pub(crate) fn read(root: &Field, service: &Field, unsupported: &mut Vec<Error>) 
             mounts.extend(volume);
         }
     }
+    let volumes: BTreeSet<String> = mounts.iter().map(|mount| mount.target.clone()).collect();
     for item in service.items_of("tmpfs") {
         let Some(text) = item.text() else { continue };
         let (target, options) = text.split_once(':').unwrap_or((text, ""));
-        mounts.push(mount(&item, Source::Tmpfs, target, is_read_only(options)));
+        let tmpfs = mount(&item, Source::Tmpfs, target, is_read_only(options));
+        if volumes.contains(&tmpfs.target) {
+            item.fail("`volumes` has a mount with the same target; remove one of them");
+        }
+        mounts.push(tmpfs);
     }
     for section in ["secrets", "configs"] {
         for item in service.items_of(section) {

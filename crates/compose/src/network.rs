@@ -1,6 +1,6 @@
 //! Reads the networks of a service and the host names that it can resolve.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use crate::field::Field;
@@ -44,8 +44,8 @@ pub(crate) fn networks(root: &Field, service: &Field, unsupported: &mut Vec<Erro
             field.get("ipv4_address").inspect(|value| value.expected("an IPv4 address"));
         }
         let mut aliases = field.get("aliases").map(|list| list.texts()).unwrap_or_default();
-        let mut seen = BTreeMap::new();
-        aliases.retain(|alias| seen.insert(alias.clone(), ()).is_none());
+        let mut seen = BTreeSet::new();
+        aliases.retain(|alias| seen.insert(alias.clone()));
         networks.insert(name.to_owned(), Attachment { aliases, ipv4_address });
     }
     let mode = service.text_of("network_mode");

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
 
+use crate::indent;
 use crate::place::{Error, Place, child_key};
 use crate::report::Report;
 use crate::tree::{Kind, NODE_BYTES, Node, Origin, Style, Tag};
@@ -20,24 +21,27 @@ const KEY_BYTES_MAX: usize = 1024;
 /// Parses all documents in `text`.
 pub(crate) fn documents(origin: &Rc<Origin>, text: &str, report: &Report) -> Result<Vec<Node>, Error> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let mut builder = Builder { parser: Parser::new_from_str(text), origin, report, anchors: BTreeMap::new() };
+    let error = |line, message: &str| {
+        let place = Place { file: origin.file.clone(), line, column: 0 };
+        Err(Error { place, key: String::new(), message: message.to_owned() })
+    };
     if text.len() > FILE_BYTES_MAX {
-        let place = Place { file: origin.file.clone(), line: 0, column: 0 };
-        return Err(Error { place, key: String::new(), message: FILE_TOO_LARGE.to_owned() });
+        return error(0, FILE_TOO_LARGE);
     }
     // The parser would take this byte for the end of the file.
     if let Some((before, _)) = text.split_once('\0') {
-        let column = before.rsplit('\n').next().unwrap_or_default().chars().count();
-        let at = Marker::new(0, before.split('\n').count(), column);
-        return Err(builder.error(at, "", "expected text in UTF-8, found a NUL byte"));
+        return error(before.split('\n').count(), "expected text in UTF-8, found a NUL byte");
     }
-    let mut documents = Vec::new();
-    loop {
-        match builder.next("")? {
-            (Event::StreamEnd, _) => return Ok(documents),
-            (Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd, _) => {}
-            (event, at) => documents.push(builder.node(event, at, "", 0)?),
-        }
+    let parse = |text: &str, added| {
+        Builder { parser: Parser::new_from_str(text), origin, report, anchors: BTreeMap::new(), added }.documents()
+    };
+    let strict = match parse(text, BTreeMap::new()) {
+        Err(error) if error.message.starts_with("invalid YAML") => error,
+        result => return result,
+    };
+    match indent::repair(text, 2 * FILE_BYTES_MAX) {
+        Some((text, added)) if !added.is_empty() => parse(&text, added),
+        _ => Err(strict),
     }
 }
 
@@ -46,11 +50,29 @@ struct Builder<'a> {
     origin: &'a Rc<Origin>,
     report: &'a Report,
     anchors: BTreeMap<usize, Node>,
+    /// The spaces that [`indent::repair`] added to each line.
+    added: BTreeMap<usize, usize>,
 }
 
 impl<'a> Builder<'a> {
+    fn documents(&mut self) -> Result<Vec<Node>, Error> {
+        let mut documents = Vec::new();
+        loop {
+            match self.next("")? {
+                (Event::StreamEnd, _) => return Ok(documents),
+                (Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd, _) => {}
+                (event, at) => documents.push(self.node(event, at, "", 0)?),
+            }
+        }
+    }
+
+    /// Returns the column in the original text, from 1.
+    fn column(&self, at: Marker) -> usize {
+        at.col().saturating_sub(self.added.get(&at.line()).copied().unwrap_or(0)) + 1
+    }
+
     fn error(&self, at: Marker, key: &str, message: &str) -> Error {
-        let place = Place { file: self.origin.file.clone(), line: at.line(), column: at.col() + 1 };
+        let place = Place { file: self.origin.file.clone(), line: at.line(), column: self.column(at) };
         Error { place, key: key.to_owned(), message: message.to_owned() }
     }
 
@@ -84,7 +106,7 @@ impl<'a> Builder<'a> {
             _ => return Err(self.error(at, key, "invalid YAML: expected a value")),
         };
         let mut node =
-            Node { kind, tag: Tag::None, origin: self.origin.clone(), line: at.line(), column: at.col() + 1 };
+            Node { kind, tag: Tag::None, origin: self.origin.clone(), line: at.line(), column: self.column(at) };
         if let Some(tag) = tag {
             apply_tag(&mut node, &tag).map_err(|message| self.error(at, key, &message))?;
         }
@@ -104,7 +126,7 @@ impl<'a> Builder<'a> {
             return Err(self.error(at, key, TOO_DEEP));
         }
         self.charge(bytes, at, key)?;
-        Ok(Node { line: at.line(), column: at.col() + 1, ..node.clone() })
+        Ok(Node { line: at.line(), column: self.column(at), ..node.clone() })
     }
 
     fn list(&mut self, key: &str, depth: usize) -> Result<Kind, Error> {
@@ -134,7 +156,7 @@ impl<'a> Builder<'a> {
             let inner = child_key(key, &name);
             let (event, value_at) = self.next(&inner)?;
             let value =
-                Node { line: at.line(), column: at.col() + 1, ..self.node(event, value_at, &inner, depth + 1)? };
+                Node { line: at.line(), column: self.column(at), ..self.node(event, value_at, &inner, depth + 1)? };
             let is_merge = name == "<<" && style == Style::Plain;
             if let Some(first) = if is_merge { inherited.replace(value) } else { entries.insert(name, value) } {
                 let advice = if is_merge { "write `<<: [*first, *second]`" } else { "remove one of them" };

@@ -1,0 +1,1 @@
+services: {queue: {image: queue, volumes: ["./spool:/spool"]}}
