@@ -39,7 +39,7 @@ impl Level {
     }
 }
 
-/// Merges `over` into `base`. Tags stay until [`settle`], because one tag can apply to both `extends` and earlier files.
+/// Merges `over` into `base`. Tags stay until [`settle`], because they apply to both `extends` and earlier files.
 pub(crate) fn merge(base: &mut Node, mut over: Node, level: Level) {
     if over.tag != Tag::None || base.tag == Tag::Reset || level == Level::Whole {
         *base = over;

@@ -58,7 +58,7 @@ pub(crate) fn read(path: &Path, report: &Report) -> io::Result<String> {
             io::Error::other(format!("line {line} is not valid UTF-8; save the file as UTF-8"))
         })?,
     };
-    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n"))
+    Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> io::Result<String> {

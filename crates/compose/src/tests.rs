@@ -170,7 +170,7 @@ fn variables_are_substituted_before_typing() {
 fn settings_merge_deeply_and_keep_their_types() {
     let first = "x-seedstorm:\n  a: {list: [1], n: $N, text: '$N'}\nservices: {s: {image: s, x-seedstorm: {l: [1]}}}";
     let second = "x-seedstorm:\n  a:\n    list: [2]\nservices: {s: {x-seedstorm: {l: [3]}}}";
-    let files = [("compose.yaml", first), ("compose2.yaml", second), (".env", "\u{feff}N=5\r\n")];
+    let files = [("compose.yaml", first), ("compose2.yaml", second), (".env", "\u{feff}# old line ending\rN=5\r\n")];
     let project = load_texts(&files, &Options::default()).unwrap();
     assert_eq!(project.settings, json!({"a": {"list": [2], "n": 5, "text": "5"}}));
     assert_eq!(project.services["s"].settings, json!({"l": [3]}));

@@ -100,7 +100,7 @@ impl Node {
         if let Kind::Map(entries) = &mut self.kind { Some(entries) } else { None }
     }
 
-    /// Returns the bytes of a copy under a key path of `key_bytes`, including the key paths in [`Places`], and its depth.
+    /// Returns the bytes of a copy under a key path of `key_bytes`, with its keys in [`Places`], and its depth.
     pub(crate) fn measure(&self, key_bytes: usize) -> (usize, usize) {
         let (mut bytes, mut depth) = (NODE_BYTES + key_bytes, 0);
         let mut add = |child: &Self, name_bytes: usize| {
