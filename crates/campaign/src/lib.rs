@@ -2,6 +2,7 @@
 //! calls it.
 
 pub mod campaign;
+pub mod formats;
 pub mod metrics;
 pub mod recording;
 pub mod revision;

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use crate::formats;
 use seedstorm_base::suggest::closest_name;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
@@ -59,14 +60,19 @@ pub fn directory(path: &Path) -> Vec<&'static str> {
 
 /// Loads a file, or else the built-in scenario of that name.
 pub fn load(path: &Path) -> Result<Document, ScenarioError> {
+    load_or_all_errors(path).map_err(|mut errors| errors.swap_remove(0))
+}
+
+/// As [`load`], with all errors that can be found at once. There is at least one.
+pub fn load_or_all_errors(path: &Path) -> Result<Document, Vec<ScenarioError>> {
     if let Some((name, text)) = scenario(path) {
-        return Document::named(name, text);
+        return Document::named(name, text).map_err(|error| vec![error]);
     }
-    Document::load(path).map_err(|mut error| {
+    formats::load(path).map_err(|mut errors| {
         if let Some(word) = path.to_str().filter(|_| !path.exists()) {
-            error.message += &hint(word).unwrap_or_default();
+            errors[0].message += &hint(word).unwrap_or_default();
         }
-        error
+        errors
     })
 }
 

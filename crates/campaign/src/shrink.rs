@@ -196,6 +196,7 @@ fn shrink_on(
     let doomed_from = search.point_of_no_return();
     let mut scenario = search.best.scenario.clone();
     let why = why(&minimality, (scenario.faults.timeline.len(), is_faultless), doomed_from, &search.best.failure);
+    let why = runner.node_names(&scenario).replace_in(&why);
     scenario.broke_in = search.share_of_failures();
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
     let after = Size::of(&scenario, runner.groups());

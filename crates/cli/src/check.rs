@@ -10,6 +10,7 @@ use std::time::Duration;
 use seedstorm_campaign::campaign::{
     self, CampaignOptions, Coverage, CoverageGap, Frequencies, Job, ProgressListener, RecheckSample, Tally,
 };
+use seedstorm_campaign::formats;
 use seedstorm_campaign::runner::{ProtocolRunner, Runner};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 use seedstorm_model::protocol::Protocol;
@@ -30,7 +31,7 @@ pub struct Check {
 #[track_caller]
 pub fn check<P: Protocol>(scenario: impl AsRef<Path>) -> Check {
     // `unwrap_or_else` would hide the line of the caller.
-    match Document::load(scenario.as_ref()).and_then(|document| Check::new(ProtocolRunner::<P>::NEW, document)) {
+    match Check::load(ProtocolRunner::<P>::NEW, scenario.as_ref()) {
         Ok(check) => check,
         Err(error) => panic!("{error}"),
     }
@@ -49,6 +50,14 @@ impl Check {
     /// The document is invalid.
     pub fn new(runner: &'static dyn Runner, document: Document) -> Result<Self, ScenarioError> {
         Ok(Self { job: Job::new(&[runner], document)?, first: 0, shrink: Duration::from_secs(4) })
+    }
+
+    /// Prepares a check of the scenario in this file, which is JSON or YAML.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is invalid.
+    pub fn load(runner: &'static dyn Runner, file: &Path) -> Result<Self, ScenarioError> {
+        Self::new(runner, formats::load(file).map_err(|mut errors| errors.swap_remove(0))?)
     }
 
     /// Sets the first seed.

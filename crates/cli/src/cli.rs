@@ -18,12 +18,14 @@ mod error;
 mod exit;
 mod explore;
 mod failure_files;
+mod fault_level;
 mod file_systems;
 mod first_steps;
 mod gate;
 mod guide;
 mod heartbeat;
 mod history;
+mod init;
 mod interrupt;
 mod list;
 mod maelstrom;
@@ -85,6 +87,7 @@ enum Command {
     History(history::Args),
     Maelstrom(Box<maelstrom::Args>),
     List(list::Args),
+    Init(init::Args),
     New(new::Args),
     Guide(guide::Args),
     Schema(schema::Args),
@@ -193,9 +196,12 @@ impl Command {
             Self::Shrink(args) => Console::new(args.json),
             Self::History(args) => Console::new(args.json),
             Self::List(args) => Console::new(args.json),
-            Self::Digests(_) | Self::New(_) | Self::Guide(_) | Self::Schema(_) | Self::Completions(_) => {
-                Console::new(false)
-            }
+            Self::Digests(_)
+            | Self::Init(_)
+            | Self::New(_)
+            | Self::Guide(_)
+            | Self::Schema(_)
+            | Self::Completions(_) => Console::new(false),
         }
     }
 
@@ -223,6 +229,7 @@ impl Command {
             Self::Maelstrom(args) => maelstrom::execute(args, runners, console),
             Self::List(args) => list::execute(args, runners, console),
             Self::Schema(args) => schema::execute(args, runners, console),
+            Self::Init(args) => init::execute(args, runners, console),
             Self::New(args) => new::execute(args, runners, console),
             Self::Guide(args) => guide::execute(args, console),
             Self::Completions(args) => Ok(completions::execute(args, runners, console)),

@@ -3,6 +3,7 @@
 //! This module neither prints nor depends on the command line. The caller's [`TextFormat`] says how wide text is, and
 //! whether it is coloured.
 
+mod assertions;
 pub mod campaign;
 pub mod chart;
 pub mod files;

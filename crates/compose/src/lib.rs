@@ -2,6 +2,7 @@
 //!
 //! [`load`] follows the steps of Docker Compose: it parses each file, substitutes variables, resolves `include` and
 //! `extends`, merges the files, and then checks types and references. [`yaml::parse`] reads any other YAML file.
+//! [`translate`] turns a project into a scenario.
 
 mod documents;
 mod dotenv;
@@ -10,6 +11,7 @@ mod field;
 mod indent;
 mod keys;
 mod lifecycle;
+mod machine;
 mod merge;
 mod model;
 mod mounts;
@@ -17,11 +19,15 @@ mod network;
 mod paths;
 mod place;
 mod project;
+mod proposal;
 mod report;
+mod selection;
 mod service;
+mod settings;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod translation;
 mod tree;
 mod variables;
 mod words;
@@ -31,3 +37,7 @@ pub use keys::{IGNORED, SUPPORTED, UNSUPPORTED};
 pub use model::{Attachment, Condition, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
 pub use place::{Error, Place, Places};
 pub use project::{FILE_NAMES, load};
+pub use proposal::{POSTGRES_SCRIPT, Proposal};
+pub use selection::{file_in, files_of, own_file};
+pub use settings::{COMMON_KEYS, OWN_KEYS, PROJECT_KEYS, SCENARIO_KEYS};
+pub use translation::{Translation, project_path, translate};

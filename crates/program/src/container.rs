@@ -100,11 +100,17 @@ impl Settings {
             path = format!("{}:{path}", bring_directory(command, &real(&self.in_project(directory))));
         }
         command.env.push(format!("PATH={path}"));
+    }
+
+    /// Lets a command read the installation of its program. If that was found only in seedstorm's own `PATH`, as in a
+    /// virtual environment that is active, its directory is added to the command's.
+    pub(crate) fn add_installation(command: &mut Command) {
+        let path = command.env.last().and_then(|last| last.strip_prefix("PATH=")).map(str::to_owned);
+        let Some(path) = path.filter(|_| command.container.working_directory.is_some()) else { return };
         let Ok(found) = command.find() else { return };
         let Some(directory) = found.parent() else { return };
         let is_searched = path.split(':').any(|known| real(&command.container.on_host(known)) == directory);
         let seen = bring_directory(command, directory);
-        // It was found in seedstorm's own `PATH`, as in a virtual environment that is active.
         if !is_searched && !command.program.contains('/') {
             command.env.pop();
             command.env.push(format!("PATH={seen}:{path}"));
@@ -116,7 +122,8 @@ impl Settings {
 /// links to. Returns the path by which it sees the directory.
 fn bring_directory(command: &mut Command, directory: &Path) -> String {
     let is_system = |path: &Path| path.parent().is_none() || ["/usr", "/opt"].iter().any(|it| path.starts_with(it));
-    let is_new = |path: &PathBuf| !is_system(path) && command.container.in_guest(path).is_none();
+    let is_known = |path: &Path| command.read_only.iter().any(|known| Path::new(known) == path);
+    let is_new = |path: &PathBuf| !is_system(path) && !is_known(path) && command.container.in_guest(path).is_none();
     let prefixes: Vec<PathBuf> = installation(&directory.join("python")).into_iter().filter(is_new).collect();
     command.read_only.extend(prefixes.iter().map(|path| path.to_string_lossy().into_owned()));
     command.container.in_guest(directory).unwrap_or_else(|| directory.to_string_lossy().into_owned())

@@ -79,14 +79,16 @@ impl Settings {
             container: self.container(self.has_containers(at.layout))?,
             ..Command::default()
         };
-        Ok(Command { read_only: self.checked_paths(&base)?, ..base })
+        let mut base = Command { read_only: self.checked_paths(&base)?, ..base };
+        self.add_search_path(&mut base);
+        Ok(base)
     }
 
     fn command_of(&self, text: &str, (base, at): (&Command, &Placement<'_>), missing: &str) -> Result<Command, String> {
         let words = shlex::split(&self.filled(text, at)?).ok_or("a quotation mark has no partner")?;
         let (program, args) = words.split_first().ok_or(missing)?;
         let mut command = Command { program: program.clone(), args: args.to_vec(), ..base.clone() };
-        self.add_search_path(&mut command);
+        Self::add_installation(&mut command);
         Ok(command)
     }
 
@@ -114,11 +116,14 @@ impl Settings {
     /// What a server runs.
     pub(crate) fn program(&self, at: &Placement<'_>) -> Result<Program, ParamError> {
         let (base, rules) = (self.base_command(at)?, self.rules()?);
+        let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
+        let command =
+            self.command_of(&self.command, (&base, at), missing).map_err(|why| ParamError::new("command", why))?;
+        // The other commands find what the program finds.
+        let base = Command { env: command.env.clone(), read_only: command.read_only.clone(), ..base };
         let command_in = |field: &str, text: &str, missing: &str| {
             self.command_of(text, (&base, at), missing).map_err(|why| ParamError::new(field, why))
         };
-        let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
-        let command = command_in("command", &self.command, missing)?;
         self.check_names()?;
         let facts = self.facts.iter().map(|(name, text)| {
             Ok((name.clone(), Pattern::new(text).map_err(|why| ParamError::new(&format!("facts.{name}"), why))?))

@@ -16,7 +16,6 @@ use seedstorm::protocol::BugInfo;
 use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm::protocol::raft::check as raft;
 use seedstorm::runner::Runner;
-use seedstorm::scenario::Document;
 use seedstorm_machine::net::address_after;
 #[cfg(feature = "programs")]
 use seedstorm_program::Program;
@@ -301,7 +300,7 @@ pub fn cli(service: fn() -> Service) -> ExitCode {
 #[must_use]
 #[track_caller]
 pub fn check(service: fn() -> Service, scenario: impl AsRef<Path>) -> Check {
-    match Document::load(scenario.as_ref()).and_then(|document| Check::new(runner(service), document)) {
+    match Check::load(runner(service), scenario.as_ref()) {
         Ok(check) => check,
         Err(error) => panic!("{error}"),
     }

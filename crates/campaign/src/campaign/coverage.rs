@@ -14,6 +14,7 @@ use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
 use seedstorm_model::fault::FaultKind;
+use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_model::property::PropertyInfo;
 
 /// A required fault, event or check that happened in no run of a campaign, or much less often than usual.
@@ -97,6 +98,15 @@ pub enum CoverageGap {
     },
     /// No property was evaluated in any run.
     AnyCheck,
+    /// An assertion or a test that must pass in some run never did.
+    Assertion {
+        /// Its message, or the name of the test.
+        name: String,
+        /// What it claims.
+        kind: AssertionKind,
+        /// In how many runs it was reached.
+        reached: u64,
+    },
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -189,6 +199,9 @@ impl fmt::Display for CoverageGap {
                  server, or leave this operation out of the workload"
             ),
             Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
+            Self::Assertion { name, kind: AssertionKind::Test, .. } => write!(f, "a test never passed: {name}"),
+            Self::Assertion { name, reached: 0, .. } => write!(f, "an assertion was never reached: {name}"),
+            Self::Assertion { name, .. } => write!(f, "a \"sometimes\" assertion was never true: {name}"),
             Self::AnyCheck => write!(
                 f,
                 "no invariant was evaluated in any run; add clients or faults, or name what to check under \
@@ -227,6 +240,7 @@ impl CoverageGap {
             if tally.failures() == 0 {
                 missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
                 missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
+                missing.extend(missing_assertions(tally));
                 missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(Self::AnyCheck));
             }
         }
@@ -247,14 +261,14 @@ impl CoverageGap {
             Self::Situation { fact } => Some(seen::fact(fact)),
             Self::Violation { .. } => Some(seen::VIOLATED.to_owned()),
             Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } => None,
-            Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck => None,
+            Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
         }
     }
 
     /// Whether it makes a pass vacuous with any number of seeds, and whatever is usual.
     fn is_certain(&self, job: &Job<'_>) -> bool {
         match self {
-            Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck => true,
+            Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }
@@ -343,6 +357,11 @@ fn failing_operations(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
     failing.map(|(name, counts)| CoverageGap::Operation { name: name.clone(), fail: counts.fail, info: counts.info })
 }
 
+fn missing_assertions(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
+    let missing = tally.assertions.iter().filter(|(_, assertion)| assertion.is_missing());
+    missing.map(|(name, it)| CoverageGap::Assertion { name: name.clone(), kind: it.kind, reached: it.reached })
+}
+
 /// Returns whether this property forbids an event, such as an exit or a wrong suspicion. A run without that event has
 /// passed the check, although it counts no evaluation.
 #[must_use]
@@ -356,6 +375,7 @@ fn checks_nothing(job: &Job<'_>, tally: &Tally) -> bool {
     let list = |field: &str| job.document.value()[field].as_array().map_or(&[][..], Vec::as_slice);
     let can_fail = |name: &serde_json::Value| name.as_str().is_some_and(|name| holds_unless_seen(job.runner, name));
     let has_others = !list("never").is_empty() || !list("sometimes").is_empty() || list("checks").iter().any(can_fail);
+    let has_others = has_others || !tally.assertions.is_empty();
     // A protocol without invariants is checked for convergence alone.
     !job.runner.properties().is_empty() && tally.evaluated.values().all(|&count| count == 0) && !has_others
 }

@@ -133,6 +133,7 @@ impl ScenarioResults {
             gives_up: job.given_up(),
             slowdowns: Vec::new(),
             patterns: Vec::new(),
+            node_names: Vec::new(),
             explored: Some(Explored::of(exploration, model)),
         }
     }

@@ -94,6 +94,9 @@ pub struct ScenarioResults {
     /// The facts that it declares by patterns. One that no run has reported is noted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub patterns: Vec<String>,
+    /// The name of each node, by its number, if nodes have names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub node_names: Vec<String>,
     /// For a small model, which runs no seeds: what exploring it has shown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explored: Option<Explored>,

@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use super::pairs;
 use crate::runner::{DrawnRun, RunOptions, Runner, prepare, runner_for};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_base::intern::intern;
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::{Span, Time};
@@ -13,6 +14,7 @@ use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, open
 use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::orchestrator::Assertions;
 use seedstorm_model::process::PointCounts;
 use seedstorm_model::protocol::BugInfo;
 
@@ -69,6 +71,8 @@ pub struct SeedResult {
     pub latency: Option<Span>,
     /// The switches of the protocol and what `one_of` drew for it, each as `path = value`.
     pub settings: Vec<String>,
+    /// The results of the assertions and the tests of programs.
+    pub assertions: Assertions,
 }
 
 /// The verdict on one seed, given what its scenario expects.
@@ -122,6 +126,21 @@ impl<'e> Job<'e> {
     #[must_use]
     pub fn missing(&self) -> Option<String> {
         self.runner.missing(&self.document.resolve(Seed(0)).ok()?)
+    }
+
+    /// All programs and files that the scenario needs and this machine lacks, each with its place in the file.
+    #[must_use]
+    pub fn all_missing(&self) -> Vec<ScenarioError> {
+        let all = self.document.resolve(Seed(0)).map(|scenario| self.runner.all_missing(&scenario));
+        all.into_iter().flatten().map(|error| self.document.add_place(error)).collect()
+    }
+
+    /// The names of the nodes, unless they have none or a seed draws their number.
+    #[must_use]
+    pub fn node_names(&self) -> NodeNames {
+        let is_drawn = open_settings(self.document.value()).iter().any(|path| path.starts_with("nodes"));
+        let scenario = self.document.resolve(Seed(0)).ok().filter(|_| !is_drawn);
+        scenario.map(|scenario| self.runner.node_names(&scenario)).unwrap_or_default()
     }
 
     /// What cannot have been meant in the scenario, whatever a seed draws: as far as the first few seeds show.
@@ -179,9 +198,14 @@ impl<'e> Job<'e> {
         self.run_with(seed, RunOptions { stop: Some(stop), ..RunOptions::default() })
     }
 
+    /// The paths of a translated scenario mean nothing to its author.
+    fn placed(&self, error: ScenarioError) -> ScenarioError {
+        if self.document.origin().is_some() { self.document.add_place(error) } else { error }
+    }
+
     pub(super) fn run_with(&self, seed: Seed, options: RunOptions<'_>) -> Result<Option<SeedResult>, ScenarioError> {
         let run = || {
-            let (scenario, result) = self.draw(seed)?.run(options)?;
+            let (scenario, result) = self.draw(seed)?.run(options).map_err(|error| self.placed(error))?;
             let settings = pairs::settings(&self.runner.params(&scenario)?, &self.document.value()["params"]);
             Ok((!result.interrupted)
                 .then(|| SeedResult { settings, ..SeedResult::of(seed, &scenario.expect, &result.outcome) }))
@@ -227,6 +251,7 @@ impl SeedResult {
             warnings: outcome.warnings(),
             latency: median(&outcome.clients.service_time.ended),
             settings: Vec::new(),
+            assertions: outcome.assertions.clone(),
         }
     }
 
@@ -258,6 +283,7 @@ impl SeedResult {
             warnings: Vec::new(),
             latency: None,
             settings: Vec::new(),
+            assertions: Assertions::new(),
         }
     }
 

@@ -13,6 +13,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::OperationCounts;
 use seedstorm_model::fault::coverage::FaultCoverage;
+use seedstorm_model::orchestrator::Assertions;
 use seedstorm_model::process::PointCounts;
 
 /// The merged results of many runs. Tallies can be merged in any order.
@@ -49,6 +50,9 @@ pub struct Tally {
     /// What came of the clients' operations, by their names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub by_operation: BTreeMap<String, OperationCounts>,
+    /// The results of the assertions and the tests of programs.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assertions: Assertions,
     /// The warnings of the runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<RunWarning>,
@@ -117,6 +121,7 @@ impl Tally {
         run.facts.iter().for_each(|(name, count)| add(&mut self.facts, name, *count));
         seen::in_run(run).for_each(|(what, happened)| *self.seen.entry(what).or_default() += u64::from(happened));
         self.add_operations(&run.by_operation);
+        self.add_assertions(&run.assertions);
         warnings::merge(&mut self.warnings, warnings::of_run(run.seed, &run.warnings));
         pairs::add(&mut self.together, run);
         self.merge_expected(Finding::expected(run));
@@ -139,6 +144,7 @@ impl Tally {
         add_all(&mut self.facts, other.facts);
         add_all(&mut self.seen, other.seen);
         self.add_operations(&other.by_operation);
+        self.add_assertions(&other.assertions);
         warnings::merge(&mut self.warnings, other.warnings);
         pairs::merge(&mut self.together, &other.together);
         self.merge_expected(other.expected);
@@ -149,6 +155,12 @@ impl Tally {
         for (name, more) in operations {
             let sum = self.by_operation.entry(name.clone()).or_default();
             *sum = OperationCounts { ok: sum.ok + more.ok, fail: sum.fail + more.fail, info: sum.info + more.info };
+        }
+    }
+
+    fn add_assertions(&mut self, assertions: &Assertions) {
+        for (name, more) in assertions {
+            self.assertions.entry(name.clone()).and_modify(|known| known.add(more)).or_insert_with(|| more.clone());
         }
     }
 

@@ -187,7 +187,9 @@ pub fn measures(outcome: &Outcome) -> Vec<Measure> {
             Reading::Times(recovered),
         ),
     ]);
-    measures.extend(outcome.measures.iter().cloned());
+    // A program may report a number under any name.
+    let taken: Vec<&str> = measures.iter().map(|measure| measure.name).chain([VIOLATIONS]).collect();
+    measures.extend(outcome.measures.iter().filter(|measure| !taken.contains(&measure.name)).cloned());
     measures
 }
 

@@ -29,8 +29,8 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
     CampaignOptions, CampaignVerdict, DeterminismCheck, Explored, Job, RecheckSample, ScenarioResults, Tally,
 };
+use seedstorm_campaign::shipped;
 use seedstorm_explore as explore;
-use seedstorm_kernel::scenario::Document;
 
 /// The environment variable with a command for a test to run.
 pub(super) const VARIABLE: &str = "SEEDSTORM";
@@ -155,7 +155,7 @@ fn folder() -> PathBuf {
 /// file, so there is nothing to compare if the test has changed the scenario.
 pub(super) fn compare_with_subprocess(job: &Job<'_>, recheck: &mut DeterminismCheck) {
     let (Some(test), Some(file)) = (running_test(), job.document.file()) else { return };
-    if !Document::load(Path::new(file)).is_ok_and(|saved| saved.value() == job.document.value()) {
+    if !shipped::load(Path::new(file)).is_ok_and(|saved| saved.value() == job.document.value()) {
         return;
     }
     let digests_of = |seeds: &[Seed]| {

@@ -127,7 +127,9 @@ impl Console {
     /// Prints an error, and returns its exit code.
     pub(super) fn print_error(&mut self, error: &CliError) -> Exit {
         let format = format_of(&io::stderr());
-        self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Bad, "error:"), visible(&error.message)));
+        for message in [&error.message].into_iter().chain(&error.further) {
+            self.print_stderr(&format!("{} {}\n", format.paint(TextStyle::Bad, "error:"), visible(message)));
+        }
         self.print_error_document(error);
         error.exit
     }
@@ -136,7 +138,7 @@ impl Console {
     pub(super) fn print_error_document(&mut self, error: &CliError) {
         if self.json {
             let exit_code = error.exit.code();
-            let error = ErrorDetails { message: &error.message, place: error.place() };
+            let error = ErrorDetails { message: &error.in_one_line(), place: error.place() };
             self.print_json(&ErrorDocument { error, exit_code });
         }
     }

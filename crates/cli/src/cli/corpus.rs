@@ -15,8 +15,9 @@ use crate::report::run::summary;
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_campaign::runner::{RunOptions, Runner, prepare, runner_for};
+use seedstorm_campaign::shipped;
 use seedstorm_kernel::panics::catch_panic;
-use seedstorm_kernel::scenario::{Document, Expect, Scenario};
+use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::Failure;
 use seedstorm_model::fault::FaultPlan;
 
@@ -70,7 +71,7 @@ const EVENTS: u64 = 20_000_000;
 
 impl<'a> SavedCase<'a> {
     fn load(file: &Path, runners: &[&'a dyn Runner], console: &Console) -> Result<Self, CliError> {
-        let document = Document::load(file)?;
+        let document = shipped::load(file)?;
         if document.value().get("plan").is_none() {
             let runner = runner_for(runners, &document)?;
             let (mut scenario, plan) = prepare(runner, &document, Seed(0))?;

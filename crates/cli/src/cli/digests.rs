@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
+use super::fault_level::FaultLevelArgs;
 use super::interrupt;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
@@ -21,6 +22,8 @@ pub(super) struct Args {
     /// Inject this bug
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    faults: FaultLevelArgs,
     /// Seeds
     #[arg(value_name = "SEED", required = true)]
     seeds: Vec<Seed>,
@@ -31,6 +34,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let _watch = exit_with_parent();
     let mut document = shipped::load(&args.scenario)?;
     args.bug.iter().for_each(|bug| document.inject_bug(bug));
+    args.faults.apply(&mut document)?;
     let job = Job::new(runners, document)?;
     for &seed in &args.seeds {
         let Some(run) = job.run(seed, interrupt::stop_flag())? else { return Ok(Exit::Interrupted) };

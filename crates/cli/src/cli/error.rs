@@ -14,6 +14,8 @@ pub(super) struct CliError {
     pub(super) exit: Exit,
     pub(super) message: String,
     pub(super) origin: ErrorLocation,
+    /// Other errors in the same input.
+    pub(super) further: Vec<String>,
 }
 
 /// The place in a file that an error is about.
@@ -26,7 +28,7 @@ pub(super) enum ErrorLocation {
 
 impl CliError {
     pub(super) fn new(exit: Exit, message: impl Into<String>) -> Self {
-        Self { exit, message: message.into(), origin: ErrorLocation::Elsewhere }
+        Self { exit, message: message.into(), origin: ErrorLocation::Elsewhere, further: Vec::new() }
     }
 
     /// Invalid input.
@@ -44,7 +46,12 @@ impl CliError {
         let ReadError { line, column, message } = &error;
         let column = column.map_or_else(String::new, |column| format!("{column}:"));
         let message = format!("{file}:{line}:{column} {message}");
-        Self { exit: Exit::Input, message, origin: ErrorLocation::History(file.to_owned(), Box::new(error)) }
+        Self { origin: ErrorLocation::History(file.to_owned(), Box::new(error)), ..Self::input(message) }
+    }
+
+    /// All its messages in one line.
+    pub(super) fn in_one_line(&self) -> String {
+        self.further.iter().fold(self.message.clone(), |line, message| format!("{line}; also {message}"))
     }
 
     /// The place of the error, for the JSON document.
@@ -66,6 +73,15 @@ impl CliError {
 
 impl From<ScenarioError> for CliError {
     fn from(error: ScenarioError) -> Self {
-        Self { exit: Exit::Input, message: error.to_string(), origin: ErrorLocation::Scenario(Box::new(error)) }
+        let message = error.to_string();
+        Self { origin: ErrorLocation::Scenario(Box::new(error)), ..Self::input(message) }
+    }
+}
+
+/// There must be at least one.
+impl From<Vec<ScenarioError>> for CliError {
+    fn from(mut errors: Vec<ScenarioError>) -> Self {
+        let further = errors.drain(1..).map(|error| error.to_string()).collect();
+        Self { further, ..errors.remove(0).into() }
     }
 }

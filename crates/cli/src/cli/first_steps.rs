@@ -10,6 +10,7 @@ use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::shipped;
 
 const STEPS: &[(&str, &str)] = &[
+    ("init", "Set up a test of the Compose file in this directory"),
     ("run raft", "Run Raft under faults, once"),
     ("gate raft --bug no-log-check --seeds 50 --open", "Put a bug in, find it, shrink it, and look at it in a browser"),
     ("list scenarios", "See what else is built in; `list bugs` has the bugs"),
@@ -27,7 +28,7 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("sweep", &["plot", "chart", "bench"]),
     ("history", &["analyze", "analyse"]),
     ("list", &["ls", "scenarios", "protocols"]),
-    ("new", &["init", "create", "generate"]),
+    ("new", &["create", "generate"]),
     ("guide", &["doc", "docs", "man", "manual", "book", "tutorial"]),
 ];
 
@@ -54,7 +55,9 @@ pub(super) fn with_right_command(mut error: clap::Error, words: &[OsString]) -> 
 }
 
 fn meant(word: &str) -> Option<String> {
-    if word.ends_with(".json") || shipped::scenario(Path::new(word)).is_some() {
+    if [".json", ".yaml", ".yml"].iter().any(|ending| word.ends_with(ending))
+        || shipped::scenario(Path::new(word)).is_some()
+    {
         let command = if word.ends_with(".reproducer.json") { "replay" } else { "run" };
         return Some(format!("{command} {}", quote(word)));
     }

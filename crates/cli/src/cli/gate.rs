@@ -11,14 +11,15 @@ use super::browser;
 use super::ci_output::CiOutput;
 use super::console::Console;
 use super::corpus;
-use super::error::CliError;
+use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
 use super::explore::ModelRun;
 use super::failure_files::FailureArgs;
+use super::fault_level::FaultLevelArgs;
 use super::interrupt;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
-use super::scenario_files::{check_is_scenario, files, note_built_in};
+use super::scenario_files::{check_is_scenario, files, note_built_in, note_origin};
 use super::shard;
 use crate::report::campaign::{explored, text};
 use crate::report::terminal::{count, plural};
@@ -30,6 +31,7 @@ use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 use seedstorm_explore as explore;
 
+use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::absent_engine;
@@ -44,10 +46,10 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// explored, by the first shard.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Scenario files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
+    /// Scenario files, Compose files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
-    /// Number of seeds per scenario [default: 1000, or as many as --for allows]
+    /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// First seed
@@ -83,6 +85,8 @@ pub(super) struct Args {
     /// Inject this bug, and run only scenarios whose protocol has it
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    faults: FaultLevelArgs,
     /// Directory of saved reproducers and shrunk scenarios, which run first; reports which still fail
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
@@ -106,6 +110,12 @@ pub(super) fn wall_time(text: &str) -> Result<Duration, String> {
 
 const DEFAULT_SEEDS: u64 = 1_000;
 
+/// How long a Compose file runs if no option limits it.
+const COMPOSE_TIME: Duration = Duration::from_secs(300);
+
+/// More seeds than can ever run.
+const UNLIMITED: u64 = u64::MAX / 4;
+
 /// One in this many runs is repeated.
 pub(super) const RECHECK_EVERY: u64 = 100;
 
@@ -115,20 +125,23 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     args.failure_args.check()?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
     note_built_in(&args.paths, console);
-    let Selection { jobs, unusable, skipped, sweeps, has_models_elsewhere } = args.select(runners);
+    let Selection { jobs, mut unusable, skipped, sweeps, has_models_elsewhere } = args.select(runners, console);
     skipped.iter().for_each(|skipped| console.print_note(skipped));
     if !sweeps.is_empty() {
         console.print_note(&format!("left out, because `sweep` runs them: {}", sweeps.join(", ")));
     }
     if jobs.is_empty() && unusable.len() == 1 && args.corpus.is_none() {
-        return Err(CliError::input(&unusable[0].error));
+        return Err(CliError { origin: ErrorLocation::Elsewhere, ..unusable.remove(0).1 });
     }
+    let unusable: Vec<_> =
+        unusable.into_iter().map(|(file, it)| UnusableFile { file, error: it.in_one_line() }).collect();
     let has_none = jobs.is_empty() && unusable.is_empty() && skipped.is_empty();
     if let Some(bug) = args.bug.as_ref().filter(|_| has_none) {
         return Err(CliError::input(format!("--bug: none of these protocols has the bug {bug:?} (see `list bugs`)")));
     }
     for job in &jobs {
-        for note in job.doubts().into_iter().chain(job.given_up()) {
+        let time = args.own_time(job).map(|_| "it runs for 5min; --seeds or --for changes that".to_owned());
+        for note in job.doubts().into_iter().chain(job.given_up()).chain(time) {
             console.print_note(&format!("{}: {note}", scenario_path(job)));
         }
     }
@@ -229,14 +242,20 @@ impl Args {
         match (self.seeds, self.time) {
             (Some(seeds), _) => seeds,
             (None, None) => DEFAULT_SEEDS,
-            // More seeds than can ever run.
-            (None, Some(_)) => u64::MAX / 4,
+            (None, Some(_)) => UNLIMITED,
         }
+    }
+
+    /// The time for which this scenario runs because no option limits it.
+    fn own_time(&self, job: &Job<'_>) -> Option<Duration> {
+        let is_compose = job.document.origin().is_some_and(|origin| origin.is_compose);
+        (is_compose && self.seeds.is_none() && self.time.is_none()).then_some(COMPOSE_TIME)
     }
 
     /// The seeds of this scenario that all shards run together.
     fn all_seeds_of(&self, job: &Job<'_>) -> Range<u64> {
-        self.from..self.from + self.count().min(job.max_seeds().unwrap_or(u64::MAX))
+        let count = self.own_time(job).map_or(self.count(), |_| UNLIMITED);
+        self.from..self.from.saturating_add(count.min(job.max_seeds().unwrap_or(u64::MAX)))
     }
 
     /// The seeds of this scenario that this shard runs.
@@ -250,14 +269,18 @@ impl Args {
 
     /// The requested seeds, or `None` if only `--for` limits their number.
     fn requested_seeds(&self, job: &Job<'_>) -> Option<Range<u64>> {
-        (self.seeds.is_some() || self.time.is_none()).then(|| self.all_seeds_of(job))
+        (self.seeds.is_some() || self.time.or(self.own_time(job)).is_none()).then(|| self.all_seeds_of(job))
     }
 
     /// Loads all files that the paths stand for.
-    fn select<'e>(&self, runners: &[&'e dyn Runner]) -> Selection<'e> {
+    fn select<'e>(&self, runners: &[&'e dyn Runner], console: &Console) -> Selection<'e> {
         let mut all = Selection::default();
         for found in files(&self.paths, Some(self.failure_args.folder())) {
-            match found.and_then(|file| Ok((self.job(&file, runners)?, file.display().to_string()))) {
+            let loaded = found.map_err(|it| (it.file, CliError::input(it.error))).and_then(|path| {
+                let file = path.display().to_string();
+                Ok((self.job(&path, runners, console).map_err(|error| (file.clone(), error))?, file))
+            });
+            match loaded {
                 Ok((Loaded::Job(job), _)) => all.jobs.push(*job),
                 Ok((Loaded::Skipped(why), file)) => all.skipped.push(format!("skipped: {file}: {why}")),
                 Ok((Loaded::InFirstShard, file)) => {
@@ -273,43 +296,50 @@ impl Args {
     }
 
     /// Loads a scenario.
-    fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner]) -> Result<Loaded<'e>, UnusableFile> {
+    fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
         let is_named = self.paths.iter().any(|path| path == file);
-        let load = || {
-            let mut document = shipped::load(file)?;
-            if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
-                return Ok(Loaded::Sweep);
+        let mut document = shipped::load_or_all_errors(file)?;
+        if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
+            return Ok(Loaded::Sweep);
+        }
+        check_is_scenario(&document)?;
+        if self.save_frequencies && shipped::scenario(file).is_some() {
+            let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
+            return Err(document.add_place(ScenarioError::new("", message)).into());
+        }
+        if let Some(why) = absent_engine(runners, &document).filter(|_| !is_named) {
+            return Ok(Loaded::Skipped(why.to_owned()));
+        }
+        if let Some(bug) = &self.bug {
+            let protocol = runners.iter().find(|runner| Some(runner.name()) == document.protocol());
+            let is_own = document.value()["params"]["bugs"].get(bug).is_some();
+            if !is_own && protocol.is_some_and(|protocol| protocol.bugs().iter().all(|known| known.name != bug)) {
+                return Ok(Loaded::WithoutBug);
             }
-            check_is_scenario(&document)?;
-            if self.save_frequencies && shipped::scenario(file).is_some() {
-                let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
-                return Err(document.add_place(ScenarioError::new("", message)));
+            document.inject_bug(bug);
+        }
+        note_origin(&document, console);
+        self.faults.apply(&mut document)?;
+        let job = Job::new(runners, document)?;
+        if job.is_model() {
+            job.model()?;
+            if self.shard.is_some_and(|shard| shard.number > 1) {
+                return Ok(Loaded::InFirstShard);
             }
-            if let Some(why) = absent_engine(runners, &document).filter(|_| !is_named) {
-                return Ok(Loaded::Skipped(why.to_owned()));
+        }
+        if self.own_time(&job).is_some() && (self.shard.is_some() || self.save_frequencies) {
+            return Err(CliError::input(format!("{}: a Compose file needs --seeds here", file.display())));
+        }
+        match job.missing() {
+            // The trial run of an application shows whether it starts.
+            None if job.document.origin().is_some_and(|origin| origin.is_compose) => {
+                job.prepare(Seed(self.from)).map(drop)?
             }
-            if let Some(bug) = &self.bug {
-                let protocol = runners.iter().find(|runner| Some(runner.name()) == document.protocol());
-                let is_own = document.value()["params"]["bugs"].get(bug).is_some();
-                if !is_own && protocol.is_some_and(|protocol| protocol.bugs().iter().all(|known| known.name != bug)) {
-                    return Ok(Loaded::WithoutBug);
-                }
-                document.inject_bug(bug);
-            }
-            let job = Job::new(runners, document)?;
-            if job.is_model() {
-                job.model()?;
-                if self.shard.is_some_and(|shard| shard.number > 1) {
-                    return Ok(Loaded::InFirstShard);
-                }
-            }
-            match job.missing() {
-                None => Ok(Loaded::Job(Box::new(job))),
-                Some(why) if is_named => Err(job.document.add_place(ScenarioError::new("params", why))),
-                Some(why) => Ok(Loaded::Skipped(why)),
-            }
-        };
-        load().map_err(|error| UnusableFile { file: file.display().to_string(), error: error.to_string() })
+            None => {}
+            Some(_) if is_named => return Err(job.all_missing().into()),
+            Some(why) => return Ok(Loaded::Skipped(why)),
+        }
+        Ok(Loaded::Job(Box::new(job)))
     }
 }
 
@@ -331,7 +361,8 @@ enum Loaded<'e> {
 struct Selection<'e> {
     /// The scenarios, in the order of their paths.
     jobs: Vec<Job<'e>>,
-    unusable: Vec<UnusableFile>,
+    /// The files that cannot run, with their errors.
+    unusable: Vec<(String, CliError)>,
     /// Notes about scenarios that do not run here.
     skipped: Vec<String>,
     sweeps: Vec<String>,
@@ -351,7 +382,8 @@ struct Campaign<'a> {
 impl Campaign<'_> {
     fn run_all(&mut self, jobs: &[Job<'_>], console: &mut Console) {
         let each = jobs.iter().map(|job| self.args.seeds_of(job)).map(|seeds| seeds.end - seeds.start);
-        let progress = Progress::over(self.args.time.is_none().then(|| each.sum()));
+        let is_counted = jobs.iter().all(|job| self.args.requested_seeds(job).is_some());
+        let progress = Progress::over(is_counted.then(|| each.sum()));
         for (n, job) in jobs.iter().enumerate() {
             if self.interrupted {
                 break;
@@ -378,6 +410,7 @@ impl Campaign<'_> {
         // The remaining scenarios share the remaining time equally.
         let time =
             args.time.map(|time| time.saturating_sub(self.started.elapsed()) / u32::try_from(left).unwrap_or(u32::MAX));
+        let time = time.or(args.own_time(job));
         let jobs = args.jobs.unwrap_or_else(all_cores);
         let campaign = ScenarioCampaign {
             options: CampaignOptions {

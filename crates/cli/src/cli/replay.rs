@@ -25,9 +25,10 @@ use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, nodes, summary};
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
+use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::{
     Document, Expect, FORMAT, LoadedReproducer, Reproducer, ScenarioError, open_settings,
@@ -50,9 +51,9 @@ pub(super) struct Args {
     /// Stop at this virtual time, such as 4.31s
     #[arg(long, value_name = "TIME")]
     until: Option<Time>,
-    /// Show the state of this node at that time, or at the end; can be repeated
-    #[arg(long = "node", value_name = "NODE", value_parser = parse_node)]
-    nodes: Vec<NodeId>,
+    /// Show the state of this node, such as n3 or db, at that time, or at the end; can be repeated
+    #[arg(long = "node", value_name = "NODE")]
+    nodes: Vec<String>,
     /// Ignore fields and settings that this program does not know, as is done for files of other versions, and with
     /// --bisect
     #[arg(long)]
@@ -63,35 +64,30 @@ pub(super) struct Args {
     pub(super) output: RunOutput,
 }
 
-/// Parses a node: `3` or `n3`.
-fn parse_node(text: &str) -> Result<NodeId, String> {
-    let number = text.strip_prefix('n').unwrap_or(text).parse();
-    number.map(NodeId).map_err(|_| format!("{text:?} is not a node: expected its number, such as 3 or n3"))
-}
-
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     if !args.ignore_unknown && !args.output.bisect {
         refuse_unknown(&args.file, runners)?;
     }
     let (reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
     let changes = Changes::since(&reproducer, runner);
-    check_nodes(&args.nodes, &reproducer, runner)?;
+    let nodes = find_nodes(&args.nodes, &reproducer, runner)?;
     let traces = args.output.open(None)?;
     let options = RunOptions {
         until: args.until,
-        nodes: args.nodes.clone(),
+        nodes,
         tracer: traces.tracer(),
         traffic: true,
         history: args.output.wants_history(),
         ..RunOptions::default()
     };
     let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
-    let run_result = args.output.record(traces, || request.run_timed(options, console)).map_err(|mut error| {
-        if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
-            error.message += &format!("; since the file was written, {}", changes.likely.join(", "));
-        }
-        error
-    })?;
+    let run_result =
+        args.output.record(traces, request.names(), || request.run_timed(options, console)).map_err(|mut error| {
+            if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
+                error.message += &format!("; since the file was written, {}", changes.likely.join(", "));
+            }
+            error
+        })?;
     if let Some(until) = args.until.filter(|&until| run_result.outcome.ended_at < until) {
         console.print_note(&format!("the run ends at {}, before {until}", run_result.outcome.ended_at));
     }
@@ -220,15 +216,22 @@ fn locate_error(path: &Path, error: ScenarioError) -> ScenarioError {
     }
 }
 
-fn check_nodes(nodes: &[NodeId], reproducer: &Reproducer, runner: &dyn Runner) -> Result<(), CliError> {
+/// The nodes with these names or numbers, such as `db`, `n3` or `3`.
+fn find_nodes(words: &[String], reproducer: &Reproducer, runner: &dyn Runner) -> Result<Vec<NodeId>, CliError> {
     let layout: ClusterLayout = reproducer.scenario.nodes.layout(runner.groups())?;
-    match nodes.iter().find(|node| node.0 >= layout.len()) {
-        Some(node) => {
-            let last = NodeId(layout.len() - 1);
-            Err(CliError::input(format!("--node: there is no node {node}; nodes are {} to {last}", NodeId(0))))
+    let names = runner.node_names(&reproducer.scenario).0;
+    let find = |word: &String| {
+        let named = (0..).zip(&names).find(|(_, name)| *name == word).map(|(number, _)| number);
+        match named.or(word.strip_prefix('n').unwrap_or(word).parse().ok()).map(NodeId) {
+            Some(node) if node.0 < layout.len() => Ok(node),
+            Some(node) => {
+                Err(format!("there is no node {node}; nodes are {} to {}", NodeId(0), NodeId(layout.len() - 1)))
+            }
+            None if names.is_empty() => Err(format!("{word:?} is not a node: expected its number, such as 3 or n3")),
+            None => Err(unknown_name(&format!("there is no node {word:?}"), word, names.iter().map(String::as_str))),
         }
-        None => Ok(()),
-    }
+    };
+    words.iter().map(|word| find(word).map_err(|why| CliError::input(format!("--node: {why}")))).collect()
 }
 
 /// The result of a replay.
@@ -268,7 +271,7 @@ fn report(
     if console.is_json() {
         print_json(args, request, &found, console);
     } else {
-        print_details(&found, console);
+        print_details(&found, &request.names(), console);
     }
     Ok(found.exit)
 }
@@ -305,16 +308,15 @@ fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>
     } else {
         console.print(&summary::text(request.runner, request.scenario, outcome, format));
     }
-    console.print(&nodes::text(&run_result.nodes, outcome.ended_at, format));
-    let absences = verdict::absences(request.runner, request.scenario);
-    console.print(&verdict::text_with(request.runner, &absences, verdict, outcome, format));
+    console.print(&nodes::named_text(&run_result.nodes, outcome.ended_at, &request.names(), format));
+    console.print(&verdict::text_in((request.runner, request.scenario), verdict, outcome, format));
 }
 
-fn print_details(found: &ReplayResult<'_>, console: &mut Console) {
+fn print_details(found: &ReplayResult<'_>, names: &NodeNames, console: &mut Console) {
     let ReplayResult { reproducer, run_result, comparison, excerpt, .. } = found;
     let (outcome, format) = (&run_result.outcome, console.format());
     if let Some(violation) = &outcome.violation {
-        console.print(&excerpt::text(excerpt, violation, format));
+        console.print(&excerpt::named_text(excerpt, violation, names, format));
     }
     if let Some(comparison) = comparison {
         console.print(&replay_diff::text(comparison, reproducer, outcome, format));

@@ -104,6 +104,9 @@ impl ReproducerArgs {
 
 pub(super) fn file_name(reproducer: &Reproducer) -> String {
     let property = reproducer.verdict.as_ref().map_or("run", |failure| failure.property.as_str());
+    // The message of an assertion is any text.
+    let words = property.split(|char: char| !char.is_ascii_alphanumeric() && char != '_').filter(|it| !it.is_empty());
+    let property: String = words.collect::<Vec<_>>().join("-").chars().take(60).collect();
     let seed = reproducer.seed.map_or_else(String::new, |seed| format!("-{seed}"));
     format!("{}-{property}{seed}{REPRODUCER_SUFFIX}", reproducer.scenario.protocol)
 }

@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
+use super::fault_level::FaultLevelArgs;
 use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use super::run_output::RunOutput;
 use super::run_page::{self, ReplayCommands};
 use super::run_request::RunRequest;
-use super::scenario_files::{check_is_scenario, load_or_read};
+use super::scenario_files::{check_is_scenario, load_or_read, note_origin};
 use super::shell::{command, quote};
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::report::run::excerpt::{self, Excerpt};
@@ -19,7 +20,8 @@ use crate::report::run::json::RunDocument;
 use crate::report::run::setup::{self, RunSetup, drawn_settings};
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, summary};
-use seedstorm_campaign::runner::{self, RunOptions, RunResult, Runner, runner_for};
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
@@ -32,12 +34,14 @@ use seedstorm_model::fault::FaultPlan;
 /// If a property is violated, writes a reproducer for `replay`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Scenario file, a built-in scenario such as raft (see `list scenarios`), or "-" for standard input
+    /// Scenario or Compose file, a built-in scenario such as raft (see `list scenarios`), or "-" for standard input
     #[arg(value_name = "SCENARIO")]
     scenario: PathBuf,
     /// Inject this bug, like "bug" in the scenario (see `list bugs`)
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    faults: FaultLevelArgs,
     #[command(flatten)]
     pub(super) options: Options,
 }
@@ -78,6 +82,8 @@ struct Prepared<'e> {
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let mut document = load_or_read(&args.scenario)?;
     check_is_scenario(&document)?;
+    note_origin(&document, console);
+    args.faults.apply(&mut document)?;
     let runner = runner_for(runners, &document)?;
     let source = quote(&args.scenario.display().to_string());
     let mut words = format!("run {}", if source == "-" { "SCENARIO" } else { &source });
@@ -86,6 +92,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         document.inject_bug(bug);
         words += &format!(" --bug {}", quote(bug));
     }
+    words.extend(args.faults.level.iter().map(|level| format!(" --faults {level}")));
     run((runner, &document), words, &args.options, None, console)
 }
 
@@ -97,23 +104,33 @@ pub(super) fn run(
     log: Option<Tracer>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
-    let prepared = prepare(runner, document, args.seed, words)?;
+    let prepared = prepare(runner, document, args, words)?;
     args.reproducer_args.check(args.output.force)?;
     let traces = args.output.open(args.reproducer_args.file())?;
     console.print(&setup::heading(&prepared.run_setup(), console.format()));
     let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
     let options = RunOptions { tracer, traffic: true, history, ..RunOptions::default() };
-    let result = args.output.record(traces, || prepared.request().run_timed(options, console))?;
+    let result =
+        args.output.record(traces, prepared.request().names(), || prepared.request().run_timed(options, console))?;
     report(args, &prepared, &result, console)
 }
 
 fn prepare<'e>(
     runner: &'e dyn Runner,
     document: &Document,
-    seed: Seed,
+    args: &Options,
     command: String,
 ) -> Result<Prepared<'e>, CliError> {
-    let (scenario, plan) = runner::prepare(runner, document, seed)?;
+    let (job, seed) = (Job { runner, document: document.clone() }, args.seed);
+    let missing = job.all_missing();
+    if !missing.is_empty() {
+        return Err(missing.into());
+    }
+    // An application that does not start fails in its trial run, whose logs show why.
+    let (scenario, plan) = job.prepare(seed).or_else(|error| match args.output.logs {
+        true => args.output.with_logs(job.node_names(), || job.prepare(seed)),
+        false => Err(error),
+    })?;
     if let Some(why) = runner.missing(&scenario) {
         return Err(document.add_place(ScenarioError::new("params", why)).into());
     }
@@ -194,7 +211,7 @@ fn save_and_verify(
         Reproducer { plan, ..reproducer }.save(path).map_err(|error| CliError::unwritable(path, &error))?;
     }
     if let Some(violation) = &outcome.violation {
-        console.print(&excerpt::text(&excerpt, violation, console.format()));
+        console.print(&excerpt::named_text(&excerpt, violation, &prepared.request().names(), console.format()));
     }
     Ok((excerpt, saved))
 }
@@ -216,7 +233,7 @@ fn report(
         console.print(&setup::configuration(&prepared.run_setup(), format));
         console.print(&summary::text(*runner, scenario, outcome, format));
     }
-    console.print(&verdict::text_with(*runner, &verdict::absences(*runner, scenario), &verdict, outcome, format));
+    console.print(&verdict::text_in((*runner, scenario), &verdict, outcome, format));
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
     let (excerpt, saved) = if args.reproducer_args.should_write(outcome) {

@@ -1,6 +1,7 @@
 //! The output options of `run` and `replay`: JSON, an HTML page, traces in several formats, the clients' history, and
 //! exit codes for bisection.
 
+use std::cell::RefCell;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
@@ -15,6 +16,7 @@ use crate::report::run::setup::RunSetup;
 use crate::report::shiviz::ShiViz;
 use crate::report::terminal::visible;
 use seedstorm_base::atomic_file::{parent_directory, write_atomically};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::runner::RunResult;
 use seedstorm_history::{Event, Format, Kind, Value};
 use seedstorm_kernel::logs::{self, Reader};
@@ -46,7 +48,7 @@ pub(super) struct RunOutput {
     history: Option<PathBuf>,
     /// Print the logs of installed programs to standard error, each line with its time and node
     #[arg(long)]
-    logs: bool,
+    pub(super) logs: bool,
     /// Overwrite existing files
     #[arg(long)]
     pub(super) force: bool,
@@ -193,18 +195,27 @@ impl RunOutput {
             .map_err(|error| CliError::unwritable(path, &error))
     }
 
+    /// Prints the logs of what `run` runs, if they are requested.
+    pub(super) fn with_logs<T>(&self, names: NodeNames, run: impl FnOnce() -> T) -> T {
+        thread_local!(static NAMES: RefCell<NodeNames> = RefCell::default());
+        let print: Reader = |at, node, line| {
+            let name = NAMES.with_borrow(|names| names.of(node));
+            let line = format!("{at} {}\n", visible(&format!("{name} {line}").replace('\t', "    ")));
+            // A closed pipe is not an error.
+            let _ = std::io::stderr().write_all(line.as_bytes());
+        };
+        NAMES.set(names);
+        logs::read_during(self.logs.then_some(print), run)
+    }
+
     /// Makes the run, writes its history and completes its traces. An interrupted run leaves no files.
     pub(super) fn record(
         &self,
         traces: Traces,
+        names: NodeNames,
         run: impl FnOnce() -> Result<RunResult, CliError>,
     ) -> Result<RunResult, CliError> {
-        let print: Reader = |at, node, line| {
-            let line = format!("{at} {node} {}\n", visible(&line.replace('\t', "    ")));
-            // A closed pipe is not an error.
-            let _ = std::io::stderr().write_all(line.as_bytes());
-        };
-        let result = logs::read_during(self.logs.then_some(print), run)?;
+        let result = self.with_logs(names, run)?;
         self.save_history(&result.history)?;
         for (path, trace) in traces.0 {
             match trace.finish() {

@@ -10,7 +10,7 @@ use crate::report::run::page::{Page, Recorder};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::RunVerdict;
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
-use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
 
 /// The commands that a page shows to replay its run.
 pub(super) struct ReplayCommands<'a> {
@@ -34,8 +34,11 @@ pub(super) fn page(
     let recorder = Rc::new(RefCell::new(Recorder::new(involved, layout.len(), outcome.events)));
     let excerpt = Rc::new(RefCell::new(ExcerptRecorder::new(violation, run.runner.sometimes(), &run.plan.timeline)));
     let (page_trace, excerpt_trace, node_states) = (Rc::clone(&recorder), Rc::clone(&excerpt), Rc::clone(&recorder));
+    let names = run.names();
     let tracer: Tracer = Box::new(move |record| {
-        page_trace.borrow_mut().observe(record);
+        let is_own = matches!(record.what, RecordKind::Fault | RecordKind::Idle | RecordKind::Phase);
+        let named = is_own.then(|| Record { detail: names.replace_in(&record.detail), ..record.clone() });
+        page_trace.borrow_mut().observe(named.as_ref().unwrap_or(record));
         excerpt_trace.borrow_mut().observe(record);
     });
     let observer: StateObserver = Box::new(move |node| node_states.borrow_mut().observe_node(node));

@@ -12,6 +12,7 @@ use super::interrupt;
 use super::spinner::Spinner;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
 use crate::report::terminal::count;
+use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
@@ -34,6 +35,10 @@ pub(super) struct RunRequest<'a> {
 }
 
 impl RunRequest<'_> {
+    pub(super) fn names(&self) -> NodeNames {
+        self.runner.node_names(self.scenario)
+    }
+
     /// Runs it. An interrupt is an error.
     pub(super) fn run(&self, options: RunOptions<'_>) -> Result<RunResult, CliError> {
         let options = RunOptions { stop: Some(interrupt::stop_flag()), ..options };

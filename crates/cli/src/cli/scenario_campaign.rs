@@ -12,6 +12,7 @@ use super::check;
 use super::early_findings::EarlyFindings;
 use super::error::CliError;
 use super::failure_files::FailureArgs;
+use super::fault_level;
 use super::interrupt;
 use super::progress::Progress;
 use seedstorm_base::rng::Seed;
@@ -65,6 +66,7 @@ impl ScenarioCampaign<'_> {
             gives_up: job.given_up(),
             slowdowns: job.runner.take_slowdowns(),
             patterns: job.patterns(),
+            node_names: job.node_names().0,
             explored: None,
         };
         // What is missing in one shard may be present in another.
@@ -130,7 +132,8 @@ pub(super) fn scenario_path(job: &Job<'_>) -> String {
 /// The command that runs seeds of this scenario in another process.
 fn digests_command(job: &Job<'_>, bug: Option<&str>, seeds: &[Seed]) -> io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
-    command.arg("digests").args(bug.iter().flat_map(|bug| ["--bug", bug])).args(["--", &scenario_path(job)]);
+    command.arg("digests").args(bug.iter().flat_map(|bug| ["--bug", bug]));
+    command.args(fault_level::options(&job.document)).args(["--", &scenario_path(job)]);
     command.args(seeds.iter().map(Seed::to_string));
     Ok(command)
 }

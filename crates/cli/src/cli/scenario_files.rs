@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::console::Console;
 use crate::sweep::is_sweep;
 use seedstorm_campaign::campaign::{FREQUENCIES_FILE, UnusableFile};
+use seedstorm_campaign::formats::is_yaml_scenario;
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
@@ -33,18 +34,24 @@ pub(super) fn check_is_scenario(document: &Document) -> Result<(), ScenarioError
 }
 
 /// Loads a file, a built-in scenario, or standard input for `-`.
-pub(super) fn load_or_read(path: &Path) -> Result<Document, ScenarioError> {
+pub(super) fn load_or_read(path: &Path) -> Result<Document, Vec<ScenarioError>> {
     const MAX_BYTES: u64 = 64 << 20;
     if path != Path::new("-") {
-        return shipped::load(path);
+        return shipped::load_or_all_errors(path);
     }
     let refuse = |why: String| ScenarioError { file: Some(STANDARD_INPUT.to_owned()), ..ScenarioError::new("", why) };
     let mut text = String::new();
-    match io::stdin().take(MAX_BYTES).read_to_string(&mut text) {
+    let document = match io::stdin().take(MAX_BYTES).read_to_string(&mut text) {
         Err(error) => Err(refuse(format!("cannot be read: {error}"))),
         Ok(bytes) if bytes as u64 == MAX_BYTES => Err(refuse("a scenario has less than 64 MiB".to_owned())),
         Ok(_) => Document::named(STANDARD_INPUT, &text),
-    }
+    };
+    document.map_err(|error| vec![error])
+}
+
+/// Prints what the user should know about the files that a scenario was translated from.
+pub(super) fn note_origin(document: &Document, console: &Console) {
+    document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|note| console.print_note(note));
 }
 
 const STANDARD_INPUT: &str = "standard input";
@@ -72,11 +79,14 @@ pub(super) fn note_left_out(folder: &Path, left_out: &[PathBuf], console: &Conso
     let more = (left_out.len() > SHOWN).then(|| format!("and {} more", left_out.len() - SHOWN));
     let names: Vec<String> = left_out.iter().take(SHOWN).map(name).chain(more).collect();
     let folder = folder.display();
-    console.print_note(&format!("{folder}: only files that end in .json are run; left out: {}", names.join(", ")));
+    console.print_note(&format!(
+        "{folder}: only scenarios in .json and .yaml files are run; left out: {}",
+        names.join(", ")
+    ));
 }
 
-/// The scenario files of these paths, without duplicates. A directory stands for all files that end in `.json` in it
-/// and in its subdirectories, or for the built-in directory if it does not exist.
+/// The scenario files of these paths, without duplicates. A directory stands for its [`Listing`], which
+/// includes its subdirectories, or for the built-in directory if it does not exist.
 /// Files in the directory `except` are skipped, unless a path names them.
 pub(super) fn files(paths: &[PathBuf], except: Option<&Path>) -> Vec<Result<PathBuf, UnusableFile>> {
     let mut files = all_files(paths);
@@ -117,9 +127,10 @@ fn all_files(paths: &[PathBuf]) -> Vec<Result<PathBuf, UnusableFile>> {
             Err(error) => files.push(Err(refuse(error.to_string()))),
             Ok(found) if found.is_empty() => {
                 let built_in = shipped::scenario(path).map(|(name, _)| format!("; {name} is built in"));
+                let compose = seedstorm_compose::file_in(path).map(|file| format!("; name {}", file.display()));
                 files.push(Err(refuse(format!(
                     "the directory contains no scenario (*.json){}",
-                    built_in.unwrap_or_default()
+                    built_in.or(compose).unwrap_or_default()
                 ))));
             }
             Ok(found) => files.extend(found.into_iter().map(Ok)),
@@ -131,7 +142,7 @@ fn all_files(paths: &[PathBuf]) -> Vec<Result<PathBuf, UnusableFile>> {
 /// What is in a directory and its subdirectories.
 #[derive(Default)]
 pub(super) struct Listing {
-    /// The files that end in `.json`, in order.
+    /// The files that end in `.json`, and the YAML files that are meant for seedstorm, in order.
     pub(super) files: Vec<PathBuf>,
     /// The other entries, except for hidden ones and those that seedstorm writes itself. Those that look most like
     /// scenarios come first.
@@ -159,7 +170,7 @@ impl Listing {
             // Symbolic links to directories could form a cycle.
             if path.is_dir() && !path.is_symlink() {
                 self.add(&path)?;
-            } else if path.extension().is_some_and(|extension| extension == "json") && path.is_file() {
+            } else if path.extension().is_some_and(|it| it == "json") && path.is_file() || is_yaml_scenario(&path) {
                 self.files.push(path);
             } else if !name.starts_with('.') && name != FREQUENCIES_FILE && !name.ends_with(".report.html") {
                 self.left_out.push(path);

@@ -115,7 +115,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         return Ok(exit);
     }
     let format = console.format();
-    console.print(&report::campaign::shrink::text(&shrunk, format));
+    console.print(&report::campaign::shrink::named_text(&shrunk, &runner.node_names(&shrunk.scenario), format));
     let label = |label: &str| format.paint(TextStyle::Aside, &format!("{label:<11}"));
     let command = format.paint(TextStyle::Heading, &run);
     console.print(&format!("\n  {}{file}\n  {}{command}\n", label("scenario"), label("run it:")));

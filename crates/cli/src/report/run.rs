@@ -8,6 +8,7 @@ mod losses;
 pub mod nodes;
 pub mod page;
 pub mod replay_diff;
+pub(crate) mod services;
 pub mod setup;
 pub mod summary;
 pub mod verdict;

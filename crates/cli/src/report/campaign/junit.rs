@@ -1,5 +1,5 @@
 //! The report of a campaign in the XML format of JUnit, which most CI systems can show. Each scenario is a suite. It
-//! has a case for each property, for panics, for endless runs, for determinism, and for coverage.
+//! has a case for each property, test and assertion, for panics, for endless runs, for determinism, and for coverage.
 
 use std::collections::BTreeSet;
 
@@ -7,10 +7,11 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::caveats::warning_text;
 use super::text::{how_often, proven};
-use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
+use seedstorm_campaign::campaign::{CoverageGap, Finding};
 use seedstorm_kernel::sim::{ENDLESS, FailureKind, PANIC};
+use seedstorm_model::orchestrator::Assertion;
 
 /// Returns the report of a campaign as XML.
 ///
@@ -72,9 +73,11 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     suite.add_property(("says", proven(scenario).as_str()));
     let mut cases: Vec<TestCase> =
         scenario.tally.evaluated.iter().map(|(name, &n)| property_case(scenario, name, n)).collect();
+    cases.extend(scenario.tally.assertions.iter().map(|(name, assertion)| assertion_case(scenario, name, assertion)));
     let mut names = BTreeSet::from([PANIC, ENDLESS]);
     names.extend(scenario.tally.findings.iter().map(Finding::name));
-    names.retain(|name| !scenario.tally.evaluated.contains_key(*name));
+    names
+        .retain(|name| !scenario.tally.evaluated.contains_key(*name) && !scenario.tally.assertions.contains_key(*name));
     for name in names {
         cases.push(TestCase::new(name, property_status(scenario, name).unwrap_or_else(TestCaseStatus::success)));
     }
@@ -106,6 +109,23 @@ fn property_case(scenario: &ScenarioResults, name: &str, evaluated: u64) -> Test
     if let Some(&times) = scenario.tally.unknown.get(name) {
         case.set_system_out(crate::report::terminal::unknown_note(times));
     }
+    case
+}
+
+/// A run reports only one of its failed assertions, so one may have failed without a finding of its own.
+fn assertion_case(scenario: &ScenarioResults, name: &str, assertion: &Assertion) -> TestCase {
+    let gap = scenario.missing.iter().find(|gap| matches!(gap, CoverageGap::Assertion { name: it, .. } if it == name));
+    let status = property_status(scenario, name).unwrap_or_else(|| match gap {
+        _ if assertion.failed > 0 => {
+            let message = format!("it failed beside another finding ({})", how_often(assertion.failed, scenario));
+            failure_status(NonSuccessKind::Failure, "safety", &message, "")
+        }
+        Some(gap) => failure_status(NonSuccessKind::Failure, "vacuous", &gap.to_string(), ""),
+        None if assertion.is_missing() => TestCaseStatus::skipped(),
+        None => TestCaseStatus::success(),
+    });
+    let mut case = TestCase::new(name, status);
+    case.set_system_out(format!("{} {}", assertion.kind.name(), assertion.location).trim_end().to_owned());
     case
 }
 

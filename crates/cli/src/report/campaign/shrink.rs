@@ -2,19 +2,24 @@
 
 use crate::report::TextFormat;
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, short_duration};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::shrink::{Element, RequiredPart, ShrunkScenario, Size};
 use seedstorm_kernel::sim::Failure;
 
 /// Formats the result of shrinking: the sizes before and after, the required parts, and the cause of the failure.
 #[must_use]
 pub fn text(shrunk: &ShrunkScenario, format: TextFormat) -> String {
+    named_text(shrunk, &NodeNames::default(), format)
+}
+
+pub(crate) fn named_text(shrunk: &ShrunkScenario, names: &NodeNames, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
     out.heading("Shrunk scenario");
     out.table("", &size_table(&shrunk.before, &shrunk.after));
     out.row("search", &format!("{}, {}", plural(shrunk.runs, "run"), plural(shrunk.events, "event")));
     out.heading("Required parts");
     for part in &shrunk.needed {
-        out.row(part.what.kind(), &required_part_text(part));
+        out.row(part.what.kind(), &names.replace_in(&required_part_text(part)));
     }
     let has_single_runs = shrunk.needed.iter().any(|part| part.runs == 1);
     let minimality = match (shrunk.is_certified, shrunk.interrupted) {

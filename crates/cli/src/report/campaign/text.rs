@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::slice::from_ref;
 
 use super::{caveats, explored};
+use crate::report::run::verdict::with_names;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
-use crate::report::{TextFormat, ledger};
+use crate::report::{TextFormat, assertions, ledger};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::stats::interval;
 use seedstorm_campaign::campaign::{Artifacts, CoverageGap, Finding};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -208,6 +210,7 @@ fn add_checks(out: &mut TextReport, scenario: &ScenarioResults) {
     if !table.is_empty() {
         out.table("invariants", &table);
     }
+    assertions::add_counts(out, &scenario.tally.assertions);
     let facts: Vec<String> = scenario.tally.facts.iter().map(|(fact, n)| format!("{fact} {}", count(*n))).collect();
     out.row("facts", &facts.join(", "));
 }
@@ -237,12 +240,13 @@ fn add_difference(out: &mut TextReport, difference: &seedstorm_campaign::campaig
 
 fn add_findings(out: &mut TextReport, scenario: &ScenarioResults) {
     for finding in &scenario.tally.findings {
-        add_finding(out, finding, scenario.tally.runs);
+        add_finding(out, finding, scenario);
         finding.kept.iter().for_each(|artifacts| add_artifacts(out, artifacts));
     }
 }
 
-fn add_finding(out: &mut TextReport, finding: &Finding, runs: u64) {
+fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults) {
+    let (runs, names) = (scenario.tally.runs, NodeNames(scenario.node_names.clone()));
     let what = match finding.shape.fault {
         FailureKind::Panic => "PANIC".to_owned(),
         FailureKind::Endless => "UNKNOWN".to_owned(),
@@ -254,7 +258,7 @@ fn add_finding(out: &mut TextReport, finding: &Finding, runs: u64) {
     out.row("", &finding.shape.kind);
     let (first, cheapest) = (&finding.first, &finding.cheapest);
     out.row("first", &format!("seed {}, at {}", first.seed, first.at));
-    for (name, value) in &first.evidence.values {
+    for (name, value) in &with_names(&first.evidence, &names).values {
         out.row("", &format!("{name} {}", clipped(value, 200)));
     }
     add_other_seeds(out, finding);

@@ -10,7 +10,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     let RunSetup { runner, scenario, .. } = *run;
     let mut out = TextReport::new(format);
     out.raw("");
-    out.row("nodes", &layout_text(&scenario.nodes.layout(runner.groups()).unwrap_or_default()));
+    out.row("nodes", &layout_text(&scenario.nodes.layout(runner.groups()).unwrap_or_default(), &run.names()));
     out.row_in(TextStyle::Warning, "injected bug", scenario.bug.as_deref().unwrap_or_default());
     let faults = outcome.ledger.used().filter(|line| line.took_effect > 0);
     let faults = faults.map(|line| format!("{} {}", line.kind, count(line.took_effect)));
@@ -24,6 +24,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     summary::add_messages(&mut out, &outcome.counters);
     summary::add_figures(&mut out, outcome);
     add_invariants(&mut out, outcome);
+    crate::report::assertions::add_results(&mut out, &outcome.assertions);
     summary::add_ending(&mut out, runner, scenario, outcome);
     out.row_in(TextStyle::Aside, "more", "--verbose shows all settings and figures, --open a diagram");
     out.into_text()

@@ -1,6 +1,7 @@
 //! The events that led to a violation, as text.
 
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, wrapped};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Time;
 #[doc(inline)]
 pub use seedstorm_campaign::recording::excerpt::{Excerpt, ExcerptLine, ExcerptRecorder};
@@ -9,6 +10,20 @@ use seedstorm_model::property::Violation;
 /// Formats an excerpt as text, followed by the violation that it leads to.
 #[must_use]
 pub fn text(excerpt: &Excerpt, violation: &Violation, format: TextFormat) -> String {
+    named_text(excerpt, violation, &NodeNames::default(), format)
+}
+
+/// The text of a line with the names of nodes. What programs have sent or printed stays as it is.
+pub(super) fn with_names(text: &str, names: &NodeNames) -> String {
+    let is_own = ["fault ", "no effect: ", "phase begins: ", "flaps: "].iter().any(|start| text.starts_with(start));
+    let end = if text.starts_with("reports ") { Some(0) } else { text.find(": ").filter(|_| !is_own) };
+    let (own, data) = text.split_at(end.unwrap_or(text.len()));
+    names.replace_in(own) + data
+}
+
+pub(crate) fn named_text(excerpt: &Excerpt, violation: &Violation, names: &NodeNames, format: TextFormat) -> String {
+    let width = names.0.iter().map(|name| name.chars().count()).max().unwrap_or(0).min(16);
+    let name = |node: &str| format!("{:<width$}", names.replace_in(node));
     let mut out = TextReport::new(format);
     out.raw("");
     out.line(TextStyle::Heading, "Events leading to the violation");
@@ -19,12 +34,12 @@ pub fn text(excerpt: &Excerpt, violation: &Violation, format: TextFormat) -> Str
         let begins = |word: &&str| line.text.starts_with(*word);
         let is_fault = ["fault ", "crashes", "refuses"].iter().any(begins) && !begins(&"fault ends: ");
         let style = if is_fault { TextStyle::Warning } else { TextStyle::Plain };
-        add_record(&mut out, style, (line.at, &line.on), &line.text, format);
+        add_record(&mut out, style, (line.at, &name(&line.on)), &with_names(&line.text, names), format);
     }
     let nodes = &violation.evidence.nodes;
     let node = if nodes.len() == 1 { nodes[0].to_string() } else { String::new() };
     let last = format!("VIOLATED: {}", violation.property);
-    add_record(&mut out, TextStyle::Bad, (violation.at, &node), &last, format);
+    add_record(&mut out, TextStyle::Bad, (violation.at, &name(&node)), &last, format);
     out.into_text()
 }
 

@@ -37,6 +37,9 @@ pub struct RunDocument<'a> {
     pub scenario: &'a Scenario,
     /// All settings of the protocol, including defaults.
     pub params: Value,
+    /// The name of each node, by its number, if nodes have names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub node_names: Vec<String>,
     /// The promises that the settings give up.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub gives_up: Vec<GivenUp>,
@@ -76,6 +79,7 @@ impl<'a> RunDocument<'a> {
             exit_code,
             scenario: run.scenario,
             params: run.runner.params(run.scenario).unwrap_or_default(),
+            node_names: run.names().0,
             gives_up: run.runner.given_up(run.scenario),
             open: run.open,
             outcome,

@@ -1,16 +1,21 @@
 //! The state of nodes at an instant, as text.
 
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, short_duration};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Time;
 use seedstorm_campaign::runner::NodeDump;
 
 /// Formats the state of these nodes at this instant.
 #[must_use]
 pub fn text(nodes: &[NodeDump], at: Time, format: TextFormat) -> String {
+    named_text(nodes, at, &NodeNames::default(), format)
+}
+
+pub(crate) fn named_text(nodes: &[NodeDump], at: Time, names: &NodeNames, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
     for node in nodes {
         out.raw("");
-        out.line(TextStyle::Heading, &format!("{} at {at}", node.node));
+        out.line(TextStyle::Heading, &format!("{} at {at}", names.of(node.node)));
         out.row("condition", &format!("{}, boot number {}", node.condition, node.life));
         out.row("clock", &node.clock.to_string());
         let timers: Vec<String> =

@@ -9,7 +9,7 @@
 
 use std::fmt::{self, Write};
 
-use super::excerpt::{Excerpt, ExcerptLine};
+use super::excerpt::{Excerpt, ExcerptLine, with_names};
 use super::setup::{self, RunSetup};
 use super::summary;
 use super::verdict::{self, RunVerdict};
@@ -56,7 +56,7 @@ impl Page<'_> {
 
     fn filled(&self, packed: &str) -> String {
         let before = |command: &str| format!("Write the reproducer first: <code>{}</code>", Escaped(command));
-        let parts: [(&str, String); 10] = [
+        let parts: [(&str, String); 11] = [
             ("title", Escaped(self.title()).to_string()),
             ("style", include_str!("page/page.css").to_owned()),
             ("source", Escaped(self.source()).to_string()),
@@ -65,6 +65,7 @@ impl Page<'_> {
             ("excerpt", write_to_string(|page| self.write_excerpt(page))),
             ("before", self.save_command.map(before).unwrap_or_default()),
             ("text_report", Escaped(self.text_report()).to_string()),
+            ("names", Escaped(serde_json::Value::from(self.run.names().0)).to_string()),
             ("run", packed.to_owned()),
             ("script", SCRIPT.concat()),
         ];
@@ -90,7 +91,9 @@ impl Page<'_> {
 
     fn write_evidence(&self, page: &mut String) -> fmt::Result {
         let Some(Violation { property, evidence, .. }) = &self.outcome.violation else { return Ok(()) };
-        let nodes = phrases::node_set(&evidence.nodes.iter().copied().collect());
+        let names = self.run.names();
+        let evidence = verdict::with_names(evidence, &names);
+        let nodes = names.replace_in(&phrases::node_set(&evidence.nodes.iter().copied().collect()));
         let description = verdict::property_description(self.run.runner, property);
         let known = [("property", property.as_str()), ("property says", description), ("violation", &evidence.kind)];
         let known = known.into_iter().chain((!evidence.nodes.is_empty()).then_some(("nodes", nodes.as_str())));
@@ -107,11 +110,11 @@ impl Page<'_> {
         let lines = &self.excerpt.lines;
         let Some(violation) = self.outcome.violation.as_ref().filter(|_| !lines.is_empty()) else { return Ok(()) };
         writeln!(page, "<h2>Events leading to the violation</h2>")?;
-        let summary = self.excerpt.summary();
+        let (summary, names) = (self.excerpt.summary(), self.run.names());
         writeln!(page, "<p class=\"dim\">{summary}. Each time links to that instant.</p>\n<table id=\"excerpt\">")?;
         for ExcerptLine { line, at, on, text } in lines {
-            let (on, text, at) = (Escaped(on), Escaped(text), Escaped(at));
-            let lane = format!("{on}");
+            let (lane, at) = (Escaped(on).to_string(), Escaped(at));
+            let (on, text) = (Escaped(names.replace_in(on)), Escaped(with_names(text, &names)));
             let to = if lane.is_empty() { format!("#t={at}") } else { format!("#t={at}&amp;n={lane}&amp;r={line}") };
             writeln!(page, "<tr><td><a href=\"{to}\">{at}</a><td>{on}<td>{text}</tr>")?;
         }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use crate::report::phrases;
 use crate::report::terminal::{Table, TextFormat, TextReport, TextStyle, plural};
 use seedstorm_base::distribution::Distribution;
-use seedstorm_base::ids::{ClientId, NodeId};
+use seedstorm_base::ids::{ClientId, NodeId, NodeNames};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::{Expect, Scenario, open_settings, shared_policy};
@@ -84,6 +84,10 @@ pub(crate) fn configuration(run: &RunSetup<'_>, format: TextFormat) -> String {
 }
 
 impl RunSetup<'_> {
+    pub(crate) fn names(&self) -> NodeNames {
+        self.runner.node_names(self.scenario)
+    }
+
     /// Returns `*` if this setting, or one below it, was drawn from the seed.
     fn drawn_marker(&self, path: &str) -> &'static str {
         let within =
@@ -98,7 +102,7 @@ impl RunSetup<'_> {
             out.row_in(TextStyle::Warning, "injected bug", &format!("{name}: {about}"));
         }
         let layout = self.scenario.nodes.layout(self.runner.groups()).unwrap_or_default();
-        out.row(&format!("nodes{}", self.drawn_marker("nodes")), &layout_text(&layout));
+        out.row(&format!("nodes{}", self.drawn_marker("nodes")), &layout_text(&layout, &self.names()));
         let Ok(Value::Object(settings)) = self.runner.params(self.scenario) else { return };
         out.row("settings", &self.settings("params", &settings));
     }
@@ -191,7 +195,7 @@ impl RunSetup<'_> {
         let places: Vec<String> = (0..).zip(&self.plan.clients).take(SHOWN).map(place).collect();
         let rest = self.plan.clients.len().saturating_sub(SHOWN);
         let rest = if rest > 0 { format!(", {rest} more") } else { String::new() };
-        format!("{}{rest}", places.join(", "))
+        self.names().replace_in(&format!("{}{rest}", places.join(", ")))
     }
 
     fn add_faults(&self, out: &mut TextReport) {
@@ -301,7 +305,10 @@ fn fault_cells(kind: FaultKind, entries: &[&FaultEntry]) -> Vec<String> {
     ]
 }
 
-pub(super) fn layout_text(layout: &ClusterLayout) -> String {
+pub(super) fn layout_text(layout: &ClusterLayout, names: &NodeNames) -> String {
+    if !names.0.is_empty() {
+        return format!("{}: {}", layout.len(), names.0.join(", "));
+    }
     let group = |group: &Group| {
         let spares = phrases::node_range(&group.spares);
         let spares = if spares.is_empty() { spares } else { format!(" (spare: {spares})") };

@@ -3,7 +3,7 @@
 use crate::report::terminal::{
     Table, TextFormat, TextReport, TextStyle, count, plural, share, short_duration, unknown_note,
 };
-use crate::report::{ledger, phrases};
+use crate::report::{assertions, ledger, phrases};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{
@@ -34,6 +34,7 @@ pub fn text(runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome, format:
     add_measures(&mut out, &outcome.measures);
     add_figures(&mut out, outcome);
     add_invariants(&mut out, scenario, outcome);
+    assertions::add_results(&mut out, &outcome.assertions);
     add_ending(&mut out, runner, scenario, outcome);
     out.into_text()
 }
@@ -50,7 +51,7 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
             "; for this test, seedstorm had cut the others off"
         };
     }
-    out.row_in(style, "liveness", &line);
+    out.row_in(style, "liveness", &runner.node_names(scenario).replace_in(&line));
     out.row("length", &format!("{} of virtual time, {}", outcome.ended_at, plural(outcome.events, "event")));
     out.row("digest", &outcome.digest.to_string());
     for note in notes(outcome).into_iter().chain(runner.doubts(scenario)).chain(scenario.warning().map(str::to_owned)) {

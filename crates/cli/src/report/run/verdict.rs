@@ -4,12 +4,13 @@ use serde::Serialize;
 
 use crate::report::phrases;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
+use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
 use seedstorm_kernel::scenario::{Expect, Scenario};
-use seedstorm_kernel::sim::{ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
-use seedstorm_model::property::{PropertyInfo, Violation};
+use seedstorm_kernel::sim::{DIAGNOSIS, ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
+use seedstorm_model::property::{Evidence, PropertyInfo, Violation};
 
 /// The verdict of a run, compared with what its scenario expects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -75,7 +76,7 @@ pub fn property_description(runner: &dyn Runner, property: &str) -> &'static str
 /// Formats the headline, and the evidence if there was a violation.
 #[must_use]
 pub fn text(runner: &dyn Runner, verdict: &RunVerdict, outcome: &Outcome, format: TextFormat) -> String {
-    text_with(runner, &[], verdict, outcome, format)
+    text_with(runner, (&[], &NodeNames::default()), verdict, outcome, format)
 }
 
 /// Says what a passing run of this scenario shows even if it has evaluated no invariant.
@@ -85,10 +86,19 @@ pub(crate) fn absences(runner: &dyn Runner, scenario: &Scenario) -> Vec<String> 
     facts.chain(checks.map(|name| format!("{name} held"))).collect()
 }
 
-/// As [`text`], for a scenario with these [`absences`].
-pub(crate) fn text_with(
+/// As [`text`], with what the scenario knows: the names of nodes, and the events that must not happen.
+pub(crate) fn text_in(
+    (runner, scenario): (&dyn Runner, &Scenario),
+    verdict: &RunVerdict,
+    outcome: &Outcome,
+    format: TextFormat,
+) -> String {
+    text_with(runner, (&absences(runner, scenario), &runner.node_names(scenario)), verdict, outcome, format)
+}
+
+fn text_with(
     runner: &dyn Runner,
-    absences: &[String],
+    (absences, names): (&[String], &NodeNames),
     verdict: &RunVerdict,
     outcome: &Outcome,
     format: TextFormat,
@@ -98,7 +108,7 @@ pub(crate) fn text_with(
     let (style, line) = headline(absences, verdict, outcome);
     out.line(style, &line);
     if let Some(violation) = &outcome.violation {
-        add_evidence(&mut out, property_description(runner, &violation.property), violation);
+        add_evidence(&mut out, property_description(runner, &violation.property), violation, names);
     }
     out.into_text()
 }
@@ -161,7 +171,8 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
     caveats.extend(failing.map(|(name, _)| format!("no {name} succeeded")));
     caveats.extend(outcome.report.notes.iter().filter_map(|note| note.split(':').next().map(str::to_owned)));
     let evaluated = outcome.properties.iter().filter(|line| line.evaluated > 0).count();
-    if evaluated == 0 && !outcome.properties.is_empty() && absences.is_empty() {
+    let has_passed = outcome.assertions.values().any(|assertion| assertion.passed > 0);
+    if evaluated == 0 && !outcome.properties.is_empty() && absences.is_empty() && !has_passed {
         let unchecked =
             outcome.properties.iter().all(|line| line.unknown == 0).then(|| "no invariant was evaluated".into());
         let reasons: Vec<String> = unchecked.into_iter().chain(caveats).collect();
@@ -172,6 +183,7 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
     }
     let absences = absences.join(", ");
     let held = match evaluated {
+        _ if has_passed => "no test, assertion or invariant failed",
         0 if !absences.is_empty() => &absences,
         0 => "nothing failed",
         _ if evaluated < outcome.properties.len() => "every invariant that was evaluated held",
@@ -193,13 +205,22 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
 /// Maximum number of nodes that are listed one by one.
 const MAX_LISTED_NODES: usize = 24;
 
-fn add_evidence(out: &mut TextReport, description: &str, violation: &Violation) {
-    let evidence = &violation.evidence;
+/// Evidence with the names of nodes in the values that seedstorm has written itself.
+pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> Evidence {
+    let mut evidence = evidence.clone();
+    let is_own = |name: &str| DIAGNOSIS.contains(&name);
+    evidence.values.iter_mut().filter(|(name, _)| is_own(name)).for_each(|(_, text)| *text = names.replace_in(text));
+    evidence
+}
+
+fn add_evidence(out: &mut TextReport, description: &str, violation: &Violation, names: &NodeNames) {
+    let evidence = with_names(&violation.evidence, names);
     out.row("property says", description);
     out.row_in(TextStyle::Bad, "violation", &evidence.kind);
     let nodes: Vec<String> = evidence.nodes.iter().map(ToString::to_string).collect();
     let few = nodes.len() <= MAX_LISTED_NODES;
-    out.row("nodes", &if few { nodes.join(" ") } else { phrases::node_set(&evidence.nodes.iter().copied().collect()) });
+    let nodes = if few { nodes.join(" ") } else { phrases::node_set(&evidence.nodes.iter().copied().collect()) };
+    out.row("nodes", &names.replace_in(&nodes));
     for (name, value) in &evidence.values {
         out.row(name, value);
     }

@@ -94,9 +94,10 @@ class Diagram {
       const about = is_client ? "client" : span === undefined ? "not started" : span.role === null ? "down" : `${span.role}${span.epoch > 0 ? ` ${span.epoch}` : ""}`;
       const two = this.height >= 30 && about !== "";
       c.fillStyle = colour.ink; c.font = "600 13px system-ui, sans-serif";
-      c.fillText(name, 10, two ? y - 7 : y);
+      c.fillText(name, 10, two ? y - 7 : y, GUTTER - 14);
+      const end = Math.max(44, 16 + c.measureText(name).width);
       c.fillStyle = colour.dim; c.font = "11px system-ui, sans-serif";
-      c.fillText(about, two ? 10 : 44, two ? y + 8 : y, two ? GUTTER - 14 : GUTTER - 48);
+      if (two || end < 70) c.fillText(about, two ? 10 : end, two ? y + 8 : y, two ? GUTTER - 14 : GUTTER - 4 - end);
     });
   }
 
@@ -152,6 +153,7 @@ class Diagram {
 
   link_fault_label(band) {
     const name = (lanes) => {
+      if (this.run.lanes.some(({ id, name }) => id !== name)) return lanes.map((lane) => this.run.lane_name(lane)).join(" ");
       // Consecutive nodes are written as a range.
       const rows = [];
       for (const lane of lanes) { const row = rows.at(-1); if (row && row[1] === lane - 1) row[1] = lane; else rows.push([lane, lane]); }

@@ -101,7 +101,7 @@ async function main() {
   function follow_link() {
     const parts = new URLSearchParams(location.hash.slice(1)), at = parse_instant(parts.get("t") ?? "");
     if (Number.isNaN(at)) return false;
-    const lane = run.lanes.findIndex(({ name }) => name === parts.get("n"));
+    const lane = run.lanes.findIndex(({ id, name }) => [id, name].includes(parts.get("n")));
     const place = Number(parts.get("r") ?? 0) - 1;
     const record = place >= 0 ? run.place.findIndex((own, i) => own === place && run.at[i] === at) : -1;
     if (at < state.from || at > state.to || state.to - state.from > run.end) show_around(at);

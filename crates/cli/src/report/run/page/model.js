@@ -2,12 +2,15 @@
 
 const by_id = (id) => document.getElementById(id);
 
-/** Decodes the payload: deflated JSON in base 64. */
+/** Decodes the payload: deflated JSON in base 64. Lanes get the names of their nodes, and keep `n3` as their id. */
 async function read_payload() {
   const text = by_id("run").textContent;
   const bytes = Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
-  return JSON.parse(await new Response(stream).text());
+  const payload = JSON.parse(await new Response(stream).text());
+  const names = JSON.parse(by_id("run").dataset.names);
+  for (const lane of payload.lanes) [lane.id, lane.name] = [lane.name, (lane.is_client ? null : names[lane.name.slice(1)]) ?? lane.name];
+  return payload;
 }
 
 const UNITS = [["h", 3600e9], ["min", 60e9], ["s", 1e9], ["ms", 1e6], ["us", 1e3], ["ns", 1]];

@@ -1,0 +1,153 @@
+//! Loads a scenario from any kind of file: JSON, YAML, a Compose file, or a scenario that names Compose files.
+
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_compose::{self as compose, Translation, yaml};
+use seedstorm_kernel::scenario::{Document, Origin, ScenarioError, unreadable_error};
+use serde_json::{Map, Value};
+
+/// More than the YAML reader accepts, so that it can state its limit.
+const MOST_BYTES: u64 = 5 << 20;
+
+/// Whether the name of a file says that it is YAML.
+#[must_use]
+pub fn is_yaml(path: &Path) -> bool {
+    path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml")
+}
+
+/// Whether a YAML file is meant for seedstorm: it is a scenario, or a Compose file with settings for seedstorm.
+#[must_use]
+pub fn is_yaml_scenario(path: &Path) -> bool {
+    let is_compose = || compose::file_in(parent_directory(path)).is_some_and(|it| it.file_name() == path.file_name());
+    let has_settings = |text: &str| text.contains("x-seedstorm") || compose::own_file(path).is_file();
+    is_yaml(path) && path.is_file() && read(path).is_ok_and(|it| has_version(&it) || is_compose() && has_settings(&it))
+}
+
+fn has_version(text: &str) -> bool {
+    text.lines().any(|line| line.starts_with("seedstorm:"))
+}
+
+fn read(path: &Path) -> Result<String, ScenarioError> {
+    let mut text = String::new();
+    let read = std::fs::File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_string(&mut text));
+    read.map(|_| text).map_err(|error| unreadable_error(path, &error, &[".yaml", ".yml"]))
+}
+
+/// Loads a file.
+///
+/// # Errors
+/// It cannot be read, or is invalid. Of a Compose file, all problems are reported.
+pub fn load(path: &Path) -> Result<Document, Vec<ScenarioError>> {
+    let own = if is_yaml(path) { load_yaml(path) } else { Document::load(path).map(Some) };
+    let Some(mut own) = own.map_err(|error| vec![error])? else {
+        let (document, translation) = load_compose(path)?;
+        return without_errors(document, &translation, None);
+    };
+    let Some(named) = own.value().get("compose") else {
+        add_project(&mut own, path);
+        return Ok(own);
+    };
+    let beside = |name: &Value| Some(parent_directory(path).join(name.as_str()?).components().collect::<PathBuf>());
+    let files = match named.as_array() {
+        Some(names) => names.iter().map(beside).collect::<Option<Vec<_>>>().filter(|files| !files.is_empty()),
+        None => beside(named).map(|file| compose::files_of(&file)),
+    };
+    let wrong =
+        || own.add_place(ScenarioError::new("compose", "expected the path of a Compose file, or a list of them"));
+    let files = files.ok_or_else(|| vec![wrong()])?;
+    let mut settings = own.value().as_object().cloned().unwrap_or_default();
+    settings.retain(|name, value| {
+        !["seedstorm", "compose"].contains(&&**name) && (name != "protocol" || value != "program")
+    });
+    let (document, translation) = translated(path, &files, &settings, Some(&own))?;
+    without_errors(document, &translation, Some(&own))
+}
+
+/// Loads a Compose file with the files that are merged into it. The scenario cannot run if the translation has errors.
+///
+/// # Errors
+/// The files are no valid Compose project.
+pub fn load_compose(path: &Path) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
+    translated(path, &compose::files_of(path), &Map::new(), None)
+}
+
+/// Returns `None` for a Compose file.
+fn load_yaml(path: &Path) -> Result<Option<Document>, ScenarioError> {
+    let (file, text) = (path.display().to_string(), read(path)?);
+    let is_scenario =
+        |value: &Value| ["seedstorm", "protocol", "compose", "vary"].iter().any(|it| value.get(it).is_some());
+    match yaml::parse(&file, &text) {
+        Ok((value, places)) if is_scenario(&value) => {
+            let name = file.clone();
+            let locate = move |error: ScenarioError| ScenarioError {
+                file: Some(name.clone()),
+                ..placed(places.error(&error.path, error.message), None)
+            };
+            let origin = Origin { locate: Arc::new(locate), notes: Vec::new(), is_compose: false };
+            Document::translated(&file, value, origin).map(Some)
+        }
+        Err(error) if has_version(&text) => Err(placed(error, None)),
+        _ => Ok(None),
+    }
+}
+
+fn translated(
+    path: &Path,
+    files: &[PathBuf],
+    settings: &Map<String, Value>,
+    scenario: Option<&Document>,
+) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let translation = compose::translate(files, settings, variables.collect());
+    let all_placed =
+        |errors: Vec<compose::Error>| errors.into_iter().map(|it| placed(it, scenario)).collect::<Vec<_>>();
+    let translation = Arc::new(translation.map_err(all_placed)?);
+    let names: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
+    let merged = (files.len() > 1 && scenario.is_none()).then(|| format!("merged: {}", names.join(", ")));
+    let notes = merged.into_iter().chain(translation.notes.iter().cloned()).collect();
+    let (keys, scenario) = (Arc::clone(&translation), scenario.cloned());
+    let locate = move |error: ScenarioError| placed(keys.locate(&error.path, &error.message), scenario.as_ref());
+    let origin = Origin { locate: Arc::new(locate), notes, is_compose: true };
+    let document = Document::translated(&path.display().to_string(), translation.scenario.clone(), origin);
+    Ok((document.map_err(|error| vec![error])?, translation))
+}
+
+fn without_errors(
+    document: Document,
+    translation: &Translation,
+    scenario: Option<&Document>,
+) -> Result<Document, Vec<ScenarioError>> {
+    let errors: Vec<ScenarioError> = translation.errors.iter().map(|error| placed(error.clone(), scenario)).collect();
+    if errors.is_empty() { Ok(document) } else { Err(errors) }
+}
+
+/// Converts an error of the Compose reader. One without a file is in the scenario that names the Compose files.
+#[must_use]
+pub fn placed(compose::Error { place, key, message }: compose::Error, scenario: Option<&Document>) -> ScenarioError {
+    let error = ScenarioError::new(key, message);
+    match scenario {
+        Some(scenario) if place.file.is_empty() => scenario.add_place(error),
+        _ => {
+            let position = (place.line > 0).then_some((place.line, place.column.max(1)));
+            ScenarioError { file: Some(place.file).filter(|file| !file.is_empty()), place: position, ..error }
+        }
+    }
+}
+
+/// Makes the relative paths of programs begin at the scenario's directory. In JSON with the group `server`, they begin
+/// at the working directory.
+fn add_project(document: &mut Document, path: &Path) {
+    let value = document.value();
+    let has_servers = !value["nodes"].is_object() || value["nodes"].get("server").is_some();
+    let has_params = value["params"].is_null() || value["params"].is_object();
+    if document.protocol() == Some("program") && (is_yaml(path) || !has_servers) && has_params {
+        let project = &mut document.value_mut()["params"]["project"];
+        if project.is_null() {
+            *project = compose::project_path(parent_directory(path)).into();
+        }
+    }
+}

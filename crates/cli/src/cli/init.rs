@@ -1,0 +1,130 @@
+//! `init`: proposes the settings for a Compose file, and checks the set-up in a run without faults.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use super::console::Console;
+use super::error::{CliError, ErrorLocation};
+use super::exit::Exit;
+use super::run_request::RunRequest;
+use super::scenario_files::note_origin;
+use super::shell::{command, quote};
+use crate::report::run::{services, verdict};
+use crate::report::terminal::visible;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::formats::{load_compose, placed};
+use seedstorm_campaign::runner::{RunOptions, Runner, runner_for};
+use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, Translation};
+use seedstorm_kernel::scenario::ScenarioError;
+
+/// Propose the settings for a Compose file, and check the set-up without faults
+///
+/// Services run programs that are installed on this machine. For those with an image, the proposed commands are
+/// written to a file beside the Compose file, such as compose.seedstorm.yaml, which only seedstorm merges into it. No
+/// file is overwritten.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Compose file, or a directory with one
+    #[arg(value_name = "PATH", default_value = ".")]
+    path: PathBuf,
+}
+
+pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let runner = runners.iter().find(|runner| runner.name() == "program");
+    let runner =
+        *runner.ok_or_else(|| CliError::input("init needs a seedstorm that runs programs, on Linux for x86-64"))?;
+    let file = compose_file(&args.path)?;
+    let mut errors = propose(&file, &*load_compose(&file)?.1, console)?;
+    let (mut document, translation) = load_compose(&file)?;
+    note_origin(&document, console);
+    errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));
+    errors.extend(translation.errors.is_empty().then(|| runner_for(&[runner], &document).err()).flatten());
+    document.value_mut()["params"]["fault_level"] = "none".into();
+    document.value_mut().as_object_mut().and_then(|fields| fields.remove("faults"));
+    let job = Job { runner, document };
+    errors.extend(job.all_missing());
+    if !errors.is_empty() {
+        errors.sort_by_key(|error| (error.file.clone(), error.place));
+        return Err(errors.into());
+    }
+    check(&job, console)
+}
+
+fn compose_file(path: &Path) -> Result<PathBuf, CliError> {
+    let file = if path.is_dir() { compose::file_in(path) } else { compose::files_of(path).into_iter().next() };
+    let names = compose::FILE_NAMES.join(", ");
+    let missing =
+        || format!("{}: there is no Compose file ({names}); for a scenario, see `{}`", path.display(), command("new"));
+    file.map(|file| file.strip_prefix(".").unwrap_or(&file).to_owned()).ok_or_else(|| CliError::input(missing()))
+}
+
+/// The directory of PostgreSQL's programs if the start script would not find it, or an error if there is none.
+fn find_postgres() -> Result<Option<PathBuf>, &'static str> {
+    let entries = |directory: &str| std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let of_red_hat = entries("/usr").filter(|entry| entry.file_name().to_string_lossy().starts_with("pgsql-"));
+    let usual = entries("/usr/lib/postgresql").chain(of_red_hat).map(|entry| entry.path().join("bin"));
+    let has_initdb = |directory: &PathBuf| directory.join("initdb").is_file();
+    if usual.chain(["/usr/bin", "/usr/local/bin"].map(PathBuf::from)).any(|it| has_initdb(&it)) {
+        return Ok(None);
+    }
+    let found = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).find(has_initdb);
+    found.map(Some).ok_or("PostgreSQL's initdb is not installed; install the server")
+}
+
+/// Writes what can be proposed. Returns the problems that only this step can see.
+fn propose(file: &Path, translation: &Translation, console: &mut Console) -> Result<Vec<ScenarioError>, CliError> {
+    let services = Proposal::of(translation, &[]).postgres;
+    let postgres = if services.is_empty() { Ok(None) } else { find_postgres() };
+    let project = std::path::absolute(&translation.project.directory).unwrap_or_default();
+    let active = std::env::var_os("VIRTUAL_ENV").map(|it| Path::new(&it).join("bin"));
+    let active = active.map(|it| it.strip_prefix(project).unwrap_or(&it).to_owned());
+    let programs: Vec<PathBuf> = active.into_iter().chain(postgres.clone().unwrap_or_default()).collect();
+    let Proposal { text, .. } = Proposal::of(translation, &programs);
+    if text.is_empty() {
+        return Ok(Vec::new());
+    }
+    let own = compose::own_file(file);
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let is_new = write_new(&own, &format!("# seedstorm merges this file into {}.\n{text}", visible(&name)))?;
+    let what = if is_new { "Wrote {}:" } else { "{} exists already. You can add this to it:" };
+    let lines: String = text.lines().map(|line| format!("    {}\n", visible(line))).collect();
+    console.print(&format!("{}\n\n{lines}\n", what.replace("{}", &visible(&own.to_string_lossy()))));
+    let script = own.with_file_name(POSTGRES_SCRIPT.0);
+    if !services.is_empty() && write_new(&script, POSTGRES_SCRIPT.1)? {
+        console.print(&format!("Wrote {}, which creates the database.\n\n", visible(&script.to_string_lossy())));
+    }
+    let at_image = |name: &String, why: &str| translation.project.places.error(&format!("services.{name}.image"), why);
+    Ok(services.iter().filter_map(|name| Some(placed(at_image(name, postgres.as_ref().err()?), None))).collect())
+}
+
+/// Returns whether the file is new. Otherwise it is left as it is.
+fn write_new(path: &Path, text: &str) -> Result<bool, CliError> {
+    match std::fs::File::create_new(path).and_then(|mut file| file.write_all(text.as_bytes())) {
+        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => Ok(false),
+        written => written.map(|()| true).map_err(|error| CliError::unwritable(path, &error)),
+    }
+}
+
+fn check(job: &Job<'_>, console: &mut Console) -> Result<Exit, CliError> {
+    let (scenario, plan) = job.prepare(Seed(0))?;
+    let placed = |error: CliError| match error.origin {
+        ErrorLocation::Scenario(error) => job.document.add_place(*error).into(),
+        _ => error,
+    };
+    let request = RunRequest { runner: job.runner, scenario: &scenario, plan: &plan };
+    let outcome = request.run(RunOptions::default()).map_err(placed)?.outcome;
+    let verdict = verdict::run_verdict(&scenario.expect, &outcome);
+    console.print(&services::text(&scenario, &outcome, console.format()));
+    console.print(&verdict::text_in((job.runner, &scenario), &verdict, &outcome, console.format()));
+    let file = quote(job.document.file().unwrap_or_default());
+    let (what, words) = match outcome.violation {
+        Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),
+        None if outcome.assertions.is_empty() && outcome.by_operation.is_empty() => {
+            ("There is no test yet. This page shows how to add one", "guide compose".to_owned())
+        }
+        None => ("Now run it under faults", format!("gate {file}")),
+    };
+    console.print(&format!("\n{what}:\n    {}\n", visible(&command(&words))));
+    Ok(Exit::from(&verdict))
+}

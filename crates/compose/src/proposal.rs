@@ -1,0 +1,134 @@
+//! Proposes the settings with which the services of a project run as installed programs.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::model::Service;
+use crate::translation::Translation;
+
+/// The script that starts an installed PostgreSQL: its name beside the Compose file, and its text.
+pub const POSTGRES_SCRIPT: (&str, &str) = ("postgres.seedstorm.sh", include_str!("postgres.sh"));
+
+/// The directories in which package managers put the programs of a project.
+const PROGRAM_DIRECTORIES: [&str; 3] = [".venv/bin", "venv/bin", "node_modules/.bin"];
+
+/// The settings for the services that have an image and no installed command yet.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Proposal {
+    /// A Compose file to merge into the project. It is empty if there is nothing to propose.
+    pub text: String,
+    /// The services that need [`POSTGRES_SCRIPT`].
+    pub postgres: Vec<String>,
+    /// Whether some services can run their own commands.
+    has_installed: bool,
+}
+
+/// The last part of an image's name, without its tag.
+fn image_name(service: &Service) -> &str {
+    let name = service.image.as_deref().unwrap_or_default().rsplit('/').next().unwrap_or_default();
+    name.split([':', '@']).next().unwrap_or_default()
+}
+
+/// The arguments of the server, if the service starts the server of its image.
+fn server_arguments<'a>(service: &'a Service, server: &str) -> Option<&'a [String]> {
+    match service.command.as_deref().unwrap_or_default() {
+        _ if service.entrypoint.is_some() => None,
+        [first, rest @ ..] if first == server => Some(rest),
+        [first, ..] if !first.starts_with('-') && !first.ends_with(".conf") => None,
+        all => Some(all),
+    }
+}
+
+/// The words of the last instruction with this name in the last stage of a Dockerfile.
+fn instruction(dockerfile: &str, name: &str) -> Option<Vec<String>> {
+    let text = dockerfile.replace("\\\n", " ");
+    let lines = text.lines().rev().filter_map(|line| line.trim().split_once([' ', '\t']));
+    let mut stage = lines.take_while(|(word, _)| !word.eq_ignore_ascii_case("FROM"));
+    let (_, rest) = stage.find(|(word, _)| word.eq_ignore_ascii_case(name))?;
+    Some(serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest.trim()].map(str::to_owned).into()))
+}
+
+/// The command of a service that is built, if its Dockerfile has a part of it.
+fn built_command(service: &Service, directory: &Path) -> Option<Vec<String>> {
+    let file = directory.join(service.build.as_ref()?).join("Dockerfile");
+    let text = std::fs::read_to_string(Some(file).filter(|file| file.is_file())?).ok()?;
+    let entrypoint = instruction(&text, "ENTRYPOINT");
+    let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());
+    let command = service.command.clone().or_else(|| instruction(&text, "CMD"));
+    Some(entrypoint.into_iter().chain(command).flatten().collect()).filter(|it: &Vec<_>| is_needed && !it.is_empty())
+}
+
+/// A text in YAML, in which Compose substitutes nothing.
+fn scalar(text: &str) -> String {
+    let is_plain = |char: char| char.is_ascii_alphanumeric() || " -_./=".contains(char);
+    let is_plain =
+        text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/') && text.chars().all(is_plain);
+    if is_plain { text.to_owned() } else { Value::from(text.replace('$', "$$")).to_string() }
+}
+
+fn command_line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
+    let quoted = |word: &'a str| match word.chars().all(|char| char.is_ascii_alphanumeric() || "-_./=:,".contains(char))
+    {
+        true if !word.is_empty() => word.into(),
+        _ => shlex::try_quote(word).unwrap_or_default(),
+    };
+    let command = words.into_iter().map(quoted).collect::<Vec<_>>().join(" ");
+    format!("    x-seedstorm:\n      command: {}\n", scalar(&command))
+}
+
+impl Proposal {
+    /// Looks at a project. `programs` are further directories for the setting `path`.
+    #[must_use]
+    pub fn of(translation: &Translation, programs: &[PathBuf]) -> Self {
+        let (mut proposal, mut services, project) = (Self::default(), String::new(), &translation.project);
+        for name in &translation.running {
+            let has_command = translation.scenario["params_of"][name]["command"].is_string();
+            if let Some(lines) = (!has_command).then(|| proposal.lines_of(name, translation)).flatten() {
+                let _ = write!(services, "  {}:\n{lines}", scalar(name));
+            }
+        }
+        let own = PROGRAM_DIRECTORIES.iter().map(PathBuf::from).filter(|it| project.directory.join(it).is_dir());
+        let own = own.filter(|it| !programs.contains(it));
+        let path: Vec<String> = programs.iter().cloned().chain(own).map(|it| scalar(&it.to_string_lossy())).collect();
+        let is_new = !path.is_empty() && translation.scenario["params"].get("path").is_none();
+        let path = is_new.then(|| format!("  path: [{}]\n", path.join(", ")));
+        let installed =
+            proposal.has_installed.then_some("  installed: true # The other services run their own commands.\n");
+        let shared = path.unwrap_or_default() + installed.unwrap_or_default();
+        if !shared.is_empty() {
+            proposal.text = format!("x-seedstorm:\n{shared}");
+        }
+        if !services.is_empty() {
+            proposal.text += &format!("services:\n{services}");
+        }
+        proposal
+    }
+
+    fn lines_of(&mut self, name: &str, translation: &Translation) -> Option<String> {
+        let (service, image) = (&translation.project.services[name], image_name(&translation.project.services[name]));
+        let server = if image == "postgres" { image.to_owned() } else { format!("{image}-server") };
+        let arguments = server_arguments(service, &server).map(|words| words.iter().map(String::as_str));
+        match (image, arguments) {
+            ("postgres", Some(arguments)) => {
+                self.postgres.push(name.to_owned());
+                let is_elsewhere = service.working_dir.is_some() || service.build.is_some();
+                let script = format!("{}{}", if is_elsewhere { "/seedstorm/project/" } else { "" }, POSTGRES_SCRIPT.0);
+                Some(command_line(["sh", &script].into_iter().chain(arguments)))
+            }
+            ("redis" | "valkey", Some(arguments)) => {
+                let command = command_line([&*server].into_iter().chain(arguments).chain(["--protected-mode", "no"]));
+                Some(if service.working_dir.is_none() { format!("    working_dir: /data\n{command}") } else { command })
+            }
+            _ => match built_command(service, &translation.project.directory) {
+                Some(words) => Some(command_line(words.iter().map(String::as_str))),
+                None if service.command.is_none() && service.entrypoint.is_none() => None,
+                None => {
+                    self.has_installed = true;
+                    None
+                }
+            },
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Decides which files make up a project, which of its services run, and which of them are tests.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use seedstorm_base::suggest::unknown_name;
+
+use crate::model::{Condition, Project, Service};
+use crate::place::Error;
+use crate::project::FILE_NAMES;
+use crate::settings::AllSettings;
+
+/// A service is taken for the test if it has one of these names, or if its name ends with one.
+const TEST_NAMES: [&str; 7] = ["test", "tests", "sut", "e2e", "pytest", "tester", "test-runner"];
+
+/// The Compose file of a directory.
+#[must_use]
+pub fn file_in(directory: &Path) -> Option<PathBuf> {
+    FILE_NAMES.iter().map(|name| directory.join(name)).find(|file| file.is_file())
+}
+
+/// The file beside a Compose file that only seedstorm merges into it, such as `compose.seedstorm.yaml`.
+#[must_use]
+pub fn own_file(file: &Path) -> PathBuf {
+    let ending = file.extension().unwrap_or_default().to_string_lossy();
+    file.with_extension(format!("seedstorm.{ending}"))
+}
+
+/// The files that are merged for a Compose file: itself, the override file that Compose adds to a file with a standard
+/// name, and [`own_file`]. The latter stands for the same list.
+#[must_use]
+pub fn files_of(file: &Path) -> Vec<PathBuf> {
+    let ending = file.extension().unwrap_or_default();
+    let base = file.with_extension("").with_extension(ending);
+    let base = if own_file(&base) == file && base.is_file() { base } else { file.to_owned() };
+    let is_standard = FILE_NAMES.iter().any(|name| base.file_name() == Some(name.as_ref()));
+    let overrides = ["override.yaml", "override.yml"].map(|ending| base.with_extension(ending));
+    let changes = overrides.into_iter().find(|file| is_standard && file.is_file());
+    [Some(base.clone()), changes, Some(own_file(&base)).filter(|file| file.is_file())].into_iter().flatten().collect()
+}
+
+fn looks_like_test(name: &str, service: &Service, project: &Project) -> bool {
+    let name_with_hyphens = name.replace('_', "-");
+    let is_named =
+        |test: &&str| name_with_hyphens.strip_suffix(test).is_some_and(|it| it.is_empty() || it.ends_with('-'));
+    let mut conditions = project.services.values().filter_map(|other| other.depends_on.get(name));
+    let is_server = service.healthcheck.is_some() || conditions.any(|it| it.condition != Condition::Completed);
+    TEST_NAMES.iter().any(is_named) && !is_server
+}
+
+/// The services whose commands are tests because the project's setting `test` names them, or else by their names.
+pub(crate) fn tests(project: &Project, settings: &mut AllSettings) -> BTreeSet<String> {
+    if let Some(stated) = settings.project.get("test") {
+        let names = stated.names().ok_or_else(|| "expected the name of a service, or a list of names".to_owned());
+        let known = names.and_then(|names| match names.iter().find(|name| !project.services.contains_key(*name)) {
+            Some(name) => {
+                let known = project.services.keys().map(String::as_str);
+                Err(unknown_name(&format!("there is no service {name:?}"), name, known))
+            }
+            None => Ok(names.into_iter().collect()),
+        });
+        return known.map_err(|why| settings.errors.push(stated.key.error(&project.places, why))).unwrap_or_default();
+    }
+    if settings.services.values().any(|own| own.contains_key("test")) {
+        return BTreeSet::new();
+    }
+    let is_job = |name: &str| settings.services[name].contains_key("job");
+    let likely = || project.services.iter().filter(|(name, it)| looks_like_test(name, it, project) && !is_job(name));
+    let has_active = likely().any(|(_, service)| service.is_active);
+    likely().filter(|(_, service)| service.is_active == has_active).map(|(name, _)| name.clone()).collect()
+}
+
+/// The services that run: the active ones, the tests, and what the tests need, as with `docker compose run`.
+pub(crate) fn running(project: &Project, tests: &BTreeSet<String>) -> Result<BTreeSet<String>, Error> {
+    let is_wanted = |(name, service): &(&String, &Service)| service.is_active || tests.contains(*name);
+    let mut open: Vec<&String> = project.services.iter().filter(is_wanted).map(|(name, _)| name).collect();
+    let mut running = BTreeSet::new();
+    while let Some(name) = open.pop() {
+        let service = &project.services[name];
+        if service.replicas > 0 && running.insert(name.clone()) {
+            open.extend(service.depends_on.iter().filter(|(_, it)| it.is_required).map(|(name, _)| name));
+        }
+    }
+    let message = "there is no service to run; add one, or activate a profile with `x-seedstorm: {profiles: [NAME]}`";
+    if running.is_empty() { Err(project.places.error("services", message)) } else { Ok(running) }
+}
