@@ -3,6 +3,7 @@
 mod browser;
 mod bugs;
 mod clients;
+mod compose;
 #[path = "../examples/mod.rs"]
 mod examples;
 mod exported;

@@ -25,10 +25,11 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
             .into_iter()
             .chain(profiles.iter().map(String::as_str))
             .any(|name| active_profiles.binary_search_by(|active| active.as_str().cmp(name)).is_ok());
-    let has_program = ["build", "provider"].iter().any(|name| field.get(name).is_some())
-        || field.get("image").is_some_and(|image| image.node.text() != Some(""));
+    let has_program =
+        ["build", "provider", "command", "entrypoint", "x-seedstorm"].iter().any(|name| field.get(name).is_some())
+            || field.get("image").is_some_and(|image| image.node.text() != Some(""));
     if is_active && !has_program && (field.is_map() || field.node.is_null()) {
-        field.fail("expected the key `image` or `build`");
+        field.fail("expected the key `command`, `image` or `build`");
     }
     let dependencies = lifecycle::dependencies(field).into_iter();
     Service {

@@ -243,7 +243,7 @@ fn bad_projects_are_refused() {
         ("", "0 : expected a Compose file"),
         ("- a", "1 : expected a mapping"),
         ("servces: {}", "1 servces: unknown key; did you mean \"services\"?"),
-        ("services:\n a:", "2 services.a: expected the key `image` or `build`"),
+        ("services:\n a:", "2 services.a: expected the key `command`, `image` or `build`"),
         ("services:\n a b: {image: a}", "2 services.a b: expected a service name"),
         (
             "services:\n a: {image: a, links: [b]}\n b: {image: b, links: [a]}",

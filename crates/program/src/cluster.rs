@@ -153,7 +153,8 @@ impl Cluster {
     }
 }
 
-/// The name of a node in reports, and its names in the network.
+/// The name of a node in reports, and its names in the network. Reports call the nodes of the groups `client` and
+/// `server` by their host names, such as `server0`, because the logs of a cluster are full of these.
 fn names(
     layout: &ClusterLayout,
     node: NodeId,
@@ -166,7 +167,7 @@ fn names(
     let has_containers = settings.has_containers(layout);
     let name = if is_alone {
         &group.name
-    } else if has_containers {
+    } else if has_containers || layout.group_of(node) > 1 {
         &replica
     } else {
         &numbered

@@ -5,6 +5,7 @@ use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError};
 
 use crate::event::{Event, Task};
 use crate::log::{Source, last_words};
+use crate::reports::in_output;
 use crate::world::NodeWorld;
 
 /// How many bytes at the end of a command's output are kept.
@@ -38,7 +39,9 @@ impl Running {
     fn report_end(&self, exit: Option<Exit>, world: &mut NodeWorld) {
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
         let output = if exit == Some(Exit::Code(0)) { &[] } else { &self.output[..] };
-        world.log.facts.push(Event::CommandEnded(self.id, exit, last_words(&String::from_utf8_lossy(output))).into());
+        let output = String::from_utf8_lossy(output);
+        let lines: Vec<&str> = output.lines().filter(|line| in_output(line.as_bytes()).is_none()).collect();
+        world.log.facts.push(Event::CommandEnded(self.id, exit, last_words(&lines.join("\n"))).into());
     }
 }
 

@@ -10,6 +10,18 @@ use seedstorm_supervisor::Exit;
 
 use crate::fact::Fact;
 
+/// The names under which a run counts these facts. They say nothing that its results do not say better.
+pub(crate) const COUNTED_AS: [&str; 8] = [
+    "exited",
+    "command_ended",
+    "assertion",
+    "uses_sdk",
+    "setup_complete",
+    "stop_faults",
+    "measured",
+    "malformed_report",
+];
+
 /// A command that runs beside the program of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Task {

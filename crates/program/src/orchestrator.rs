@@ -32,8 +32,8 @@ use crate::fact::Fact;
 use crate::node::Node;
 use agenda::Agenda;
 use assertions::Findings;
-pub(crate) use services::Recovery;
 use services::Services;
+pub(crate) use services::{RECOVERY, Recovery};
 use test_runs::TestRuns;
 
 /// The names of what a trial run measures.

@@ -17,6 +17,9 @@ const MOST_MALFORMED: u32 = 3;
 /// How many characters of the details of an assertion are kept.
 const LONGEST_DETAILS: usize = 2_000;
 
+/// The Go SDK fails this assertion itself if it cannot measure coverage. That says nothing about the application.
+const WITHOUT_CGO: &str = "Go application under test compiled with CGO enabled";
+
 const KINDS: [(&str, AssertionKind); 5] = [
     ("always", AssertionKind::Always),
     ("always_or_unreachable", AssertionKind::AlwaysOrUnreachable),
@@ -76,7 +79,7 @@ fn event_in(fields: &Fields) -> Result<Option<Event>, String> {
     if let Some(own) = fields.get("seedstorm") {
         return own_event(own).map(Some);
     }
-    if let Some(assertion) = fields.get("antithesis_assert") {
+    if let Some(assertion) = fields.get("antithesis_assert").filter(|it| it["message"] != WITHOUT_CGO) {
         return sdk_assertion(assertion).map(Some);
     }
     Ok(fields.get("antithesis_setup").filter(|setup| setup["status"] == "complete").map(|_| Event::SetupComplete))

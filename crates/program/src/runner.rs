@@ -8,6 +8,7 @@ use seedstorm_base::time::Time;
 use seedstorm_kernel::runner::setup_mistake::run_checked;
 use seedstorm_kernel::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use seedstorm_kernel::sim::{Liveness, Outcome};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::property::PropertyInfo;
@@ -19,7 +20,9 @@ use serde_json::Value;
 use crate::boot_cache::{Shortcuts, take_slowdowns};
 use crate::cluster::Cluster;
 use crate::confined::can_simulate;
+use crate::event::COUNTED_AS;
 use crate::fault_sets::apply_grace_periods;
+use crate::orchestrator::RECOVERY;
 use crate::program::Program;
 use crate::version::version_of;
 use crate::world::{excerpt, recorded};
@@ -42,6 +45,22 @@ impl ProgramRunner {
 
     pub(crate) const fn of_applications(self) -> Self {
         Self { has_applications: true, ..self }
+    }
+
+    /// Removes from an outcome what only reflects how programs are orchestrated.
+    fn correct(&self, scenario: &Scenario, outcome: &mut Outcome) {
+        let is_event = |(name, _): &(String, u64)| self.has_applications && COUNTED_AS.contains(&name.as_str());
+        if outcome.facts.iter().any(is_event) {
+            let own = self.own_facts(scenario);
+            outcome.facts.retain(|fact| !is_event(fact) || own.iter().any(|own| own.name == fact.0));
+        }
+        // Without clients, only health checks show a recovery.
+        let is_checked = outcome.properties.iter().any(|line| line.info.name == RECOVERY && line.evaluated > 0);
+        let may_be_unchecked =
+            !is_checked && outcome.operations == 0 && matches!(outcome.liveness, Liveness::Converged { .. });
+        if may_be_unchecked && self.cluster(scenario).is_some_and(|cluster| cluster.is_managed) {
+            outcome.liveness = Liveness::NotAsked;
+        }
     }
 
     fn cluster(&self, scenario: &Scenario) -> Option<Cluster> {
@@ -169,7 +188,9 @@ impl Runner for ProgramRunner {
                 unsupported::reported(|| shortcuts.during(|| self.typed.run(scenario, plan, options)))
             })
         };
-        run_checked((scenario, self.groups()), plan, options, &run)
+        let mut result = run_checked((scenario, self.groups()), plan, options, &run)?;
+        self.correct(scenario, &mut result.outcome);
+        Ok(result)
     }
 
     fn used_files(&self, run: Digest) -> Vec<String> {

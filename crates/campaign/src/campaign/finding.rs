@@ -131,7 +131,7 @@ impl FailureSignature {
         let kind = match self.kind.split_once(' ') {
             // It begins with the name of a machine, which is that of its group and a number.
             Some((host, rest)) if self.property == "clean_boot" => {
-                format!("{} {rest}", host.trim_end_matches(|char: char| char.is_ascii_digit()))
+                format!("{} {rest}", host.trim_end_matches(|char: char| char.is_ascii_digit()).trim_end_matches('-'))
             }
             _ => self.kind.clone(),
         };

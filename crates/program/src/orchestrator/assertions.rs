@@ -13,7 +13,6 @@ use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions, Conclu
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Evidence, Violation};
 
-use super::agenda::or_none;
 use super::selection::all_tests;
 use crate::cluster::Cluster;
 use crate::event::{Evaluation, Event};
@@ -94,8 +93,8 @@ impl Findings {
         known.failed |= u64::from(what.is_some());
         let rank = content_hash(&(self.seed.0, &message));
         if let Some(what) = what.filter(|_| self.reported.as_ref().is_none_or(|(highest, _)| rank > *highest)) {
-            let evidence = Evidence::new(what).node(node).text("location", or_none(&location));
-            let evidence = evidence.text("details", or_none(&details));
+            let known = [("location", location), ("details", details)].into_iter().filter(|(_, it)| !it.is_empty());
+            let evidence = known.fold(Evidence::new(what).node(node), |all, (name, text)| all.text(name, text));
             self.reported = Some((rank, Violation { property: message, at: now, evidence }));
         }
     }

@@ -15,7 +15,7 @@ use crate::event::{Order, Task};
 use crate::node::{Config, Node};
 use crate::service::{Dependency, RestartPolicy};
 
-const RECOVERY: &str = "recovery";
+pub(crate) const RECOVERY: &str = "recovery";
 
 /// How long a program without a health check must have run to count as ready, and after a restart.
 const GRACE: [Span; 2] = [Span::secs(1), Span::secs(2)];
@@ -290,7 +290,8 @@ impl Services {
             // Those who wait for its health would wait for ever.
             (service.state, service.is_completed, service.was_healthy) = (State::Finished, true, true);
         } else {
-            let name = if self.cluster.is_managed { &member.name } else { self.cluster.hosts.name_of(node) };
+            let is_named = self.cluster.is_managed || member.name != member.group;
+            let name = if is_named { &member.name } else { self.cluster.hosts.name_of(node) };
             let evidence = Evidence::new(&format!("{name} {exit}")).text("last output", or_none(output));
             agenda.violate("clean_boot", evidence.text("program", program.to_owned()).node(node));
         }

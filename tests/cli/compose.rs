@@ -1,0 +1,71 @@
+//! Applications in Compose files, with their tests and assertions. Most services here are shell scripts.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+mod assertions;
+mod commands;
+mod files;
+mod init;
+mod input;
+mod services;
+mod templates;
+mod tests;
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use crate::lab::{ProgramOutput, Sandbox};
+
+/// A directory with this `compose.yaml`, and with these files, all of which are executable.
+fn project(compose: &str, files: &[(&str, &str)]) -> Sandbox {
+    let lab = Sandbox::new();
+    lab.write("compose.yaml", compose);
+    for (name, text) in files {
+        fs::create_dir_all(lab.path(name).parent().unwrap()).unwrap();
+        lab.write(name, text);
+        fs::set_permissions(lab.path(name), fs::Permissions::from_mode(0o755)).unwrap();
+    }
+    lab
+}
+
+fn is_installed(program: &str) -> bool {
+    let is_there = Path::new(program).exists();
+    if !is_there {
+        println!("skipped: there is no {program}");
+    }
+    is_there
+}
+
+/// Runs a command, whose words are separated by spaces, and checks its exit code.
+#[track_caller]
+fn expect(lab: &Sandbox, code: i32, command: &str) -> ProgramOutput {
+    let said = lab.run(&command.split(' ').collect::<Vec<_>>());
+    assert_eq!(said.code, code, "{command}:\n{}{}", said.out, said.err);
+    said
+}
+
+/// The log lines of a run that holds: the time in seconds, and the node's name with the text.
+#[track_caller]
+fn timed_log(lab: &Sandbox, options: &str) -> Vec<(f64, String)> {
+    let said = expect(lab, 0, format!("run compose.yaml --logs {options}").trim());
+    let line = |line: &str| {
+        let (at, rest) = line.split_once(' ')?;
+        Some((at.parse::<seedstorm::time::Span>().ok()?.0 as f64 / 1e9, rest.to_owned()))
+    };
+    said.err.lines().filter_map(line).collect()
+}
+
+#[track_caller]
+fn log(lab: &Sandbox, options: &str) -> Vec<String> {
+    timed_log(lab, options).into_iter().map(|(_, line)| line).collect()
+}
+
+/// Checks that a text has these parts, however its lines are wrapped.
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    let flat = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(flat.contains(part), "{part:?} is not in:\n{text}");
+    }
+}

@@ -1,0 +1,60 @@
+//! `init` proposes commands, and checks the set-up.
+
+use super::{assert_has, expect, is_installed, project};
+
+#[test]
+fn it_proposes_commands_for_postgres_redis_and_a_dockerfile() {
+    if !is_installed("/usr/lib/postgresql") || !is_installed("/usr/bin/redis-server") {
+        return;
+    }
+    let compose = r"
+services:
+  db:
+    image: postgres:15-alpine
+    environment: {POSTGRES_USER: shop, POSTGRES_PASSWORD: secret, POSTGRES_DB: orders}
+    volumes: ['./schema.sql:/docker-entrypoint-initdb.d/schema.sql']
+    healthcheck: {test: pg_isready -U shop, interval: 1s}
+  cache: {image: redis:7, command: --save ''}
+  test:
+    build: tests
+    depends_on: {db: {condition: service_healthy}}
+";
+    let files = [
+        ("schema.sql", "CREATE TABLE orders (id int)"),
+        ("tests/Dockerfile", "FROM debian\nCOPY . .\nCMD [\"sh\", \"-e\", \"check\"]\n"),
+        (
+            "tests/check",
+            "psql -h db -U shop orders -c 'INSERT INTO orders VALUES (1)'; redis-cli -h cache ping | grep PONG",
+        ),
+    ];
+    let said = expect(&project(compose, &files), 0, "init");
+    assert_has(
+        &said.out,
+        &["Wrote compose.seedstorm.yaml", "command: sh postgres.seedstorm.sh", "passed test: sh -e check"],
+    );
+}
+
+#[test]
+fn it_reports_all_problems_at_once_and_overwrites_nothing() {
+    let compose = r"
+services:
+  proxy: {image: nginx}
+  api: {image: api, command: no-such-program, pid: host}
+  test: {command: ./missing, healthcheck: {test: [CMD, absent]}}
+";
+    let lab = project(compose, &[]);
+    let problems =
+        ["3:11: services.proxy.image", "4:21: services.api.command", "services.api.pid", "5:10: services.test.command"];
+    assert_has(&expect(&lab, 2, "init").err, &problems);
+    lab.write("compose.seedstorm.yaml", "# mine\nservices: {}");
+    assert_has(&expect(&lab, 2, "init").out, &["exists already", "installed: true"]);
+    assert_eq!(lab.read("compose.seedstorm.yaml"), "# mine\nservices: {}");
+    assert_has(&expect(&lab, 2, "init nowhere").err, &["nowhere"]);
+}
+
+#[test]
+fn it_shows_a_test_that_fails_without_faults() {
+    let lab = project("services: {test: {command: sh -c 'echo 1 failed; exit 1'}}", &[]);
+    assert_has(&expect(&lab, 1, "init").out, &["last output 1 failed", "It fails without any fault"]);
+    assert_eq!(lab.files(), ["compose.yaml"]);
+}
