@@ -15,7 +15,7 @@ const MOST_BYTES: u64 = 5 << 20;
 /// Whether the name of a file says that it is YAML.
 #[must_use]
 pub fn is_yaml(path: &Path) -> bool {
-    path.extension().is_some_and(|ending| ending == "yaml" || ending == "yml")
+    path.extension().is_some_and(|ending| ["yaml", "yml"].iter().any(|it| ending.eq_ignore_ascii_case(it)))
 }
 
 /// Whether a YAML file is meant for seedstorm: it is a scenario, or a Compose file with settings for seedstorm.

@@ -106,6 +106,8 @@ impl<'a> Machine<'a> {
         }
         let Service { entrypoint, command, image, build, .. } = self.service;
         let words: Vec<&str> = entrypoint.iter().chain(command).flatten().map(String::as_str).collect();
+        // Options are for the entry point of an image.
+        let words = if words.first().is_some_and(|first| first.starts_with('-')) { Vec::new() } else { words };
         let installed = self.own.get("installed").or(self.shared.get("installed"));
         if let Some(Setting { key, .. }) = installed.filter(|it| !it.value.is_boolean()) {
             return self.out.fail(key, "expected true or false");

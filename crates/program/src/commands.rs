@@ -23,6 +23,22 @@ struct Running {
 #[derive(Clone, Default)]
 pub(crate) struct Commands(Vec<Running>);
 
+/// The lines in which the usual test runners say what has failed, or else the last lines. Runners end with a summary.
+fn why_failed(output: &str) -> String {
+    const STARTS: [&str; 6] = ["E   ", "AssertionError", "--- FAIL: ", "FAIL: ", "ERROR: test", "not ok "];
+    const MOST_LINES: usize = 3;
+    let says_something = |line: &&str| line.chars().any(char::is_alphanumeric) && in_output(line.as_bytes()).is_none();
+    let lines: Vec<&str> = output.lines().filter(says_something).collect();
+    let is_failure = |line: &&str| STARTS.iter().any(|start| line.starts_with(start)) || line.contains("_test.go:");
+    let failures: Vec<&str> = lines.iter().copied().filter(is_failure).take(MOST_LINES).collect();
+    let shortened = |line: &&str| line.chars().take(200).collect::<String>();
+    if failures.is_empty() {
+        last_words(&lines.join("\n"))
+    } else {
+        failures.iter().map(|line| shortened(&line.trim())).collect::<Vec<_>>().join("; ")
+    }
+}
+
 impl Running {
     /// Passes on what it has printed. Returns how it has ended, if it has.
     fn poll(&mut self, machine: &mut Machine<NodeWorld>) -> Option<Exit> {
@@ -39,9 +55,7 @@ impl Running {
     fn report_end(&self, exit: Option<Exit>, world: &mut NodeWorld) {
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
         let output = if exit == Some(Exit::Code(0)) { &[] } else { &self.output[..] };
-        let output = String::from_utf8_lossy(output);
-        let lines: Vec<&str> = output.lines().filter(|line| in_output(line.as_bytes()).is_none()).collect();
-        world.log.facts.push(Event::CommandEnded(self.id, exit, last_words(&lines.join("\n"))).into());
+        world.log.facts.push(Event::CommandEnded(self.id, exit, why_failed(&String::from_utf8_lossy(output))).into());
     }
 }
 
@@ -68,5 +82,20 @@ impl Commands {
             machine.stop_helper(it.helper);
             it.report_end(None, &mut machine.world);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_failure_of_a_test_is_found_before_its_summary() {
+        let unittest =
+            "F\n=====\nFAIL: test_a\n-----\nTraceback\nAssertionError: 1 != 2\n\n-----\nRan 1 test\n\nFAILED";
+        assert_eq!(why_failed(unittest), "FAIL: test_a; AssertionError: 1 != 2");
+        let go = "--- FAIL: TestA (0.00s)\n    a_test.go:3: no order\nFAIL\nFAIL\tshop\t0.1s";
+        assert_eq!(why_failed(go), "--- FAIL: TestA (0.00s); a_test.go:3: no order");
+        assert_eq!(why_failed("a\n---\n{\"seedstorm\": {\"ready\": true}}\nb"), "a; b");
     }
 }
