@@ -73,7 +73,7 @@ fn a_wrong_answer_is_told_with_its_client_and_the_rule() {
     for (handle, words) in [
         (
             "print('connected', flush=True)",
-            r#"the client c0 on n0 has printed "connected": a client answers each line"#,
+            r#"the client c0 on client has printed "connected": a client answers each line"#,
         ),
         ("say('fine')", r#"{"type": "failed"}"#),
         ("say('failed'); say('failed')", "it was not asked"),

@@ -50,7 +50,7 @@ fn a_scenario_can_fix_the_answer_of_a_file_or_a_call() {
     let params =
         json!({ "files": { "/proc/interrupts": "none\n" }, "system_calls": { "uname": "EPERM", "geteuid": 7 } });
     let said = run_script("cat /proc/interrupts; uname; id -u; sleep 9", params);
-    for line in ["n1 none", "Operation not permitted", "n1 7"] {
+    for line in ["server none", "Operation not permitted", "server 7"] {
         assert!(said.err.contains(line), "{line}: {}", said.err);
     }
     assert!(!said.out.contains("lacks"), "{}", said.out);
@@ -59,7 +59,7 @@ fn a_scenario_can_fix_the_answer_of_a_file_or_a_call() {
 #[test]
 fn only_root_can_become_another_user() {
     let script = "setpriv --reuid 65534 --regid 65534 --clear-groups id -un; sleep 9";
-    assert!(run_script(script, json!({ "user": "root" })).err.contains("n1 nobody"));
+    assert!(run_script(script, json!({ "user": "root" })).err.contains("server nobody"));
     assert!(run_script(script, json!({})).err.contains("Operation not permitted"));
 }
 

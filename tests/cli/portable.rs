@@ -172,7 +172,7 @@ const ALLOCATES: &str = "tail /dev/zero; sleep 9";
 fn closed_files_take_no_descriptors_of_the_host() {
     let script = "i=0; while [ $i -lt 1500 ]; do echo $i >/tmp/f$i; i=$((i + 1)); done; cat /tmp/f7; sleep 9";
     let [low, usual] = ["-n 256", "-c 0"].map(|limit| run_limited(limit, script, json!({})));
-    assert!(low.code == 0 && low.err.contains("n1 7\n"), "{}{}", low.out, low.err);
+    assert!(low.code == 0 && low.err.contains("server 7\n"), "{}{}", low.out, low.err);
     assert_eq!(low.row("digest"), usual.row("digest"));
 }
 

@@ -62,11 +62,11 @@ fn logs_are_printed_whole_and_once_and_leave_the_run_as_it_is() {
     lab.write("a.json", &scenario(r#"sh -c 'seq 9000; sleep 1; printf "a\033"; printf b >&2; exit 0'"#));
     let quiet = lab.run(&["run", "a.json", "--seed", "1", "--out", "found.json"]);
     assert_eq!(quiet.code, 1, "{}{}", quiet.out, quiet.err);
-    assert!(!quiet.err.contains(" n1 "), "{}", quiet.err);
+    assert!(!quiet.err.contains(" server "), "{}", quiet.err);
     let replayed = lab.run(&["replay", "found.json", "--logs"]);
     assert!(replayed.out.contains("Replayed exactly"), "{}", replayed.out);
     let (times, lines): (Vec<&str>, Vec<&str>) =
-        replayed.err.lines().filter_map(|line| line.split_once(" n1 ")).unzip();
+        replayed.err.lines().filter_map(|line| line.split_once(" server ")).unzip();
     let numbers = (1..=9000).map(|number| number.to_string());
     assert_eq!(lines, numbers.chain([r"a\u{1b}b".to_owned()]).collect::<Vec<_>>());
     assert!(times[0] == "0s" && times[9000].starts_with('1'), "{} {}", times[0], times[9000]);
@@ -159,7 +159,7 @@ fn the_first_system_call_that_differs_is_named() {
     lab.write("scenario.json", &scenario(lab.path("draws").to_str().unwrap()));
     let said = lab.run(&["gate", "scenario.json", "--seeds", "1", "--no-shrink", "--no-reports"]);
     assert_eq!(said.code, 4, "{}{}", said.out, said.err);
-    assert!(said.out.contains("one: n1 thread 101 writes"), "{}", said.out);
+    assert!(said.out.contains("one: server thread 101 writes"), "{}", said.out);
 }
 
 #[test]
@@ -440,7 +440,7 @@ fn with_a_full_disk(program: &str) -> Option<String> {
 #[test]
 fn a_full_disk_refuses_writes_and_the_program_goes_on() {
     let Some(said) = with_a_full_disk(DIARY) else { return };
-    assert!(said.contains("exited with code 3 nodes n1 last output there is room again, after some"), "{said}");
+    assert!(said.contains("exited with code 3 nodes server last output there is room again, after some"), "{said}");
 }
 
 #[test]

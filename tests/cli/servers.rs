@@ -97,7 +97,7 @@ fn thirty_seeds_of_each_scenario_hold_and_repeat() {
 fn each_invariant_of_raft_finds_a_bug_of_etcd() {
     breaks("etcd", "new-cluster", 4, "election_safety");
     breaks("etcd", "no-fsync", 6, "monotone_terms");
-    breaks("etcd", "no-fsync", 6, "log_matching");
+    breaks("etcd-power", "no-fsync", 10, "log_matching");
 }
 
 #[test]

@@ -108,8 +108,8 @@ fn strike(at: &str, lasts: &str, kind: &Value) -> Value {
 #[track_caller]
 fn logs(lab: &Sandbox) -> Vec<String> {
     let said = expect(lab, "run s.json --logs", 0, &[]);
-    let lines = said.err.lines().filter_map(|line| line.split_once(" n1 ").or_else(|| line.split_once(" n2 ")));
-    lines.map(|(_, text)| text.to_owned()).collect()
+    let lines = said.err.lines().filter(|line| line.starts_with(|first: char| first.is_ascii_digit()));
+    lines.filter_map(|line| Some(line.splitn(3, ' ').nth(2)?.to_owned())).collect()
 }
 
 fn run(lab: &Sandbox, command: &str) -> ProgramOutput {

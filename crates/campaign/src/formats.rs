@@ -146,8 +146,11 @@ fn add_project(document: &mut Document, path: &Path) {
     let has_params = value["params"].is_null() || value["params"].is_object();
     if document.protocol() == Some("program") && (is_yaml(path) || !has_servers) && has_params {
         let project = &mut document.value_mut()["params"]["project"];
-        if project.is_null() {
-            *project = compose::project_path(parent_directory(path)).into();
+        // The files that seedstorm writes are JSON, and state it relative to the working directory.
+        let stated = if project.is_null() { Some("") } else { project.as_str().filter(|_| is_yaml(path)) };
+        if let Some(stated) = stated {
+            let directory: PathBuf = parent_directory(path).join(stated).components().collect();
+            *project = compose::project_path(&directory).into();
         }
     }
 }

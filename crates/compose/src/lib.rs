@@ -21,6 +21,7 @@ mod place;
 mod project;
 mod proposal;
 mod report;
+mod scenario;
 mod selection;
 mod service;
 mod settings;
@@ -38,6 +39,7 @@ pub use model::{Attachment, Condition, Dependency, Healthcheck, Mount, Options, 
 pub use place::{Error, Place, Places};
 pub use project::{FILE_NAMES, load};
 pub use proposal::{POSTGRES_SCRIPT, Proposal};
+pub use scenario::{project_path, translate};
 pub use selection::{file_in, files_of, own_file};
 pub use settings::{COMMON_KEYS, OWN_KEYS, PROJECT_KEYS, SCENARIO_KEYS};
-pub use translation::{Translation, project_path, translate};
+pub use translation::Translation;

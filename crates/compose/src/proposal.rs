@@ -123,7 +123,16 @@ impl Proposal {
             }
             _ => match built_command(service, &translation.project.directory) {
                 Some(words) => Some(command_line(words.iter().map(String::as_str))),
-                None if service.entrypoint.iter().chain(&service.command).flatten().next().is_none_or(|it| it.starts_with('-')) => None,
+                None if service
+                    .entrypoint
+                    .iter()
+                    .chain(&service.command)
+                    .flatten()
+                    .next()
+                    .is_none_or(|it| it.starts_with('-')) =>
+                {
+                    None
+                }
                 None => {
                     self.has_installed = true;
                     None

@@ -63,6 +63,12 @@ impl ProgramRunner {
         }
     }
 
+    /// Puts the names of nodes into a message, up to where it may quote a program.
+    fn with_names(&self, scenario: &Scenario, message: &str) -> String {
+        let (own, rest) = message.split_at(message.find([':', '"', '(']).unwrap_or(message.len()));
+        self.node_names(scenario).replace_in(own) + rest
+    }
+
     fn cluster(&self, scenario: &Scenario) -> Option<Cluster> {
         self.has_applications.then(|| Cluster::of(scenario).ok()).flatten()
     }
@@ -188,7 +194,9 @@ impl Runner for ProgramRunner {
                 unsupported::reported(|| shortcuts.during(|| self.typed.run(scenario, plan, options)))
             })
         };
-        let mut result = run_checked((scenario, self.groups()), plan, options, &run)?;
+        let named =
+            |error: ScenarioError| ScenarioError { message: self.with_names(scenario, &error.message), ..error };
+        let mut result = run_checked((scenario, self.groups()), plan, options, &run).map_err(named)?;
         self.correct(scenario, &mut result.outcome);
         Ok(result)
     }
@@ -222,7 +230,10 @@ impl Runner for ProgramRunner {
         plan: &FaultPlan,
     ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
         let compare = || match first_call(self.typed, scenario, plan).filter(|_| !activity::is_cancelled()) {
-            Some(difference) => Ok(Err(Box::new(difference))),
+            Some(mut difference) => {
+                difference.happened = difference.happened.map(|call| self.with_names(scenario, &call));
+                Ok(Err(Box::new(difference)))
+            }
             None => self.typed.run_lockstep(scenario, plan),
         };
         unsupported::collected(compare).0

@@ -145,8 +145,8 @@ pub struct Settings {
     /// ends the program.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exempt: Vec<String>,
-    /// The directory that relative paths begin in, seen from the working directory. For a file in YAML, or one without
-    /// the group `server`, the default is the directory of the file.
+    /// The directory that relative paths begin in. In YAML it is relative to the file, and in JSON to the working
+    /// directory. Default: the directory of the file, but the working directory for JSON with the group `server`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub project: Option<String>,
     /// Whether machines are set up as Compose does it, which is the default without the group `server`. They are called
@@ -326,7 +326,7 @@ impl Settings {
 
     /// Whether machines are named and set up as Compose does it.
     pub(crate) fn has_containers(&self, layout: &ClusterLayout) -> bool {
-        self.containers || layout.groups()[1].members.is_empty()
+        self.containers || layout.groups().get(1).is_some_and(|servers| servers.members.is_empty())
     }
 
     /// Whether the group `client` runs clients. In a Compose file, it may be a service.

@@ -69,6 +69,8 @@ fn scenarios_with_groups_have_names_jobs_and_health_checks() {
     let said = expect(&lab, 0, "run app/s.json --logs");
     let lines: Vec<&str> = said.err.lines().filter_map(|line| Some(line.split_once(' ')?.1)).take(5).collect();
     assert_eq!(lines, ["db up", "migrate done", "worker-1 up", "worker-2 up", "worker-2 up"]);
+    lab.write("count.json", r#"{"seedstorm": 1, "protocol": "program", "nodes": 3, "params": {"command": "true"}}"#);
+    assert_has(&expect(&lab, 2, "run count.json").err, &["clients need servers"]);
     let with_servers = scenario.replace(r#""db": 1"#, r#""client": 1, "server": 2, "db": 1"#);
     lab.write("s.json", &with_servers.replace(r#""sh up""#, r#""sleep infinity", "port": 1"#));
     assert_has(&expect(&lab, 0, "run s.json").out, &["client, server0, server1, db, migrate, worker-1, worker-2"]);

@@ -19,7 +19,7 @@ fn shrinking_keeps_the_last_node_of_a_group() {
     if super::run(&lab, "run s.json --out r.json").code == 2 {
         return println!("skipped: bash or Python is not installed");
     }
-    expect(&lab, "shrink r.json --budget 150", 0, &["cause 1 fault (outage of n2)"]);
+    expect(&lab, "shrink r.json --budget 150", 0, &["cause 1 fault (outage of queue)"]);
     assert_eq!(lab.json("r.shrunk.json")["nodes"], json!({ "client": 1, "queue": 1, "server": 1 }));
 }
 

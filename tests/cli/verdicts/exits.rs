@@ -34,7 +34,13 @@ fn a_signal_and_a_successful_exit_violate_clean_boot() {
     let said =
         expect(&crashes, "run s.json", 1, &["clean_boot", "worker0 crashed with SIGSEGV", "output so far so good"]);
     assert!(!said.out.contains("damaged"), "{}", said.out);
-    expect(&with_worker("echo migrated"), "run s.json", 1, &["worker0 exited with code 0", "last output migrated"]);
+    let exits = with_scenario(&json!({ "params": { "command": "echo migrated" } }));
+    expect(&exits, "run s.json", 1, &["server0 exited with code 0", "last output migrated"]);
+}
+
+#[test]
+fn another_group_that_exits_with_0_before_any_fault_is_a_job() {
+    expect(&with_worker("echo migrated"), "run s.json", 0, &["HOLDS"]);
 }
 
 #[test]

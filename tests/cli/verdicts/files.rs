@@ -17,8 +17,8 @@ fn a_scenario_may_have_comments_and_trailing_commas() {
     expect(&lab, "run s.json", 2, &["s.json:4:11:"]);
     lab.write("s.json", &HEARTBEAT.replace(r#""nodes""#, r#"/* "nodes""#));
     expect(&lab, "run s.json", 2, &["this is not JSON"]);
-    lab.write("s.yaml", "seedstorm: 1");
-    expect(&lab, "run s.yaml", 2, &["scenarios are written in JSON"]);
+    lab.write("s.toml", "seedstorm = 1");
+    expect(&lab, "run s.toml", 2, &["scenarios are written in YAML, or in JSON"]);
 }
 
 #[test]

@@ -146,6 +146,14 @@ pub struct Coverage {
     pub too_few: Vec<TooFewRuns>,
 }
 
+fn why_missing(kind: AssertionKind, reached: u64) -> &'static str {
+    match (kind, reached) {
+        (AssertionKind::Test, _) => "a test never passed",
+        (_, 0) => "an assertion was never reached",
+        _ => "a \"sometimes\" assertion was never true",
+    }
+}
+
 impl fmt::Display for CoverageGap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -199,9 +207,7 @@ impl fmt::Display for CoverageGap {
                  server, or leave this operation out of the workload"
             ),
             Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
-            Self::Assertion { name, kind: AssertionKind::Test, .. } => write!(f, "a test never passed: {name}"),
-            Self::Assertion { name, reached: 0, .. } => write!(f, "an assertion was never reached: {name}"),
-            Self::Assertion { name, .. } => write!(f, "a \"sometimes\" assertion was never true: {name}"),
+            Self::Assertion { name, kind, reached } => write!(f, "{}: {name}", why_missing(*kind, *reached)),
             Self::AnyCheck => write!(
                 f,
                 "no invariant was evaluated in any run; add clients or faults, or name what to check under \

@@ -49,7 +49,7 @@ pub(super) struct Args {
     /// Scenario files, Compose files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
-    /// Number of seeds per scenario [default: 1000, or as many as --for allows; a Compose file runs for 5min]
+    /// Number of seeds per scenario [default: 1000, or as many as --for allows; 5min of a Compose file]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// First seed

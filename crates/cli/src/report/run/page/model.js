@@ -8,7 +8,7 @@ async function read_payload() {
   const bytes = Uint8Array.from(atob(text), (c) => c.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   const payload = JSON.parse(await new Response(stream).text());
-  const names = JSON.parse(by_id("run").dataset.names);
+  const names = JSON.parse(by_id("names").value);
   for (const lane of payload.lanes) [lane.id, lane.name] = [lane.name, (lane.is_client ? null : names[lane.name.slice(1)]) ?? lane.name];
   return payload;
 }

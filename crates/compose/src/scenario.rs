@@ -1,0 +1,128 @@
+//! Translates a Compose project into a scenario of the protocol `program`, with one group of nodes for each service.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value, json};
+
+use crate::machine::Machine;
+use crate::model::{Options, Project, Source};
+use crate::place::Error;
+use crate::project::load;
+use crate::selection;
+use crate::settings::{AllSettings, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting};
+use crate::translation::{Translation, as_list};
+
+/// How many containers a project may have.
+const MOST_CONTAINERS: u64 = 200;
+
+/// Reads Compose files, and translates them. `scenario` has further settings, with the keys of `x-seedstorm`.
+///
+/// # Errors
+/// The files are no valid Compose project. Other problems are in [`Translation::errors`].
+pub fn translate(
+    files: &[PathBuf],
+    scenario: &Map<String, Value>,
+    environment: BTreeMap<String, String>,
+) -> Result<Translation, Vec<Error>> {
+    let project = load_with_profiles(files, scenario, &environment)?;
+    let mut settings = AllSettings::of(&project, scenario);
+    let tests = selection::tests(&project, &mut settings);
+    let stated = settings.services.iter().filter(|(_, own)| own.contains_key("test")).map(|(name, _)| name.clone());
+    let running = selection::running(&project, &stated.chain(tests.clone()).collect()).map_err(|error| vec![error])?;
+    let params = json!({ "containers": true, "project": project_path(&project.directory) });
+    let mut translation = Translation {
+        scenario: json!({ "seedstorm": 1, "protocol": "program", "nodes": {}, "params": params }),
+        notes: project.warnings.iter().map(Error::to_string).collect(),
+        errors: std::mem::take(&mut settings.errors),
+        project: project.clone(),
+        running: running.clone(),
+        keys: [("nodes".to_owned(), (Key::in_compose("services"), true))].into(),
+    };
+    translation.add_project_settings(&settings);
+    translation.check_size_and_volumes();
+    for name in &running {
+        Machine::new(name, &project, &settings, &mut translation).translate(tests.contains(name));
+    }
+    translation.errors.sort_by(|a, b| a.place.cmp(&b.place));
+    Ok(translation)
+}
+
+/// The profiles are a setting in the files, so these may have to be read twice.
+fn load_with_profiles(
+    files: &[PathBuf],
+    scenario: &Map<String, Value>,
+    environment: &BTreeMap<String, String>,
+) -> Result<Project, Vec<Error>> {
+    let with = |profiles: Vec<String>| load(files, &Options { profiles, environment: environment.clone() });
+    let stated = |project: &Project| AllSettings::of(project, scenario).project.get("profiles")?.names();
+    let first = with(Vec::new());
+    let profiles = first.as_ref().map_or_else(|_| stated(&with(vec!["*".to_owned()]).ok()?), stated);
+    profiles.map_or(first, with)
+}
+
+/// A directory as the setting `project`: relative to the working directory if it is inside, so that a reproducer works
+/// in another checkout.
+#[must_use]
+pub fn project_path(directory: &Path) -> String {
+    let here = std::env::current_dir().unwrap_or_default();
+    let path = directory.strip_prefix(here).unwrap_or(directory).to_string_lossy();
+    if path.is_empty() { ".".to_owned() } else { path.into_owned() }
+}
+
+impl Translation {
+    fn add_project_settings(&mut self, settings: &AllSettings) {
+        self.scenario["params"]["fault_level"] = "default".into();
+        // `fault_level` comes after `faults`, so that both can be stated.
+        for (name, setting @ Setting { value, key }) in settings.project.iter().rev() {
+            let mut value = value.clone();
+            let (is_param, field) = match name.as_str() {
+                "faults" if value.is_string() => (true, "fault_level"),
+                "faults" => {
+                    self.scenario["params"].as_object_mut().and_then(|params| params.remove("fault_level"));
+                    (false, "faults")
+                }
+                "profiles" if setting.names().is_none() => {
+                    self.fail(key, "expected a list of names");
+                    continue;
+                }
+                name if SCENARIO_KEYS.contains(&name) => (false, name),
+                name if PROJECT_KEYS.contains(&name) || COMMON_KEYS.contains(&name) => (true, name),
+                _ => continue,
+            };
+            as_list(field, &mut value);
+            *if is_param { &mut self.scenario["params"][field] } else { &mut self.scenario[field] } = value;
+            self.keys.insert(format!("{}{field}", if is_param { "params." } else { "" }), (key.clone(), true));
+        }
+        match (settings.project.get("servers"), settings.project.get("workload")) {
+            (Some(servers), _) if self.running.contains("client") => {
+                self.fail(&servers.key, "seedstorm's clients run on a machine called client; rename that service");
+            }
+            (Some(_), _) => self.scenario["nodes"]["client"] = 1.into(),
+            (None, Some(workload)) => self.fail(&workload.key, "name the service that clients use under `servers`"),
+            (None, None) => {}
+        }
+    }
+
+    fn check_size_and_volumes(&mut self) {
+        let (mut containers, mut users) = (0, BTreeMap::new());
+        for (name, service) in self.project.services.iter().filter(|(name, _)| self.running.contains(*name)) {
+            containers += u64::from(service.replicas);
+            for mount in &service.mounts {
+                let Source::Volume(Some(volume)) = &mount.source else { continue };
+                let other = match *users.entry(volume).or_insert(name) {
+                    other if other != name => format!("the service {other}"),
+                    _ if service.replicas > 1 => "the other replicas".to_owned(),
+                    _ => continue,
+                };
+                let advice = "give each container its own, or run the programs in one service";
+                let message = format!("the volume {volume:?} is shared with {other}, which is not supported; {advice}");
+                self.errors.push(self.project.places.error(&mount.key, message));
+            }
+        }
+        if containers > MOST_CONTAINERS {
+            let message = format!("{containers} containers are too many; the maximum is {MOST_CONTAINERS}");
+            self.fail(&Key::in_compose("services"), message);
+        }
+    }
+}
