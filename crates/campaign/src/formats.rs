@@ -26,6 +26,12 @@ pub fn is_yaml_scenario(path: &Path) -> bool {
     is_yaml(path) && path.is_file() && read(path).is_ok_and(|it| has_version(&it) || is_compose() && has_settings(&it))
 }
 
+/// Whether a YAML file is a scenario, and not a Compose file.
+#[must_use]
+pub fn has_version_line(path: &Path) -> bool {
+    path.is_file() && read(path).is_ok_and(|text| has_version(&text))
+}
+
 fn has_version(text: &str) -> bool {
     text.lines().any(|line| line.starts_with("seedstorm:"))
 }
@@ -48,6 +54,8 @@ pub fn load(path: &Path) -> Result<Document, Vec<ScenarioError>> {
     };
     let Some(named) = own.value().get("compose") else {
         add_project(&mut own, path);
+        let found = own.value_mut().get_mut("params").and_then(Value::as_object_mut).map(|it| find_project(it, path));
+        found.transpose().map_err(|error| vec![own.add_place(error)])?;
         return Ok(own);
     };
     let beside = |name: &Value| Some(parent_directory(path).join(name.as_str()?).components().collect::<PathBuf>());
@@ -145,7 +153,11 @@ fn add_project(document: &mut Document, path: &Path) {
     let has_servers = !value["nodes"].is_object() || value["nodes"].get("server").is_some();
     let has_params = value["params"].is_null() || value["params"].is_object();
     if document.protocol() == Some("program") && (is_yaml(path) || !has_servers) && has_params {
-        let project = &mut document.value_mut()["params"]["project"];
+        let params = &mut document.value_mut()["params"];
+        if params["project"].is_null() {
+            params["project_file"] = path.file_name().map(|name| name.to_string_lossy()).into();
+        }
+        let project = &mut params["project"];
         // The files that seedstorm writes are JSON, and state it relative to the working directory.
         let stated = if project.is_null() { Some("") } else { project.as_str().filter(|_| is_yaml(path)) };
         if let Some(stated) = stated {
@@ -153,4 +165,26 @@ fn add_project(document: &mut Document, path: &Path) {
             *project = compose::project_path(&directory).into();
         }
     }
+}
+
+/// Corrects the setting `project` of a stored file that is used from another directory than it was written in. The
+/// directory is looked for from the working directory, and then from each directory above that file.
+///
+/// # Errors
+/// It is not found.
+pub fn find_project(params: &mut Map<String, Value>, stored: &Path) -> Result<(), ScenarioError> {
+    let text = |name: &str| params.get(name).and_then(Value::as_str);
+    let Some((project, file)) = text("project").zip(text("project_file")) else { return Ok(()) };
+    if Path::new(project).join(file).is_file() {
+        return Ok(());
+    }
+    let stored = std::fs::canonicalize(stored).unwrap_or_default();
+    let places = stored.ancestors().skip(1).flat_map(|above| [above.join(project), above.to_owned()]);
+    let found =
+        places.chain([PathBuf::from(".")]).find(|directory| directory.join(file).is_file()).ok_or_else(|| {
+            let what = format!("there is no {}", Path::new(project).join(file).display());
+            ScenarioError::new("params.project", format!("{what}; run this in the directory of the project"))
+        })?;
+    params.insert("project".to_owned(), compose::project_path(&found.components().collect::<PathBuf>()).into());
+    Ok(())
 }

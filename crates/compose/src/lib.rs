@@ -35,7 +35,7 @@ mod words;
 pub mod yaml;
 
 pub use keys::{IGNORED, SUPPORTED, UNSUPPORTED};
-pub use model::{Attachment, Condition, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
+pub use model::{Attachment, Build, Condition, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
 pub use place::{Error, Place, Places};
 pub use project::{FILE_NAMES, load};
 pub use proposal::{POSTGRES_SCRIPT, Proposal};

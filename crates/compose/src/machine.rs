@@ -52,6 +52,9 @@ impl<'a> Machine<'a> {
         self.out.scenario["nodes"][self.name] = service.replicas.into();
         self.out.scenario["params_of"][self.name] = json!({ "init": service.init });
         self.out.keys.insert(format!("params_of.{}", self.name), (self.key(""), false));
+        if !self.name.contains(|char: char| char.is_ascii_alphabetic()) {
+            self.out.fail(&self.key(""), "a host name needs a letter; rename this service");
+        }
         self.add_command();
         self.add_lifecycle();
         self.add_names();
@@ -117,7 +120,7 @@ impl<'a> Machine<'a> {
             if words.is_empty() { "" } else { ", or `installed: true` if its own command works on this machine" };
         match source {
             Some(source) if words.is_empty() || installed.is_none_or(|it| it.value == false) => {
-                let advice = format!("write `x-seedstorm: {{command: …}}`{other}; `seedstorm init` proposes this");
+                let advice = format!("write `x-seedstorm: {{command: …}}`{other}");
                 self.out.fail(&self.key(source), format!("services run installed programs, not images; {advice}"));
             }
             None if words.is_empty() => self.out.fail(&self.key(""), "expected a `command`"),
@@ -174,7 +177,10 @@ impl<'a> Machine<'a> {
             service.extra_hosts.iter().partition(|it| it.1.parse::<Ipv4Addr>().is_ok());
         self.set("extra_hosts", "extra_hosts", to_value(&known.into_iter().cloned().collect::<BTreeMap<_, _>>()));
         for (name, address) in other {
-            self.note(&self.key("extra_hosts"), format!("{name} is left out, because {address} is no IPv4 address"));
+            self.note(
+                &self.key("extra_hosts"),
+                format!("{name} is left out, because {address} is not an IPv4 address"),
+            );
         }
     }
 
@@ -182,6 +188,8 @@ impl<'a> Machine<'a> {
         let key = Key::in_compose(key);
         match source {
             Source::Tmpfs => self.push("tmpfs", key, target.as_str().into()),
+            // It would keep the image's packages visible below a mount. An installed program needs those of the host.
+            Source::Volume(None) if target.ends_with("/node_modules") || target.ends_with("/.venv") => {}
             Source::Volume(_) => self.push("directories", key, target.as_str().into()),
             Source::Text(text) => {
                 self.field("files")[target] = text.as_str().into();
@@ -206,7 +214,10 @@ impl<'a> Machine<'a> {
     /// A Dockerfile usually copies its build context to the working directory, so the context is put there.
     fn add_working_directory(&mut self) {
         let Service { working_dir, build, mounts, .. } = self.service;
-        let context = build.as_deref().filter(|it| !is_remote(it) && self.project.directory.join(it).is_dir());
+        let context = build
+            .as_ref()
+            .map(|it| it.context.as_str())
+            .filter(|it| !is_remote(it) && self.project.directory.join(it).is_dir());
         let is_outside = |context: &&str| context.starts_with('/') || Path::new(context).starts_with("..");
         let directory = working_dir.as_deref().or(context.filter(is_outside).map(|_| CONTEXT));
         let is_free = |directory: &&str| {

@@ -46,8 +46,8 @@ pub struct Service {
     pub profiles: Vec<String>,
     /// The name of its image.
     pub image: Option<String>,
-    /// The build context: a host path or a URL.
-    pub build: Option<String>,
+    /// How its image is built.
+    pub build: Option<Build>,
     /// The arguments that replace the image's `CMD`.
     pub command: Option<Vec<String>>,
     /// The arguments that replace the image's `ENTRYPOINT`.
@@ -92,6 +92,19 @@ pub struct Service {
     pub settings: Value,
     /// The keys that would matter in a simulation but are not supported.
     pub unsupported: Vec<Error>,
+}
+
+/// The key `build`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Build {
+    /// A host path or a URL.
+    pub context: String,
+    /// The path of the Dockerfile, relative to the context.
+    pub dockerfile: Option<String>,
+    /// The stage to build, instead of the last one.
+    pub target: Option<String>,
+    /// The values of the Dockerfile's arguments.
+    pub args: BTreeMap<String, String>,
 }
 
 /// An entry of `depends_on`.

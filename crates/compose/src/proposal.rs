@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::model::Service;
+use crate::model::{Build, Service};
 use crate::translation::Translation;
 
 /// The script that starts an installed PostgreSQL: its name beside the Compose file, and its text.
@@ -41,22 +41,36 @@ fn server_arguments<'a>(service: &'a Service, server: &str) -> Option<&'a [Strin
     }
 }
 
-/// The words of the last instruction with this name in the last stage of a Dockerfile.
-fn instruction(dockerfile: &str, name: &str) -> Option<Vec<String>> {
+/// The words of the last instruction with this name in a stage of a Dockerfile, by default the last one, or else in the
+/// stages that it is based on.
+fn instruction(dockerfile: &str, target: Option<&str>, name: &str) -> Option<Vec<String>> {
     let text = dockerfile.replace("\\\n", " ");
-    let lines = text.lines().rev().filter_map(|line| line.trim().split_once([' ', '\t']));
-    let mut stage = lines.take_while(|(word, _)| !word.eq_ignore_ascii_case("FROM"));
-    let (_, rest) = stage.find(|(word, _)| word.eq_ignore_ascii_case(name))?;
-    Some(serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest.trim()].map(str::to_owned).into()))
+    let (mut wanted, mut found) = (target, None);
+    for (word, rest) in text.lines().rev().filter_map(|line| line.trim().split_once([' ', '\t'])) {
+        if word.eq_ignore_ascii_case(name) {
+            found.get_or_insert(rest);
+        } else if word.eq_ignore_ascii_case("FROM") {
+            let words: Vec<&str> = rest.split_whitespace().filter(|word| !word.starts_with("--")).collect();
+            let is_wanted = wanted.is_none_or(|stage| words.get(2) == Some(&stage));
+            if let Some(rest) = found.take().filter(|_| is_wanted) {
+                return Some(
+                    serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest.trim()].map(str::to_owned).into()),
+                );
+            }
+            wanted = if is_wanted { Some(words.first()?) } else { wanted };
+        }
+    }
+    None
 }
 
 /// The command of a service that is built, if its Dockerfile has a part of it.
 fn built_command(service: &Service, directory: &Path) -> Option<Vec<String>> {
-    let file = directory.join(service.build.as_ref()?).join("Dockerfile");
+    let Build { context, dockerfile, target, .. } = service.build.as_ref()?;
+    let file = directory.join(context).join(dockerfile.as_deref().unwrap_or("Dockerfile"));
     let text = std::fs::read_to_string(Some(file).filter(|file| file.is_file())?).ok()?;
-    let entrypoint = instruction(&text, "ENTRYPOINT");
+    let entrypoint = instruction(&text, target.as_deref(), "ENTRYPOINT");
     let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());
-    let command = service.command.clone().or_else(|| instruction(&text, "CMD"));
+    let command = service.command.clone().or_else(|| instruction(&text, target.as_deref(), "CMD"));
     Some(entrypoint.into_iter().chain(command).flatten().collect()).filter(|it: &Vec<_>| is_needed && !it.is_empty())
 }
 

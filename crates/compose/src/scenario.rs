@@ -28,9 +28,11 @@ pub fn translate(
     let project = load_with_profiles(files, scenario, &environment)?;
     let mut settings = AllSettings::of(&project, scenario);
     let tests = selection::tests(&project, &mut settings);
-    let stated = settings.services.iter().filter(|(_, own)| own.contains_key("test")).map(|(name, _)| name.clone());
+    let stated =
+        settings.services.iter().filter(|(_, own)| selection::is_stated_test(own)).map(|(name, _)| name.clone());
     let running = selection::running(&project, &stated.chain(tests.clone()).collect()).map_err(|error| vec![error])?;
-    let params = json!({ "containers": true, "project": project_path(&project.directory) });
+    let file = files.first().and_then(|file| file.file_name()).map(|name| name.to_string_lossy());
+    let params = json!({ "containers": true, "project": project_path(&project.directory), "project_file": file });
     let mut translation = Translation {
         scenario: json!({ "seedstorm": 1, "protocol": "program", "nodes": {}, "params": params }),
         notes: project.warnings.iter().map(Error::to_string).collect(),

@@ -8,7 +8,7 @@ use seedstorm_base::suggest::unknown_name;
 use crate::model::{Condition, Project, Service};
 use crate::place::Error;
 use crate::project::FILE_NAMES;
-use crate::settings::AllSettings;
+use crate::settings::{AllSettings, Settings};
 
 /// A service is taken for the test if it has one of these names, or if its name ends with one.
 const TEST_NAMES: [&str; 7] = ["test", "tests", "sut", "e2e", "pytest", "tester", "test-runner"];
@@ -48,6 +48,11 @@ fn looks_like_test(name: &str, service: &Service, project: &Project) -> bool {
     TEST_NAMES.iter().any(is_named) && !is_server
 }
 
+/// Whether the settings of a service say that its command is a test.
+pub(crate) fn is_stated_test(own: &Settings) -> bool {
+    own.get("test").is_some_and(|test| test.value != false)
+}
+
 /// The services whose commands are tests because the project's setting `test` names them, or else by their names.
 pub(crate) fn tests(project: &Project, settings: &mut AllSettings) -> BTreeSet<String> {
     if let Some(stated) = settings.project.get("test") {
@@ -61,11 +66,11 @@ pub(crate) fn tests(project: &Project, settings: &mut AllSettings) -> BTreeSet<S
         });
         return known.map_err(|why| settings.errors.push(stated.key.error(&project.places, why))).unwrap_or_default();
     }
-    if settings.services.values().any(|own| own.contains_key("test")) {
+    if settings.services.values().any(is_stated_test) {
         return BTreeSet::new();
     }
-    let is_job = |name: &str| settings.services[name].contains_key("job");
-    let likely = || project.services.iter().filter(|(name, it)| looks_like_test(name, it, project) && !is_job(name));
+    let has_role = |name: &str| ["job", "test"].iter().any(|key| settings.services[name].contains_key(*key));
+    let likely = || project.services.iter().filter(|(name, it)| looks_like_test(name, it, project) && !has_role(name));
     let has_active = likely().any(|(_, service)| service.is_active);
     likely().filter(|(_, service)| service.is_active == has_active).map(|(name, _)| name.clone()).collect()
 }

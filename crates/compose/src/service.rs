@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::field::Field;
-use crate::model::Service;
+use crate::model::{Build, Service};
 use crate::{documents, environment, keys, lifecycle, mounts, network};
 
 #[rustfmt::skip]
@@ -68,14 +68,27 @@ pub(crate) fn settings(parent: &Field) -> Value {
     field.node.to_json(&field.key).map_err(|error| field.report.error(error)).unwrap_or_default()
 }
 
-fn build(service: &Field) -> Option<String> {
+fn build(service: &Field) -> Option<Build> {
     let build = service.get("build")?;
     build.check_keys(BUILD_KEYS);
-    match build.get("context") {
+    let context = match build.get("context") {
         Some(context) if documents::is_remote(context.text()?) => context.text().map(str::to_owned),
         Some(context) => context.path(),
         None => Some(build.node.origin.base.clone()),
-    }
+    };
+    let of_project = |name: &str| Some((name.to_owned(), build.node.origin.variables.get(name)?.clone()));
+    let args = match build.get("args") {
+        Some(list) if list.is_list() => {
+            let pair = |it: &String| it.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()));
+            list.texts().iter().filter_map(|it| pair(it).or_else(|| of_project(it))).collect()
+        }
+        _ => {
+            let pair = |name: &str, it: Field| Some((name.to_owned(), it.text()?.to_owned()));
+            let entries = build.entries_of("args").into_iter();
+            entries.filter_map(|(name, it)| if it.node.is_null() { of_project(name) } else { pair(name, it) }).collect()
+        }
+    };
+    Some(Build { context: context?, dockerfile: build.text_of("dockerfile"), target: build.text_of("target"), args })
 }
 
 fn ulimits(service: &Field) -> BTreeMap<String, [i64; 2]> {

@@ -129,7 +129,7 @@ fn files_merge() {
     assert_eq!(mounts[..7], expected);
     assert_starts(&[project.places.error(&db.mounts[1].key, "")], &["compose.override.yaml:9 services.db.volumes[1]"]);
     assert_eq!(
-        json!([api.restart, api.replicas, api.build, api.links]),
+        json!([api.restart, api.replicas, api.build.as_ref().map(|it| &it.context), api.links]),
         json!(["on-failure:3", 2, "api", {"database": "db"}])
     );
     assert_eq!(api.depends_on["db"], Dependency { condition: Condition::Started, is_required: true });
@@ -140,7 +140,7 @@ fn paths_start_from_the_file_that_names_them() {
     let project = sample(&["extends/compose.yaml"]);
     let (first, second) = (&project.services["first"], &project.services["second"]);
     assert_eq!(
-        json!([first.build, second.environment, second.command]),
+        json!([first.build.as_ref().map(|it| &it.context), second.environment, second.command]),
         json!(["lib/src", {"ID": "2", "ROLE": "node"}, null])
     );
     assert_eq!(first.mounts[0].source, Source::Bind("lib/conf".to_owned()));

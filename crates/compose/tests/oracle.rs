@@ -164,7 +164,7 @@ fn actual(project: &Project, it: &Service) -> Value {
     let health = it.healthcheck.as_ref();
     json!({
         "is_active": it.is_active, "profiles": it.profiles, "image": it.image,
-        "build": it.build.as_ref().map(|path| absolute(&project.directory, path)),
+        "build": it.build.as_ref().map(|build| absolute(&project.directory, &build.context)),
         "command": it.command, "entrypoint": it.entrypoint, "environment": it.environment,
         "working_dir": it.working_dir, "user": it.user, "depends_on": map(depends_on),
         "healthcheck": health.map(|h| json!([h.command, h.interval.0, h.timeout.0, h.retries, h.start_period.0])),

@@ -13,6 +13,9 @@ use crate::property::{EventContext, Violation, WorldEvent};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 
+/// The description of each measure that a program reports.
+pub const REPORTED: &str = "reported by a program";
+
 /// What an orchestrator asks of the simulator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {

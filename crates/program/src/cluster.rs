@@ -95,6 +95,9 @@ impl Cluster {
             if hosts.iter().any(is_taken) {
                 return Err(under(ParamError::new("address", "another machine has this address; each needs its own")));
             }
+            if members.iter().any(|other: &Member| other.name == name) {
+                return Err(under(ParamError::new("names", format!("another node is called {name} too; rename one"))));
+            }
             members.push(member(layout, (node, name), settings).map_err(under)?);
             hosts.push(host);
         }
@@ -173,7 +176,7 @@ fn names(
         &numbered
     };
     if let Some(wrong) = settings.hostname.as_ref().filter(|name| !is_host_name(name)) {
-        return Err(ParamError::new("hostname", format!("{wrong:?} is no host name; write one such as \"db\"")));
+        return Err(ParamError::new("hostname", format!("{wrong:?} is not a host name; write one such as \"db\"")));
     }
     Hosts::check_names(&settings.names)?;
     for (network, aliases) in &settings.networks {

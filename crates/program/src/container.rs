@@ -71,9 +71,9 @@ impl Settings {
             Some(directory) => Some(guest_path("working_dir", directory)?),
             None => is_container.then(|| project::DIRECTORY.to_owned()),
         };
-        let writable = [guest_paths("directories", &self.directories)?, guest_paths("tmpfs", &self.tmpfs)?].concat();
+        let (volumes, tmpfs) = (guest_paths("directories", &self.directories)?, guest_paths("tmpfs", &self.tmpfs)?);
         let stop_signal = self.stop_signal.as_deref().map(|name| {
-            let why = || format!("{name:?} is no signal; write one such as \"SIGINT\"");
+            let why = || format!("{name:?} is not a signal; write one such as \"SIGINT\"");
             signal_number(name).ok_or_else(|| ParamError::new("stop_signal", why()))
         });
         let mut mounts: Vec<Mount> = mounts.collect::<Result<_, ParamError>>()?;
@@ -81,7 +81,9 @@ impl Settings {
         Ok(Container {
             working_directory,
             mounts,
-            writable: self.read_only_root.then_some(writable),
+            writable: self.read_only_root.then(|| [&volumes[..], &tmpfs].concat()),
+            volumes,
+            tmpfs,
             limits: self.ulimits.iter().map(resource_limit).collect::<Result<_, _>>()?,
             lacks_init: self.init == Some(false),
             stop_signal: stop_signal.transpose()?,

@@ -51,10 +51,16 @@ impl Log {
         self.end.drain(..self.end.len().saturating_sub(KEPT));
         let mut line = self.begun.remove(&source).unwrap_or_default();
         for part in bytes.split_inclusive(|&byte| byte == b'\n') {
-            line.extend(&part[..part.len().min(LINE - line.len())]);
+            let before = line.len();
+            line.extend(&part[..part.len().min(LINE.saturating_sub(line.len()))]);
+            // A failed assertion can have long details.
+            if line.len() >= LINE && reports::may_be_in(&line[..LINE]) {
+                let rest = &part[LINE.saturating_sub(before).min(part.len())..];
+                line.extend(&rest[..rest.len().min(reports::LONGEST_LINE - line.len())]);
+            }
             if part.ends_with(b"\n") && self.facts.len() <= MOST_FACTS {
                 self.read_line(&line, at);
-                self.match_patterns(&line);
+                self.match_patterns(&line[..line.len().min(LINE)]);
                 line.clear();
             }
         }
@@ -63,7 +69,7 @@ impl Log {
 
     fn read_line(&mut self, line: &[u8], (now, node): (Time, NodeId)) {
         if let Some(read) = logs::reader() {
-            read(now, node, String::from_utf8_lossy(line).trim_end_matches(['\r', '\n']));
+            read(now, node, String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']));
         }
         reports::in_output(line).into_iter().for_each(|report| self.report(report));
     }

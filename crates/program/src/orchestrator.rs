@@ -40,12 +40,14 @@ use test_runs::TestRuns;
 pub(crate) const TIME_TO_READY: &str = "time_to_ready";
 pub(crate) const TIME_TO_SETUP: &str = "time_to_setup";
 pub(crate) const TIME_TO_FAULTS: &str = "time_to_faults";
+pub(crate) const SERVICES_WITH_SDK: &str = "services_with_sdk";
 pub(crate) const TEST_TIME: &str = "test_time";
 
 /// How long programs may take to report that the set-up is complete, once all services are ready.
 const SETUP_WITHIN: Span = Span::secs(60);
-/// How long a trial run watches services that are ready, because some turn out to be jobs.
-const WATCHED_FOR: Span = Span::secs(5);
+/// How long a trial run watches services that are ready, because some turn out to be jobs, and how long if one may turn
+/// out to be the test.
+const WATCHED_FOR: [Span; 2] = [Span::secs(5), Span::secs(60)];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
@@ -111,7 +113,11 @@ impl Application {
         let now = self.agenda.now;
         let (is_over, next) = match self.stage {
             Stage::Starting => (self.is_set_up(), Stage::First),
-            Stage::First => (self.tests.run_first(false, &self.services, &mut self.agenda), Stage::Booted),
+            Stage::First => {
+                let have_run = self.tests.run_first(false, &self.services, &mut self.agenda);
+                // Services may have waited for these tests.
+                (have_run && self.services.are_ready(self.setup.is_none(), &mut self.agenda), Stage::Booted)
+            }
             Stage::Booted => {
                 self.ready.get_or_insert(now);
                 (self.agenda.has_come(self.boot_ends + Span(1)), Stage::FirstOfTemplate)
@@ -120,7 +126,9 @@ impl Application {
             Stage::Faults => {
                 let since = *self.faults_began.get_or_insert(now);
                 let are_done = self.tests.drive(&self.services, &mut self.agenda);
-                let may_end = are_done && (!self.agenda.is_trial || self.agenda.has_come(since + WATCHED_FOR));
+                let is_checked = self.cluster.has_tests() || self.cluster.members.iter().any(|it| it.is_client);
+                let watched_for = WATCHED_FOR[usize::from(!is_checked && !self.findings.has_assertions())];
+                let may_end = are_done && (!self.agenda.is_trial || self.agenda.has_come(since + watched_for));
                 (may_end && self.services.have_recovered(&mut self.agenda), Stage::Final)
             }
             Stage::Final => {
@@ -241,6 +249,10 @@ impl Orchestrator<Node> for Application {
         let times = times.into_iter().filter(|&(.., is_wanted)| is_wanted && self.cluster.is_managed);
         let measure = |(name, about, time, _)| Measure::new(name, about, Reading::Times(Vec::from_iter(time)));
         conclusion.measures.extend(times.map(measure));
+        let count = self.findings.with_sdk.iter().filter(|node| !self.cluster.members[node.index()].is_test).count();
+        let with_sdk =
+            Measure::new(SERVICES_WITH_SDK, "the services that use an SDK", Reading::Counts(vec![count as u64]));
+        conclusion.measures.extend((self.agenda.is_trial && count > 0).then_some(with_sdk));
         conclusion
     }
 }

@@ -146,8 +146,11 @@ fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), Param
     let is_numbered = |name: &str| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-' || byte == b'_');
     let is_valid = |name: &str| is_host_name(name) && (settings.has_containers(layout) || is_numbered(name));
     if let Some(Group { name, .. }) = layout.groups().iter().find(|group| !is_valid(&group.name)) {
-        let allowed =
-            if settings.has_containers(layout) { "letters, digits, - and _" } else { "letters a to z, - and _" };
+        let allowed = if settings.has_containers(layout) {
+            "a letter, and otherwise letters, digits, - and _"
+        } else {
+            "letters a to z, - and _"
+        };
         return Err(ParamError::new(
             "",
             format!("the group {name:?} gives names to hosts, so it must have {allowed} only"),

@@ -38,13 +38,28 @@ pub(crate) struct Reports {
     uses_sdk: bool,
 }
 
-/// The report in a line that a program has printed, if it is meant to be one. Test runners print dots before it.
+/// How many bytes of a line may be a report.
+pub(crate) const LONGEST_LINE: usize = 16 << 20;
+
+/// Whether a line with this start may be a report.
+pub(crate) fn may_be_in(line: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(line);
+    ["\"seedstorm\"", "\"antithesis_", "{'seedstorm'"].iter().any(|key| text.contains(key))
+}
+
+/// The report in a line that a program has printed, if it is meant to be one. A logger or a test runner may print
+/// something before it. It then counts only if it is valid, because the line may also quote source code.
 pub(crate) fn in_output(line: &[u8]) -> Option<&[u8]> {
-    let report = &line[line.iter().position(|byte| !b" \t.".contains(byte))?..];
-    let key = report.strip_prefix(b"{")?.trim_ascii_start();
-    let value = key.strip_prefix(b"\"seedstorm\"").and_then(|rest| rest.trim_ascii_start().strip_prefix(b":"));
-    let is_own = value.is_some_and(|value| value.trim_ascii_start().starts_with(b"{"));
-    (is_own || key.starts_with(b"\"antithesis_")).then_some(report)
+    let (before, report) = line.split_at(line.iter().position(|&byte| byte == b'{').filter(|_| may_be_in(line))?);
+    let key = report[1..].trim_ascii_start();
+    let value = ["\"seedstorm\"", "'seedstorm'"].iter().find_map(|name| key.strip_prefix(name.as_bytes()));
+    let value = value.and_then(|rest| rest.trim_ascii_start().strip_prefix(b":"));
+    let is_meant = value.is_some_and(|it| it.trim_ascii_start().starts_with(b"{")) || key.starts_with(b"\"antithesis_");
+    let has_report = |fields: Fields| {
+        ["seedstorm", "antithesis_assert"].iter().any(|it| fields.get(*it).is_some_and(Value::is_object))
+    };
+    let is_alone = before.iter().all(|byte| b" \t.".contains(byte));
+    (is_meant && is_alone || serde_json::from_slice(report).is_ok_and(has_report)).then_some(report)
 }
 
 impl Reports {
@@ -53,14 +68,14 @@ impl Reports {
         if line.trim_ascii().is_empty() {
             return Vec::new();
         }
-        let parsed = serde_json::from_slice::<Fields>(line).map_err(|_| "it is no JSON object".to_owned());
+        let parsed = serde_json::from_slice::<Fields>(line).map_err(|_| "it is not a JSON object".to_owned());
         let is_of_sdk =
             |fields: &Fields| ["antithesis_sdk", "antithesis_assert"].iter().any(|it| fields.contains_key(*it));
         let is_new_sdk = parsed.as_ref().is_ok_and(is_of_sdk) && !std::mem::replace(&mut self.uses_sdk, true);
         let event = match parsed.and_then(|fields| event_in(&fields)) {
             Ok(Some(Event::Assertion(it))) => {
-                let is_new =
-                    self.seen.len() < MOST_REPORTS && self.seen.insert(content_hash(&(&it.message, it.condition)));
+                let is_new = self.seen.len() < MOST_REPORTS
+                    && self.seen.insert(content_hash(&(&it.message, it.kind.name(), it.condition)));
                 is_new.then_some(Event::Assertion(it))
             }
             Ok(event) => event,

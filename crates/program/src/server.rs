@@ -278,12 +278,12 @@ impl Server {
 
     fn check_facts(&self) {
         if let Some(Fact { name, .. }) = self.machine.world.log.facts.get(MOST_FACTS) {
-            let remedy = if name.starts_with(char::is_uppercase) {
-                "report less".to_owned()
+            end_run(if name.starts_with(char::is_uppercase) {
+                let host = &self.machine.world.name;
+                format!("{host} reports more than {MOST_FACTS} assertions and numbers at once; let it report sums")
             } else {
-                format!("let the pattern of {name} match less")
-            };
-            end_run(format!("a server reports more than {MOST_FACTS} facts at once; {remedy}"));
+                format!("a server reports more than {MOST_FACTS} facts at once; let the pattern of {name} match less")
+            });
         }
     }
 

@@ -131,7 +131,7 @@ impl RestartPolicy {
             "always" | "unless-stopped" => Ok(Self::Always),
             "on-failure" | "on-failure:0" => Ok(Self::OnFailure(u32::MAX)),
             other => limited(other).ok_or_else(|| {
-                format!(r#"{other:?} is no restart policy; write "no", "always", "on-failure" or "on-failure:3""#)
+                format!(r#"{other:?} is not a restart policy; write "no", "always", "on-failure" or "on-failure:3""#)
             }),
         }
     }

@@ -149,6 +149,9 @@ pub struct Settings {
     /// directory. Default: the directory of the file, but the working directory for JSON with the group `server`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub project: Option<String>,
+    /// A file in that directory. If it is not there, the directory is looked for from above the scenario's file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub project_file: Option<String>,
     /// Whether machines are set up as Compose does it, which is the default without the group `server`. They are called
     /// `db` or `worker-2`, and start in the project directory. If this is set, placeholders are not filled in.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -174,8 +177,7 @@ pub struct Settings {
     /// The soft and the hard limit of resources such as "nofile". -1 is no limit.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ulimits: BTreeMap<String, [i64; 2]>,
-    /// If false, the program has the duties of process 1: it adopts orphans, and ignores a stop signal that it does not
-    /// handle.
+    /// If false, the program is process 1, which adopts orphans, and ignores a stop signal that it does not handle.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub init: Option<bool>,
     /// The signal of the fault `terminate`. Default: "SIGTERM".
@@ -236,6 +238,7 @@ impl Default for Settings {
             fault_level: None,
             exempt: Vec::new(),
             project: None,
+            project_file: None,
             containers: false,
             working_dir: None,
             path: Vec::new(),

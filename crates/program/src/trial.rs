@@ -23,7 +23,7 @@ use serde_json::{Map, Value};
 
 use crate::cluster::{Cluster, Member};
 use crate::fault_sets;
-use crate::orchestrator::{TEST_TIME, TIME_TO_FAULTS, TIME_TO_READY, TIME_TO_SETUP};
+use crate::orchestrator::{SERVICES_WITH_SDK, TEST_TIME, TIME_TO_FAULTS, TIME_TO_READY, TIME_TO_SETUP};
 use crate::service::{FaultLevel, When};
 use crate::templates::add_templates;
 
@@ -78,6 +78,10 @@ fn measured(outcome: &Outcome, name: &str) -> Option<Span> {
     })
 }
 
+fn has_stated_role(scenario: &Scenario, group: &str) -> bool {
+    scenario.params_of.get(group).is_some_and(|own| own.contains_key("job"))
+}
+
 fn start_error(Violation { evidence, .. }: &Violation, member: &Member) -> ScenarioError {
     let output = evidence.values.iter().find(|(name, _)| name == "last output").map_or("none", |(_, text)| text);
     let message = format!(
@@ -94,6 +98,7 @@ fn try_out(runner: &dyn Runner, mut scenario: Scenario) -> Result<Trial, Scenari
     let has_templates = cluster.members.iter().flat_map(|member| &member.tests).any(|test| test.template.is_some());
     let mut trial = Trial { waits_for_setup: cluster.waits_for_setup || has_templates, ..Trial::default() };
     let (mut seed, mut may_change_wait) = (0, !cluster.waits_for_setup);
+    let mut may_try_wait = may_change_wait;
     loop {
         trial.apply(&mut scenario);
         let (cluster, plan) = (Cluster::of(&scenario)?, FaultPlan::without_faults(Seeds::derive(Seed(seed))));
@@ -102,9 +107,17 @@ fn try_out(runner: &dyn Runner, mut scenario: Scenario) -> Result<Trial, Scenari
         let exit = outcome.violation.as_ref().filter(|violation| violation.property == "clean_boot");
         let exit = exit.and_then(|violation| Some((violation, violation.evidence.nodes.first()?.0)));
         let has_failed_assertion = outcome.assertions.values().any(|assertion| assertion.failed > 0);
+        let may_exit = |it: &Member| it.healthcheck.is_none() && !has_stated_role(&scenario, &it.group);
+        let uses_sdk = outcome.measures.iter().any(|measure| measure.name == SERVICES_WITH_SDK);
+        let may_need_wait = uses_sdk || outcome.violation.is_some() && exit.is_none();
         match exit.map(|(violation, node)| (violation, node, &cluster.members[node as usize])) {
-            Some((violation, node, member)) if violation.evidence.kind.ends_with(" exited with code 0") => {
+            Some((violation, node, member))
+                if violation.evidence.kind.ends_with(" exited with code 0") && may_exit(member) =>
+            {
                 trial.classify(member, node, &cluster);
+            }
+            Some(_) if may_change_wait && !may_try_wait && !is_set_up => {
+                (trial.waits_for_setup, may_change_wait) = (false, false);
             }
             Some((violation, _, member))
                 if ready.is_none() && !has_failed_assertion && violation.evidence.kind.contains(" exited with ") =>
@@ -114,8 +127,12 @@ fn try_out(runner: &dyn Runner, mut scenario: Scenario) -> Result<Trial, Scenari
                     return Err(start_error(violation, member));
                 }
             }
+            // The report that the set-up is complete may have been about to come.
+            _ if may_try_wait && !is_set_up && !trial.waits_for_setup && may_need_wait => {
+                (trial.waits_for_setup, may_try_wait) = (true, false);
+            }
             _ if may_change_wait && is_set_up != trial.waits_for_setup && ready.is_some() => {
-                (trial.waits_for_setup, may_change_wait) = (is_set_up, false);
+                (trial.waits_for_setup, may_change_wait, may_try_wait) = (is_set_up, false, false);
             }
             _ => {
                 trial.ready = ready.unwrap_or(outcome.ended_at.since(Time::ZERO));

@@ -27,11 +27,15 @@ pub struct Container {
     pub working_directory: Option<String>,
     /// The bind mounts.
     pub mounts: Vec<Mount>,
+    /// The directories of volumes, which hide what bind mounts have there.
+    pub volumes: Vec<String>,
+    /// The directories that hide all that is installed there.
+    pub tmpfs: Vec<String>,
     /// If the root file system is read-only: the directories that can be changed all the same.
     pub writable: Option<Vec<String>>,
     /// Resources of `setrlimit`, each with its soft and its hard limit.
     pub limits: Vec<(u32, [u64; 2])>,
-    /// Whether the program has the duties of process 1: it adopts orphans, and only gets the signals that it handles.
+    /// Whether the program is process 1, which adopts orphans, and ignores a stop signal that it does not handle.
     pub lacks_init: bool,
     /// The signal that asks it to exit, instead of `SIGTERM`.
     pub stop_signal: Option<i32>,
@@ -40,7 +44,21 @@ pub struct Container {
 impl Container {
     /// The innermost mount that a guest's path is in.
     pub(crate) fn mount_at(&self, path: &str) -> Option<&Mount> {
-        self.mounts.iter().filter(|mount| is_in(path, &mount.target)).max_by_key(|mount| mount.target.len())
+        let mount =
+            self.mounts.iter().filter(|mount| is_in(path, &mount.target)).max_by_key(|mount| mount.target.len());
+        mount.filter(|mount| self.volume_at(path).is_none_or(|volume| volume.len() < mount.target.len()))
+    }
+
+    /// The innermost volume or `tmpfs` that a guest's path is in.
+    fn volume_at(&self, path: &str) -> Option<&String> {
+        self.volumes.iter().chain(&self.tmpfs).filter(|it| is_in(path, it)).max_by_key(|it| it.len())
+    }
+
+    /// Whether a volume or a `tmpfs` hides what the host has at this path.
+    pub(crate) fn hides(&self, path: &str) -> bool {
+        let is_in_mount = |volume: &str| self.mounts.iter().any(|mount| is_in(volume, &mount.target));
+        let hides = |volume: &String| self.tmpfs.contains(volume) || is_in_mount(volume);
+        self.volume_at(path).is_some_and(hides) && self.mount_at(path).is_none()
     }
 
     /// The file of the host that a guest sees by this path.

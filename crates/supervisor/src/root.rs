@@ -51,8 +51,12 @@ const LOADER_CACHE: &str = "/etc/ld.so.cache";
 const LOADER_CACHE_LENGTH: u64 = 1 << 20;
 /// How the names of reproducers, reports and shrunk scenarios end.
 const OUTPUTS: [&str; 3] = [".reproducer.json", ".report.html", ".shrunk.json"];
-/// How a reproducer begins, whatever its name.
-const REPRODUCER: &[u8] = b"{\n  \"seedstorm\": 1,\n  \"version\": ";
+/// How reproducers and results, JUnit reports and traces begin, with the ends of their names.
+const STARTS: [(&str, &[u8]); 3] = [
+    (".json", b"{\n  \"seedstorm\": 1,\n  \"version\": "),
+    (".xml", b"<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"seedstorm\""),
+    (".jsonl", b"{\"at\":\"0s\",\"what\":"),
+];
 
 /// An installed file. Devices, sockets and pipes of the host are left out.
 #[derive(Clone, Debug)]
@@ -144,7 +148,7 @@ impl Root {
 
     /// Whether the host's file at this path is visible, if there is one.
     pub(crate) fn contains(&self, path: &str) -> bool {
-        SYSTEM.iter().any(|system| is_in(path, system)) || self.is_named(path)
+        (SYSTEM.iter().any(|system| is_in(path, system)) || self.is_named(path)) && !self.container.hides(path)
     }
 
     /// The path by which guests see a file that the real kernel names.
@@ -161,7 +165,7 @@ impl Root {
     /// Whether the machine may not even change its own copy of this path. Python would fill the simulated disk with
     /// compiled modules, which a power failure can tear; on a real system, it lacks the permission.
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
-        let is_named = || self.named.iter().any(|named| is_in(path, named));
+        let is_named = || self.named.iter().any(|named| is_in(path, named)) && !self.container.hides(path);
         self.container.mount_at(path).map_or_else(is_named, |mount| mount.is_read_only)
             || self.contains(path) && path.contains("/__pycache__")
     }
@@ -325,8 +329,12 @@ pub(crate) fn read_part(file: &File, offset: u64, most: usize) -> Vec<u8> {
 fn is_own_output(path: &Path) -> bool {
     let is_output = |path: &Path| {
         let has_suffix = |suffix: &str| path.as_os_str().as_bytes().ends_with(suffix.as_bytes());
-        let is_reproducer = || File::open(path).is_ok_and(|file| read_part(&file, 0, REPRODUCER.len()) == REPRODUCER);
-        OUTPUTS.into_iter().any(has_suffix) || has_suffix(".json") && path.is_file() && is_reproducer()
+        let has_start = |(suffix, start): (&str, &[u8])| {
+            has_suffix(suffix)
+                && path.is_file()
+                && File::open(path).is_ok_and(|it| read_part(&it, 0, start.len()) == start)
+        };
+        OUTPUTS.into_iter().any(has_suffix) || STARTS.into_iter().any(has_start)
     };
     let Ok(entries) = fs::read_dir(path) else { return is_output(path) };
     let mut files = entries.flatten().filter(|it| !it.file_name().as_bytes().starts_with(b".")).peekable();

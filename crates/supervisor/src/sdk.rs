@@ -20,7 +20,7 @@ const LIBRARY: &str = "/usr/lib/libvoidstar.so";
 /// The system call with which the library passes on a report. Its arguments are the address and the length.
 pub(crate) const REPORT_CALL: i64 = 0x5eed;
 /// How many bytes of a report are kept.
-pub(crate) const LONGEST_REPORT: usize = 1 << 20;
+pub(crate) const LONGEST_REPORT: usize = 16 << 20;
 
 /// `mov eax, REPORT_CALL; syscall; ret`
 const REPORT: &[u8] = &[0xb8, 0xed, 0x5e, 0, 0, 0x0f, 0x05, 0xc3];

@@ -93,3 +93,19 @@ fn the_text_of_an_assertion_stays_text() {
     }
     expect(&lab, 1, &format!("replay {}", said.row("reproducer")));
 }
+
+#[test]
+fn a_failure_counts_wherever_it_is_printed() {
+    let scripts = [
+        r#"say '"reachable": "x"'; say '"unreachable": "x"'"#,
+        r#"say '"always": "x", "condition": false, "details": ['$(seq -s, 50000)']'"#,
+        r#"echo 'test_a.py .{"level": "info", "seedstorm": {"unreachable": "x"}}'"#,
+    ];
+    for script in scripts {
+        assert_has(&expect(&with_test(script), 1, "run compose.yaml").out, &["VIOLATED: x,"]);
+    }
+    let compose = "services: {db: {command: sleep 99, healthcheck: {test: cat line}}, test: {command: 'true'}}";
+    let lab = project(compose, &[("line", r#"{"seedstorm": {"unreachable": "x"}}"#)]);
+    assert_has(&expect(&lab, 1, "run compose.yaml").out, &["VIOLATED: x,"]);
+    expect(&with_test(r#"echo '> print({"seedstorm": {"unreachable": "x"}})'"#), 0, "run compose.yaml");
+}

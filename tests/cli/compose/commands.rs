@@ -39,7 +39,7 @@ fn a_finding_replays_in_another_checkout_and_shrinks_to_its_fault() {
 fn a_sweep_draws_the_numbers_that_tests_report() {
     let lab = forgetful();
     lab.write("compose.override.yaml", "services: {worker: {environment: {MOST: 99}}}");
-    expect(&lab, 0, "sweep compose.yaml --vary params.fault_level=none,harsh --seeds 8 --metric lives --out out");
+    expect(&lab, 0, "sweep compose.yaml --vary params.fault_level=none,harsh --seeds 8 --out out");
     let csv = lab.read("out/cells.csv");
     let values = csv.lines().filter_map(|line| line.split_once(",lives,,")?.1.split(',').next());
     let lives: Vec<f64> = values.map(|value| value.parse().unwrap()).collect();
@@ -76,4 +76,22 @@ services:
     assert_has(&expect(&lab, 0, "gate compose.yaml --seeds 3").out, &["linearizable", "HOLDS"]);
     lab.write(".env", "DURABLE=no");
     assert_has(&expect(&lab, 1, "gate compose.yaml --seeds 3 --no-shrink").out, &["VIOLATED: linearizable"]);
+}
+
+#[test]
+fn stored_files_find_their_project_from_another_directory() {
+    let lab = project(
+        "",
+        &[("app/compose.yaml", "services: {test: {command: sh test}}"), ("app/test", "ls; echo wrong; exit 1")],
+    );
+    std::fs::remove_file(lab.path("compose.yaml")).unwrap();
+    let gate = expect(&lab, 1, "gate app --seeds 1 --junit app/junit.xml");
+    for (command, file) in [("replay", gate.row("reproducer")), ("run", gate.row("shrunk"))] {
+        let inside = lab.command(&[command, &format!("../{file}")]).current_dir(lab.path("app")).output().unwrap();
+        let said = ProgramOutput::of(&inside);
+        assert_has(&said.out, &["wrong", if command == "replay" { "Replayed exactly" } else { "VIOLATED" }]);
+    }
+    let elsewhere = Sandbox::new();
+    elsewhere.write("r.json", &lab.read(gate.row("reproducer")));
+    assert_has(&expect(&elsewhere, 2, "replay r.json").err, &["there is no app/compose.yaml"]);
 }

@@ -16,12 +16,15 @@ services:
     healthcheck: {test: pg_isready -U shop, interval: 1s}
   cache: {image: redis:7, command: --save ''}
   test:
-    build: tests
+    build: {context: tests, target: ci}
     depends_on: {db: {condition: service_healthy}}
 ";
     let files = [
         ("schema.sql", "CREATE TABLE orders (id int)"),
-        ("tests/Dockerfile", "FROM debian\nCOPY . .\nCMD [\"sh\", \"-e\", \"check\"]\n"),
+        (
+            "tests/Dockerfile",
+            "FROM debian AS base\nCMD [\"sh\", \"-e\", \"check\"]\nFROM base AS ci\nFROM base\nCMD false\n",
+        ),
         (
             "tests/check",
             "psql -h db -U shop orders -c 'INSERT INTO orders VALUES (1)'; redis-cli -h cache ping | grep PONG",

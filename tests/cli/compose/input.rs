@@ -6,6 +6,8 @@ use super::{assert_has, expect, project};
 fn mistakes_name_their_place() {
     let idle = "services:\n  app:\n    command: sleep infinity\n";
     let cases: &[(&str, &[&str])] = &[
+        ("  test: {command: sh nosuch.sh}\n", &["compose.yaml:4:10: services.test.command", "cannot open nosuch.sh"]),
+        ("    deploy: {replicas: 2}\n  app-1: {command: x}\n", &["compose.yaml:5:3", "another node is called app-1"]),
         ("    environment: [a\n", &["compose.yaml:5:"]),
         ("    user: ${WHO:?name one}\n", &["compose.yaml:4:", "services.app.user", "WHO", "name one"]),
         ("    depends_on: [b]\n  b: {command: x, depends_on: [app]}\n", &["compose.yaml:5:", "cycle: app -> b -> app"]),

@@ -237,3 +237,27 @@ services:
         [[false; 3], [true, false, false], [true, true, false], [true; 3]]
     );
 }
+
+#[test]
+fn a_service_that_exits_again_and_again_after_a_fault_violates_recovery() {
+    let compose = "x-seedstorm: {faults: {kill: {every: 1s, down: 100ms}}}\nservices:\n  db: {command: sh db, restart: always}\n  \
+                   test: {command: sleep 10}";
+    let lab = project(compose, &[("db", "mkdir /tmp/lock && exec sleep infinity; sleep 3; echo corrupt; exit 1")]);
+    assert_has(&expect(&lab, 3, "run compose.yaml").out, &["VIOLATED: recovery", "db has not stayed up", "corrupt"]);
+}
+
+#[test]
+fn inner_mounts_hide_outer_ones_and_the_program_is_process_1() {
+    let compose = r"
+volumes: {v: {}}
+services:
+  test:
+    command: sh show
+    tmpfs: /app/tmp
+    volumes: ['./app:/app:ro', 'v:/app/data', './passwd:/etc/passwd']
+";
+    let show = "touch /app/tmp/new /app/data/new; echo $$ $(whoami) $(find /app -type f | sort) >/proc/1/fd/1";
+    let files =
+        [("show", show), ("app/a", ""), ("app/tmp/b", ""), ("app/data/c", ""), ("passwd", "me:x:1000:1000::/:\n")];
+    assert_eq!(log(&project(compose, &files), ""), ["test 1 me /app/a /app/data/new /app/tmp/new"]);
+}

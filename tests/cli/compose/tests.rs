@@ -59,3 +59,26 @@ services:
     );
     assert_has(&expect(&lab, 3, "run compose.yaml").out, &["VIOLATED: app: sh wait", "did not end within 20s"]);
 }
+
+#[test]
+fn tests_wait_for_a_reported_set_up_and_for_services_that_start_late() {
+    let app = ("app", r#"sleep 9; touch /tmp/up; echo '{"seedstorm": {"ready": true}}'; exec sleep infinity"#);
+    let compose = "services:\n  app:\n    command: sh app\n    x-seedstorm: {tests: [test -e /tmp/up]}\n";
+    expect(&project(compose, &[app]), 0, "run compose.yaml --faults none");
+    let late = "    healthcheck: {test: test -e /tmp/up}\n    depends_on: {smoke: {condition: service_completed_successfully}}\n  \
+                smoke: {command: sleep 1, x-seedstorm: {test: first}}";
+    let silent = ("app", "sleep 9; touch /tmp/up; exec sleep infinity");
+    expect(&project(&format!("{compose}{late}"), &[silent]), 0, "run compose.yaml --faults none");
+}
+
+#[test]
+fn a_guessed_role_is_named_and_can_be_forbidden() {
+    let compose = "services:\n  integration: {command: sleep 30}\n  api: {command: sleep 3}";
+    let said = expect(&project(&compose.replace("api", "setup"), &[]), 0, "gate compose.yaml --seeds 1");
+    assert_has(
+        &said.err,
+        &["integration exits with 0, so it is taken for a test", "setup exits with 0, so it is taken for a job"],
+    );
+    let forbidden = compose.replace("sleep 3}", "sleep 3, x-seedstorm: {job: false}}");
+    assert_has(&expect(&project(&forbidden, &[]), 1, "run compose.yaml").out, &["api exited with code 0"]);
+}

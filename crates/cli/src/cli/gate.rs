@@ -19,7 +19,7 @@ use super::fault_level::FaultLevelArgs;
 use super::interrupt;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
-use super::scenario_files::{check_is_scenario, files, note_built_in, note_origin};
+use super::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
 use super::shard;
 use crate::report::campaign::{explored, text};
 use crate::report::terminal::{count, plural};
@@ -29,6 +29,7 @@ use seedstorm_campaign::campaign::{
 };
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
+use seedstorm_compose as compose;
 use seedstorm_explore as explore;
 
 use seedstorm_base::rng::Seed;
@@ -49,7 +50,7 @@ pub(super) struct Args {
     /// Scenario files, Compose files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
-    /// Number of seeds per scenario [default: 1000, or as many as --for allows; 5min of a Compose file]
+    /// Seeds per scenario [default: 1000, or as many as --for allows; for a Compose file, 5min]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// First seed
@@ -297,7 +298,8 @@ impl Args {
 
     /// Loads a scenario.
     fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
-        let is_named = self.paths.iter().any(|path| path == file);
+        let is_named =
+            self.paths.iter().any(|path| path == file || compose::file_in(path).is_some_and(|it| it == file));
         let mut document = shipped::load_or_all_errors(file)?;
         if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
             return Ok(Loaded::Sweep);
@@ -333,7 +335,7 @@ impl Args {
         match job.missing() {
             // The trial run of an application shows whether it starts.
             None if job.document.origin().is_some_and(|origin| origin.is_compose) => {
-                job.prepare(Seed(self.from)).map(drop)?
+                note_roles(&job.document, &job.prepare(Seed(self.from))?.0, console)
             }
             None => {}
             Some(_) if is_named => return Err(job.all_missing().into()),

@@ -23,6 +23,7 @@ use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, nodes, summary};
+use seedstorm_campaign::formats::find_project;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::ids::{NodeId, NodeNames};
@@ -159,6 +160,7 @@ fn load_checked<'e>(
     runners: &[&'e dyn Runner],
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
+    find_project(&mut reproducer.scenario.params, file).map_err(|error| locate_error(file, error.under("scenario")))?;
     loop {
         match check_reproducer(runners, &reproducer, file) {
             Ok(runner) => {

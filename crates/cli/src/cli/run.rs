@@ -12,7 +12,7 @@ use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer}
 use super::run_output::RunOutput;
 use super::run_page::{self, ReplayCommands};
 use super::run_request::RunRequest;
-use super::scenario_files::{check_is_scenario, load_or_read, note_origin};
+use super::scenario_files::{check_is_scenario, load_or_read, note_origin, note_roles};
 use super::shell::{command, quote};
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::report::run::excerpt::{self, Excerpt};
@@ -105,6 +105,7 @@ pub(super) fn run(
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let prepared = prepare(runner, document, args, words)?;
+    note_roles(document, &prepared.scenario, console);
     args.reproducer_args.check(args.output.force)?;
     let traces = args.output.open(args.reproducer_args.file())?;
     console.print(&setup::heading(&prepared.run_setup(), console.format()));

@@ -5,11 +5,12 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use super::console::Console;
+use crate::report::files::REPRODUCER_SUFFIX;
 use crate::sweep::is_sweep;
 use seedstorm_campaign::campaign::{FREQUENCIES_FILE, UnusableFile};
-use seedstorm_campaign::formats::is_yaml_scenario;
+use seedstorm_campaign::formats::{has_version_line, is_yaml, is_yaml_scenario};
 use seedstorm_campaign::shipped;
-use seedstorm_kernel::scenario::{Document, ScenarioError};
+use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 
 /// The error of a command that runs scenarios and is given a sweep.
 pub(super) fn sweep_error() -> ScenarioError {
@@ -54,6 +55,26 @@ pub(super) fn note_origin(document: &Document, console: &Console) {
     document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|note| console.print_note(note));
 }
 
+/// Says which services the trial run has taken for jobs or tests, because they exited with 0.
+pub(super) fn note_roles(document: &Document, completed: &Scenario, console: &Console) {
+    for (name, own) in &completed.params_of {
+        let is_new = |role: &&str| own.contains_key(*role) && document.value()["params_of"][name].get(*role).is_none();
+        for role in ["job", "test"].into_iter().filter(is_new).filter(|_| completed.protocol == "program") {
+            console.print_note(&format!("{name} exits with 0, so it is taken for a {role}; `job: false` forbids that"));
+        }
+    }
+}
+
+/// The Compose file of a directory that has no scenarios, which the directory then stands for.
+fn only_compose_file(directory: &Path) -> Option<PathBuf> {
+    let file = seedstorm_compose::file_in(directory)?;
+    let is_scenario = |path: &PathBuf| {
+        let is_output = [REPRODUCER_SUFFIX, ".shrunk.json"].iter().any(|end| path.to_string_lossy().ends_with(end));
+        *path != file && !is_output && shipped::load(path).is_ok_and(|it| it.protocol().is_some() || is_sweep(&it))
+    };
+    (!Listing::of(directory).ok()?.files.iter().any(is_scenario)).then_some(file)
+}
+
 const STANDARD_INPUT: &str = "standard input";
 
 /// Says which of these paths stand for built-in directories, and which files in the others are left out. In CI, either
@@ -62,7 +83,11 @@ pub(super) fn note_built_in(paths: &[PathBuf], console: &Console) {
     for path in paths.iter().filter(|path| !shipped::directory(path).is_empty()) {
         console.print_note(&format!("{} does not exist here, so the built-in directory is used", path.display()));
     }
-    for path in paths {
+    let is_compose = |path: &&PathBuf| is_yaml(path) && !has_version_line(path);
+    if paths.iter().filter(is_compose).count() > 1 {
+        console.print_note("each Compose file runs by itself; to merge them, name them under `compose` in a scenario");
+    }
+    for path in paths.iter().filter(|path| only_compose_file(path).is_none()) {
         let left_out = Listing::of(path).map(|listing| listing.left_out).unwrap_or_default();
         let is_named = |file: &PathBuf| paths.contains(file);
         note_left_out(path, &left_out.into_iter().filter(|file| !is_named(file)).collect::<Vec<_>>(), console);
@@ -119,18 +144,17 @@ fn all_files(paths: &[PathBuf]) -> Vec<Result<PathBuf, UnusableFile>> {
             files.extend(built_in.into_iter().map(|name| Ok(name.into())));
             continue;
         }
-        if !path.is_dir() {
-            files.push(Ok(path.clone()));
+        if let Some(file) = if path.is_dir() { only_compose_file(path) } else { Some(path.clone()) } {
+            files.push(Ok(file));
             continue;
         }
         match Listing::of(path).map(|listing| listing.files) {
             Err(error) => files.push(Err(refuse(error.to_string()))),
             Ok(found) if found.is_empty() => {
                 let built_in = shipped::scenario(path).map(|(name, _)| format!("; {name} is built in"));
-                let compose = seedstorm_compose::file_in(path).map(|file| format!("; name {}", file.display()));
                 files.push(Err(refuse(format!(
                     "the directory contains no scenario (*.json){}",
-                    built_in.or(compose).unwrap_or_default()
+                    built_in.unwrap_or_default()
                 ))));
             }
             Ok(found) => files.extend(found.into_iter().map(Ok)),

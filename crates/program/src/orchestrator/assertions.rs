@@ -9,7 +9,7 @@ use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::intern::intern;
 use seedstorm_base::rng::{Seed, content_hash};
 use seedstorm_base::time::Time;
-use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions, Conclusion};
+use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions, Conclusion, REPORTED};
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Evidence, Violation};
 
@@ -27,7 +27,7 @@ pub(super) struct Findings {
     /// The first failure of the assertion with the highest rank so far.
     reported: Option<(u64, Violation)>,
     /// The nodes that use an SDK, and those that have sent a catalog.
-    with_sdk: BTreeSet<NodeId>,
+    pub(super) with_sdk: BTreeSet<NodeId>,
     with_catalog: BTreeSet<NodeId>,
     /// The sum in thousandths and the count of each number.
     numbers: BTreeMap<String, [u64; 2]>,
@@ -65,6 +65,10 @@ impl Findings {
             }
             _ => {}
         }
+    }
+
+    pub(super) fn has_assertions(&self) -> bool {
+        !self.assertions.is_empty()
     }
 
     /// A test has passed, has failed, or was killed.
@@ -108,7 +112,7 @@ impl Findings {
             format!("{what}: {} sent none", without.join(", "))
         });
         let measure = |(name, &[total, count]): (&String, &[u64; 2])| {
-            Measure::new(intern(name), "reported by a program", Reading::CountEach { total, of: count * 1000 })
+            Measure::new(intern(name), REPORTED, Reading::CountEach { total, of: count * 1000 })
         };
         Conclusion {
             violation: self.reported.clone().map(|(_, violation)| violation).filter(|_| !is_trial),

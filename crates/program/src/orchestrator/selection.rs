@@ -5,6 +5,7 @@ use std::path::Path;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
+use seedstorm_supervisor::Exit;
 
 use crate::cluster::{Cluster, Member};
 use crate::service::{Test, When};
@@ -26,6 +27,31 @@ pub(super) struct PlannedTest {
     pub(super) is_main: bool,
     /// The path of its setting.
     pub(super) path: String,
+    /// The script that it gives to an interpreter, if any.
+    script: Option<String>,
+}
+
+impl PlannedTest {
+    /// Whether this end of it means that its program or its script does not exist.
+    pub(super) fn has_not_started(&self, exit: Exit, output: &str) -> bool {
+        // What sh, bash, Perl, Ruby, Python, pytest and Node.js say about their script.
+        let complaints = |it: &String| {
+            let others =
+                ["cannot open {}:", "sh: {}: No such file", "script \"{}\"", "directory -- {}", "{}': [Errno 2]"];
+            others.into_iter().chain(["not found: {}"]).any(|text| output.contains(&text.replace("{}", it)))
+                || output.contains("Cannot find module") && output.contains(&format!("{it}'"))
+        };
+        // A shell exits with these codes if it cannot find or start a program.
+        matches!(exit, Exit::Code(126 | 127)) || self.script.as_ref().is_some_and(complaints)
+    }
+}
+
+fn script(test: &Test) -> Option<String> {
+    const INTERPRETERS: [&str; 8] = ["sh", "bash", "dash", "python", "pytest", "node", "ruby", "perl"];
+    let words = shlex::split(&test.command)?;
+    let name = words.first()?.rsplit('/').next()?.trim_end_matches(|char: char| char.is_ascii_digit() || char == '.');
+    let script = words[1..].iter().take_while(|word| *word != "-c").find(|word| !word.starts_with('-'));
+    script.filter(|_| INTERPRETERS.contains(&name)).cloned()
 }
 
 fn name(member: &Member, test: &Test) -> String {
@@ -51,7 +77,8 @@ pub(super) fn all_tests(cluster: &Cluster) -> Vec<PlannedTest> {
             }
             let path = member.path(&listed.map_or_else(|| "command".to_owned(), |n| format!("tests[{n}]")));
             let (when, template, timeout) = (test.when, test.template.clone(), member.test_timeout);
-            all.push(PlannedTest { node, index, name, when, template, timeout, is_main: listed.is_none(), path });
+            let (is_main, script) = (listed.is_none(), script(test));
+            all.push(PlannedTest { node, index, name, when, template, timeout, is_main, path, script });
         }
     }
     all

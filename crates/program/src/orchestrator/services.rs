@@ -19,6 +19,8 @@ pub(crate) const RECOVERY: &str = "recovery";
 
 /// How long a program without a health check must have run to count as ready, and after a restart.
 const GRACE: [Span; 2] = [Span::secs(1), Span::secs(2)];
+/// How long a service must run after a restart to have recovered, and if it has ever exited with an error.
+const STABLE_AFTER: [Span; 2] = [Span::secs(5), Span::secs(15)];
 /// How long a service may take to stay up, and a job to finish.
 const STABLE_WITHIN: Span = Span::secs(120);
 const JOB_WITHIN: Span = Span::secs(600);
@@ -80,6 +82,8 @@ struct Service {
     restarts: u32,
     backoff: Span,
     last_exit: String,
+    /// Whether it has ever exited with an error.
+    has_failed: bool,
 }
 
 pub(super) struct Services {
@@ -124,12 +128,19 @@ impl Service {
         }
     }
 
+    /// Whether it has run for long enough since a restart to show that it does not exit again and again.
+    fn is_stable(&self, agenda: &mut Agenda) -> bool {
+        let State::Running { since } = self.state else { return true };
+        self.first_start == Some(since) || agenda.has_come(since + STABLE_AFTER[usize::from(self.has_failed)])
+    }
+
     /// Ends the run if it is not ready in time, counted from `since`.
     fn check_deadline(&self, (node, member): (NodeId, &Member), since: Time, agenda: &mut Agenda) {
         let (name, exits) = (&member.name, ("last exit", &self.last_exit));
+        let is_up = matches!(self.state, State::Running { .. });
         let (within, what, detail, field, remedy) = match &member.healthcheck {
             _ if member.is_job => (JOB_WITHIN, "has not finished", exits, "command", "a job must exit with 0"),
-            Some(check) if self.restarts == 0 || matches!(self.state, State::Running { .. }) && self.restarts < 3 => {
+            Some(check) if self.healthy_since.is_none() && (self.restarts == 0 || is_up && self.restarts < 3) => {
                 let remedy = "check its command and the service";
                 (
                     check.within,
@@ -139,7 +150,13 @@ impl Service {
                     remedy,
                 )
             }
-            _ => (STABLE_WITHIN, "has not stayed up", exits, "command", "check its command and its files"),
+            _ => (
+                STABLE_WITHIN,
+                "has not stayed up",
+                exits,
+                "command",
+                "check its command, or set `job: true` if it is one",
+            ),
         };
         if agenda.has_come(since + within) {
             let evidence = Evidence::new(&format!("{name} {what} within {within}")).node(node);
@@ -155,8 +172,11 @@ impl Services {
         Self { cluster, all, healed: Time::ZERO, awaited_since: None }
     }
 
+    /// Whether a service runs, and has passed its health check at some time.
     pub(super) fn is_running(&self, node: NodeId) -> bool {
-        matches!(self.all[node.index()].state, State::Running { .. })
+        let service = &self.all[node.index()];
+        let has_started = service.was_healthy || self.cluster.members[node.index()].healthcheck.is_none();
+        matches!(service.state, State::Running { .. }) && has_started
     }
 
     pub(super) fn finished(&self) -> impl Iterator<Item = NodeId> {
@@ -202,7 +222,8 @@ impl Services {
         let mut are_ready = true;
         for ((node, member), service) in (0..).map(NodeId).zip(&self.cluster.members).zip(&self.all) {
             // A spare node is down until a fault starts it.
-            let is_awaited = !member.is_late && (service.state != State::Down || agenda.now == Time::ZERO);
+            let is_awaited = (!member.is_late || service.first_start.is_some())
+                && (service.state != State::Down || agenda.now == Time::ZERO);
             if is_awaited && !service.is_ready(member, if needs_grace { GRACE[0] } else { Span::ZERO }, agenda) {
                 are_ready = false;
                 service.first_start.into_iter().for_each(|since| service.check_deadline((node, member), since, agenda));
@@ -215,7 +236,8 @@ impl Services {
     pub(super) fn have_recovered(&mut self, agenda: &mut Agenda) -> bool {
         let (since, mut have_recovered) = (*self.awaited_since.get_or_insert(agenda.now), true);
         for ((node, member), service) in (0..).map(NodeId).zip(&self.cluster.members).zip(&self.all) {
-            if let Some(start) = service.first_start.filter(|_| !service.is_ready(member, GRACE[0], agenda)) {
+            let is_well = service.is_ready(member, GRACE[0], agenda) && service.is_stable(agenda);
+            if let Some(start) = service.first_start.filter(|_| !is_well) {
                 have_recovered = false;
                 service.check_deadline((node, member), since.max(start), agenda);
             }
@@ -278,6 +300,7 @@ impl Services {
             RestartPolicy::Always => has_failed || !member.is_job,
             RestartPolicy::OnFailure(most) => has_failed && service.restarts < most,
         };
+        service.has_failed |= has_failed;
         service.last_exit = format!("{program} {exit}{}{output}", if output.is_empty() { "" } else { ": " });
         if restarts {
             let has_run_long =
@@ -293,6 +316,9 @@ impl Services {
             let is_named = self.cluster.is_managed || member.name != member.group;
             let name = if is_named { &member.name } else { self.cluster.hosts.name_of(node) };
             let evidence = Evidence::new(&format!("{name} {exit}")).text("last output", or_none(output));
+            let hint =
+                (self.cluster.is_managed && !has_failed).then_some("if it is a test or a job, set `test` or `job`");
+            let evidence = hint.into_iter().fold(evidence, |evidence, hint| evidence.text("hint", hint.to_owned()));
             agenda.violate("clean_boot", evidence.text("program", program.to_owned()).node(node));
         }
     }

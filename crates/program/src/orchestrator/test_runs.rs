@@ -22,6 +22,8 @@ const MOST_COPIES: u64 = 4;
 const LONGEST_GAP: Span = Span::ms(500);
 /// How long after the faults the final tests begin at the earliest, so that queues can drain.
 const SETTLE: Span = Span::secs(10);
+/// How long a repeating command may run in a trial run before it is killed for an `eventually` test.
+const TRIED_FOR: Span = Span::secs(5);
 /// How long a test waits for its service to start, once no other test runs.
 const STARTS_WITHIN: Span = Span::secs(900);
 
@@ -170,13 +172,13 @@ impl TestRuns {
         }
         let is_pending = |when: When| self.pending.iter().any(|&test| self.tests[test].when == when);
         let have_started = !is_pending(When::Once) && self.lanes.iter().all(|lane| lane.has_run);
-        if is_pending(When::Eventually) && !agenda.is_trial {
-            // The run always waits for the scenario's own tests that run once.
-            let is_awaited = |test: &PlannedTest| test.when == When::Once && test.template.is_none();
-            for (&id, it) in
-                self.running.iter_mut().filter(|(_, it)| it.killed.is_none() && !is_awaited(&self.tests[it.test]))
-            {
-                agenda.order(self.tests[it.test].node, Order::Kill(id));
+        let ends_commands = is_pending(When::Eventually);
+        for (&id, it) in self.running.iter_mut().filter(|(_, it)| ends_commands && it.killed.is_none()) {
+            // A run waits for the scenario's own tests that run once, and a trial run also for singletons.
+            let test = &self.tests[it.test];
+            let is_awaited = test.when == When::Once && (test.template.is_none() || agenda.is_trial);
+            if !is_awaited && (!agenda.is_trial || agenda.has_come(it.since + TRIED_FOR)) {
+                agenda.order(test.node, Order::Kill(id));
                 it.killed = Some(Killed::ForEventually);
             }
         }
@@ -247,18 +249,16 @@ impl TestRuns {
         let has_passed = exit == Some(Exit::Code(0));
         match exit {
             Some(Exit::Code(0)) => {}
-            // Those are the codes of a shell that cannot find or start a program.
-            Some(exit @ Exit::Code(126 | 127)) if agenda.is_trial => {
-                agenda.give_up(
-                    &test.name,
-                    evidence(&exit.to_string()),
-                    (test.path.clone(), "check that its program exists"),
-                );
+            Some(exit) if agenda.is_trial && test.has_not_started(exit, output) => {
+                let remedy = format!("check that all that `{}` names exists", test.name);
+                agenda.give_up(&test.name, evidence(&exit.to_string()), (test.path.clone(), &remedy));
             }
             Some(exit) => agenda.violate(&test.name, evidence(&exit.to_string())),
             None if killed == Some(Killed::ForTimeout) => {
+                let other = if test.is_main { "; if this service is no test, name the test under `test`" } else { "" };
+                let remedy = format!("let `{}` end, or raise test_timeout{other}", test.name);
                 let evidence = evidence(&format!("did not end within {}", test.timeout));
-                agenda.give_up(&test.name, evidence, (test.path.clone(), "let it end, or raise test_timeout"));
+                agenda.give_up(&test.name, evidence, (test.path.clone(), &remedy));
             }
             None => {
                 self.was_interrupted = true;

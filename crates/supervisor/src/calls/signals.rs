@@ -156,7 +156,7 @@ impl<W: World> Machine<W> {
     pub(super) fn kill_processes(&mut self, thread: usize, which: i32, signal: i32) -> CallResult {
         let own = self.threads[thread].process;
         let is_meant = |&process: &usize| match which {
-            -1 => process != own,
+            -1 => process != own && self.processes[process].id != INIT,
             0 => self.processes[process].group == self.processes[own].group,
             ..0 => self.processes[process].group == which.unsigned_abs(),
             _ => self.processes[process].id == which.cast_unsigned(),

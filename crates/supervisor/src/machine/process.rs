@@ -62,7 +62,7 @@ impl Processes {
     }
 
     pub(crate) fn parent_id(&self, process: usize) -> u32 {
-        self[process].parent.map_or(INIT, |parent| self[parent].id)
+        self[process].parent.map_or(if self[process].id == INIT { 0 } else { INIT }, |parent| self[parent].id)
     }
 
     /// The id of the process that the real kernel knows by this one; 0 if there is none.

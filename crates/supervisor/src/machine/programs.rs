@@ -4,7 +4,7 @@ use std::path::Path;
 
 use libc::pid_t;
 
-use super::{Descriptor, Inherited, Machine, Process};
+use super::{Descriptor, INIT, Inherited, Machine, Process};
 use crate::abi::Fd;
 use crate::command::{Command, StartError};
 use crate::exit::Exit;
@@ -44,7 +44,8 @@ impl<W: World> Machine<W> {
         standard: [usize; 3],
     ) -> usize {
         standard.iter().for_each(|&object| self.objects[object].users += 1);
-        let (id, index) = (self.processes.new_id(), self.processes.len());
+        let index = self.processes.len();
+        let id = if index == 0 && command.container.lacks_init { INIT } else { self.processes.new_id() };
         let mut process = Process::new((real, id, index), command.seen_as(path), self.now);
         let descriptors = standard.map(|object| Descriptor { object, closes_on_exec: false });
         process.descriptors = (0..).map(Fd).zip(descriptors).collect();

@@ -99,7 +99,7 @@ impl Page<'_> {
         let known = known.into_iter().chain((!evidence.nodes.is_empty()).then_some(("nodes", nodes.as_str())));
         let values = evidence.values.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         writeln!(page, "<dl id=\"evidence\">")?;
-        for (name, value) in known.chain(values) {
+        for (name, value) in known.filter(|(_, value)| !value.is_empty()).chain(values) {
             let class = if name == "violation" { " class=\"bad\"" } else { "" };
             writeln!(page, "<dt>{}</dt><dd{class}>{}</dd>", Escaped(name), Escaped(value))?;
         }

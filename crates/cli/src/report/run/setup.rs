@@ -104,7 +104,9 @@ impl RunSetup<'_> {
         let layout = self.scenario.nodes.layout(self.runner.groups()).unwrap_or_default();
         out.row(&format!("nodes{}", self.drawn_marker("nodes")), &layout_text(&layout, &self.names()));
         let Ok(Value::Object(settings)) = self.runner.params(self.scenario) else { return };
-        out.row("settings", &self.settings("params", &settings));
+        // The defaults are about clients and servers, which a Compose file need not have.
+        let settings = if settings.contains_key("containers") { &self.scenario.params } else { &settings };
+        out.row("settings", &self.settings("params", settings));
     }
 
     fn settings(&self, section: &str, settings: &Map<String, Value>) -> String {

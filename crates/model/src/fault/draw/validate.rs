@@ -167,7 +167,7 @@ impl PlanChecker<'_> {
 
     pub(super) fn check_target(&self, who: &Target, has_links: bool, path: &str) -> Result<(), PlanError> {
         let check_groups = |field: &str, names: &[String]| {
-            let groups = || self.layout.groups().iter().map(|group| group.name.as_str()).collect();
+            let groups = || self.layout.groups().iter().filter(|it| it.is_named).map(|it| it.name.as_str()).collect();
             if names.is_empty() {
                 return Err(PlanError::new(format!("{path}.{field}"), "the list of groups is empty"));
             }

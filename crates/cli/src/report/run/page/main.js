@@ -4,6 +4,7 @@ async function main() {
   const run = new Run(await read_payload());
   const state = { from: 0, to: Math.max(1, run.end), at: run.violation?.at ?? 0, lane: run.violation?.lanes[0] ?? -1, record: -1, frontier: null, find: "", hits: [],
     lane_on: run.lanes.map(() => true) };
+  document.body.style.setProperty("--name", `${Math.min(14, Math.max(...run.lanes.map(({ name }) => name.length)))}ch`);
   by_id("diagram-section").hidden = false;
   const canvas = by_id("diagram"), strip = by_id("overview"), past = by_id("past");
   const diagram = new Diagram(run, canvas, state), overview = new Overview(run, strip, diagram), course = new Course(run, by_id("course"), diagram);

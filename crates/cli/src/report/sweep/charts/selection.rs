@@ -9,6 +9,7 @@ use crate::sweep::chart_spec::{ChartSpec, Kind};
 use crate::sweep::design::is_violation;
 use crate::sweep::results::Results;
 use crate::sweep::sample::{VIOLATIONS, metric_of};
+use seedstorm_model::orchestrator::REPORTED;
 
 /// Maximum number of lines in a chart. More cannot be told apart, and are drawn as a heat map.
 const SERIES_MAX: usize = 8;
@@ -91,6 +92,7 @@ fn figures_without_chart(results: &Results) -> Vec<String> {
             |name: &&str| results.cells.iter().filter_map(|cell| cell.figure(name)).any(|figure| figure.value > 0.0);
         let mut names: Vec<&str> = LOSSES.into_iter().filter(occurs).collect();
         names.extend((!names.is_empty()).then_some(DOWNTIME));
+        names.extend(results.metrics.iter().filter(|metric| metric.about == REPORTED).map(|metric| &*metric.name));
         names.extend(DEFAULT_FIGURES.map(|(name, _)| name));
         names.into_iter().map(str::to_owned).filter(|name| known.contains(name)).collect()
     } else {
