@@ -47,7 +47,7 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// explored, by the first shard.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Scenario files, Compose files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
+    /// Scenarios, Compose files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
     #[arg(value_name = "SCENARIO", required_unless_present = "corpus")]
     paths: Vec<PathBuf>,
     /// Seeds per scenario [default: 1000, or as many as --for allows; for a Compose file, 5min]
