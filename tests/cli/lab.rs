@@ -33,6 +33,7 @@ pub(crate) const DETECTABLE_BUGS: [(&str, &str, &str); 2] = [
 
 pub(crate) struct Sandbox {
     folder: TempDir,
+    pub(crate) cache: TempDir,
 }
 
 /// The exit code and the output of a program.
@@ -44,7 +45,7 @@ pub(crate) struct ProgramOutput {
 
 impl Sandbox {
     pub(crate) fn new() -> Self {
-        Self { folder: TempDir::new().unwrap() }
+        Self { folder: TempDir::new().unwrap(), cache: TempDir::new().unwrap() }
     }
 
     /// A directory with the calm scenario.
@@ -105,6 +106,8 @@ impl Sandbox {
         for name in ["NO_COLOR", "CLICOLOR", "CLICOLOR_FORCE", "COLUMNS"] {
             command.env_remove(name);
         }
+        // No test may reach a public registry, or share the user's images.
+        command.env("SEEDSTORM_IMAGE_SOURCES", "docker.io=oci:no-registry").env("SEEDSTORM_CACHE", self.cache.path());
         command
     }
 

@@ -71,6 +71,7 @@ impl Workspace {
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("{{ {command}\n}} 2>&1")]).current_dir(&self.here).env("PATH", path);
         shell.env_remove("NO_COLOR").env("CARGO_TERM_QUIET", "true").stdin(Stdio::null());
+        shell.env("SEEDSTORM_IMAGE_SOURCES", "docker.io=oci:no-registry").env("SEEDSTORM_CACHE", self.folder.path());
         let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory");
         if self.builds {
             // With the settings of this repository, most dependencies are built already.

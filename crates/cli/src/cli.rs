@@ -25,6 +25,8 @@ mod gate;
 mod guide;
 mod heartbeat;
 mod history;
+#[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+mod images;
 mod init;
 mod interrupt;
 mod list;
@@ -32,6 +34,8 @@ mod maelstrom;
 mod merge;
 mod nearby;
 mod new;
+#[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+mod pack;
 mod progress;
 mod replay;
 mod reproducer_file;
@@ -88,6 +92,10 @@ enum Command {
     Maelstrom(Box<maelstrom::Args>),
     List(list::Args),
     Init(init::Args),
+    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+    Images(images::Args),
+    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+    Pack(pack::Args),
     New(new::Args),
     Guide(guide::Args),
     Schema(schema::Args),
@@ -126,6 +134,8 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
         Err(error) => return report_usage_error(&first_steps::with_right_command(error, words), words),
     };
     let _watchdog = interrupt::install();
+    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+    seedstorm_image::on_progress(heartbeat::print);
     let _heartbeat = (!matches!(cli.command, Command::Digests(_))).then(heartbeat::start);
     let mut console = cli.command.console();
     let exit = match cli.command.execute(runners, &mut console) {
@@ -196,6 +206,8 @@ impl Command {
             Self::Shrink(args) => Console::new(args.json),
             Self::History(args) => Console::new(args.json),
             Self::List(args) => Console::new(args.json),
+            #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+            Self::Images(_) | Self::Pack(_) => Console::new(false),
             Self::Digests(_)
             | Self::Init(_)
             | Self::New(_)
@@ -230,6 +242,10 @@ impl Command {
             Self::List(args) => list::execute(args, runners, console),
             Self::Schema(args) => schema::execute(args, runners, console),
             Self::Init(args) => init::execute(args, runners, console),
+            #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+            Self::Images(args) => images::execute(args, console),
+            #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+            Self::Pack(args) => pack::execute(args, runners, console),
             Self::New(args) => new::execute(args, runners, console),
             Self::Guide(args) => guide::execute(args, console),
             Self::Completions(args) => Ok(completions::execute(args, runners, console)),

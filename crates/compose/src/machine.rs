@@ -9,7 +9,7 @@ use seedstorm_base::time::Span;
 use serde_json::{Map, Value, json};
 
 use crate::documents::is_remote;
-use crate::model::{Condition, Mount, Project, Service, Source};
+use crate::model::{Build, Condition, Mount, Project, Service, Source};
 use crate::settings::{AllSettings, COMMON_KEYS, Key, Setting, Settings};
 use crate::translation::{Translation, as_list};
 
@@ -55,12 +55,19 @@ impl<'a> Machine<'a> {
         if !self.name.contains(|char: char| char.is_ascii_alphabetic()) {
             self.out.fail(&self.key(""), "a host name needs a letter; rename this service");
         }
-        self.add_command();
+        let has_image = self.uses_image();
+        if has_image {
+            self.add_image()
+        } else {
+            self.add_command()
+        }
         self.add_lifecycle();
         self.add_names();
-        service.mounts.iter().for_each(|mount| self.add_mount(mount));
-        self.add_working_directory();
-        self.add_user();
+        service.mounts.iter().for_each(|mount| self.add_mount(mount, has_image));
+        if !has_image {
+            self.add_working_directory();
+            self.add_user();
+        }
         self.set("env", "environment", to_value(&service.environment));
         self.set("ulimits", "ulimits", to_value(&service.ulimits));
         self.set("read_only_root", "read_only", service.read_only.into());
@@ -107,28 +114,57 @@ impl<'a> Machine<'a> {
             *self.field("command") = command.map_err(|why| self.out.fail(key, why)).ok().into();
             return self.note_key("command", key.clone(), false);
         }
-        let Service { entrypoint, command, image, build, .. } = self.service;
-        let words: Vec<&str> = entrypoint.iter().chain(command).flatten().map(String::as_str).collect();
+        let Service { entrypoint, command, .. } = self.service;
+        let words: Vec<&String> = entrypoint.iter().chain(command).flatten().collect();
         // Options are for the entry point of an image.
-        let words = if words.first().is_some_and(|first| first.starts_with('-')) { Vec::new() } else { words };
-        let installed = self.own.get("installed").or(self.shared.get("installed"));
-        if let Some(Setting { key, .. }) = installed.filter(|it| !it.value.is_boolean()) {
-            return self.out.fail(key, "expected true or false");
+        if words.first().is_none_or(|first| first.starts_with('-')) {
+            return self.out.fail(&self.key(""), "expected a `command`, here or under `x-seedstorm`");
         }
-        let source = image.as_ref().map(|_| "image").or(build.as_ref().map(|_| "build"));
-        let other =
-            if words.is_empty() { "" } else { ", or `installed: true` if its own command works on this machine" };
-        match source {
-            Some(source) if words.is_empty() || installed.is_none_or(|it| it.value == false) => {
-                let advice = format!("write `x-seedstorm: {{command: …}}`{other}");
-                self.out.fail(&self.key(source), format!("services run installed programs, not images; {advice}"));
-            }
-            None if words.is_empty() => self.out.fail(&self.key(""), "expected a `command`"),
-            _ => {
-                let key = if entrypoint.as_ref().is_some_and(|it| !it.is_empty()) { "entrypoint" } else { "command" };
-                let text = shlex::try_join(words).map_err(|_| self.out.fail(&self.key(key), "it has a null character"));
-                self.set("command", key, text.ok().into());
-            }
+        let key = if entrypoint.as_ref().is_some_and(|it| !it.is_empty()) { "entrypoint" } else { "command" };
+        self.set_words("command", key, &to_value(&words));
+    }
+
+    fn set_words(&mut self, field: &str, key: &str, words: &Value) {
+        let text = command_text(words).ok_or_else(|| self.out.fail(&self.key(key), "it has a null character"));
+        self.set(field, key, text.ok().into());
+    }
+
+    /// Whether the service runs its image. The project's `installed` only affects those that have a command.
+    fn uses_image(&mut self) -> bool {
+        let Service { entrypoint, command, image, build, .. } = self.service;
+        let has_command = entrypoint.iter().chain(command).flatten().next().is_some_and(|it| !it.starts_with('-'));
+        let installed = self.own.get("installed").or(self.shared.get("installed").filter(|_| has_command));
+        if let Some(Setting { key, .. }) = installed.filter(|it| !it.value.is_boolean()) {
+            self.out.fail(key, "expected true or false");
+        }
+        let is_installed = self.own.contains_key("command") || installed.is_some_and(|it| it.value == true);
+        (image.is_some() || build.is_some()) && !is_installed
+    }
+
+    fn add_image(&mut self) {
+        let service = self.service;
+        let name =
+            service.image.clone().unwrap_or_else(|| format!("{}-{}", self.project.name, self.name).to_lowercase());
+        self.set("image", if service.image.is_some() { "image" } else { "build" }, name.into());
+        // One service may build the image that others use.
+        let mut others = self.project.services.values().filter(|it| it.image.is_some() && it.image == service.image);
+        if let Some(Build { context, dockerfile, target, args }) =
+            service.build.as_ref().or_else(|| others.find_map(|it| it.build.as_ref()))
+        {
+            self.set(
+                "build",
+                "build",
+                json!({ "context": context, "dockerfile": dockerfile, "target": target, "args": args }),
+            );
+        }
+        for (key, words) in [("entrypoint", &service.entrypoint), ("command", &service.command)] {
+            words.iter().for_each(|words| self.set_words(key, key, &to_value(words)));
+        }
+        self.set("working_dir", "working_dir", service.working_dir.clone().into());
+        self.set("user", "user", service.user.clone().into());
+        let is_stated = |key: &str| self.project.places.has(&format!("services.{}.healthcheck.{key}", self.name));
+        if service.healthcheck.is_none() && (is_stated("test") || is_stated("disable")) {
+            *self.field("healthcheck") = Value::Null;
         }
     }
 
@@ -184,12 +220,13 @@ impl<'a> Machine<'a> {
         }
     }
 
-    fn add_mount(&mut self, Mount { source, target, read_only, key }: &Mount) {
+    fn add_mount(&mut self, Mount { source, target, read_only, key }: &Mount, has_image: bool) {
         let key = Key::in_compose(key);
         match source {
             Source::Tmpfs => self.push("tmpfs", key, target.as_str().into()),
             // It would keep the image's packages visible below a mount. An installed program needs those of the host.
-            Source::Volume(None) if target.ends_with("/node_modules") || target.ends_with("/.venv") => {}
+            Source::Volume(None) if !has_image && (target.ends_with("/node_modules") || target.ends_with("/.venv")) => {
+            }
             Source::Volume(_) => self.push("directories", key, target.as_str().into()),
             Source::Text(text) => {
                 self.field("files")[target] = text.as_str().into();

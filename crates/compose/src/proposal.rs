@@ -14,7 +14,7 @@ pub const POSTGRES_SCRIPT: (&str, &str) = ("postgres.seedstorm.sh", include_str!
 /// The directories in which package managers put the programs of a project.
 const PROGRAM_DIRECTORIES: [&str; 3] = [".venv/bin", "venv/bin", "node_modules/.bin"];
 
-/// The settings for the services that have an image and no installed command yet.
+/// The settings with which the services that have an image run installed programs instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Proposal {
     /// A Compose file to merge into the project. It is empty if there is nothing to propose.
@@ -98,8 +98,8 @@ impl Proposal {
     pub fn of(translation: &Translation, programs: &[PathBuf]) -> Self {
         let (mut proposal, mut services, project) = (Self::default(), String::new(), &translation.project);
         for name in &translation.running {
-            let has_command = translation.scenario["params_of"][name]["command"].is_string();
-            if let Some(lines) = (!has_command).then(|| proposal.lines_of(name, translation)).flatten() {
+            let has_image = translation.scenario["params_of"][name]["image"].is_string();
+            if let Some(lines) = has_image.then(|| proposal.lines_of(name, translation)).flatten() {
                 let _ = write!(services, "  {}:\n{lines}", scalar(name));
             }
         }

@@ -4,5 +4,6 @@ pub mod alarm;
 pub mod faults;
 pub mod files;
 pub mod hosts;
+pub mod image;
 pub mod net;
 pub mod syncs;

@@ -30,6 +30,8 @@ pub(crate) struct Member {
     pub(crate) is_client: bool,
     pub(crate) depends_on: Vec<(Range<u32>, Dependency)>,
     pub(crate) healthcheck: Option<Healthcheck>,
+    /// Whether its image may yet turn out to have a health check.
+    lacks_image: bool,
     pub(crate) restart: RestartPolicy,
     pub(crate) is_job: bool,
     /// Whether its own command is the first of its tests.
@@ -132,8 +134,8 @@ impl Cluster {
             is_visited[next] = true;
             for (nodes, condition) in self.members[next].depends_on.clone() {
                 for other in nodes.map(|node| node as usize) {
-                    let Member { group, is_test, is_late, healthcheck, .. } = &self.members[other];
-                    if condition == Dependency::Healthy && healthcheck.is_none() {
+                    let Member { group, is_test, is_late, healthcheck, lacks_image, .. } = &self.members[other];
+                    if condition == Dependency::Healthy && healthcheck.is_none() && !lacks_image {
                         let message = format!("{group} has no healthcheck; give it one, or wait until it has started");
                         return Err(ParamError::new(&self.members[next].path(&format!("depends_on.{group}")), message));
                     }
@@ -220,6 +222,7 @@ fn member(layout: &ClusterLayout, (node, name): (NodeId, String), settings: &Set
         is_client,
         depends_on: settings.depends_on.iter().filter(|_| !is_client).map(dependency).collect::<Result<_, _>>()?,
         healthcheck: settings.healthcheck.clone().filter(|_| !is_client && settings.test.is_none()),
+        lacks_image: settings.lacks_image(),
         restart: RestartPolicy::parse(settings.restart.as_deref()).map_err(|why| ParamError::new("restart", why))?,
         is_job: settings.job && settings.test.is_none() && !is_client,
         is_test: settings.test.is_some() && !is_client,

@@ -2,8 +2,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use seedstorm_base::suggest::unknown_name;
+use seedstorm_machine::files::folder_of;
+use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Command, Container, Mount, project, signal_number};
 
@@ -11,7 +14,7 @@ use crate::local::installation;
 use crate::settings::Settings;
 
 /// Docker's default.
-const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// The resources of `setrlimit`, in the order of their numbers.
 const RESOURCES: [&str; 16] = [
@@ -38,48 +41,63 @@ fn real(path: &Path) -> PathBuf {
     fs::canonicalize(&path).or_else(|_| std::path::absolute(&path)).unwrap_or(path)
 }
 
-/// An absolute path in a machine, without `.` and without the links by which `/bin` and `/lib` lead to `/usr`.
-pub(crate) fn guest_path(field: &str, path: &str) -> Result<String, ParamError> {
+/// An absolute path in a machine, without `.` and without symbolic links: those of its image, or those by which `/bin`
+/// and `/lib` lead to `/usr`.
+pub(crate) fn guest_path(field: &str, path: &str, image: Option<&Arc<Image>>) -> Result<String, ParamError> {
     let names: Vec<&str> = path.split('/').filter(|name| !["", "."].contains(name)).collect();
     if !path.starts_with('/') || names.is_empty() || names.contains(&"..") {
         let message = format!("{path:?} must be an absolute path below the root, such as \"/var/lib/app\"");
         return Err(ParamError::new(field, message));
     }
+    if let Some(image) = image {
+        let resolved = image.resolve(path).filter(|resolved| resolved != "/");
+        return resolved.ok_or_else(|| ParamError::new(field, format!("in the image, {path} leads nowhere")));
+    }
     let is_link = ["bin", "sbin", "lib", "lib64"].contains(&names[0]) && Path::new("/").join(names[0]).is_symlink();
     Ok(format!("{}/{}", if is_link { "/usr" } else { "" }, names.join("/")))
 }
 
-pub(crate) fn guest_paths(field: &str, paths: &[String]) -> Result<Vec<String>, ParamError> {
-    paths.iter().map(|path| guest_path(field, path)).collect()
+fn guest_paths(field: &str, paths: &[String], image: Option<&Arc<Image>>) -> Result<Vec<String>, ParamError> {
+    paths.iter().map(|path| guest_path(field, path, image)).collect()
 }
 
 impl Settings {
-    /// `is_container` mounts the project directory, and makes it the working directory.
-    pub(crate) fn container(&self, is_container: bool) -> Result<Container, ParamError> {
-        let project = is_container.then(|| ("", Ok(project::DIRECTORY.to_owned()), false));
+    fn working_directory(&self, has_project: bool, image: Option<&Arc<Image>>) -> Result<Option<String>, ParamError> {
+        let of_image = image.map(|image| Path::new("/").join(&image.config.working_dir).to_string_lossy().into_owned());
+        let start = of_image.or(has_project.then(|| project::DIRECTORY.to_owned()));
+        let own = self.working_dir.as_ref().map(|it| Path::new(start.as_deref().unwrap_or_default()).join(it));
+        match own.map(|path| path.to_string_lossy().into_owned()).or(start) {
+            Some(path) if path != "/" => guest_path("working_dir", &path, image).map(Some),
+            directory => Ok(directory),
+        }
+    }
+
+    /// `has_project` mounts the project directory, and makes it the working directory.
+    pub(crate) fn container(&self, has_project: bool, image: Option<&Arc<Image>>) -> Result<Container, ParamError> {
+        let project = has_project.then(|| ("", Ok(project::DIRECTORY.to_owned()), self.read_only_root));
         let given = self.mounts.iter().enumerate().map(|(n, mount)| {
-            (mount.source.as_str(), guest_path(&format!("mounts[{n}].target"), &mount.target), mount.read_only)
+            (mount.source.as_str(), guest_path(&format!("mounts[{n}].target"), &mount.target, image), mount.read_only)
         });
         let mounts = project.into_iter().chain(given).map(|(source, target, is_read_only)| {
             Ok(Mount { source: real(&self.in_project(source)), target: target?, is_read_only })
         });
-        let working_directory = match self.working_dir.as_deref() {
-            Some("/") => Some("/".to_owned()),
-            Some(directory) if is_container => {
-                Some(guest_path("working_dir", &Path::new(project::DIRECTORY).join(directory).to_string_lossy())?)
-            }
-            Some(directory) => Some(guest_path("working_dir", directory)?),
-            None => is_container.then(|| project::DIRECTORY.to_owned()),
-        };
-        let (volumes, tmpfs) = (guest_paths("directories", &self.directories)?, guest_paths("tmpfs", &self.tmpfs)?);
-        let stop_signal = self.stop_signal.as_deref().map(|name| {
+        let mounts: Vec<Mount> = mounts.collect::<Result<_, ParamError>>()?;
+        let of_image =
+            image.into_iter().flat_map(|it| &it.config.volumes).filter_map(|it| guest_path("", it, image).ok());
+        let mut volumes = guest_paths("directories", &self.directories, image)?;
+        volumes.extend(of_image.filter(|volume| mounts.iter().all(|mount| mount.target != *volume)));
+        let tmpfs = guest_paths("tmpfs", &self.tmpfs, image)?;
+        volumes.retain(|volume| !tmpfs.contains(volume));
+        let of_image =
+            image.map(|image| image.config.stop_signal.as_str()).filter(|name| signal_number(name).is_some());
+        let stop_signal = self.stop_signal.as_deref().or(of_image).map(|name| {
             let why = || format!("{name:?} is not a signal; write one such as \"SIGINT\"");
             signal_number(name).ok_or_else(|| ParamError::new("stop_signal", why()))
         });
-        let mut mounts: Vec<Mount> = mounts.collect::<Result<_, ParamError>>()?;
-        mounts.iter_mut().take(is_container.into()).for_each(|project| project.is_read_only = self.read_only_root);
         Ok(Container {
-            working_directory,
+            image: image.cloned(),
+            directories: self.files.keys().filter_map(|path| guest_path("", folder_of(path), image).ok()).collect(),
+            working_directory: self.working_directory(has_project, image)?,
             mounts,
             writable: self.read_only_root.then(|| [&volumes[..], &tmpfs].concat()),
             volumes,
@@ -108,7 +126,11 @@ impl Settings {
     /// virtual environment that is active, its directory is added to the command's.
     pub(crate) fn add_installation(command: &mut Command) {
         let path = command.env.last().and_then(|last| last.strip_prefix("PATH=")).map(str::to_owned);
-        let Some(path) = path.filter(|_| command.container.working_directory.is_some()) else { return };
+        let Some(path) =
+            path.filter(|_| command.container.working_directory.is_some() && command.container.image.is_none())
+        else {
+            return;
+        };
         let Ok(found) = command.find() else { return };
         let Some(directory) = found.parent() else { return };
         let is_searched = path.split(':').any(|known| real(&command.container.on_host(known)) == directory);

@@ -4,14 +4,14 @@ use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Command, sdk};
 
 use crate::client::ClientKind;
-use crate::container::guest_paths;
+use crate::container::guest_path;
 use crate::fact::Pattern;
 use crate::placeholders::{Placement, expand};
 use crate::program::{JudgedExits, Program};
 use crate::settings::Settings;
 use crate::status::Question;
 use crate::world::KernelRules;
-use crate::{kernel_settings, local};
+use crate::{image, kernel_settings, local};
 
 /// The variables by which the SDKs of Antithesis find the simulator. They replace those of the scenario.
 const SDK_VARIABLES: [(&str, &str); 3] = [
@@ -24,11 +24,13 @@ impl Settings {
     /// What the clients on a node run, if they are programs. They have the environment and the files of servers.
     pub(crate) fn client_program(&self, at: &Placement<'_>) -> Result<Option<Program>, ParamError> {
         let ClientKind::Program(command) = self.client.clone() else { return Ok(None) };
-        let (facts, logs, status, test, tests, healthcheck) = Default::default();
+        let (facts, logs, status, test, tests, healthcheck, image, entrypoint) = Default::default();
         if command.trim().is_empty() {
             return Err(ParamError::new("client.program", "name a program, such as \"python3 client.py\""));
         }
-        match (Self { command, facts, logs, status, test, tests, healthcheck, ..self.clone() }).program(at) {
+        match (Self { command, facts, logs, status, test, tests, healthcheck, image, entrypoint, ..self.clone() })
+            .program(at)
+        {
             Ok(program) if self.has_containers(at.layout) => Ok(Some(program)),
             Ok(mut program) => {
                 local::bring(&mut program.command, &self.in_project(""));
@@ -72,11 +74,18 @@ impl Settings {
             Ok(format!("{name}={value}"))
         });
         let env = own.chain(SDK_VARIABLES.map(|(name, value)| Ok(format!("{name}={value}"))));
+        let (env, cpu) = (env.collect::<Result<_, ParamError>>()?, self.cpu.map(Into::into).unwrap_or_default());
+        if let Some((image, _)) = self.image()? {
+            let (user, home) = image::user(&image, self.user.as_deref().unwrap_or(&image.config.user))?;
+            let (env, container) = (image::environment(&image, &home, env), self.container(false, Some(&image))?);
+            return Ok(Command { env, user: Some(user), cpu, container, ..Command::default() });
+        }
+        let user = self.user.as_deref().map(kernel_settings::user).transpose()?;
         let base = Command {
-            env: env.collect::<Result<_, ParamError>>()?,
-            user: self.user.as_deref().map(kernel_settings::user).transpose()?,
-            cpu: self.cpu.map(Into::into).unwrap_or_default(),
-            container: self.container(self.has_containers(at.layout))?,
+            env,
+            user,
+            cpu,
+            container: self.container(self.has_containers(at.layout), None)?,
             ..Command::default()
         };
         let mut base = Command { read_only: self.checked_paths(&base)?, ..base };
@@ -84,21 +93,42 @@ impl Settings {
         Ok(base)
     }
 
+    fn words(&self, text: &str, at: &Placement<'_>) -> Result<Vec<String>, String> {
+        Ok(shlex::split(&self.filled(text, at)?).ok_or("a quotation mark has no partner")?)
+    }
+
+    /// The words of the main command, with those that the image adds.
+    fn main_words(&self, base: &Command, at: &Placement<'_>) -> Result<Vec<String>, String> {
+        let (own, config) = (self.words(&self.command, at)?, base.container.image.as_ref().map(|image| &image.config));
+        Ok(match (&self.entrypoint, config) {
+            (Some(entrypoint), _) => [self.words(entrypoint, at)?, own].concat(),
+            (None, Some(config)) => {
+                [&config.entrypoint[..], if own.is_empty() { &config.command } else { &own }].concat()
+            }
+            (None, None) => own,
+        })
+    }
+
     fn command_of(&self, text: &str, (base, at): (&Command, &Placement<'_>), missing: &str) -> Result<Command, String> {
-        let words = shlex::split(&self.filled(text, at)?).ok_or("a quotation mark has no partner")?;
+        Self::command_from(&self.words(text, at)?, base, missing)
+    }
+
+    fn command_from(words: &[String], base: &Command, missing: &str) -> Result<Command, String> {
         let (program, args) = words.split_first().ok_or(missing)?;
         let mut command = Command { program: program.clone(), args: args.to_vec(), ..base.clone() };
         Self::add_installation(&mut command);
         Ok(command)
     }
 
-    fn checked_files(&self, at: &Placement<'_>) -> Result<Vec<(String, String)>, ParamError> {
+    fn checked_files(&self, base: &Command, at: &Placement<'_>) -> Result<Vec<(String, String)>, ParamError> {
         let checked = |(path, text): (&String, &String)| {
             let wrong = |why: String| ParamError::new(&format!("files.{path}"), why);
             if !path.starts_with('/') || path.ends_with('/') {
                 return Err(wrong("a path begins with /, and names a file".to_owned()));
             }
-            Ok((path.clone(), self.filled(text, at).map_err(wrong)?))
+            let in_image =
+                base.container.image.as_ref().map(|image| guest_path(&format!("files.{path}"), path, Some(image)));
+            Ok((in_image.transpose()?.unwrap_or_else(|| path.clone()), self.filled(text, at).map_err(wrong)?))
         };
         self.files.iter().map(checked).collect()
     }
@@ -117,8 +147,8 @@ impl Settings {
     pub(crate) fn program(&self, at: &Placement<'_>) -> Result<Program, ParamError> {
         let (base, rules) = (self.base_command(at)?, self.rules()?);
         let missing = "name the program that each server runs, such as \"redis-server --port 6379\"";
-        let command =
-            self.command_of(&self.command, (&base, at), missing).map_err(|why| ParamError::new("command", why))?;
+        let command = self.main_words(&base, at).and_then(|words| Self::command_from(&words, &base, missing));
+        let command = command.map_err(|why| ParamError::new("command", why))?;
         // The other commands find what the program finds.
         let base = Command { env: command.env.clone(), read_only: command.read_only.clone(), ..base };
         let command_in = |field: &str, text: &str, missing: &str| {
@@ -138,12 +168,12 @@ impl Settings {
             command_in(&format!("tests[{n}].command"), &test.command, "name a program, such as \"pytest\"")
         });
         let is_asked = self.port != 0 && self.server_nodes(at.layout).contains(&at.node);
-        let mut directories = guest_paths("directories", &self.directories)?;
+        let mut directories = base.container.volumes.clone();
         directories.extend(command.container.working_directory.clone().filter(|_| self.working_dir.is_some()));
         Ok(Program {
             facts: facts.collect::<Result<_, ParamError>>()?,
             questions: questions.collect::<Result<_, _>>()?,
-            files: self.checked_files(at)?,
+            files: self.checked_files(&base, at)?,
             processors: self.processors,
             port: is_asked.then_some(self.port),
             is_plain: !self.shortcuts,
@@ -151,7 +181,7 @@ impl Settings {
             logs: self.logs.clone(),
             rules,
             directories,
-            tmpfs: guest_paths("tmpfs", &self.tmpfs)?,
+            tmpfs: base.container.tmpfs.clone(),
             healthcheck: healthcheck.transpose()?,
             tests: self.test.map(|_| Ok(command.clone())).into_iter().chain(tests).collect::<Result<_, _>>()?,
             judged_exits: JudgedExits::None,

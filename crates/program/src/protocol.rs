@@ -78,7 +78,7 @@ impl Protocol for AnyProgram {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
         Hosts::check_names(&settings.names)?;
-        if !settings.has_containers(&layout) {
+        if !settings.has_containers(&layout) && !settings.lacks_image() {
             for server in settings.server_nodes(&layout) {
                 settings.program(&Placement::first(server, &layout))?;
             }
@@ -91,7 +91,7 @@ impl Protocol for AnyProgram {
         let of_nodes: Vec<&Settings> = layout.nodes().map(|node| &all[place_of(node)].settings).collect();
         let cluster = Rc::new(Cluster::new(layout, shared, &of_nodes)?);
         for ((node, settings), member) in layout.nodes().zip(of_nodes).zip(&cluster.members) {
-            if !member.is_client && settings.has_containers(layout) {
+            if !member.is_client && settings.has_containers(layout) && !settings.lacks_image() {
                 let program = settings.program(&Placement::first(node, layout));
                 program.map_err(|error| ParamError::new(&member.path(&error.field), error.message))?;
             }

@@ -23,6 +23,7 @@ use crate::confined::can_simulate;
 use crate::event::COUNTED_AS;
 use crate::fault_sets::apply_grace_periods;
 use crate::orchestrator::RECOVERY;
+use crate::pins::pin_images;
 use crate::program::Program;
 use crate::version::version_of;
 use crate::world::{excerpt, recorded};
@@ -142,8 +143,13 @@ impl Runner for ProgramRunner {
     }
 
     fn all_missing(&self, scenario: &Scenario) -> Vec<ScenarioError> {
+        let mut scenario = scenario.clone();
+        let of_images =
+            if self.has_applications { pin_images(&mut scenario).err().unwrap_or_default() } else { Vec::new() };
+        let scenario = &scenario;
         let mut all =
             self.cluster(scenario).map(|cluster| missing::of_services(scenario, &cluster)).unwrap_or_default();
+        all.splice(..0, of_images);
         if all.is_empty() {
             let why = (self.programs)(scenario).iter().flat_map(Program::commands).find_map(missing::of_command);
             all.extend(why.map(|why| ScenarioError::new("params", why)));
@@ -152,7 +158,11 @@ impl Runner for ProgramRunner {
     }
 
     fn complete(&self, scenario: &mut Scenario, stated: &Value) -> Result<bool, ScenarioError> {
-        if self.has_applications { trial::complete(self, scenario, stated) } else { Ok(false) }
+        if !self.has_applications {
+            return Ok(false);
+        }
+        let has_images = pin_images(scenario).map_err(|mut errors| errors.swap_remove(0))?;
+        Ok(trial::complete(self, scenario, stated)? || has_images)
     }
 
     fn node_names(&self, scenario: &Scenario) -> NodeNames {

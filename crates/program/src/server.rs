@@ -416,7 +416,8 @@ impl Server {
         // What the loader of glibc says.
         const LACKS: &str = ": error while loading shared libraries: ";
         let printed = self.state.ended.as_ref().map(|_| self.printed()).unwrap_or_default();
-        if let Some((program, why)) = printed.lines().last().and_then(|line| line.split_once(LACKS)) {
+        let line = printed.lines().last().filter(|_| !self.machine.world.has_image);
+        if let Some((program, why)) = line.and_then(|line| line.split_once(LACKS)) {
             let library = why.split(':').next().unwrap_or_default();
             end_run(format!(
                 "{program} needs the library {library}; install it, or name its folder under \"read_only\" and in \

@@ -1,5 +1,7 @@
 //! The settings that make a program a service of an application: its health check, its restart policy and its tests.
 
+use std::collections::BTreeMap;
+
 use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
@@ -97,6 +99,36 @@ pub struct BindMount {
     /// Whether the service cannot change it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_only: bool,
+}
+
+/// How Docker, Podman or buildah builds an image.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ImageBuild {
+    /// The directory of the build context.
+    pub context: String,
+    /// The Dockerfile, relative to the context.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dockerfile: Option<String>,
+    /// The stage to build.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
+    /// The values of the Dockerfile's arguments.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub args: BTreeMap<String, String>,
+}
+
+/// The digests that name an image exactly.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ImageDigests {
+    /// The digest of its configuration, which Docker calls its id.
+    pub id: String,
+    /// The digest under which its registry has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub manifest: Option<String>,
 }
 
 /// A set of faults whose rates and durations are sized to the run.

@@ -17,7 +17,7 @@ use crate::kernel_settings::{CpuLevel, FixedResult, MachineLimits};
 use crate::parts::Parts;
 use crate::parts::{joined, texts};
 use crate::program::PROCESSORS;
-use crate::service::{BindMount, Dependency, FaultLevel, Healthcheck, Test, When};
+use crate::service::{BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, Test, When};
 use crate::status::Status;
 
 /// How many kinds of facts a scenario may have.
@@ -198,6 +198,22 @@ pub struct Settings {
     /// Further entries of `/etc/hosts`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub extra_hosts: BTreeMap<String, Ipv4Addr>,
+    /// The container image that replaces the installed system, such as "postgres:15" or "oci:images:app". `command` then
+    /// replaces the image's `CMD`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
+    /// Replaces the `ENTRYPOINT` of the image, and drops its `CMD`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entrypoint: Option<String>,
+    /// How to build the image.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub build: Option<ImageBuild>,
+    /// Other sources for names of images, and for registries such as "docker.io".
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub image_sources: BTreeMap<String, String>,
+    /// The exact image that each name stands for. A reproducer has these.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub image_digests: BTreeMap<String, ImageDigests>,
 }
 
 impl Default for Settings {
@@ -254,6 +270,11 @@ impl Default for Settings {
             address: None,
             networks: BTreeMap::new(),
             extra_hosts: BTreeMap::new(),
+            image: None,
+            entrypoint: None,
+            build: None,
+            image_sources: BTreeMap::new(),
+            image_digests: BTreeMap::new(),
         }
     }
 }
@@ -341,6 +362,11 @@ impl Settings {
     pub(crate) fn server_nodes(&self, layout: &ClusterLayout) -> Vec<NodeId> {
         let group = layout.named(self.servers.as_deref().unwrap_or("server"));
         group.map_or(0..0, |group| group.members.clone()).map(NodeId).collect()
+    }
+
+    /// Whether it has an image that nobody has looked for yet. Checking a scenario neither pulls nor builds one.
+    pub(crate) fn lacks_image(&self) -> bool {
+        self.image.as_ref().is_some_and(|name| !self.image_digests.contains_key(name))
     }
 
     /// All tests: first the command itself, if it is one.

@@ -22,6 +22,7 @@ thread_local! {
 /// Gives a world the files and the rules of a program.
 fn furnish(world: &mut NodeWorld, program: &Program) {
     (world.rules, world.owner) = (program.rules.clone(), program.command.owner());
+    world.has_image = program.command.container.image.is_some();
     program.tmpfs.iter().for_each(|path| world.provide_tmpfs(path));
     program.directories.iter().for_each(|path| world.provide_directory(path));
     program.files.iter().for_each(|(path, text)| world.provide(path, text));

@@ -1,9 +1,10 @@
-//! Finds the commands of the test templates that are mounted into a service, as Antithesis names and places them.
+//! Finds the commands of the test templates in the mounts or the image of a service, as Antithesis names and places them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_machine::files::is_in;
 use seedstorm_supervisor::Container;
 use serde_json::Value;
 
@@ -23,15 +24,31 @@ const PREFIXES: [(&str, When); 7] = [
     ("finally_", When::Finally),
 ];
 
-/// The names that mounts give a directory, except for hidden ones and helpers.
+/// The names in a directory, except for hidden ones and helpers.
 fn mounted_names(container: &Container, directory: &str) -> BTreeSet<String> {
     let is_mounted =
         container.mounts.iter().any(|mount| format!("{directory}/").starts_with(&format!("{}/", mount.target)));
     let inside = if is_mounted { entries(&container.on_host(directory)) } else { Vec::new() };
     let inside = inside.into_iter().filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
+    let of_image = container
+        .image
+        .iter()
+        .filter(|_| !is_mounted)
+        .flat_map(|image| image.list(&image.resolve(directory).unwrap_or_default()));
+    let inside = inside.chain(of_image.map(|(name, _)| name.to_owned()).filter(|name| !name.starts_with('.')));
     let below = container.mounts.iter().filter_map(|mount| mount.target.strip_prefix(directory)?.strip_prefix('/'));
     let all = inside.chain(below.filter_map(|rest| rest.split('/').next().map(str::to_owned)));
     all.filter(|name| !name.starts_with("helper_") && name != "__pycache__").collect()
+}
+
+/// The permissions of a regular file in a mount or in the image.
+fn mode_of_file(container: &Container, path: &str) -> Option<u32> {
+    let is_mounted = container.mounts.iter().any(|mount| is_in(path, &mount.target));
+    let Some(image) = container.image.as_ref().filter(|_| !is_mounted) else {
+        return container.on_host(path).metadata().ok().filter(|it| it.is_file()).map(|it| it.permissions().mode());
+    };
+    let path = image.resolve(path).filter(|path| image.content(path).is_some())?;
+    image.entries.get(&path).map(|entry| entry.mode)
 }
 
 fn commands(container: &Container) -> Result<Vec<Test>, String> {
@@ -40,10 +57,8 @@ fn commands(container: &Container) -> Result<Vec<Test>, String> {
         let directory = format!("{TEMPLATES}/{template}");
         for name in mounted_names(container, &directory) {
             let path = format!("{directory}/{name}");
-            let Some(status) = container.on_host(&path).metadata().ok().filter(std::fs::Metadata::is_file) else {
-                continue;
-            };
-            let is_executable = status.permissions().mode() & 0o111 != 0;
+            let Some(mode) = mode_of_file(container, &path) else { continue };
+            let is_executable = mode & 0o111 != 0;
             let when = match PREFIXES.iter().find(|(prefix, _)| name.starts_with(prefix)) {
                 Some(&(_, when)) if is_executable => when,
                 Some(_) => {
@@ -75,7 +90,8 @@ pub(crate) fn add_templates(scenario: &mut Scenario) -> Result<bool, ScenarioErr
     let mut found: BTreeMap<String, (String, bool)> = BTreeMap::new();
     for group in layout.groups().iter().filter(|group| !group.members.is_empty()) {
         let (settings, path) = (&all[group.members.start as usize], format!("params_of.{}.mounts", group.name));
-        let Some(container) = settings.container(false).ok().filter(|it| !it.mounts.is_empty()) else { continue };
+        let image = settings.image().ok().flatten().map(|(image, _)| image);
+        let Some(container) = settings.container(false, image.as_ref()).ok() else { continue };
         let tests = commands(&container).map_err(|why| ScenarioError::new(&path, why))?;
         for test in &tests {
             let (_, has_driver) =

@@ -13,7 +13,8 @@ const TURNS: u64 = 100;
 
 /// What the program says about its version, on a machine of its own, and what tells its file from others.
 pub(crate) fn version_of(command: &Command) -> Option<String> {
-    let path = command.find().ok()?;
+    // The digest of an image says more.
+    let path = command.find().ok().filter(|_| command.container.image.is_none())?;
     // FNV-1a (Fowler, Noll and Vo, 1991).
     let hash = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
     let hash = fs::read(&path).ok()?.iter().fold(0xcbf2_9ce4_8422_2325, hash);

@@ -95,6 +95,8 @@ pub(crate) struct NodeWorld {
     pub(crate) rules: KernelRules,
     /// The user and the group that own the files which the machine is given.
     pub(crate) owner: [u32; 2],
+    /// Whether the machine has an image, which has all directories that it is given.
+    pub(crate) has_image: bool,
     /// What programs have used in this turn although it is not supported.
     pub(crate) unsupported: Unsupported,
 }
@@ -120,6 +122,7 @@ impl NodeWorld {
             may_stay_busy: false,
             rules: KernelRules::default(),
             owner: [OWNER; 2],
+            has_image: false,
             unsupported: Unsupported::new(),
         }
     }
@@ -181,11 +184,14 @@ impl NodeWorld {
             self.change(Change::Remove { path: path.to_owned(), time: INSTALLED_AT });
         }
         self.provide_directory(folder_of(path));
-        self.install(path, FileKind::File, if self.owner[0] == 0 { 0o644 } else { 0o600 }, text);
+        self.install(path, FileKind::File, if self.owner[0] == 0 || self.has_image { 0o644 } else { 0o600 }, text);
     }
 
     /// Puts a directory on the disk, with those above it, unless it is there.
     pub(crate) fn provide_directory(&mut self, path: &str) {
+        if self.has_image {
+            return;
+        }
         for end in path.match_indices('/').skip(1).map(|(end, _)| end).chain([path.len()]) {
             let mode = match self.owner[0] {
                 0 if ["/tmp", "/var/tmp"].contains(&&path[..end]) => 0o1777,

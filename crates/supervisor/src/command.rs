@@ -12,6 +12,7 @@ use crate::container::Container;
 use crate::cpu::Cpu;
 use crate::elf::is_native;
 use crate::guest::{self, Failure, Stop};
+use crate::root::Root;
 use crate::{host, project};
 
 /// A program with its arguments and environment.
@@ -48,6 +49,8 @@ pub enum StartError {
     Refused(PathBuf, String),
     /// The real machine lacks something, which the text names.
     Host(String),
+    /// The image has no such program.
+    NotInImage(String),
 }
 
 impl fmt::Display for StartError {
@@ -67,6 +70,7 @@ impl fmt::Display for StartError {
                 "this system forbids to trace programs or to fix their addresses; in a container, allow both (docker run \
                  --security-opt seccomp=unconfined), and set /proc/sys/kernel/yama/ptrace_scope to at most 1"
             ),
+            Self::NotInImage(name) => write!(f, "the image has no executable file {name}"),
             Self::Host(why) => f.write_str(why),
             Self::Refused(path, reason) => write!(f, "{} does not start: {reason}", path.display()),
         }
@@ -106,6 +110,9 @@ impl Command {
     /// The path by which a guest sees its program, which is this file of the host.
     #[must_use]
     pub fn seen_as(&self, found: &Path) -> String {
+        if self.container.image.is_some() {
+            return project::text(found);
+        }
         if let Some(mounted) = self.container.in_guest(found) {
             return mounted;
         }
@@ -120,11 +127,14 @@ impl Command {
         self.container.on_host(&whole.map_or_else(|| path.to_owned(), |whole| project::text(&whole)))
     }
 
-    /// The file of the program on the host.
+    /// The file of the program on the host, or its path in an image.
     ///
     /// # Errors
     /// There is none, or it can't run on this machine.
     pub fn find(&self) -> Result<PathBuf, StartError> {
+        if self.container.image.is_some() {
+            return Root::of_image(self).find(self).map(PathBuf::from);
+        }
         let is_program =
             |path: &Path| path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
         let name = Path::new(&self.program);
@@ -176,17 +186,22 @@ impl Command {
     /// Starts it. Returns its process, and the path of the program.
     pub(crate) fn start(&self) -> Result<(libc::pid_t, PathBuf), StartError> {
         let path = self.find()?;
+        self.spawn(&path.to_string_lossy(), std::slice::from_ref(&self.program), &path).map(|process| (process, path))
+    }
+
+    /// Lets the real kernel execute a file, with these words before the arguments. Errors name `path`.
+    pub(crate) fn spawn(&self, file: &str, words: &[String], path: &Path) -> Result<libc::pid_t, StartError> {
         let text = |text: &str| CString::new(text).map_err(|_| StartError::ZeroByte);
-        let args =
-            std::iter::once(&self.program).chain(&self.args).map(|arg| text(arg)).collect::<Result<Vec<_>, _>>()?;
+        let args = words.iter().chain(&self.args).map(|arg| text(arg)).collect::<Result<Vec<_>, _>>()?;
         let always = ["PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/root", "LANG=C", "TZ=UTC", NO_CHANCE];
+        let always = always.into_iter().filter(|&usual| self.container.image.is_none() || usual == NO_CHANCE);
         let name = |variable: &str| variable.split('=').next().map(str::to_owned);
         let is_kept = |usual: &&str| self.env.iter().all(|own| name(own) != name(usual));
-        let env = always.into_iter().filter(is_kept).chain(self.env.iter().map(String::as_str));
+        let env = always.filter(is_kept).chain(self.env.iter().map(String::as_str));
         let env = env.map(text).collect::<Result<Vec<_>, _>>()?;
-        let program = text(&path.to_string_lossy())?;
-        match guest::start(&program, &args, &env) {
-            Ok(process) => Ok((process, path)),
+        let path = path.to_owned();
+        match guest::start(&text(file)?, &args, &env) {
+            Ok(process) => Ok(process),
             Err(Failure::Forbidden) => Err(StartError::Forbidden),
             Err(Failure::Refused) => Err(StartError::Refused(path, "the kernel refuses it".to_owned())),
             Err(Failure::Other(error)) => Err(match error.raw_os_error().filter(|&errno| host::is_shortage(errno)) {

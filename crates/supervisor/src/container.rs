@@ -3,8 +3,10 @@
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use seedstorm_machine::files::is_in;
+use seedstorm_machine::image::Image;
 
 use crate::abi::encode_path;
 use crate::project;
@@ -23,6 +25,10 @@ pub struct Mount {
 /// The default is an ordinary process on a machine of its own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Container {
+    /// The image that replaces the installed system.
+    pub image: Option<Arc<Image>>,
+    /// Further directories that exist even if the image lacks them.
+    pub directories: Vec<String>,
     /// Where the program starts, instead of `/root`. If this is set, the program is looked for in its own `PATH` first.
     pub working_directory: Option<String>,
     /// The bind mounts.
@@ -54,10 +60,15 @@ impl Container {
         self.volumes.iter().chain(&self.tmpfs).filter(|it| is_in(path, it)).max_by_key(|it| it.len())
     }
 
-    /// Whether a volume or a `tmpfs` hides what the host has at this path.
+    /// Whether a path is in a volume or a `tmpfs`.
+    pub(crate) fn is_volume(&self, path: &str) -> bool {
+        self.volume_at(path).is_some() && self.mount_at(path).is_none()
+    }
+
+    /// Whether a volume or a `tmpfs` hides what is installed at this path. A volume starts with what an image has.
     pub(crate) fn hides(&self, path: &str) -> bool {
         let is_in_mount = |volume: &str| self.mounts.iter().any(|mount| is_in(volume, &mount.target));
-        let hides = |volume: &String| self.tmpfs.contains(volume) || is_in_mount(volume);
+        let hides = |volume: &String| self.tmpfs.contains(volume) || self.image.is_none() && is_in_mount(volume);
         self.volume_at(path).is_some_and(hides) && self.mount_at(path).is_none()
     }
 

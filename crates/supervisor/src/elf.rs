@@ -1,8 +1,9 @@
-//! Reads the parts of an ELF file for 64-bit x86 that the supervisor needs. The file may be damaged in any way.
+//! Reads the parts of an executable file that the supervisor needs: of ELF for 64-bit x86, or the first line of a
+//! script. The file may be damaged in any way.
 
 use std::ops::Range;
 
-use crate::abi::{u32_at, u64_at};
+use crate::abi::{Errno, decode_path, u32_at, u64_at};
 
 /// The largest table that is read.
 const LARGEST_TABLE: u64 = 256 << 20;
@@ -10,6 +11,37 @@ const LARGEST_TABLE: u64 = 256 << 20;
 const EXECUTABLE: u64 = 4;
 const PROGRAM_BITS: u32 = 1;
 const SYMBOL_TABLE: u32 = 2;
+
+/// How many bytes of a file decide how it is executed.
+pub(crate) const HEAD: usize = 256;
+/// How many scripts may be the interpreters of each other.
+pub(crate) const MOST_SCRIPTS: usize = 5;
+
+/// The interpreter in the first line of a script, and its argument if it has one.
+pub(crate) fn script_interpreter(line: &[u8]) -> Result<Vec<String>, Errno> {
+    let line = decode_path(line.split(|&byte| byte == b'\n' || byte == 0).next().unwrap_or_default());
+    let words = line.trim_matches([' ', '\t']).splitn(2, [' ', '\t']).map(|word| word.trim_start_matches([' ', '\t']));
+    Some(words.map(str::to_owned).collect::<Vec<_>>()).filter(|words| !words[0].is_empty()).ok_or(libc::ENOEXEC)
+}
+
+/// Gives a program another dynamic loader. The kernel reads its path from the file, while the program still has the old
+/// one in its memory. The lengths that the program can see do not depend on the new path.
+pub(crate) fn with_interpreter(mut program: Vec<u8>, loader: &[u8]) -> Vec<u8> {
+    const ROOM: usize = 4096;
+    let read = |offset: u64, most: usize| program.iter().skip(offset as usize).take(most).copied().collect();
+    let header = Elf::new(&read).and_then(|elf| {
+        let number = elf.segments.iter().position(|segment| segment.kind == libc::PT_INTERP)?;
+        Some(u64_at(&elf.header, 32) as usize + 56 * number)
+    });
+    let (Some(header), end) = (header, program.len().next_multiple_of(ROOM)) else { return program };
+    program.resize(end, 0);
+    program.extend(loader);
+    program.resize(end + ROOM, 0);
+    for (field, value) in [(8, end), (32, ROOM)] {
+        program[header + field..][..8].copy_from_slice(&(value as u64).to_le_bytes());
+    }
+    program
+}
 
 /// Returns up to this number of bytes from this offset of a file.
 pub(crate) type Reader<'a> = &'a dyn Fn(u64, usize) -> Vec<u8>;

@@ -19,7 +19,7 @@
 //! | processes, threads, the scheduler and snapshots | `machine` |
 //! | open file descriptions | `object` |
 //! | users, groups and capabilities | `credentials` |
-//! | the host's files, as guests see them | `root`, `project`, `container` |
+//! | the files of the host or of an image, as guests see them | `root`, `project`, `container` |
 //! | the files through which programs report assertions | `sdk` |
 //! | the host's limits | `host` |
 //! | the simulated processor | `cpu`, `elf` |

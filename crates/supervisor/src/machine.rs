@@ -105,9 +105,9 @@ impl<W: World> Machine<W> {
     /// The program can't run here.
     pub fn start(world: W, command: &Command) -> Result<Self, StartError> {
         let mut machine = Self::idle(world, command)?;
-        let (real, program) = command.start()?;
+        let spawned = machine.spawn(command)?;
         let [input, output] = [Kind::Null, Kind::Output].map(|kind| machine.add_object(kind));
-        machine.add_program((real, &program), command, [input, output, output]);
+        machine.add_program(spawned, command, [input, output, output]);
         Ok(machine)
     }
 

@@ -1,4 +1,7 @@
-//! The host's files as a guest sees them. No other module reads them, and nothing changes them.
+//! The installed files as a guest sees them: those of the host, or those of an image. No other module reads them, and
+//! nothing changes them.
+
+mod image;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,6 +22,7 @@ use crate::container::Container;
 use crate::cpu::sites::{self, Patch};
 use crate::project::{self, text};
 use crate::sdk;
+pub(crate) use image::Executable;
 
 /// The directories in which programs are installed.
 const SYSTEM: [&str; 9] = ["/usr", "/lib", "/lib32", "/lib64", "/bin", "/sbin", "/etc", "/opt", "/nix"];
@@ -88,6 +92,8 @@ pub(crate) struct Root {
     /// The files that were opened, and the directories that were listed, since this was last emptied. A directory ends
     /// with a slash.
     pub(crate) used: Vec<String>,
+    /// The files of an image that the real kernel has opened: their paths in the guest, by those on the host.
+    opened: BTreeMap<String, String>,
 }
 
 fn errno(error: io::Error) -> Errno {
@@ -97,6 +103,9 @@ fn errno(error: io::Error) -> Errno {
 impl Root {
     /// The system, what a command names, and its program with the libraries beside the program's directory.
     pub(crate) fn new(program: &str, command: &Command) -> Self {
+        if command.container.image.is_some() {
+            return Self::of_image(command);
+        }
         let container = Rc::new(command.container.clone());
         let on_host = |path: &str| container.on_host(path);
         let libraries = Path::new(program).parent().and_then(Path::parent).map(|prefix| text(&prefix.join("lib")));
@@ -119,11 +128,14 @@ impl Root {
         aliases.retain(|alias| !named.contains(alias) && is_wanted(alias));
         aliases.dedup();
         let mentioned = words.filter(|word| word.starts_with("/etc/")).map(str::to_owned).collect();
-        Self { named, aliases, mentioned, container, cache: Rc::default(), used: Vec::new() }
+        Self { named, aliases, mentioned, container, cache: Rc::default(), used: Vec::new(), opened: BTreeMap::new() }
     }
 
     fn on_host(&self, path: &str) -> PathBuf {
-        sdk::file(path).map_or_else(|| self.container.on_host(path), |(file, _)| file)
+        let own = || {
+            self.image_at(path).map_or_else(|| self.container.on_host(path), |it| it.content(path).unwrap_or_default())
+        };
+        sdk::file(path).map_or_else(own, |(file, _)| file)
     }
 
     /// Empties [`used`](Self::used). Files of mounts get the paths under which a reproducer finds them.
@@ -134,7 +146,10 @@ impl Root {
             Some(_) if path.ends_with('/') => project::in_guest(&self.on_host(&path)) + "/",
             Some(_) => project::in_guest(&self.on_host(&path)),
         };
-        used.into_iter().filter(|path| sdk::file(path).is_none()).map(recorded).collect()
+        used.into_iter()
+            .filter(|path| sdk::file(path).is_none() && self.image_at(path).is_none())
+            .map(recorded)
+            .collect()
     }
 
     /// Whether a mount is somewhere below this path.
@@ -148,12 +163,18 @@ impl Root {
 
     /// Whether the host's file at this path is visible, if there is one.
     pub(crate) fn contains(&self, path: &str) -> bool {
+        if self.image_at(path).is_some() {
+            return self.entry(path).is_some();
+        }
         (SYSTEM.iter().any(|system| is_in(path, system)) || self.is_named(path)) && !self.container.hides(path)
     }
 
     /// The path by which guests see a file that the real kernel names.
     pub(crate) fn in_guest(&self, real: &str) -> String {
         let file = || PathBuf::from(OsStr::from_bytes(&encode_path(real)));
+        if let Some(path) = self.opened.get(real) {
+            return path.clone();
+        }
         if !self.container.mounts.is_empty() {
             return self.container.in_guest(&file()).unwrap_or_else(|| real.to_owned());
         }
@@ -167,12 +188,15 @@ impl Root {
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
         let is_named = || self.named.iter().any(|named| is_in(path, named)) && !self.container.hides(path);
         self.container.mount_at(path).map_or_else(is_named, |mount| mount.is_read_only)
-            || self.contains(path) && path.contains("/__pycache__")
+            || path.contains("/__pycache__") && (self.has_image() || self.contains(path))
     }
 
     /// Whether this directory exists from the start without being one of the host: by custom, or because it leads to a
     /// visible path.
     pub(crate) fn is_own_directory(&self, path: &str) -> bool {
+        if self.has_image() {
+            return OWN[..3].contains(&path);
+        }
         (OWN.contains(&path) || self.named.iter().chain(&self.aliases).any(|named| is_in(named, path)))
             && !self.contains(path)
     }
@@ -189,6 +213,7 @@ impl Root {
         };
         let entry = match sdk::file(path) {
             Some((_, length)) => Some(Entry::File { mode: libc::S_IFREG | 0o755, length }),
+            None if self.image_at(path).is_some() => return self.image_entry(path),
             None if !self.contains(path) || !is_reached() => None,
             None => self
                 .look_up(path)
@@ -240,6 +265,9 @@ impl Root {
     /// When an installed file was modified. That is the same on every host, except where Python compares it with the
     /// time that a compiled module has recorded.
     pub(crate) fn modified(&self, path: &str) -> FileTime {
+        if let Some(entry) = self.in_image(path) {
+            return entry.modified.min(i32::MAX as u64 * 2).cast_signed() * SECOND.cast_signed();
+        }
         let directory = path.strip_suffix(".py").and_then(|path| path.rsplit_once('/'));
         let is_compiled = directory.is_some_and(|(it, _)| self.entry(&format!("{it}/__pycache__")).is_some());
         let status = is_compiled.then(|| fs::metadata(self.on_host(path)).ok()).flatten();
@@ -256,6 +284,9 @@ impl Root {
             };
             Some((decode_path(entry.file_name().as_bytes()), kind))
         };
+        if self.image_at(directory).is_some() {
+            return self.image_list(directory);
+        }
         if self.contains(directory) {
             let is_filtered = is_in(directory, "/etc") || self.is_named(directory);
             let is_listed = |(name, _): &(String, u8)| {
@@ -298,8 +329,10 @@ impl Root {
 
     /// The path that the real kernel gets to open or execute an installed file. The run then depends on that file.
     pub(crate) fn host_path(&mut self, path: &str) -> String {
+        let real = text(&self.on_host(path));
         self.used.push(path.to_owned());
-        text(&self.on_host(path))
+        self.opened.extend(self.image_at(path).map(|_| (real.clone(), path.to_owned())));
+        real
     }
 
     /// The patches that make each `cpuid` of an installed file fault. All machines share the result of the search.

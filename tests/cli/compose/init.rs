@@ -30,7 +30,7 @@ services:
             "psql -h db -U shop orders -c 'INSERT INTO orders VALUES (1)'; redis-cli -h cache ping | grep PONG",
         ),
     ];
-    let said = expect(&project(compose, &files), 0, "init");
+    let said = expect(&project(compose, &files), 0, "init --installed");
     assert_has(
         &said.out,
         &["Wrote compose.seedstorm.yaml", "command: sh postgres.seedstorm.sh", "passed test: sh -e check"],

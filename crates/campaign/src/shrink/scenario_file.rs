@@ -82,6 +82,8 @@ pub fn text(scenario: &Scenario) -> String {
         ("outside", to_value(&Outside::default())),
         ("budget", to_value(&EventBudget::default())),
     ];
+    // As a regression test, it must use the images that have the fix.
+    value.get_mut("params").and_then(Value::as_object_mut).and_then(|params| params.remove("image_digests"));
     let Some(fields) = value.as_object_mut() else { return String::new() };
     for (name, plain) in plain {
         let Some(own) = fields.get_mut(name) else { continue };

@@ -82,7 +82,7 @@ impl<'a> SavedCase<'a> {
             };
             return Ok(Self { runner, scenario, plan, was: None, digest: None, expected });
         }
-        let (reproducer, runner, _) = replay::load_to_run(file, runners, console)?;
+        let (reproducer, runner, _) = replay::load_with_current_images(file, runners, console)?;
         let was = reproducer.verdict.map(|verdict| verdict.property);
         // Other runs of the scenario may show the violation that it expects. That is a failure only if it is this case.
         let expected = match &reproducer.scenario.expect {

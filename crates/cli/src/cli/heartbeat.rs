@@ -45,6 +45,11 @@ impl std::fmt::Debug for Task {
     }
 }
 
+pub(super) fn print(line: &str) {
+    // A closed pipe is not an error.
+    let _ = io::stderr().write_all(format!("progress: {}\n", visible(line)).as_bytes());
+}
+
 /// Prints progress lines until the result is dropped. A terminal has progress bars instead.
 pub(super) fn start() -> Option<Ticker> {
     let started = Instant::now();
@@ -52,8 +57,7 @@ pub(super) fn start() -> Option<Ticker> {
         let running: Vec<Arc<Describe>> = tasks().iter().filter_map(Weak::upgrade).collect();
         let parts = [format!("{} s", started.elapsed().as_secs())].into_iter();
         let parts: Vec<String> = parts.chain(running.iter().map(|describe| describe())).chain(slow_run()).collect();
-        // A closed pipe is not an error.
-        let _ = io::stderr().write_all(format!("progress: {}\n", visible(&parts.join("; "))).as_bytes());
+        print(&parts.join("; "));
         INTERVAL
     };
     (!io::stderr().is_terminal()).then(|| Ticker::start(FIRST, tick))

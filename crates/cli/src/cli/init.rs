@@ -20,14 +20,17 @@ use seedstorm_kernel::scenario::ScenarioError;
 
 /// Propose the settings for a Compose file, and check the set-up without faults
 ///
-/// Services run programs that are installed on this machine. For those with an image, the proposed commands are
-/// written to a file beside the Compose file, such as compose.seedstorm.yaml, which only seedstorm merges into it. No
-/// file is overwritten.
+/// If an image cannot be pulled or built, it proposes programs that are installed on this machine instead. It writes
+/// them to a file beside the Compose file, such as compose.seedstorm.yaml, which only seedstorm merges into it. No file
+/// is overwritten.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Compose file, or a directory with one
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
+    /// Propose installed programs without trying the images
+    #[arg(long)]
+    installed: bool,
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -35,7 +38,15 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let runner =
         *runner.ok_or_else(|| CliError::input("init needs a seedstorm that runs programs, on Linux for x86-64"))?;
     let file = compose_file(&args.path)?;
-    let mut errors = propose(&file, &*load_compose(&file)?.1, console)?;
+    let (document, translation) = load_compose(&file)?;
+    let is_of_image = |error: &ScenarioError| error.path.ends_with(".image") || error.path.ends_with(".build");
+    let unusable = || Job { runner, document }.all_missing().into_iter().find(is_of_image);
+    let unusable = (!args.installed).then(unusable).flatten();
+    unusable.iter().for_each(|error| console.print_note(&format!("{error}; looking for installed programs instead")));
+    let has_images =
+        translation.running.iter().any(|name| translation.scenario["params_of"][name]["image"].is_string());
+    let keeps_images = has_images && !args.installed && unusable.is_none();
+    let mut errors = if keeps_images { Vec::new() } else { propose(&file, &translation, console)? };
     let (mut document, translation) = load_compose(&file)?;
     note_origin(&document, console);
     errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));

@@ -125,16 +125,19 @@ fn save_nearby(old_file: &Path, request: &RunRequest<'_>, old: &Reproducer, outc
 
 /// In a file of this version, what is unknown is a mistake: a misspelt edit would have no effect.
 fn refuse_unknown(file: &Path, runners: &[&dyn Runner]) -> Result<(), CliError> {
-    let checked =
-        Reproducer::load_exactly(file).map_err(CliError::from).and_then(|LoadedReproducer { reproducer, .. }| {
+    let checked = Reproducer::load_exactly(file).map_err(CliError::from).and_then(
+        |LoadedReproducer { mut reproducer, .. }| {
+            // Its images may be beside it. If the project is missing, the next step says so.
+            let _ = find_project(&mut reproducer.scenario.params, file);
             if reproducer.is_of_this_version() {
                 check_reproducer(runners, &reproducer, file).map(drop)
             } else {
                 Ok(())
             }
-        });
+        },
+    );
     checked.map_err(|mut error| {
-        if load_checked(file, runners).is_ok() {
+        if load_checked(file, runners, true).is_ok() {
             error.message += "; --ignore-unknown replays it without that";
         }
         error
@@ -147,7 +150,23 @@ pub(super) fn load_to_run<'e>(
     runners: &[&'e dyn Runner],
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
-    let (mut reproducer, runner, notes) = load_checked(file, runners)?;
+    prepare_to_run(load_checked(file, runners, true)?, file, console)
+}
+
+/// The same with the images that its names stand for today, in which the bug may be fixed.
+pub(super) fn load_with_current_images<'e>(
+    file: &Path,
+    runners: &[&'e dyn Runner],
+    console: &Console,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    prepare_to_run(load_checked(file, runners, false)?, file, console)
+}
+
+fn prepare_to_run<'e>(
+    (mut reproducer, runner, notes): (Reproducer, &'e dyn Runner, Vec<String>),
+    file: &Path,
+    console: &Console,
+) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     notes.iter().for_each(|note| console.print_note(note));
     checker::confine(&mut reproducer.scenario, runner, file, console)?;
     Ok((reproducer, runner, notes))
@@ -158,8 +177,10 @@ pub(super) fn load_to_run<'e>(
 fn load_checked<'e>(
     file: &Path,
     runners: &[&'e dyn Runner],
+    keeps_images: bool,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
+    reproducer.scenario.params.retain(|name, _| keeps_images || name != "image_digests");
     find_project(&mut reproducer.scenario.params, file).map_err(|error| locate_error(file, error.under("scenario")))?;
     loop {
         match check_reproducer(runners, &reproducer, file) {

@@ -134,6 +134,8 @@ fn digests_command(job: &Job<'_>, bug: Option<&str>, seeds: &[Seed]) -> io::Resu
     let mut command = Command::new(std::env::current_exe()?);
     command.arg("digests").args(bug.iter().flat_map(|bug| ["--bug", bug]));
     command.args(fault_level::options(&job.document)).args(["--", &scenario_path(job)]);
+    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
+    command.envs([seedstorm_image::pins_for_child()]);
     command.args(seeds.iter().map(Seed::to_string));
     Ok(command)
 }

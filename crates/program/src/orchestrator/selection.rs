@@ -62,7 +62,10 @@ fn name(member: &Member, test: &Test) -> String {
     let command = words.fold(program.into_owned(), |text, word| text + " " + word);
     let (start, end) = (command.chars().take(LONGEST_NAME), command.chars().nth(LONGEST_NAME).map(|_| '…'));
     let template = test.template.as_ref().map_or_else(String::new, |template| format!("{template}/"));
+    // The command of an image may be empty.
     format!("{}: {template}{}", member.group, start.chain(end).collect::<String>())
+        .trim_end_matches([':', ' '])
+        .to_owned()
 }
 
 /// The tests of all nodes and all templates.

@@ -57,7 +57,7 @@ impl<W: World> Machine<W> {
         self.root.used.extend(self.root.entry(path).map(|_| format!("{path}/")));
         if is_of_kernel(path) {
             entries.sort_by_key(|(name, _)| name.parse::<u64>().ok());
-        } else if entries.len() > 1 && !self.root.contains(path) {
+        } else if entries.len() > 1 && (!self.root.contains(path) || self.root.container.is_volume(path)) {
             let order = *self.files.order.get_or_insert_with(|| self.world.random());
             entries.sort_by_cached_key(|(name, _)| content_hash(&(order, name)));
         }

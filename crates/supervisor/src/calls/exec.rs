@@ -1,7 +1,6 @@
 //! `execve`. The supervisor finds the file and follows `#!` lines itself, so the real kernel only ever loads an ELF
 //! file that the guest can see.
 
-use std::fs::File;
 use std::time::Duration;
 
 use libc::pid_t;
@@ -10,26 +9,15 @@ use seedstorm_machine::files::{FileKind, Found, Last};
 use super::paths::{Node, Target};
 use super::{CallResult, NATIVE};
 use crate::abi::{Errno, Fd, Ptr, checked, decode_path, encode_path, u64s};
-use crate::elf::Elf;
+use crate::elf::{Elf, HEAD, MOST_SCRIPTS, script_interpreter};
 use crate::guest::{self, Stop};
 use crate::machine::{Answer, Machine};
 use crate::pages::{SCRATCH, SCRATCH_BYTES};
-use crate::root::Entry;
+use crate::root::{Entry, Executable};
 use crate::world::World;
 
-/// How many bytes of a file decide how it is executed.
-const HEAD: usize = 256;
-/// How many scripts may be the interpreters of each other.
-const MOST_SCRIPTS: usize = 5;
 /// How many arguments a script may get.
 const MOST_ARGUMENTS: u64 = 1 << 18;
-
-/// The interpreter in the first line of a script, and its argument if it has one.
-fn interpreter(line: &[u8]) -> Result<Vec<String>, Errno> {
-    let line = decode_path(line.split(|&byte| byte == b'\n' || byte == 0).next().unwrap_or_default());
-    let words = line.trim_matches([' ', '\t']).splitn(2, [' ', '\t']).map(|word| word.trim_start_matches([' ', '\t']));
-    Some(words.map(str::to_owned).collect::<Vec<_>>()).filter(|words| !words[0].is_empty()).ok_or(libc::ENOEXEC)
-}
 
 impl<W: World> Machine<W> {
     /// Up to `most` bytes of a regular file.
@@ -46,16 +34,29 @@ impl<W: World> Machine<W> {
         }
     }
 
-    /// Checks that the dynamic loader of a program is an installed file. The real kernel looks for it on the host.
-    fn check_loader(&mut self, thread: usize, program: (&Found, &Node)) -> Result<(), Errno> {
+    /// The path of a program's dynamic loader, if it has one. It must be installed, because the real kernel loads it.
+    fn find_loader(&mut self, thread: usize, program: (&Found, &Node)) -> Result<Option<String>, Errno> {
         let read = |offset: u64, most: usize| self.read_node(program, offset, most).unwrap_or_default();
-        let Some(loader) = Elf::new(&read).ok_or(libc::ENOEXEC)?.interpreter() else { return Ok(()) };
+        let Some(loader) = Elf::new(&read).ok_or(libc::ENOEXEC)?.interpreter() else { return Ok(None) };
         let loader = decode_path(&loader);
-        match self.locate_path(thread, Fd::CWD, &loader, Last::Target)?.1 {
-            Node::Lower(Entry::File { .. }) if loader.starts_with('/') => Ok(()),
-            Node::Absent => Err(libc::ENOENT),
+        match self.locate_path(thread, Fd::CWD, &loader, Last::Target)? {
+            (found, Node::Lower(Entry::File { .. })) if loader.starts_with('/') => Ok(Some(found.path)),
+            (_, Node::Absent) => Err(libc::ENOENT),
             _ => Err(self.unsupported(thread, "a dynamic loader that is not installed", libc::ENOENT)),
         }
+    }
+
+    fn executable(&mut self, (found, node): (&Found, &Node), loader: Option<&str>) -> Result<Executable, String> {
+        let Node::Disk(file) = *node else { return self.root.executable(&found.path, loader) };
+        let data = &self.world.files().data[&file];
+        let copy = match loader.filter(|_| self.root.has_image()) {
+            Some(loader) => {
+                let bytes = self.root.with_loader(data.written().to_vec(), loader);
+                guest::in_memory(&bytes, bytes.len() as u64)
+            }
+            None => guest::in_memory(data.written(), data.len()),
+        };
+        copy.map(Executable::Copy)
     }
 
     pub(super) fn execve(&mut self, thread: usize, target: Target, [arguments, environment]: [Ptr; 2]) -> CallResult {
@@ -67,26 +68,24 @@ impl<W: World> Machine<W> {
         };
         // For a script, these words replace the first argument.
         let (mut words, mut scripts) = (vec![program.clone()], 0);
-        loop {
+        let loader = loop {
             let head = self.read_node((&found, &node), 0, HEAD)?;
             self.check_access(thread, (&found, &node), libc::X_OK)?;
-            let Some(line) = head.strip_prefix(b"#!") else { break self.check_loader(thread, (&found, &node))? };
+            let Some(line) = head.strip_prefix(b"#!") else { break self.find_loader(thread, (&found, &node))? };
             scripts += 1;
             if scripts > MOST_SCRIPTS {
                 return Err(libc::ELOOP);
             }
-            words.splice(..0, interpreter(line)?);
+            words.splice(..0, script_interpreter(line)?);
             (found, node) = self.locate_path(thread, Fd::CWD, &words[0], Last::Target)?;
-        }
-        // The guest opens a copy of a file of the disk, so that its path has no number of the host.
-        let (copy, path) = match node {
-            Node::Disk(file) => {
-                let data = &self.world.files().data[&file];
-                let copy: File = guest::in_memory(data.written(), data.len()).map_err(|why| self.end_run(why))?;
+        };
+        // The guest opens a copy in memory itself, so that its path has no number of the host.
+        let (copy, path) = match self.executable((&found, &node), loader.as_deref()).map_err(|why| self.end_run(why))? {
+            Executable::Copy(copy) => {
                 let fd = self.open_real(thread, &guest::path_of(&copy), libc::O_RDONLY | libc::O_CLOEXEC)?;
                 (Some(fd), format!("/proc/self/fd/{fd}"))
             }
-            _ => (None, self.root.host_path(&found.path)),
+            Executable::Path(path) => (None, path),
         };
         let result = self.place_arguments(thread, &path, if scripts > 0 { &words } else { &[] }, arguments);
         match result.and_then(|[path, arguments]| self.execute_natively(thread, [path, arguments, environment.0])) {

@@ -32,8 +32,10 @@ impl<W: World> Machine<W> {
         match self.node(thread, parent) {
             _ if is_of_kernel(parent) => Err(if found.file.is_some() { libc::EPERM } else { libc::ENOENT }),
             _ if found.file.is_none() && self.root.is_read_only(&found.path) => Err(libc::EROFS),
-            _ if parent == "/" => found.user.allow(0o755, true, self.owner, libc::W_OK),
-            Node::Lower(Entry::Directory { mode }) => found.user.allow(mode, true, self.owner, libc::W_OK),
+            _ if parent == "/" => found.user.allow(0o755, true, self.lower_owner(parent), libc::W_OK),
+            Node::Lower(Entry::Directory { mode }) => {
+                found.user.allow(mode, true, self.lower_owner(parent), libc::W_OK)
+            }
             node if self.is_directory(&node) => Ok(()),
             _ => Err(libc::ENOENT),
         }
@@ -79,7 +81,7 @@ impl<W: World> Machine<W> {
             Node::Generated => (FileKind::File, 0o644, self.generate(thread, &path)),
             _ => return Err(libc::EPERM),
         };
-        let (file, time, owner) = (self.world.files().new_file(), self.root.modified(&path), self.owner);
+        let (file, time, owner) = (self.world.files().new_file(), self.root.modified(&path), self.lower_owner(&path));
         self.world.change(Change::Install { path, file, kind, mode, owner, data: data.into(), time });
         Ok(file)
     }

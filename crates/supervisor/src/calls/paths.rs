@@ -115,13 +115,20 @@ impl<W: World> Machine<W> {
         match path {
             "/tmp" | "/var/tmp" | "/dev/shm" | sdk::DIRECTORY => Node::directory(0o1777),
             sdk::OUTPUT => Node::Device(Device::Reports),
-            _ if self.root.is_own_directory(path) && self.owner[0] == 0 && path != "/root" => Node::directory(0o755),
+            _ if self.root.is_own_directory(path) && self.lower_owner(path)[0] == 0 && path != "/root" => {
+                Node::directory(0o755)
+            }
             // Databases refuse a directory that others can read.
             _ if self.root.is_own_directory(path) => Node::directory(0o700),
             _ if self.is_whited_out(path) => Node::Absent,
-            _ if super::procfs::is_generated(path) && self.root.container.mount_at(path).is_none() => Node::Generated,
+            _ if super::procfs::is_generated(path) && self.root.is_replaced(path) => Node::Generated,
             _ => self.root.entry(path).map_or(Node::Absent, Node::Lower),
         }
+    }
+
+    /// Who owns what the lower layer has at a path.
+    pub(super) fn lower_owner(&self, path: &str) -> [u32; 2] {
+        self.root.owner(path).unwrap_or(self.owner)
     }
 
     /// What is at a path that leads through no symbolic link.

@@ -66,7 +66,7 @@ impl<W: World> Machine<W> {
         let (mode, length) = match *node {
             Node::Disk(file) => {
                 let tree = self.world.files();
-                let owner = if found.path == "/" { self.owner } else { tree.owner(file) };
+                let owner = if found.path == "/" { self.lower_owner("/") } else { tree.owner(file) };
                 return Ok(Stat { status: tree.status(file)?, owner, device, minor });
             }
             Node::Absent | Node::Unknown => return Err(libc::ENOENT),
@@ -95,10 +95,19 @@ impl<W: World> Machine<W> {
                 }
             }
         };
-        let links = if mode & libc::S_IFMT == libc::S_IFDIR { 2 } else { 1 };
+        let mut links = if mode & libc::S_IFMT == libc::S_IFDIR { 2 } else { 1 };
+        if let Some(entry) = self.root.in_image(&found.path).filter(|it| it.links > 1 && matches!(node, Node::Lower(_)))
+        {
+            (inode, links) = (1 << 39 | entry.inode, entry.links);
+        }
         let status = Status { inode, mode, links, length, times: Times { modified, ..Times::all(INSTALLED_AT) } };
         let device = if matches!(node, Node::Object(_)) { 3 } else { device };
-        Ok(Stat { status, owner: self.owner_in_proc(thread, &found.path).unwrap_or(self.owner), device, minor })
+        Ok(Stat {
+            status,
+            owner: self.owner_in_proc(thread, &found.path).unwrap_or_else(|| self.lower_owner(&found.path)),
+            device,
+            minor,
+        })
     }
 
     /// The same of the directory that a path is in.
@@ -140,10 +149,12 @@ impl<W: World> Machine<W> {
     /// Checks that the user of a path has these rights: any of `R_OK`, `W_OK` and `X_OK`.
     pub(super) fn check_access(&self, thread: usize, (found, node): (&Found, &Node), rights: i32) -> Result<(), Errno> {
         match *node {
-            _ if found.path == "/" => found.user.allow(0o755, true, self.owner, rights),
+            _ if found.path == "/" => found.user.allow(0o755, true, self.lower_owner("/"), rights),
             Node::Disk(file) => self.world.files().allow_as(&found.user, file, rights),
             _ if rights & libc::W_OK != 0 && self.root.is_read_only(&found.path) => Err(libc::EROFS),
-            Node::Lower(Entry::File { mode, .. }) => found.user.allow(mode, false, self.owner, rights),
+            Node::Lower(Entry::File { mode, .. }) => {
+                found.user.allow(mode, false, self.lower_owner(&found.path), rights)
+            }
             _ => {
                 let Stat { status, owner, .. } = self.stat_of(thread, (found, node))?;
                 found.user.allow(status.mode, self.is_directory(node), owner, rights)

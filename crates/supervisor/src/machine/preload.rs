@@ -41,7 +41,7 @@ impl<W: World> Machine<W> {
         let r = &self.threads[index].registers;
         let is_library = |address: u64| {
             let path = self.load_path(index, Ptr(address)).unwrap_or_default();
-            path.contains(".so") && !path.contains("..") && self.root.contains(&path)
+            path.contains(".so") && !path.contains("..") && (self.root.has_image() || self.root.contains(&path))
         };
         // Only libraries are open, besides the standard descriptors.
         let is_open = r.rdi as i32 > 2;

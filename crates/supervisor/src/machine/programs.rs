@@ -10,6 +10,7 @@ use crate::command::{Command, StartError};
 use crate::exit::Exit;
 use crate::guest;
 use crate::object::{Channel, Identity, Kind, Parcel};
+use crate::root::Executable;
 use crate::world::World;
 
 /// A program that runs beside the first one. [`Machine::poll_helper`] returns its standard output.
@@ -29,6 +30,14 @@ pub struct Session {
     output: usize,
 }
 
+/// A process that the real kernel has started.
+pub(super) struct Spawned {
+    real: pid_t,
+    /// The path by which its program was found, and the file that it executes if the supervisor has chosen that.
+    program: String,
+    executable: Option<String>,
+}
+
 impl Process {
     pub(super) fn how_ended(&self) -> Option<Exit> {
         self.ended.map(Exit::of_status)
@@ -36,17 +45,32 @@ impl Process {
 }
 
 impl<W: World> Machine<W> {
+    /// Starts the process of a command, which is stopped before its first instruction.
+    pub(super) fn spawn(&mut self, command: &Command) -> Result<Spawned, StartError> {
+        if !self.root.has_image() {
+            return command.start().map(|(real, path)| Spawned {
+                real,
+                program: command.seen_as(&path),
+                executable: None,
+            });
+        }
+        let program = self.root.find(command)?;
+        let launch = self.root.launch(command, &program)?;
+        let file = match &launch.executable {
+            Executable::Path(path) => path.clone(),
+            Executable::Copy(copy) => guest::path_of(copy),
+        };
+        let real = command.spawn(&file, &launch.words, Path::new(&program))?;
+        Ok(Spawned { real, program, executable: Some(launch.path) })
+    }
+
     /// Adds a process that has no parent, with its standard input, output and error. Returns its index.
-    pub(super) fn add_program(
-        &mut self,
-        (real, path): (pid_t, &Path),
-        command: &Command,
-        standard: [usize; 3],
-    ) -> usize {
+    pub(super) fn add_program(&mut self, spawned: Spawned, command: &Command, standard: [usize; 3]) -> usize {
+        let Spawned { real, program, executable } = spawned;
         standard.iter().for_each(|&object| self.objects[object].users += 1);
         let index = self.processes.len();
         let id = if index == 0 && command.container.lacks_init { INIT } else { self.processes.new_id() };
-        let mut process = Process::new((real, id, index), command.seen_as(path), self.now);
+        let mut process = Process::new((real, id, index), program, self.now);
         let descriptors = standard.map(|object| Descriptor { object, closes_on_exec: false });
         process.descriptors = (0..).map(Fd).zip(descriptors).collect();
         process.limits.extend(command.container.limits.iter().copied());
@@ -57,7 +81,8 @@ impl<W: World> Machine<W> {
         self.root.used.push(process.program.clone());
         self.processes.push(process);
         let thread = self.add_thread(real, id, index, Inherited::new(command.owner()));
-        self.begin_program(thread, true);
+        self.begin_program(thread, executable.is_none());
+        executable.into_iter().for_each(|path| self.processes[index].executable = path);
         index
     }
 
@@ -66,11 +91,11 @@ impl<W: World> Machine<W> {
     /// # Errors
     /// It can't run here.
     pub fn start_helper(&mut self, command: &Command) -> Result<Helper, StartError> {
-        let (real, program) = command.start()?;
+        let spawned = self.spawn(command)?;
         let [output, written] = self.add_pair(Channel::Pipe, &Identity::default());
         let [errors, input] = [(); 2].map(|()| self.add_object(Kind::Null));
         self.objects[output].users = 1;
-        Ok(Helper { process: self.add_program((real, &program), command, [input, written, errors]), output })
+        Ok(Helper { process: self.add_program(spawned, command, [input, written, errors]), output })
     }
 
     /// What a helper has printed since the last call, and whether it has succeeded, once it has ended. If it has
@@ -94,10 +119,10 @@ impl<W: World> Machine<W> {
     /// # Errors
     /// It can't run here.
     pub fn start_command(&mut self, command: &Command) -> Result<Helper, StartError> {
-        let (real, program) = command.start()?;
+        let spawned = self.spawn(command)?;
         let [input, output] = [Kind::Null, Kind::Captured(Vec::new())].map(|kind| self.add_object(kind));
         self.objects[output].users = 1;
-        Ok(Helper { process: self.add_program((real, &program), command, [input, output, output]), output })
+        Ok(Helper { process: self.add_program(spawned, command, [input, output, output]), output })
     }
 
     /// What such a command has printed since the last call, and how it has ended, if it has. It must not be polled or
@@ -118,11 +143,11 @@ impl<W: World> Machine<W> {
     /// # Errors
     /// It can't run here.
     pub fn start_session(&mut self, command: &Command) -> Result<Session, StartError> {
-        let (real, program) = command.start()?;
+        let spawned = self.spawn(command)?;
         let input = self.add_pair(Channel::Pipe, &Identity::default());
         let [output, errors] = [Kind::Captured(Vec::new()), Kind::Output].map(|kind| self.add_object(kind));
         [input[1], output].into_iter().for_each(|own| self.objects[own].users = 1);
-        Ok(Session { process: self.add_program((real, &program), command, [input[0], output, errors]), input, output })
+        Ok(Session { process: self.add_program(spawned, command, [input[0], output, errors]), input, output })
     }
 
     /// Lets the ids of further processes and threads follow this one.

@@ -1,0 +1,56 @@
+//! `images`: lists and prunes the cache of container images.
+
+use std::time::Duration;
+
+use super::console::Console;
+use super::error::CliError;
+use super::exit::Exit;
+use super::gate::wall_time;
+use crate::report::terminal::{Table, TextReport, TextStyle, count, plural};
+use seedstorm_image::Listed;
+
+/// List the container images in the cache, or remove them
+///
+/// The cache is in SEEDSTORM_CACHE, or else in ~/.cache/seedstorm. A tag is pulled only once, so remove its image to
+/// get a newer one.
+#[derive(Debug, clap::Args)]
+pub(super) struct Args {
+    /// Only the images with this text in their name or id
+    #[arg(value_name = "TEXT")]
+    text: Option<String>,
+    /// Only the images that were not used for this long, such as 720h
+    #[arg(long, value_name = "TIME", value_parser = wall_time)]
+    unused_for: Option<Duration>,
+    /// Remove these images, and the remains of interrupted pulls
+    #[arg(long)]
+    prune: bool,
+}
+
+fn megabytes(bytes: u64) -> String {
+    format!("{} MB", count(bytes.div_ceil(1_000_000)))
+}
+
+pub(super) fn execute(args: &Args, console: &mut Console) -> Result<Exit, CliError> {
+    let is_meant = |image: &Listed| {
+        let has_text = |text: &String| image.names.iter().chain([&image.id]).any(|name| name.contains(text));
+        args.text.as_ref().is_none_or(has_text) && args.unused_for.is_none_or(|time| image.unused_for >= time)
+    };
+    if args.prune {
+        let (images, bytes) = seedstorm_image::prune(&is_meant).map_err(CliError::input)?;
+        console.print(&format!("Removed {}, and freed {}.\n", plural(images as u64, "image"), megabytes(bytes)));
+        return Ok(Exit::Holds);
+    }
+    let mut table = Table::new(&["<id", "size", "days unused", "<names"]);
+    for image in seedstorm_image::list().map_err(CliError::input)?.into_iter().filter(is_meant) {
+        let (id, days) = (image.id["sha256:".len()..][..12].to_owned(), image.unused_for.as_secs() / 86_400);
+        table.row(TextStyle::Plain, vec![id, megabytes(image.size), count(days), image.names.join(", ")]);
+    }
+    let mut out = TextReport::new(console.format());
+    if table.is_empty() {
+        out.raw("There are no images.")
+    } else {
+        out.indented(&table)
+    }
+    console.print(&out.into_text());
+    Ok(Exit::Holds)
+}

@@ -1,0 +1,135 @@
+//! Sends requests to registries, with redirects, proxies and a bounded number of retries.
+
+use std::io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+use std::io::Read;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use seedstorm_base::time::Span;
+use ureq::http::{Response, Uri};
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
+use ureq::{Agent, Body};
+
+use crate::manifest::LARGEST;
+use crate::progress;
+
+/// How often a request is sent, and how many redirects it follows.
+pub(crate) const ATTEMPTS: u32 = 5;
+const MOST_REDIRECTS: u32 = 8;
+/// The first and the longest time before another attempt.
+const PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(30)];
+/// How long a registry may be silent, unless this variable says otherwise.
+const TIMEOUT: (&str, Span) = ("SEEDSTORM_REGISTRY_TIMEOUT", Span::secs(20));
+
+pub(crate) struct Client(Agent);
+
+/// A response, and whether it comes from the host that was asked.
+pub(crate) struct Answer {
+    pub(crate) response: Response<Body>,
+    pub(crate) is_direct: bool,
+}
+
+impl Answer {
+    pub(crate) fn status(&self) -> u16 {
+        self.response.status().as_u16()
+    }
+
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+        self.response.headers().get(name)?.to_str().ok()
+    }
+
+    pub(crate) fn bytes(self) -> Result<Vec<u8>, String> {
+        let mut bytes = Vec::new();
+        let read = self.response.into_body().into_reader().take(LARGEST).read_to_end(&mut bytes);
+        read.map(|_| bytes).map_err(|error| format!("the registry has not finished its answer: {error}"))
+    }
+}
+
+pub(crate) fn is_loopback(uri: &Uri) -> bool {
+    let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+}
+
+pub(crate) fn parse_url(url: &str) -> Result<Uri, String> {
+    let uri =
+        url.parse::<Uri>().ok().filter(|it| matches!(it.scheme_str(), Some("http" | "https")) && it.host().is_some());
+    uri.ok_or_else(|| "the registry refers to an address that is not valid".to_owned())
+}
+
+/// The host and the port. The rest of an address may be a secret.
+fn host_of(uri: &Uri) -> String {
+    format!("{}{}", uri.host().unwrap_or_default(), uri.port().map(|port| format!(":{port}")).unwrap_or_default())
+}
+
+impl Client {
+    pub(crate) fn new() -> Self {
+        let timeout = std::env::var(TIMEOUT.0).ok().and_then(|text| text.parse().ok()).unwrap_or(TIMEOUT.1);
+        let timeout = Some(Duration::from_nanos(timeout.0));
+        let installed = rustls_native_certs::load_native_certs().certs;
+        let roots: Vec<Certificate<'static>> =
+            installed.iter().map(|it| Certificate::from_der(it).to_owned()).collect();
+        let roots = if roots.is_empty() { RootCerts::WebPki } else { RootCerts::new_with_certs(&roots) };
+        let config = Agent::config_builder().http_status_as_error(false).max_redirects(0).user_agent("seedstorm");
+        let config = config.timeout_resolve(timeout).timeout_connect(timeout).timeout_per_read(timeout);
+        Self(
+            config.timeout_per_write(timeout).tls_config(TlsConfig::builder().root_certs(roots).build()).build().into(),
+        )
+    }
+
+    /// Sends a GET, or a POST if there is a form. Only the first host gets `authorization` and the form.
+    pub(crate) fn send(
+        &self,
+        url: &str,
+        headers: &[(&str, &str)],
+        (authorization, form): (Option<&str>, &[(&str, &str)]),
+    ) -> Result<Answer, String> {
+        let first = parse_url(url)?;
+        let mut uri = first.clone();
+        for redirects in 0..=MOST_REDIRECTS {
+            let is_direct = (uri.scheme(), uri.authority()) == (first.scheme(), first.authority());
+            let secret = authorization.filter(|_| is_direct).map(|value| ("Authorization", value));
+            let headers: Vec<(&str, &str)> = headers.iter().copied().chain(secret).collect();
+            let answer =
+                Answer { response: self.retry(&uri, &headers, if redirects == 0 { form } else { &[] })?, is_direct };
+            let Some(location) = answer.header("Location").filter(|_| answer.response.status().is_redirection()) else {
+                return Ok(answer);
+            };
+            let origin = format!("{}://{}", uri.scheme_str().unwrap_or_default(), host_of(&uri));
+            uri = parse_url(&if location.starts_with('/') { origin + location } else { location.to_owned() })?;
+        }
+        Err(format!("{} redirects more than {MOST_REDIRECTS} times", host_of(&first)))
+    }
+
+    fn retry(&self, uri: &Uri, headers: &[(&str, &str)], form: &[(&str, &str)]) -> Result<Response<Body>, String> {
+        let (host, mut attempt) = (host_of(uri), 0);
+        loop {
+            let (why, wanted) = match self.once(uri, headers, form) {
+                Ok(response) if [429, 500, 502, 503, 504].contains(&response.status().as_u16()) => {
+                    let seconds = response.headers().get("Retry-After").and_then(|it| it.to_str().ok()?.parse().ok());
+                    (format!("{host} answers {}", response.status()), seconds.map(Duration::from_secs))
+                }
+                Ok(response) => return Ok(response),
+                Err(ureq::Error::Timeout(_)) => (format!("{host} does not answer in time"), None),
+                Err(ureq::Error::Io(error)) if matches!(error.kind(), ConnectionReset | UnexpectedEof | BrokenPipe) => {
+                    (format!("{host} has closed the connection"), None)
+                }
+                Err(error) => return Err(format!("{host} cannot be reached: {error}")),
+            };
+            attempt += 1;
+            if attempt == ATTEMPTS {
+                return Err(format!("{why}, also after {ATTEMPTS} attempts; try again later"));
+            }
+            progress::report(&format!("{why}; trying again"));
+            std::thread::sleep(wanted.unwrap_or(PAUSES[0] * (1 << attempt) / 2).min(PAUSES[1]));
+        }
+    }
+
+    fn once(&self, uri: &Uri, headers: &[(&str, &str)], form: &[(&str, &str)]) -> Result<Response<Body>, ureq::Error> {
+        let proxy = self.0.config().proxy().filter(|_| !is_loopback(uri)).cloned();
+        if !form.is_empty() {
+            return self.0.post(uri).config().proxy(proxy).build().send_form(form.iter().copied());
+        }
+        let request = self.0.get(uri).config().proxy(proxy).build();
+        headers.iter().fold(request, |request, (name, value)| request.header(*name, *value)).call()
+    }
+}

@@ -1,0 +1,183 @@
+//! Reads the tar archive of a layer into an index, and stores the contents of its files.
+
+use std::cell::Cell;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Write};
+
+use flate2::bufread::MultiGzDecoder;
+use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
+use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
+use serde::{Deserialize, Serialize};
+use tar::EntryType;
+
+use crate::cache::Cache;
+use crate::digest::{Digest, Hashing};
+use crate::manifest::Descriptor;
+
+/// How many bytes and entries a layer may expand to.
+pub(crate) const MOST_BYTES: u64 = 16 << 30;
+const MOST_ENTRIES: usize = 2_000_000;
+/// How many bytes the headers of one entry may have, and its path.
+const LARGEST_HEADER: u64 = 1 << 20;
+const LONGEST_PATH: usize = 4096;
+/// A file up to this length is hashed before it is written, because the cache may have it already.
+const SMALL: u64 = 1 << 20;
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) enum Content {
+    Directory,
+    File(Digest, u64),
+    Symlink(String),
+    HardLink(String),
+    /// A device or a named pipe, which only replaces what was there.
+    Special,
+}
+
+/// The path of an entry, its content, its permissions, its owner and its time.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct LayerEntry(
+    pub(crate) String,
+    pub(crate) Content,
+    pub(crate) u32,
+    pub(crate) [u32; 2],
+    pub(crate) u64,
+);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Layer {
+    /// The archive as it was downloaded.
+    pub(crate) blob: Descriptor,
+    pub(crate) entries: Vec<LayerEntry>,
+}
+
+/// Decodes all frames of a zstd stream.
+struct Zstd<R> {
+    input: R,
+    frame: FrameDecoder,
+}
+
+impl<R: BufRead> Read for Zstd<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while self.frame.can_collect() == 0 {
+            if !self.frame.is_finished() {
+                let blocks = BlockDecodingStrategy::UptoBlocks(1);
+                self.frame.decode_blocks(&mut self.input, blocks).map_err(io::Error::other)?;
+            } else if self.input.fill_buf()?.is_empty() {
+                return Ok(0);
+            } else if let Err(error) = self.frame.reset(&mut self.input) {
+                let FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame { length, .. }) = error
+                else {
+                    return Err(io::Error::other(error));
+                };
+                io::copy(&mut self.input.by_ref().take(length.into()), &mut io::sink())?;
+            }
+        }
+        self.frame.read(buffer)
+    }
+}
+
+/// The compression of a file with these first bytes, as media types name it.
+pub(crate) fn compression(start: &[u8]) -> Option<&'static str> {
+    [("gzip", &b"\x1f\x8b"[..]), ("zstd", b"\x28\xb5\x2f\xfd")].iter().find(|it| start.starts_with(it.1)).map(|it| it.0)
+}
+
+pub(crate) fn decompressed(file: File) -> io::Result<Box<dyn Read>> {
+    let mut input = BufReader::with_capacity(1 << 16, file);
+    Ok(match compression(input.fill_buf()?) {
+        Some("gzip") => Box::new(MultiGzDecoder::new(input)),
+        Some(_) => Box::new(Zstd { input, frame: FrameDecoder::new() }),
+        None => Box::new(input),
+    })
+}
+
+/// Fails once more was read than its budget allows.
+struct Limited<'a, R>(R, &'a Cell<u64>);
+
+impl<R: Read> Read for Limited<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        let left = self.1.get().checked_sub(count as u64);
+        self.1.set(left.ok_or_else(|| io::Error::other("it has more than 1 MiB of headers or padding in a row"))?);
+        Ok(count)
+    }
+}
+
+fn damaged(error: io::Error) -> String {
+    format!("it is truncated or damaged: {error}")
+}
+
+/// An absolute path without `.`, and without a slash at its end.
+fn path_of(bytes: &[u8]) -> Result<String, String> {
+    let text = String::from_utf8_lossy(bytes);
+    let names: Vec<&str> = text.split('/').filter(|name| !["", "."].contains(name)).collect();
+    if names.contains(&"..") || bytes.len() > LONGEST_PATH || bytes.contains(&0) {
+        return Err(format!("the path {text:.200?} leads out of the image, or is not valid"));
+    }
+    Ok(format!("/{}", names.join("/")))
+}
+
+/// Puts the content of a file into the cache.
+fn store(cache: &Cache, content: &mut dyn Read, length: u64) -> Result<Digest, String> {
+    let (mut content, mut part, mut file, mut count) = (Hashing::new(content), Vec::new(), None, 0);
+    loop {
+        count += content.by_ref().take(SMALL).read_to_end(&mut part).map_err(damaged)? as u64;
+        if (part.len() as u64) < SMALL {
+            break;
+        }
+        let file = if let Some(file) = &mut file { file } else { file.insert(cache.temporary()?) };
+        file.write_all(&std::mem::take(&mut part)).map_err(|error| cache.error(&error))?;
+    }
+    if count != length {
+        return Err(damaged(io::ErrorKind::UnexpectedEof.into()));
+    }
+    let digest = content.finish().map_err(damaged)?;
+    let path = cache.path("files", &digest);
+    if !path.metadata().is_ok_and(|known| known.len() == length) {
+        let mut file = file.map_or_else(|| cache.temporary(), Ok)?;
+        file.write_all(&part).map_err(|error| cache.error(&error))?;
+        cache.keep(file, &path)?;
+    }
+    Ok(digest)
+}
+
+fn read_entry(cache: &Cache, entry: &mut tar::Entry<'_, impl Read>) -> Result<LayerEntry, String> {
+    let (path, length, header) = (path_of(&entry.path_bytes())?, entry.size(), entry.header());
+    let id = |id: io::Result<u64>| id.ok().and_then(|id| u32::try_from(id).ok()).unwrap_or(0);
+    let (mode, owner) = (header.mode().unwrap_or(0) & 0o7777, [id(header.uid()), id(header.gid())]);
+    let (modified, link) = (header.mtime().unwrap_or(0), entry.link_name_bytes().unwrap_or_default().into_owned());
+    let content = match header.entry_type() {
+        EntryType::Directory => Content::Directory,
+        EntryType::Symlink if link.len() <= LONGEST_PATH => {
+            Content::Symlink(String::from_utf8_lossy(&link).into_owned())
+        }
+        EntryType::Link => Content::HardLink(path_of(&link)?),
+        EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
+            Content::File(store(cache, entry, length)?, length)
+        }
+        _ => Content::Special,
+    };
+    Ok(LayerEntry(path, content, mode, owner, modified))
+}
+
+impl Layer {
+    /// Reads a blob of the cache, which must have this digest once it is decompressed.
+    pub(crate) fn index(cache: &Cache, blob: Descriptor, expected: &Digest) -> Result<Self, String> {
+        let file = File::open(cache.path("blobs", &blob.digest)).map_err(|error| cache.error(&error))?;
+        let budget = Cell::new(LARGEST_HEADER);
+        let mut archive = tar::Archive::new(Hashing::new(Limited(decompressed(file).map_err(damaged)?, &budget)));
+        let (mut entries, mut bytes) = (Vec::new(), 0_u64);
+        for entry in archive.entries().map_err(damaged)? {
+            let mut entry = entry.map_err(damaged)?;
+            bytes = bytes.saturating_add(entry.size()).saturating_add(entry.path_bytes().len() as u64);
+            if bytes > MOST_BYTES || entries.len() >= MOST_ENTRIES {
+                return Err(format!("it expands to more than {} GiB or {MOST_ENTRIES} entries", MOST_BYTES >> 30));
+            }
+            budget.set(entry.size() + LARGEST_HEADER);
+            if entry.header().entry_type() != EntryType::XGlobalHeader {
+                entries.push(read_entry(cache, &mut entry)?);
+            }
+        }
+        expected.check(&archive.into_inner().finish().map_err(damaged)?, "its content")?;
+        Ok(Self { blob, entries })
+    }
+}
