@@ -8,9 +8,9 @@ use crate::tree::Kind;
 #[rustfmt::skip]
 pub const SUPPORTED: &[&str] = &[
     "build", "command", "configs", "container_name", "depends_on", "deploy", "entrypoint", "env_file", "environment",
-    "extends", "extra_hosts", "healthcheck", "hostname", "image", "init", "links", "networks", "profiles", "read_only",
-    "restart", "scale", "secrets", "stop_grace_period", "stop_signal", "tmpfs", "ulimits", "user", "volumes",
-    "working_dir",
+    "extends", "extra_hosts", "group_add", "healthcheck", "hostname", "image", "init", "links", "networks", "profiles",
+    "read_only", "restart", "scale", "secrets", "stop_grace_period", "stop_signal", "tmpfs", "ulimits", "user",
+    "volumes", "working_dir",
 ];
 
 /// The keys of a service that have no effect when each service is a simulated machine.
@@ -32,7 +32,7 @@ pub const IGNORED: &[&str] = &[
 /// `driver_opts` or a `subpath`, and the types `image`, `npipe` and `cluster`.
 #[rustfmt::skip]
 pub const UNSUPPORTED: &[&str] = &[
-    "devices", "dns", "dns_opt", "dns_search", "domainname", "external_links", "gpus", "group_add", "ipc", "models",
+    "devices", "dns", "dns_opt", "dns_search", "domainname", "external_links", "gpus", "ipc", "models",
     "network_mode", "networks.*.ipv6_address", "networks.*.link_local_ips", "pid", "post_start", "pre_start",
     "pre_stop", "provider", "sysctls", "use_api_socket", "uts", "volumes_from",
 ];
@@ -43,7 +43,6 @@ fn advice(name: &str) -> &'static str {
         "devices" | "gpus" => "a simulated machine has no devices of the host; remove the key",
         "dns" | "dns_opt" | "dns_search" | "domainname" => "names resolve through /etc/hosts; use `aliases` instead",
         "external_links" | "models" | "provider" => "nothing outside the project can be reached; add a service instead",
-        "group_add" => "a process has no supplementary groups; set the group in `user`",
         "ipc" | "pid" | "uts" => "simulated machines share no namespaces; run the programs in one service",
         "network_mode" => "each service has its own network stack; use `networks`, and service names as addresses",
         "post_start" | "pre_start" | "pre_stop" => "hooks do not run; move the command to `entrypoint` or to a service",

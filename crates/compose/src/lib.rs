@@ -25,6 +25,7 @@ mod scenario;
 mod selection;
 mod service;
 mod settings;
+mod sharing;
 mod syntax;
 #[cfg(test)]
 mod tests;

@@ -11,6 +11,7 @@ use serde_json::{Map, Value, json};
 use crate::documents::is_remote;
 use crate::model::{Build, Condition, Mount, Project, Service, Source};
 use crate::settings::{AllSettings, COMMON_KEYS, Key, Setting, Settings};
+use crate::sharing::Sharing;
 use crate::translation::{Translation, as_list};
 
 /// Where Antithesis looks for test templates.
@@ -63,7 +64,7 @@ impl<'a> Machine<'a> {
         }
         self.add_lifecycle();
         self.add_names();
-        service.mounts.iter().for_each(|mount| self.add_mount(mount, has_image));
+        self.add_mounts(has_image);
         if !has_image {
             self.add_working_directory();
             self.add_user();
@@ -162,6 +163,7 @@ impl<'a> Machine<'a> {
         }
         self.set("working_dir", "working_dir", service.working_dir.clone().into());
         self.set("user", "user", service.user.clone().into());
+        self.set("group_add", "group_add", to_value(&service.group_add));
         let is_stated = |key: &str| self.project.places.has(&format!("services.{}.healthcheck.{key}", self.name));
         if service.healthcheck.is_none() && (is_stated("test") || is_stated("disable")) {
             *self.field("healthcheck") = Value::Null;
@@ -220,7 +222,28 @@ impl<'a> Machine<'a> {
         }
     }
 
-    fn add_mount(&mut self, Mount { source, target, read_only, key }: &Mount, has_image: bool) {
+    fn add_mounts(&mut self, has_image: bool) {
+        let (sharing, mut names) = (Sharing::of(self.project, &self.out.running), Vec::new());
+        for mount in sharing.mounts_of(self.name) {
+            let is_ignored = matches!(&mount.source, Source::Bind(path) if TIME_ZONE_FILES.contains(&path.as_str()));
+            // A second bind mount of one directory is a private copy.
+            let is_second = |name: &String| matches!(mount.source, Source::Bind(_)) && names.contains(name);
+            let shared = sharing.name(&mount.source).filter(|name| !is_ignored && !is_second(name));
+            self.add_mount(&mount, has_image);
+            let Some(name) = shared else { continue };
+            let (key, nocopy) = (Key::in_compose(&mount.key), mount.nocopy || matches!(mount.source, Source::Bind(_)));
+            let said = format!("the volume {name} is shared, so power failures do not affect it");
+            if matches!(mount.source, Source::Volume(_)) && self.out.notes.iter().all(|note| !note.ends_with(&said)) {
+                self.note(&key, said);
+            }
+            let volume =
+                json!({ "name": name, "target": mount.target, "read_only": mount.read_only, "nocopy": nocopy });
+            self.push("shared_volumes", key, volume);
+            names.push(name);
+        }
+    }
+
+    fn add_mount(&mut self, Mount { source, target, read_only, key, .. }: &Mount, has_image: bool) {
         let key = Key::in_compose(key);
         match source {
             Source::Tmpfs => self.push("tmpfs", key, target.as_str().into()),
@@ -268,8 +291,11 @@ impl<'a> Machine<'a> {
     }
 
     fn add_user(&mut self) {
+        let is_known = |name: &str| ["root", "nobody"].contains(&name) || name.parse::<u32>().is_ok();
+        let groups: Vec<&String> = self.service.group_add.iter().filter(|name| is_known(name)).collect();
+        self.set("group_add", "group_add", to_value(&groups));
         let Some(user) = self.service.user.as_deref().filter(|user| !user.is_empty()) else { return };
-        if user.split(':').all(|name| ["root", "nobody"].contains(&name) || name.parse::<u32>().is_ok()) {
+        if user.split(':').all(is_known) {
             self.set("user", "user", user.into());
         } else {
             self.note(&self.key("user"), format!("only an image knows the user {user}, so the service runs as 1000"));

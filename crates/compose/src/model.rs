@@ -58,6 +58,8 @@ pub struct Service {
     pub working_dir: Option<String>,
     /// A name or id, optionally followed by `:` and a group.
     pub user: Option<String>,
+    /// Its supplementary groups.
+    pub group_add: Vec<String>,
     /// The services that it waits for, including those that `links`, `volumes_from` and `service:NAME` imply.
     pub depends_on: BTreeMap<String, Dependency>,
     /// Its health check, unless that is absent, disabled or has no `test`.
@@ -160,6 +162,8 @@ pub struct Mount {
     pub target: String,
     /// Whether writes fail.
     pub read_only: bool,
+    /// Whether a volume starts without the files that the image has there.
+    pub nocopy: bool,
     /// Its key path in [`Project::places`].
     pub key: String,
 }

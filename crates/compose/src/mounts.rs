@@ -46,7 +46,7 @@ pub(crate) fn read(root: &Field, service: &Field, unsupported: &mut Vec<Error>) 
 }
 
 fn mount(item: &Field, source: Source, target: &str, read_only: bool) -> Mount {
-    Mount { source, target: paths::clean(&format!("/{target}")), read_only, key: item.key.clone() }
+    Mount { source, target: paths::clean(&format!("/{target}")), read_only, nocopy: false, key: item.key.clone() }
 }
 
 fn is_read_only(options: &str) -> bool {
@@ -78,7 +78,8 @@ impl Reader<'_> {
             true => Source::Bind(paths::resolve(&item.node.origin, source)),
             false => self.named_volume(source, item)?,
         };
-        Some(mount(item, source, target, is_read_only(options)))
+        let nocopy = options.split(',').any(|option| option == "nocopy");
+        Some(Mount { nocopy, ..mount(item, source, target, is_read_only(options)) })
     }
 
     fn long_volume(&mut self, item: &Field) -> Option<Mount> {
@@ -99,7 +100,8 @@ impl Reader<'_> {
                 return None;
             }
         };
-        Some(mount(item, source, target?.text()?, read_only == Some(true)))
+        let nocopy = item.get("volume").and_then(|options| options.flag_of("nocopy")) == Some(true);
+        Some(Mount { nocopy, ..mount(item, source, target?.text()?, read_only == Some(true)) })
     }
 
     fn named_volume(&mut self, name: &str, item: &Field) -> Option<Source> {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value, json};
 
 use crate::machine::Machine;
-use crate::model::{Options, Project, Source};
+use crate::model::{Options, Project};
 use crate::place::Error;
 use crate::project::load;
 use crate::selection;
@@ -42,7 +42,7 @@ pub fn translate(
         keys: [("nodes".to_owned(), (Key::in_compose("services"), true))].into(),
     };
     translation.add_project_settings(&settings);
-    translation.check_size_and_volumes();
+    translation.check_size();
     for name in &running {
         Machine::new(name, &project, &settings, &mut translation).translate(tests.contains(name));
     }
@@ -106,22 +106,8 @@ impl Translation {
         }
     }
 
-    fn check_size_and_volumes(&mut self) {
-        let (mut containers, mut users) = (0, BTreeMap::new());
-        for (name, service) in self.project.services.iter().filter(|(name, _)| self.running.contains(*name)) {
-            containers += u64::from(service.replicas);
-            for mount in &service.mounts {
-                let Source::Volume(Some(volume)) = &mount.source else { continue };
-                let other = match *users.entry(volume).or_insert(name) {
-                    other if other != name => format!("the service {other}"),
-                    _ if service.replicas > 1 => "the other replicas".to_owned(),
-                    _ => continue,
-                };
-                let advice = "give each container its own, or run the programs in one service";
-                let message = format!("the volume {volume:?} is shared with {other}, which is not supported; {advice}");
-                self.errors.push(self.project.places.error(&mount.key, message));
-            }
-        }
+    fn check_size(&mut self) {
+        let containers: u64 = self.running.iter().map(|name| u64::from(self.project.services[name].replicas)).sum();
         if containers > MOST_CONTAINERS {
             let message = format!("{containers} containers are too many; the maximum is {MOST_CONTAINERS}");
             self.fail(&Key::in_compose("services"), message);

@@ -42,6 +42,7 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
         environment: environment::read(field, directory, is_active),
         working_dir: field.text_of("working_dir"),
         user: field.text_of("user"),
+        group_add: field.get("group_add").map(|list| list.texts()).unwrap_or_default(),
         depends_on: dependencies.map(|(name, (dependency, _))| (name.to_owned(), dependency)).collect(),
         healthcheck: lifecycle::healthcheck(field),
         restart: lifecycle::restart(field),

@@ -19,10 +19,11 @@ use seedstorm_model::process::os::Strike;
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 
-use crate::event::Order;
+use crate::event::{Event, Order};
 use crate::exit::ProgramExit;
 use crate::fact::Fact;
 use crate::server::{BootParams, Server, ServerSnapshot, Situation, Written};
+use crate::volumes::{Published, Updates, Volumes};
 
 /// How many snapshots of each node a thread keeps.
 const KEPT: usize = 3;
@@ -91,6 +92,7 @@ pub(crate) enum Cause {
 struct TurnInput {
     cause: Cause,
     situation: Situation,
+    volumes: Updates,
     /// Decides all that is drawn in it.
     seed: u64,
 }
@@ -99,6 +101,7 @@ struct TurnInput {
 #[derive(Clone)]
 struct TurnOutput {
     written: Written,
+    volumes: Published,
     facts: Vec<Fact>,
     sent: Sent,
     next_turn: Option<u64>,
@@ -140,10 +143,12 @@ impl TurnInput {
             Cause::Synced(upto) => server.synced(upto),
             Cause::SyncFailed(write, error) => server.sync_failed(write, error, now),
         }
+        server.update_volumes(self.volumes);
         let (written, wakes_at) = server.work(self.situation, points);
         let (sent, next_turn) = server.world().outgoing(wakes_at);
         TurnOutput {
             written,
+            volumes: server.publish_volumes(),
             facts: server.take_facts(),
             sent,
             next_turn,
@@ -156,8 +161,11 @@ impl TurnInput {
 
 impl TurnOutput {
     /// It writes before anything is sent, since a crash in the middle of a turn must not lose what an answer promises.
-    fn pass_on<P: Host>(self, alarm: &mut Alarm, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
+    fn pass_on<P: Host>(self, (alarm, volumes): Outside<'_>, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         let syncs = self.written.pass_on(io);
+        if volumes.borrow_mut().publish(io.me(), self.volumes) {
+            io.fact(Event::VolumeChanged.into());
+        }
         self.facts.into_iter().for_each(|fact| io.fact(fact));
         alarm.send(self.sent, self.next_turn, P::ALARM, io);
         match self.ended {
@@ -168,6 +176,9 @@ impl TurnOutput {
         syncs
     }
 }
+
+/// What a turn affects besides the disk and the network.
+pub(crate) type Outside<'a> = (&'a mut Alarm, &'a RefCell<Volumes>);
 
 /// A server, which runs or is played back.
 pub(crate) struct CachedServer {
@@ -194,12 +205,13 @@ impl CachedServer {
         Self { boot_params, server, checkpoints, turns: Vec::new(), forks, fingerprint: 0 }
     }
 
-    pub(crate) fn turn<P: Host>(&mut self, cause: Cause, alarm: &mut Alarm, io: &mut Io<'_, P>) {
+    pub(crate) fn turn<P: Host>(&mut self, cause: Cause, outside: Outside<'_>, io: &mut Io<'_, P>) {
         let situation = Situation::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
-        let input = TurnInput { cause, situation, seed: io.choose(u64::MAX) };
+        let volumes = outside.1.borrow_mut().take_unseen(io.me());
+        let input = TurnInput { cause, situation, volumes, seed: io.choose(u64::MAX) };
         if let Some(turn) = self.play_back(&input) {
             self.fingerprint = turn.output.fingerprint;
-            turn.output.clone().pass_on(alarm, io);
+            turn.output.clone().pass_on(outside, io);
             return self.turns.push(turn);
         }
         self.pass_forks(input.situation.now);
@@ -207,7 +219,7 @@ impl CachedServer {
         let output = input.apply(self.running(), io.points());
         self.fingerprint = output.fingerprint;
         let noted = noted.map(|input| (input, output.clone()));
-        let syncs = output.pass_on(alarm, io);
+        let syncs = output.pass_on(outside, io);
         self.running().await_syncs(&syncs);
         if let Some((input, output)) = noted {
             let logged = self.running().world().log.length;

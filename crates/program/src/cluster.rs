@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use crate::service::{Dependency, Healthcheck, RestartPolicy, Test};
 use crate::settings::Settings;
+use crate::volumes::Origin;
 
 /// The groups of the protocol.
 pub(crate) const GROUPS: &[&str] = &["client", "server", "*"];
@@ -58,6 +59,7 @@ pub(crate) struct Cluster {
     /// Whether the orchestrator starts the programs. Otherwise all start with their machines.
     pub(crate) is_managed: bool,
     pub(crate) waits_for_setup: bool,
+    pub(crate) origins: Vec<Origin>,
 }
 
 /// The settings with which each node of a scenario starts.
@@ -88,7 +90,7 @@ impl Cluster {
 
     /// `all` has the settings of each node. Errors have whole paths.
     pub(crate) fn new(layout: &ClusterLayout, shared: &Settings, all: &[&Settings]) -> Result<Self, ParamError> {
-        let (mut members, mut hosts) = (Vec::new(), Vec::new());
+        let (mut members, mut hosts, mut origins) = (Vec::new(), Vec::new(), Vec::new());
         for (node, settings) in layout.nodes().zip(all) {
             let group = &layout.groups()[layout.group_of(node)].name;
             let under = |it: ParamError| ParamError::new(&format!("params_of.{group}.{}", it.field), it.message);
@@ -102,14 +104,16 @@ impl Cluster {
             }
             members.push(member(layout, (node, name), settings).map_err(under)?);
             hosts.push(host);
+            origins.extend(settings.origins().map_err(under)?);
         }
         let is_managed = all.iter().any(|it| {
             let has_tests = it.test.is_some() || !it.tests.is_empty();
             let has_order = !it.depends_on.is_empty() || it.healthcheck.is_some() || it.job || it.restart.is_some();
-            has_tests || has_order || it.has_containers(layout) || it.wait_for_setup || it.fault_level.is_some()
+            let has_containers = it.has_containers(layout) || !it.shared_volumes.is_empty();
+            has_tests || has_order || has_containers || it.wait_for_setup || it.fault_level.is_some()
         });
         let waits_for_setup = all.iter().any(|it| it.wait_for_setup);
-        let mut cluster = Self { members, hosts: Hosts::of(hosts), is_managed, waits_for_setup };
+        let mut cluster = Self { members, hosts: Hosts::of(hosts), is_managed, waits_for_setup, origins };
         cluster.follow_dependencies()?;
         Ok(cluster)
     }

@@ -1,20 +1,22 @@
 //! Turns settings into the mounts, the working directory, the search path and the limits of a command.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use seedstorm_base::suggest::unknown_name;
-use seedstorm_machine::files::folder_of;
+use seedstorm_machine::files::{OWNER, folder_of};
 use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
-use seedstorm_supervisor::{Command, Container, Mount, project, signal_number};
+use seedstorm_supervisor::{Command, Container, Mount, SharedVolume, project, signal_number};
 
 use crate::local::installation;
 use crate::settings::Settings;
+use crate::volumes::Origin;
+use crate::{image, kernel_settings};
 
-/// Docker's default.
-pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+use crate::image::SEARCH_PATH;
 
 /// The resources of `setrlimit`, in the order of their numbers.
 const RESOURCES: [&str; 16] = [
@@ -72,6 +74,47 @@ impl Settings {
         }
     }
 
+    fn shared(&self, image: Option<&Arc<Image>>) -> Result<Vec<SharedVolume>, ParamError> {
+        let mut all: Vec<SharedVolume> = Vec::new();
+        for (n, volume) in self.shared_volumes.iter().enumerate() {
+            let target = guest_path(&format!("shared_volumes[{n}].target"), &volume.target, image)?;
+            if all.iter().any(|other| other.name == volume.name || other.target == target) {
+                let message = "a machine can mount a shared volume only once, and only one at each path";
+                return Err(ParamError::new(&format!("shared_volumes[{n}]"), message));
+            }
+            all.push(SharedVolume { name: volume.name.clone(), target, is_read_only: volume.read_only });
+        }
+        Ok(all)
+    }
+
+    /// Where its shared volumes get their first files from.
+    pub(crate) fn origins(&self) -> Result<Vec<Origin>, ParamError> {
+        if self.shared_volumes.is_empty() || self.lacks_image() {
+            return Ok(Vec::new());
+        }
+        let image = self.image()?.map(|(image, _)| image);
+        let user = self.user.as_deref().filter(|_| image.is_none()).map(kernel_settings::user).transpose()?;
+        let owner = if image.is_some() { [0; 2] } else { user.unwrap_or([OWNER; 2]) };
+        let container = self.container(false, image.as_ref())?;
+        let all = self.shared_volumes.iter().zip(container.shared);
+        let origins = all.filter(|(_, it)| container.volumes.contains(&it.target)).map(|(stated, it)| {
+            let image = image.clone().filter(|_| !stated.nocopy).map(|image| (image, it.target));
+            Origin { name: it.name, image, owner }
+        });
+        Ok(origins.collect())
+    }
+
+    fn groups(&self, image: Option<&Arc<Image>>) -> Result<Vec<u32>, ParamError> {
+        let added = self.group_add.iter().map(|name| {
+            let installed = || Some(kernel_settings::user(name).ok()?[1]);
+            let id = image.map_or_else(installed, |image| image::group(image, name));
+            id.ok_or_else(|| ParamError::new("group_add", format!("there is no group {name:?}; write its number")))
+        });
+        let own = image.map(|image| image::groups_of(image, self.user.as_deref().unwrap_or(&image.config.user)));
+        let all: BTreeSet<u32> = own.into_iter().flatten().map(Ok).chain(added).collect::<Result<_, _>>()?;
+        Ok(all.into_iter().collect())
+    }
+
     /// `has_project` mounts the project directory, and makes it the working directory.
     pub(crate) fn container(&self, has_project: bool, image: Option<&Arc<Image>>) -> Result<Container, ParamError> {
         let project = has_project.then(|| ("", Ok(project::DIRECTORY.to_owned()), self.read_only_root));
@@ -86,6 +129,9 @@ impl Settings {
             image.into_iter().flat_map(|it| &it.config.volumes).filter_map(|it| guest_path("", it, image).ok());
         let mut volumes = guest_paths("directories", &self.directories, image)?;
         volumes.extend(of_image.filter(|volume| mounts.iter().all(|mount| mount.target != *volume)));
+        let shared = self.shared(image)?;
+        let is_new = |it: &&SharedVolume| mounts.iter().all(|mount| mount.target != it.target);
+        volumes.extend(shared.iter().filter(is_new).map(|volume| volume.target.clone()));
         let tmpfs = guest_paths("tmpfs", &self.tmpfs, image)?;
         volumes.retain(|volume| !tmpfs.contains(volume));
         let of_image =
@@ -101,6 +147,8 @@ impl Settings {
             mounts,
             writable: self.read_only_root.then(|| [&volumes[..], &tmpfs].concat()),
             volumes,
+            shared,
+            groups: self.groups(image)?,
             tmpfs,
             limits: self.ulimits.iter().map(resource_limit).collect::<Result<_, _>>()?,
             lacks_init: self.init == Some(false),

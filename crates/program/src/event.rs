@@ -11,7 +11,7 @@ use seedstorm_supervisor::Exit;
 use crate::fact::Fact;
 
 /// The names under which a run counts these facts. They say nothing that its results do not say better.
-pub(crate) const COUNTED_AS: [&str; 8] = [
+pub(crate) const COUNTED_AS: [&str; 9] = [
     "exited",
     "command_ended",
     "assertion",
@@ -20,6 +20,7 @@ pub(crate) const COUNTED_AS: [&str; 8] = [
     "stop_faults",
     "measured",
     "malformed_report",
+    "volume_changed",
 ];
 
 /// A command that runs beside the program of a service.
@@ -65,6 +66,8 @@ pub(crate) enum Event {
     Measured(String, u64),
     /// A report that cannot be read, and why.
     MalformedReport(String),
+    /// A machine has changed a shared volume, and another one waits for that.
+    VolumeChanged,
 }
 
 fn exit_text(exit: Exit) -> String {
@@ -95,6 +98,7 @@ impl From<Event> for Fact {
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
             Event::Measured(name, value) => ("Measured", vec![name, value.to_string()]),
             Event::MalformedReport(why) => ("MalformedReport", vec![why]),
+            Event::VolumeChanged => ("VolumeChanged", Vec::new()),
         };
         Self::new(name, values)
     }
@@ -118,6 +122,7 @@ impl Event {
             ("StopFaults", [span]) => Self::StopFaults(span.parse().ok()?),
             ("Measured", [name, value]) => Self::Measured(name.clone(), value.parse().ok()?),
             ("MalformedReport", [why]) => Self::MalformedReport(why.clone()),
+            ("VolumeChanged", []) => Self::VolumeChanged,
             _ => return None,
         })
     }

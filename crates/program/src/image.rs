@@ -8,6 +8,8 @@ use seedstorm_model::protocol::ParamError;
 use crate::service::ImageDigests;
 use crate::settings::Settings;
 
+/// Docker's default.
+pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// How many bytes of `/etc/passwd` or `/etc/group` are read.
 const LONGEST_TABLE: u64 = 1 << 20;
 
@@ -46,29 +48,45 @@ fn table(image: &Image, path: &str) -> Vec<Vec<String>> {
     text.lines().map(|line| line.split(':').map(str::to_owned).collect()).collect()
 }
 
+/// The line of a table for a name or a number.
+fn row(image: &Image, path: &str, name: &str) -> Option<Vec<String>> {
+    table(image, path).into_iter().find(|it| it[0] == name || it.get(2).is_some_and(|id| id == name))
+}
+
+fn id(image: &Image, path: &str, name: &str) -> Option<u32> {
+    let id = row(image, path, name).and_then(|row| row.get(2).cloned());
+    id.as_deref().unwrap_or(if name == "root" { "0" } else { name }).parse().ok().filter(|&id| id != u32::MAX)
+}
+
+pub(crate) fn group(image: &Image, name: &str) -> Option<u32> {
+    id(image, "/etc/group", name)
+}
+
 /// The ids and the home directory of `USER` or `USER:GROUP`, as Docker finds them. The default is root.
 pub(crate) fn user(image: &Image, text: &str) -> Result<([u32; 2], String), ParamError> {
-    let (user, group) = text.split_once(':').map_or((text, None), |(user, group)| (user, Some(group)));
+    let (user, stated) = text.split_once(':').map_or((text, None), |(user, group)| (user, Some(group)));
     let user = if user.is_empty() { "0" } else { user };
-    let find = |path: &str, name: &str| {
-        table(image, path).into_iter().find(|it| it[0] == name || it.get(2).is_some_and(|id| id == name))
+    let unknown = |what: &str, name: &str| ParamError::new("user", format!("the image has no {what} {name:?}"));
+    let row = row(image, "/etc/passwd", user).unwrap_or_default();
+    let group = match stated {
+        Some(name) => group(image, name).ok_or_else(|| unknown("group", name))?,
+        None => row.get(3).and_then(|id| id.parse().ok()).unwrap_or(0),
     };
-    let id = |row: &Option<Vec<String>>, name: &str, what: &str| {
-        let id =
-            row.as_ref().and_then(|row| row.get(2)).map_or(if name == "root" { "0" } else { name }, String::as_str);
-        let id = id.parse().ok().filter(|&id| id != u32::MAX);
-        id.ok_or_else(|| ParamError::new("user", format!("the image has no {what} {name:?}")))
-    };
-    let row = find("/etc/passwd", user);
-    let field = |number: usize| row.as_ref()?.get(number);
-    let own_group = || Ok(field(3).and_then(|id| id.parse().ok()).unwrap_or(0));
-    let group = group.map_or_else(own_group, |group| id(&find("/etc/group", group), group, "group"))?;
-    Ok(([id(&row, user, "user")?, group], field(5).cloned().unwrap_or_else(|| "/".to_owned())))
+    let user = id(image, "/etc/passwd", user).ok_or_else(|| unknown("user", user))?;
+    Ok(([user, group], row.get(5).cloned().unwrap_or_else(|| "/".to_owned())))
+}
+
+/// The supplementary groups of `USER` or `USER:GROUP`: its own group, and in the first form those that list the user.
+pub(crate) fn groups_of(image: &Image, text: &str) -> Vec<u32> {
+    let name = row(image, "/etc/passwd", if text.is_empty() { "0" } else { text }).map(|row| row[0].clone());
+    let lists_it = |row: &Vec<String>| row.get(3).is_some_and(|it| it.split(',').any(|it| Some(it) == name.as_deref()));
+    let listed = table(image, "/etc/group").into_iter().filter(lists_it).filter_map(|row| row[2].parse().ok());
+    listed.chain(user(image, text).map(|([_, group], _)| group)).collect()
 }
 
 /// The variables of the image, and those that Docker adds, as far as `own` does not replace them.
 pub(crate) fn environment(image: &Image, home: &str, own: Vec<String>) -> Vec<String> {
-    let usual = [format!("PATH={}", crate::container::SEARCH_PATH), format!("HOME={home}")];
+    let usual = [format!("PATH={SEARCH_PATH}"), format!("HOME={home}")];
     let mut all: Vec<String> = Vec::new();
     for variable in usual.into_iter().chain(image.config.env.iter().cloned()).chain(own) {
         all.retain(|known| known.split('=').next() != variable.split('=').next());

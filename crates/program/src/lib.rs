@@ -67,6 +67,7 @@ mod templates;
 mod trial;
 mod unsupported;
 mod version;
+mod volumes;
 mod world;
 
 pub use client::{ClientKind, HttpRequests, Sql};
@@ -81,7 +82,7 @@ pub use protocol::RUNNER;
 pub use runner::{ProgramRunner, all_settings};
 pub use seedstorm_supervisor::Exit;
 pub use server::Server;
-pub use service::{BindMount, Dependency, FaultLevel, Healthcheck, Test, When};
+pub use service::{BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, SharedVolume, Test, When};
 pub use settings::{Injected, Settings};
 pub use status::Status;
 pub use talker::Talker;

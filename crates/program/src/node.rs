@@ -1,5 +1,6 @@
 //! A node: a machine whose programs run, or clients.
 
+use std::cell::RefCell;
 use std::fmt::{self, Debug};
 use std::rc::Rc;
 
@@ -29,6 +30,7 @@ use crate::records::{Record, Records};
 use crate::server::{BootParams, Server};
 use crate::settings::Settings;
 use crate::talker::Talker;
+use crate::volumes::Volumes;
 
 /// What all nodes of a run share.
 #[derive(Debug)]
@@ -68,6 +70,8 @@ pub struct Node {
     pub(crate) records: Records,
     /// The instructions for its next turn.
     pub(crate) orders: Vec<Order>,
+    /// The shared volumes of the run, which it gets with its first instruction.
+    pub(crate) volumes: Rc<RefCell<Volumes>>,
 }
 
 fn invalid(why: ParamError) -> ! {
@@ -75,7 +79,7 @@ fn invalid(why: ParamError) -> ! {
 }
 
 impl Role {
-    fn server(disk: &Files, io: &mut Io<'_, Node>) -> Self {
+    fn server(disk: &Files, volumes: &mut Volumes, io: &mut Io<'_, Node>) -> Self {
         let (Config { settings, layout, cluster, .. }, node) = (io.config(), io.me());
         let placement = &Placement { node, layout, moves: io.conditions().moves };
         let mut program = settings.program(placement).unwrap_or_else(|why| invalid(why));
@@ -92,7 +96,9 @@ impl Role {
         program.is_plain |= is_plain;
         // What a disk has after a crash is rarely the same in two runs.
         forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
-        let params = BootParams::new(program, &cluster.hosts, disk, io);
+        let volumes = volumes.attach(node, &program.command.container.shared);
+        let mut params = BootParams::new(program, &cluster.hosts, disk, io);
+        params.volumes = volumes;
         Self::Server(Box::new(CachedServer::new(params, &disk.seen, forks)))
     }
 
@@ -114,7 +120,7 @@ impl Node {
     /// Lets a server's programs run, or the clients go on, and passes on what they have done.
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
         match &mut self.role {
-            Role::Server(server) => server.turn(cause, &mut self.alarm, io),
+            Role::Server(server) => server.turn(cause, (&mut self.alarm, &self.volumes), io),
             Role::Waiting => {
                 if let Cause::Message(from, segment) = cause {
                     segment.answer_for_dead().into_iter().for_each(|answer| io.send(from, answer));
@@ -186,9 +192,10 @@ impl Process for Node {
         let role = match &io.config().cluster {
             cluster if cluster.members[io.me().index()].is_client => Role::clients(disk, io),
             cluster if cluster.is_managed => Role::Waiting,
-            _ => Role::server(disk, io),
+            _ => Role::server(disk, &mut Volumes::default(), io),
         };
-        let mut node = Self { role, alarm: Alarm::default(), records: Records::default(), orders: Vec::new() };
+        let (alarm, records, orders, volumes) = Default::default();
+        let mut node = Self { role, alarm, records, orders, volumes };
         node.turn(Cause::Boot, io);
         node
     }
@@ -303,7 +310,7 @@ impl Process for Node {
     fn on_wake(&mut self, io: &mut Io<'_, Self>) {
         match (&self.role, std::mem::take(&mut self.orders), io.disk()) {
             (Role::Waiting, orders, Some(disk)) if orders.contains(&Order::Start) => {
-                self.role = Role::server(disk, io);
+                self.role = Role::server(disk, &mut self.volumes.borrow_mut(), io);
                 self.turn(Cause::Boot, io);
                 if orders.len() > 1 {
                     self.turn(Cause::Orders(orders), io);

@@ -17,10 +17,13 @@ mod selection;
 mod services;
 mod test_runs;
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::runner::give_up;
+use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator};
 use seedstorm_model::property::measure::{Measure, Reading};
@@ -30,6 +33,7 @@ use crate::cluster::Cluster;
 use crate::event::Event;
 use crate::fact::Fact;
 use crate::node::Node;
+use crate::volumes::{Volumes, first_content};
 use agenda::Agenda;
 use assertions::Findings;
 use services::Services;
@@ -45,6 +49,8 @@ pub(crate) const TEST_TIME: &str = "test_time";
 
 /// How long programs may take to report that the set-up is complete, once all services are ready.
 const SETUP_WITHIN: Span = Span::secs(60);
+/// How long it takes until a program that waits for a change in a shared volume runs.
+const NOTICED_AFTER: Span = Span(20_000);
 /// How long a trial run watches services that are ready, because some turn out to be jobs, and how long if one may turn
 /// out to be the test.
 const WATCHED_FOR: [Span; 2] = [Span::secs(5), Span::secs(60)];
@@ -67,6 +73,7 @@ pub(crate) struct Application {
     services: Services,
     tests: TestRuns,
     findings: Findings,
+    volumes: Rc<RefCell<Volumes>>,
     stage: Stage,
     boot_ends: Time,
     /// When the services were ready, when the first tests had run too, and when faults could begin.
@@ -82,7 +89,9 @@ pub(crate) struct Application {
 
 impl Application {
     pub(crate) fn new(cluster: Rc<Cluster>, plan: &FaultPlan) -> Self {
+        let volumes = first_content(&cluster.origins).unwrap_or_else(|why| give_up(ScenarioError::new("params", why)));
         Self {
+            volumes: Rc::new(RefCell::new(Volumes::new(volumes))),
             agenda: Agenda::new(cluster.is_managed && plan.boot.is_none()),
             services: Services::new(Rc::clone(&cluster)),
             tests: TestRuns::new(&cluster, plan.seeds),
@@ -162,6 +171,7 @@ impl Application {
                 self.quiet_until = self.quiet_until.max(now + span);
                 self.agenda.actions.extend(self.agenda.healed.is_none().then_some(Action::EndFaults));
             }
+            Event::VolumeChanged => return self.agenda.wake(now + NOTICED_AFTER),
             event => return self.findings.add(now, node, event),
         }
         self.agenda.wake(now);
@@ -183,6 +193,7 @@ impl Orchestrator<Node> for Application {
             WorldEvent::Boot { node, .. } => self.services.on_boot(node),
             WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
                 self.agenda.take_orders(node);
+                self.volumes.borrow_mut().detach(node);
                 self.services.on_down(node, !matches!(event, WorldEvent::Crash { .. }));
                 self.tests.on_down(node, now);
             }
@@ -205,6 +216,9 @@ impl Orchestrator<Node> for Application {
 
     fn act(&mut self, now: Time) -> Vec<Action> {
         (self.agenda.now, self.agenda.due) = (now, None);
+        self.agenda
+            .actions
+            .extend(std::mem::take(&mut self.volumes.borrow_mut().due).into_iter().map(Action::Instruct));
         if self.stage != Stage::Done {
             self.services.work(&mut self.agenda);
             self.tests.check_timeouts(&mut self.agenda);
@@ -221,6 +235,7 @@ impl Orchestrator<Node> for Application {
 
     fn instruct(&mut self, node: NodeId, state: &mut Node) {
         state.orders.extend(self.agenda.take_orders(node));
+        state.volumes = Rc::clone(&self.volumes);
     }
 
     fn holds_faults_back(&self, now: Time) -> Option<&'static str> {

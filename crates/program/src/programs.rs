@@ -24,13 +24,12 @@ impl Settings {
     /// What the clients on a node run, if they are programs. They have the environment and the files of servers.
     pub(crate) fn client_program(&self, at: &Placement<'_>) -> Result<Option<Program>, ParamError> {
         let ClientKind::Program(command) = self.client.clone() else { return Ok(None) };
-        let (facts, logs, status, test, tests, healthcheck, image, entrypoint) = Default::default();
+        let (facts, logs, status, test, tests, healthcheck, image, entrypoint, shared_volumes) = Default::default();
         if command.trim().is_empty() {
             return Err(ParamError::new("client.program", "name a program, such as \"python3 client.py\""));
         }
-        match (Self { command, facts, logs, status, test, tests, healthcheck, image, entrypoint, ..self.clone() })
-            .program(at)
-        {
+        let own = Self { command, facts, logs, status, test, tests, healthcheck, ..self.clone() };
+        match (Self { image, entrypoint, shared_volumes, ..own }).program(at) {
             Ok(program) if self.has_containers(at.layout) => Ok(Some(program)),
             Ok(mut program) => {
                 local::bring(&mut program.command, &self.in_project(""));

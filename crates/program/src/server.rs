@@ -1,6 +1,7 @@
 //! A server: a machine with its program, as a part of a node.
 
 mod orders;
+mod volumes;
 
 use std::fmt;
 
@@ -52,6 +53,8 @@ pub(crate) struct BootParams {
     place: (NodeId, u32),
     hosts: Hosts,
     held_ports: HeldPorts,
+    /// The files of its shared volumes.
+    pub(crate) volumes: Vec<Tree>,
     seed: u64,
     now: u64,
 }
@@ -59,7 +62,7 @@ pub(crate) struct BootParams {
 impl BootParams {
     pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
         let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
-        Self { program, place, hosts, held_ports, seed: io.choose(u64::MAX), now: io.now().0 }
+        Self { program, place, hosts, held_ports, volumes: Vec::new(), seed: io.choose(u64::MAX), now: io.now().0 }
     }
 
     pub(crate) fn node(&self) -> NodeId {
@@ -160,11 +163,12 @@ impl Server {
     }
 
     pub(crate) fn switch_on(
-        BootParams { program, place, hosts, held_ports, seed, now }: BootParams,
+        BootParams { program, place, hosts, held_ports, volumes, seed, now }: BootParams,
         files: Tree,
     ) -> Self {
         let mut world = NodeWorld::new(place, seed, files);
         world.set_names(hosts);
+        world.mount(&program.command.container, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
         world.sockets.held_ports = held_ports;
         let (machine, listens_by) = (start(&program, world), program.port.map(|_| now + LISTENS_WITHIN));
         let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));

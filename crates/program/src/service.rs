@@ -101,6 +101,23 @@ pub struct BindMount {
     pub read_only: bool,
 }
 
+/// A directory whose files and locks all machines share that mount it by the same name. No power failure affects it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct SharedVolume {
+    /// Its name.
+    pub name: String,
+    /// Its absolute path in the machine. If one of `mounts` has this target, the changes of that mount are shared.
+    pub target: String,
+    /// Whether this machine cannot change it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub read_only: bool,
+    /// Whether it starts empty even if the image has files there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub nocopy: bool,
+}
+
 /// How Docker, Podman or buildah builds an image.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

@@ -17,7 +17,9 @@ use crate::kernel_settings::{CpuLevel, FixedResult, MachineLimits};
 use crate::parts::Parts;
 use crate::parts::{joined, texts};
 use crate::program::PROCESSORS;
-use crate::service::{BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, Test, When};
+use crate::service::{
+    BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, SharedVolume, Test, When,
+};
 use crate::status::Status;
 
 /// How many kinds of facts a scenario may have.
@@ -198,6 +200,12 @@ pub struct Settings {
     /// Further entries of `/etc/hosts`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub extra_hosts: BTreeMap<String, Ipv4Addr>,
+    /// The volumes that it shares with other machines.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_volumes: Vec<SharedVolume>,
+    /// The supplementary groups of its programs, as names or numbers.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub group_add: Vec<String>,
     /// The container image that replaces the installed system, such as "postgres:15" or "oci:images:app". `command` then
     /// replaces the image's `CMD`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -270,6 +278,8 @@ impl Default for Settings {
             address: None,
             networks: BTreeMap::new(),
             extra_hosts: BTreeMap::new(),
+            shared_volumes: Vec::new(),
+            group_add: Vec::new(),
             image: None,
             entrypoint: None,
             build: None,

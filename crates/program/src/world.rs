@@ -15,10 +15,11 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::os::Conditions;
-use seedstorm_supervisor::{COMPUTE_LIMIT, Limits, World};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Container, FileLock, Limits, Locked, World};
 
 use crate::log::{Log, Source};
 use crate::unsupported::{self, Unsupported};
+use crate::volumes::Replica;
 
 /// With these bytes begins what a program prints for the simulation, in one system call.
 pub const REPORT_PREFIX: &[u8] = b"\0seedstorm ";
@@ -71,6 +72,7 @@ pub(crate) struct NodeWorld {
     random: Stream,
     pub(crate) sockets: Sockets,
     files: Tree,
+    pub(crate) volumes: Replica,
     /// What was changed in this turn; of a sync, also its number.
     pub(crate) changes: Vec<(Change, Option<u64>)>,
     /// The results of syncs.
@@ -107,6 +109,7 @@ impl NodeWorld {
             random: RngKey::new(Seed(seed)).stream(),
             sockets: Sockets::new(me, nodes),
             files,
+            volumes: Replica::default(),
             changes: Vec::new(),
             synced: BTreeMap::new(),
             syncs: 0,
@@ -131,6 +134,16 @@ impl NodeWorld {
     pub(crate) fn set_names(&mut self, names: Hosts) {
         (self.name, self.names) = (names.name_of(self.sockets.me()).to_owned(), names);
         self.update_hosts();
+    }
+
+    /// Mounts the shared volumes of a container, which have these files. The `private` paths stay its own.
+    pub(crate) fn mount(&mut self, container: &Container, private: Vec<String>, volumes: &[Tree]) {
+        self.volumes = Replica::new(container, private, volumes, &mut self.files);
+    }
+
+    /// What a change in a shared volume is for this machine, if it can see it.
+    pub(crate) fn import(&mut self, volume: usize, change: Change) -> Option<Change> {
+        self.volumes.import(volume, change, &self.files)
     }
 
     fn update_hosts(&mut self) {
@@ -245,7 +258,19 @@ impl World for NodeWorld {
         }
         self.files.apply(&change);
         self.faults.note(&change);
-        self.changes.push((change, None));
+        self.changes.extend(self.volumes.export(change).map(|change| (change, None)));
+    }
+
+    fn apply_foreign(&mut self, change: Change) {
+        self.files.apply(&change);
+    }
+
+    fn is_foreign(&self, file: FileId) -> bool {
+        self.volumes.is_foreign(file)
+    }
+
+    fn foreign_locks(&self, on: &Locked) -> Vec<FileLock> {
+        self.volumes.foreign_locks(on)
     }
 
     fn sync(&mut self, sync: Change) -> u64 {

@@ -27,6 +27,7 @@ mod process;
 mod procfs;
 mod reports;
 mod sched;
+mod shared_volumes;
 mod signals;
 mod sockets;
 mod splice;

@@ -22,6 +22,17 @@ pub struct Mount {
     pub is_read_only: bool,
 }
 
+/// A directory or a file whose changes other machines see too.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct SharedVolume {
+    /// The name by which all machines know it.
+    pub name: String,
+    /// The absolute path in the guest. It is also that of a mount or of a volume.
+    pub target: String,
+    /// Whether changes fail with `EROFS`.
+    pub is_read_only: bool,
+}
+
 /// The default is an ordinary process on a machine of its own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Container {
@@ -35,6 +46,10 @@ pub struct Container {
     pub mounts: Vec<Mount>,
     /// The directories of volumes, which hide what bind mounts have there.
     pub volumes: Vec<String>,
+    /// The mounts and the volumes that are shared with other machines.
+    pub shared: Vec<SharedVolume>,
+    /// The supplementary groups of its programs.
+    pub groups: Vec<u32>,
     /// The directories that hide all that is installed there.
     pub tmpfs: Vec<String>,
     /// If the root file system is read-only: the directories that can be changed all the same.
@@ -65,11 +80,19 @@ impl Container {
         self.volume_at(path).is_some() && self.mount_at(path).is_none()
     }
 
-    /// Whether a volume or a `tmpfs` hides what is installed at this path. A volume starts with what an image has.
+    /// The index of the shared volume that a path is in, unless another mount covers it there.
+    #[must_use]
+    pub fn shared_at(&self, path: &str) -> Option<usize> {
+        let innermost = || self.mount_at(path).map(|mount| &mount.target).or(self.volume_at(path));
+        self.shared.iter().position(|it| is_in(path, &it.target) && innermost() == Some(&it.target))
+    }
+
+    /// Whether a volume or a `tmpfs` hides what is installed at this path. A private volume shows what an image has.
     pub(crate) fn hides(&self, path: &str) -> bool {
         let is_in_mount = |volume: &str| self.mounts.iter().any(|mount| is_in(volume, &mount.target));
         let hides = |volume: &String| self.tmpfs.contains(volume) || self.image.is_none() && is_in_mount(volume);
-        self.volume_at(path).is_some_and(hides) && self.mount_at(path).is_none()
+        self.volume_at(path).is_some_and(|it| hides(it) || self.shared_at(path).is_some())
+            && self.mount_at(path).is_none()
     }
 
     /// The file of the host that a guest sees by this path.
@@ -90,8 +113,11 @@ impl Container {
         self.mounts.iter().rev().filter_map(seen).find(|seen| self.on_host(seen) == file)
     }
 
-    /// Whether a read-only root file system forbids changes at this path.
+    /// Whether a read-only root file system or a read-only shared volume forbids changes at this path.
     pub(crate) fn protects(&self, path: &str) -> bool {
+        if let Some(volume) = self.shared_at(path) {
+            return self.shared[volume].is_read_only;
+        }
         let is_mounted = || ["/dev", "/proc", crate::sdk::DIRECTORY].iter().any(|own| is_in(path, own));
         self.writable.as_ref().is_some_and(|writable| {
             !writable.iter().any(|it| is_in(path, it)) && self.mount_at(path).is_none() && !is_mounted()

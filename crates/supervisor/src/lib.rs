@@ -58,11 +58,11 @@ mod vdso;
 mod world;
 
 pub use command::{Command, StartError};
-pub use container::{Container, Mount};
+pub use container::{Container, Mount, SharedVolume};
 pub use cpu::{Cpu, host_processor};
 pub use exit::{Exit, signal_number};
 pub use host::host_kernel;
 pub use machine::{Clocks, Helper, Machine, Session, Snapshot};
 pub use root::listing;
 pub use table::{errno_number, reference_page, system_call_number};
-pub use world::{COMPUTE_LIMIT, Limits, World};
+pub use world::{COMPUTE_LIMIT, FileLock, Limits, Locked, World};

@@ -318,6 +318,12 @@ pub(crate) struct FileState {
     pub(crate) viewed: BTreeSet<FileId>,
     /// The files that programs can change through memory.
     pub(crate) mapped: BTreeSet<FileId>,
+    /// The files in shared volumes that programs may have locked.
+    pub(crate) locked: BTreeSet<FileId>,
+    /// The same for open directories and installed files, by their objects.
+    pub(crate) flocked: BTreeSet<usize>,
+    /// Whether a thread may be waiting for a lock of another machine.
+    pub(crate) awaits_foreign_lock: bool,
     /// The inotify objects.
     pub(crate) watchers: Vec<usize>,
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
@@ -336,6 +342,9 @@ impl FileState {
             closed: self.closed.clone(),
             viewed: self.viewed.clone(),
             mapped: self.mapped.clone(),
+            locked: self.locked.clone(),
+            flocked: self.flocked.clone(),
+            awaits_foreign_lock: self.awaits_foreign_lock,
             watchers: self.watchers.clone(),
             fifos: self.fifos.clone(),
             aio: self.aio.clone(),

@@ -28,6 +28,26 @@ impl Default for Limits {
     }
 }
 
+/// What a lock is on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Locked {
+    /// A file of the disk.
+    File(FileId),
+    /// A directory, or an installed file.
+    Path(String),
+}
+
+/// A lock in a shared volume.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FileLock {
+    /// What it is on.
+    pub on: Locked,
+    /// The first byte and the one after the last, for a record lock. A lock of `flock` has none.
+    pub range: Option<[u64; 2]>,
+    /// Whether it is exclusive.
+    pub is_exclusive: bool,
+}
+
 /// The random numbers, the network and the disk of a machine. The machine asks nothing else, so equal answers give
 /// equal runs.
 pub trait World {
@@ -42,6 +62,21 @@ pub trait World {
 
     /// Changes its files.
     fn change(&mut self, change: Change);
+
+    /// Applies a change that another machine has made in a shared volume.
+    fn apply_foreign(&mut self, change: Change) {
+        self.change(change);
+    }
+
+    /// Whether another machine has created this file.
+    fn is_foreign(&self, _file: FileId) -> bool {
+        false
+    }
+
+    /// The locks that other machines hold on something in a shared volume.
+    fn foreign_locks(&self, _on: &Locked) -> Vec<FileLock> {
+        Vec::new()
+    }
 
     /// Begins a change that is a sync. Returns a number for [`sync_result`](World::sync_result).
     fn sync(&mut self, sync: Change) -> u64;

@@ -176,6 +176,32 @@ pub enum Change {
     },
 }
 
+impl Change {
+    /// The paths and the file that it names.
+    pub fn subjects(&mut self) -> (Vec<&mut String>, Option<&mut FileId>) {
+        match self {
+            Self::Create { path, file, .. } | Self::Link { path, file, .. } | Self::Install { path, file, .. } => {
+                (vec![path], Some(file))
+            }
+            Self::Remove { path, .. } | Self::SyncDirectory { path } => (vec![path], None),
+            Self::Rename { from, to, .. } => (vec![from, to], None),
+            Self::Sync { file } => (Vec::new(), file.as_mut()),
+            Self::SyncAll => (Vec::new(), None),
+            Self::SetMode { file, .. }
+            | Self::SetTimes { file, .. }
+            | Self::Write { file, .. }
+            | Self::SetLength { file, .. }
+            | Self::SetOwner { file, .. }
+            | Self::SetAttribute { file, .. }
+            | Self::SyncData { file, .. }
+            | Self::Direct { file, .. }
+            | Self::Allocate { file, .. }
+            | Self::Close { file }
+            | Self::Evict { file, .. } => (Vec::new(), Some(file)),
+        }
+    }
+}
+
 impl Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

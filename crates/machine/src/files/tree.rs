@@ -8,7 +8,7 @@ use libc::{ENOENT, c_int};
 use super::change::Change;
 use super::data::Data;
 use super::inode::{
-    BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, Inode, OWNER, PERMISSIONS, Status, User, inode_of,
+    BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, Inode, OWNER, PERMISSIONS, Status, Times, User, inode_of,
 };
 
 /// Whether a path is in this folder, or is the folder itself. The folder is not the root.
@@ -86,6 +86,11 @@ impl Tree {
         self.data.values().map(|data| data.written().len() as u64).sum()
     }
 
+    /// All names with their files. A directory comes before what is in it.
+    pub fn names(&self) -> impl Iterator<Item = (&str, FileId)> {
+        self.names.iter().map(|(path, file)| (path.as_str(), *file))
+    }
+
     /// All of its names.
     pub fn names_of(&self, file: FileId) -> impl Iterator<Item = &str> {
         self.names.iter().filter(move |(_, named)| **named == file).map(|(path, _)| path.as_str())
@@ -131,6 +136,12 @@ impl Tree {
     #[must_use]
     pub fn attributes(&self, file: FileId) -> &[(String, Vec<u8>)] {
         self.inodes.get(&file).map_or(&[], |inode| &inode.attributes)
+    }
+
+    /// The permissions and the times of a file.
+    #[must_use]
+    pub fn mode_and_times(&self, file: FileId) -> Option<(u32, Times)> {
+        self.inodes.get(&file).map(|inode| (inode.mode, inode.times))
     }
 
     /// What `stat` tells about a file.

@@ -35,6 +35,9 @@ impl<W: World> Machine<W> {
         if is_alone && !blocks && side == WRITERS {
             return Err(libc::ENXIO);
         }
+        if is_alone && self.world.is_foreign(file) {
+            self.unsupported(thread, "a named pipe in a shared volume", 0);
+        }
         let opening = self.threads[thread].opening.unwrap_or_else(|| {
             let fifo = self.change_fifo(file);
             (0..2).for_each(|side| fifo.opens[side] += u64::from(access[side]));

@@ -44,7 +44,13 @@ impl<W: World> Machine<W> {
 
     /// Changes the disk, and the memfd of the file.
     pub(super) fn change_disk(&mut self, change: Change) {
-        let written = match &change {
+        self.before_change(&change);
+        self.world.change(change);
+    }
+
+    /// Changes the memfd of a file, and tells those who watch it.
+    pub(super) fn before_change(&mut self, change: &Change) {
+        let written = match change {
             Change::Write { file, at, data, .. } | Change::Evict { file, at, data } => {
                 self.files.contents.get(file).map_or(Ok(()), |content| content.write_all_at(data, *at))
             }
@@ -56,8 +62,7 @@ impl<W: World> Machine<W> {
         if let Err(error) = written {
             self.end_run(host::limit_reached(error.raw_os_error().unwrap_or_default()));
         }
-        self.announce(&change);
-        self.world.change(change);
+        self.announce(change);
     }
 
     /// Frees the memfd of a file that has neither a name nor a descriptor any more. Returns whether it is still open.

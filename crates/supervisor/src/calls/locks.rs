@@ -7,18 +7,22 @@ use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd, Ptr};
 use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
-use crate::world::World;
+use crate::world::{Locked, World};
 
 impl<W: World> Machine<W> {
     fn has_own_stand_in(&self, object: usize) -> bool {
         matches!(self.objects[object].kind, Kind::File(_))
     }
 
-    /// Turns the result of an attempt that does not block into that of the call.
-    fn after_locking(&mut self, attempt: Result<u64, Errno>, blocks: bool) -> CallResult {
+    /// Turns the result of an attempt that does not block into that of the call. `is_contested` says whether other
+    /// machines hold locks on the file.
+    fn after_locking(&mut self, (attempt, is_contested): (Result<u64, Errno>, bool), blocks: bool) -> CallResult {
         match attempt {
             Ok(_) => self.wake_for_files(),
-            Err(libc::EAGAIN | libc::EACCES) if blocks => return Ok(Answer::Block(Wait::Files)),
+            Err(libc::EAGAIN | libc::EACCES) if blocks => {
+                self.files.awaits_foreign_lock |= is_contested;
+                return Ok(Answer::Block(Wait::Files));
+            }
             Err(errno) => return Err(errno),
         }
         DONE
@@ -27,15 +31,20 @@ impl<W: World> Machine<W> {
     pub(super) fn flock(&mut self, thread: usize, fd: Fd, operation: i32) -> CallResult {
         let object = self.object(thread, fd)?;
         let attempt = if self.has_own_stand_in(object) {
-            self.native_call(thread, libc::SYS_flock, &[fd.register(), (operation | libc::LOCK_NB) as u64])
+            let arguments = [fd.register(), (operation | libc::LOCK_NB) as u64];
+            self.with_foreign_locks(object, |it| it.native_call(thread, libc::SYS_flock, &arguments))
         } else {
-            self.try_flock(object, operation & !libc::LOCK_NB).map(|()| 0)
+            let shared = self.path_of(object).filter(|path| self.root.container.shared_at(path).is_some());
+            let foreign = shared.map(|path| self.world.foreign_locks(&Locked::Path(path.to_owned())));
+            self.files.flocked.extend(foreign.is_some().then_some(object));
+            let foreign = foreign.into_iter().flatten().map(|lock| lock.is_exclusive).max();
+            (self.try_flock(object, operation & !libc::LOCK_NB, foreign).map(|()| 0), foreign.is_some())
         };
         self.after_locking(attempt, operation & libc::LOCK_NB == 0)
     }
 
-    /// `flock` of a directory or an installed file.
-    fn try_flock(&mut self, object: usize, operation: i32) -> Result<(), Errno> {
+    /// `flock` of a directory or an installed file. `foreign` says whether the lock of other machines is exclusive.
+    fn try_flock(&mut self, object: usize, operation: i32, foreign: Option<bool>) -> Result<(), Errno> {
         let wanted = match operation {
             libc::LOCK_UN => None,
             libc::LOCK_SH | libc::LOCK_EX => Some(operation == libc::LOCK_EX),
@@ -46,13 +55,9 @@ impl<W: World> Machine<W> {
             self.wake_for_files();
         }
         let path = self.path_of(object);
-        let conflicts = |other: usize| {
-            let held = self.objects[other].flock;
-            wanted.zip(held).is_some_and(|(wanted, held)| wanted || held)
-                && path.is_some()
-                && self.path_of(other) == path
-        };
-        if (0..self.objects.len()).any(conflicts) {
+        let conflicts = |held: Option<bool>| wanted.zip(held).is_some_and(|(wanted, held)| wanted || held);
+        let is_in_the_way = |it: usize| conflicts(self.objects[it].flock) && path.is_some() && self.path_of(it) == path;
+        if conflicts(foreign) || (0..self.objects.len()).any(is_in_the_way) {
             return Err(libc::EAGAIN);
         }
         self.objects[object].flock = wanted;
@@ -75,7 +80,8 @@ impl<W: World> Machine<W> {
             libc::F_OFD_SETLKW => libc::F_OFD_SETLK,
             _ => command,
         };
-        let attempt = self.native_call(thread, libc::SYS_fcntl, &[fd.register(), at_once as u64, lock.0]);
+        let arguments = [fd.register(), at_once as u64, lock.0];
+        let attempt = self.with_foreign_locks(object, |it| it.native_call(thread, libc::SYS_fcntl, &arguments));
         self.after_locking(attempt, at_once != command)
     }
 
@@ -84,10 +90,12 @@ impl<W: World> Machine<W> {
         if !self.has_own_stand_in(object) {
             return self.store(thread, lock, &(libc::F_UNLCK as i16).to_le_bytes()).and(DONE);
         }
-        self.repeat_natively(thread)?;
+        let (result, is_contested) = self.with_foreign_locks(object, |it| it.repeat_natively(thread));
         let holder = lock.plus(std::mem::offset_of!(libc::flock, l_pid) as u64);
-        match self.processes.id_of_real(self.load_u32(thread, holder)?) {
-            0 => DONE,
+        let real = result.and_then(|_| self.load_u32(thread, holder))?;
+        match self.processes.id_of_real(real) {
+            // Linux answers 0 for a process in another namespace.
+            0 if !is_contested || real != u32::MAX => DONE,
             id => self.store(thread, holder, &id.to_le_bytes()).and(DONE),
         }
     }

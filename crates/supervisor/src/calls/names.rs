@@ -10,12 +10,13 @@ use crate::object::{FifoEnd, Kind, OpenDirectory, OpenFile};
 use crate::root::Entry;
 use crate::world::World;
 
-/// Shared memory is a file system of its own.
-fn check_same_file_system(from: &Found, to: &Found) -> Result<(), Errno> {
-    if is_in(&from.path, IN_MEMORY) == is_in(&to.path, IN_MEMORY) { Ok(()) } else { Err(libc::EXDEV) }
-}
-
 impl<W: World> Machine<W> {
+    /// Shared memory is a file system of its own, and so is each shared volume.
+    fn check_same_file_system(&self, from: &Found, to: &Found) -> Result<(), Errno> {
+        let [from, to] = [from, to].map(|it| (is_in(&it.path, IN_MEMORY), self.root.container.shared_at(&it.path)));
+        if from == to { Ok(()) } else { Err(libc::EXDEV) }
+    }
+
     /// Resolves a name that a call creates.
     fn new_name(&mut self, thread: usize, path: PathAt) -> Result<Found, Errno> {
         let located = self.locate(thread, path, Last::Name)?;
@@ -31,6 +32,7 @@ impl<W: World> Machine<W> {
         match node {
             Node::Absent => Err(libc::ENOENT),
             _ if self.root.is_own_directory(&found.path) => Err(libc::EBUSY),
+            _ if self.root.container.shared.iter().any(|it| it.target == found.path) => Err(libc::EBUSY),
             _ if is_of_kernel(&found.path) || matches!(node, Node::Device(_)) => Err(libc::EPERM),
             _ => {
                 let parent = self.parent_stat(thread, &found.path)?;
@@ -86,7 +88,7 @@ impl<W: World> Machine<W> {
             (_, Node::Lower(Entry::Directory { .. })) => return Err(libc::EPERM),
             _ => return Err(libc::EXDEV),
         };
-        check_same_file_system(&from, &to)?;
+        self.check_same_file_system(&from, &to)?;
         self.change_disk(self.world.files().link(&from, &to, self.file_time())?);
         DONE
     }
@@ -121,7 +123,7 @@ impl<W: World> Machine<W> {
         let (mut from, source) = self.locate(thread, from, Last::Name)?;
         self.check_removable(thread, (&from, &source))?;
         let (to, replaced) = self.locate(thread, to, Last::Name)?;
-        check_same_file_system(&from, &to)?;
+        self.check_same_file_system(&from, &to)?;
         match replaced {
             Node::Absent => self.check_parent(thread, &to)?,
             _ if flags != 0 => return Err(libc::EEXIST),
@@ -143,7 +145,12 @@ impl<W: World> Machine<W> {
         self.change_disk(change);
         self.white_out(thread, &from.path);
         to.file.into_iter().for_each(|replaced| _ = self.forget_content(replaced));
-        // Open files and working directories move along.
+        self.follow_rename(&from.path, &to.path);
+        DONE
+    }
+
+    /// Open files and working directories move along.
+    pub(super) fn follow_rename(&mut self, from: &str, to: &str) {
         let open = self.objects.iter_mut().filter_map(|object| match &mut object.kind {
             Kind::File(OpenFile { path, .. })
             | Kind::Directory(OpenDirectory { path, .. })
@@ -151,9 +158,8 @@ impl<W: World> Machine<W> {
             _ => None,
         });
         for path in open.chain(self.processes.iter_mut().map(|process| &mut process.working_directory)) {
-            *path = renamed(path, &from.path, &to.path);
+            *path = renamed(path, from, to);
         }
-        DONE
     }
 
     pub(super) fn readlink(&mut self, thread: usize, path: PathAt, to: Ptr, room: i32) -> CallResult {

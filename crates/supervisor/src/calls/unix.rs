@@ -126,6 +126,9 @@ impl<W: World> Machine<W> {
             match self.locate_path(thread, Fd::CWD, &decode_path(&name), Last::Target)? {
                 (found, Node::Disk(file)) if self.world.files().kind(file) == Some(&FileKind::Socket) => {
                     self.world.files().allow_as(&found.user, file, libc::W_OK)?;
+                    if self.world.is_foreign(file) {
+                        return Err(self.unsupported(thread, "a Unix socket in a shared volume", libc::ECONNREFUSED));
+                    }
                     self.socket_where(|pipe| pipe.file == Some(file))
                 }
                 (_, Node::Absent) => return Err(libc::ENOENT),

@@ -118,7 +118,7 @@ impl<W: World> Machine<W> {
             Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {
                 self.notify_inotify(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
-                if open.has_emptied {
+                if open.has_emptied || open.writes && self.root.container.shared_at(&open.path).is_some() {
                     self.world.change(Change::Close { file: open.file });
                 }
                 self.close_content(open.file);

@@ -39,9 +39,14 @@ impl<W: World> Machine<W> {
     /// Whether the call that a thread has stopped at belongs to loading, and needs nothing of the world.
     pub(super) fn loads(&self, index: usize) -> bool {
         let r = &self.threads[index].registers;
+        let is_installed = |path: &str| {
+            let container = &self.root.container;
+            let may_change = container.is_volume(path) || container.shared_at(path).is_some();
+            !may_change && (self.root.has_image() || self.root.contains(path))
+        };
         let is_library = |address: u64| {
             let path = self.load_path(index, Ptr(address)).unwrap_or_default();
-            path.contains(".so") && !path.contains("..") && (self.root.has_image() || self.root.contains(&path))
+            path.contains(".so") && !path.contains("..") && is_installed(&path)
         };
         // Only libraries are open, besides the standard descriptors.
         let is_open = r.rdi as i32 > 2;

@@ -81,6 +81,7 @@ impl<W: World> Machine<W> {
         self.root.used.push(process.program.clone());
         self.processes.push(process);
         let thread = self.add_thread(real, id, index, Inherited::new(command.owner()));
+        self.threads[thread].inherited.credentials.groups.clone_from(&command.container.groups);
         self.begin_program(thread, executable.is_none());
         executable.into_iter().for_each(|path| self.processes[index].executable = path);
         index

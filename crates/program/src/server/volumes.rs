@@ -1,0 +1,27 @@
+//! Brings the shared volumes of a machine up to date before a turn, and collects its changes afterwards.
+
+use super::Server;
+use crate::volumes::{Published, Update, Updates};
+
+impl Server {
+    pub(crate) fn update_volumes(&mut self, updates: Updates) {
+        for (name, Update { changes, locks }) in updates {
+            let Some(volume) = self.machine.world.volumes.volume_named(&name) else { continue };
+            for change in changes {
+                self.machine.world.import(volume, change).into_iter().for_each(|it| self.machine.apply_foreign(it));
+            }
+            if let Some(locks) = locks {
+                self.machine.world.volumes.set_foreign_locks(volume, locks);
+                self.machine.retry_locks();
+            }
+        }
+    }
+
+    pub(crate) fn publish_volumes(&mut self) -> Published {
+        if self.machine.world.volumes.is_empty() {
+            return Published::default();
+        }
+        let (locks, waits_for) = (self.machine.shared_locks(), self.machine.waits_for_volumes());
+        Published { updates: self.machine.world.volumes.take_updates(locks), waits_for }
+    }
+}

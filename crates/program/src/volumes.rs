@@ -1,0 +1,134 @@
+//! The volumes that several machines share.
+//!
+//! They are on no machine's disk, so no crash or power failure loses any of their data. Each machine has a [`Replica`].
+//! It gets the changes and the locks of the others before each of its turns, and passes on its own afterwards. Only one
+//! machine runs at a time, so all see the same files.
+
+mod replica;
+mod start;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_machine::files::{Change, Tree};
+use seedstorm_supervisor::{FileLock, SharedVolume};
+
+pub(crate) use replica::Replica;
+pub(crate) use start::{Origin, first_content};
+
+/// The path of a volume in its own tree.
+const ROOT: &str = "/volume";
+
+/// What has happened in a volume. Paths and files are those of the volume's own tree.
+#[derive(Clone, Default, PartialEq)]
+pub(crate) struct Update {
+    pub(crate) changes: Vec<Change>,
+    /// All locks, if they have changed.
+    pub(crate) locks: Option<Vec<FileLock>>,
+}
+
+/// By the names of the volumes.
+pub(crate) type Updates = BTreeMap<String, Update>;
+
+/// What a machine has done to its volumes in a turn.
+#[derive(Clone, Default)]
+pub(crate) struct Published {
+    pub(crate) updates: Updates,
+    /// Whether it needs a turn when the locks of others change, and when files do.
+    pub(crate) waits_for: [bool; 2],
+}
+
+/// A machine that has mounted a volume.
+#[derive(Default)]
+struct User {
+    /// What it has not seen yet.
+    unseen: Update,
+    locks: Vec<FileLock>,
+    waits_for: [bool; 2],
+}
+
+#[derive(Default)]
+struct Volume {
+    tree: Tree,
+    users: BTreeMap<NodeId, User>,
+}
+
+impl Volume {
+    fn locks_besides(&self, node: NodeId) -> Vec<FileLock> {
+        self.users.iter().filter(|(other, _)| **other != node).flat_map(|(_, user)| user.locks.clone()).collect()
+    }
+
+    /// Passes an update on to all others. Returns those that wait for it.
+    fn publish(&mut self, node: NodeId, Update { changes, locks }: Update) -> Vec<NodeId> {
+        changes.iter().for_each(|change| self.tree.apply(change));
+        let has_changed = [locks.is_some(), !changes.is_empty()];
+        self.users.get_mut(&node).into_iter().zip(locks).for_each(|(user, locks)| user.locks = locks);
+        let mut others: Vec<NodeId> = self.users.keys().copied().filter(|&other| other != node).collect();
+        others.retain(|&other| {
+            let locks = has_changed[0].then(|| self.locks_besides(other));
+            let User { unseen, waits_for, .. } = self.users.entry(other).or_default();
+            unseen.changes.extend_from_slice(&changes);
+            unseen.locks = locks.or(unseen.locks.take());
+            (0..2).any(|kind| waits_for[kind] && has_changed[kind])
+        });
+        others
+    }
+}
+
+/// The shared volumes of a run.
+#[derive(Default)]
+pub(crate) struct Volumes {
+    by_name: BTreeMap<String, Volume>,
+    /// The machines that need a turn.
+    pub(crate) due: BTreeSet<NodeId>,
+}
+
+impl Volumes {
+    pub(crate) fn new(trees: BTreeMap<String, Tree>) -> Self {
+        let by_name = trees.into_iter().map(|(name, tree)| (name, Volume { tree, users: BTreeMap::new() }));
+        Self { by_name: by_name.collect(), due: BTreeSet::new() }
+    }
+
+    /// A machine mounts these volumes. Returns their files.
+    pub(crate) fn attach(&mut self, node: NodeId, mounted: &[SharedVolume]) -> Vec<Tree> {
+        let attach = |it: &SharedVolume| {
+            let volume = self.by_name.entry(it.name.clone()).or_default();
+            let unseen = Update { changes: Vec::new(), locks: Some(volume.locks_besides(node)) };
+            volume.users.insert(node, User { unseen, ..User::default() });
+            volume.tree.clone()
+        };
+        mounted.iter().map(attach).collect()
+    }
+
+    /// A machine is down, which releases its locks.
+    pub(crate) fn detach(&mut self, node: NodeId) {
+        for volume in self.by_name.values_mut() {
+            if volume.users.remove(&node).is_some_and(|user| !user.locks.is_empty()) {
+                self.due.extend(volume.publish(node, Update { changes: Vec::new(), locks: Some(Vec::new()) }));
+            }
+        }
+        self.due.remove(&node);
+    }
+
+    /// What others have done since this machine's last turn.
+    pub(crate) fn take_unseen(&mut self, node: NodeId) -> Updates {
+        self.due.remove(&node);
+        let unseen = |(name, volume): (&String, &mut Volume)| {
+            let update = std::mem::take(&mut volume.users.get_mut(&node)?.unseen);
+            (update != Update::default()).then(|| (name.clone(), update))
+        };
+        self.by_name.iter_mut().filter_map(unseen).collect()
+    }
+
+    /// Ends a machine's turn. Returns whether others need one because of it.
+    pub(crate) fn publish(&mut self, node: NodeId, Published { mut updates, waits_for }: Published) -> bool {
+        let mut wakes = false;
+        for (name, volume) in &mut self.by_name {
+            volume.users.get_mut(&node).into_iter().for_each(|user| user.waits_for = waits_for);
+            let waiting = updates.remove(name).map(|update| volume.publish(node, update)).unwrap_or_default();
+            wakes |= !waiting.is_empty();
+            self.due.extend(waiting);
+        }
+        wakes
+    }
+}

@@ -1,0 +1,186 @@
+//! A machine's copy of its shared volumes. Their files are in the machine's tree, with its own paths and numbers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use seedstorm_machine::files::{Change, FileId, Tree, is_in};
+use seedstorm_supervisor::{Container, FileLock, Locked};
+
+use super::{ROOT, Update, Updates};
+
+/// One volume.
+#[derive(Clone, Default)]
+struct Mounted {
+    /// The machine's number of each file, by that in the volume.
+    files: BTreeMap<FileId, FileId>,
+    /// The volume's number for a new file.
+    next: FileId,
+    /// What the machine has changed in this turn.
+    changes: Vec<Change>,
+    own_locks: Vec<FileLock>,
+    foreign_locks: Vec<FileLock>,
+}
+
+/// Where a file of the machine is in a volume.
+#[derive(Clone, Copy)]
+struct Place {
+    volume: usize,
+    file: FileId,
+    is_foreign: bool,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Replica {
+    container: Rc<Container>,
+    /// The files that the scenario gives to this machine alone.
+    private: Vec<String>,
+    volumes: Vec<Mounted>,
+    places: BTreeMap<FileId, Place>,
+}
+
+/// Splits off the slash by which the path of a whiteout differs from the path that it hides.
+fn split_whiteout(path: &str) -> (&str, &str) {
+    path.split_at(usize::from(path.starts_with("//")))
+}
+
+/// The changes that build a tree from nothing.
+fn changes_of(tree: &Tree) -> Vec<Change> {
+    let (mut changes, mut last, mut known) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for (path, file) in tree.names().filter(|(path, _)| *path != "/") {
+        let (Some(kind), Some((mode, times))) = (tree.kind(file), tree.mode_and_times(file)) else { continue };
+        let (path, time) = (path.to_owned(), times.changed);
+        if !known.insert(file) {
+            changes.push(Change::Link { path, file, time });
+            continue;
+        }
+        let data: Rc<[u8]> = tree.data.get(&file).map_or(&[][..], |data| data.written()).into();
+        let length = Some(tree.length(file)).filter(|&length| length > data.len() as u64);
+        let (kind, owner) = (kind.clone(), tree.owner(file));
+        changes.push(Change::Install { path, file, kind, mode, owner, data, time: times.created });
+        changes.extend(length.map(|length| Change::SetLength { file, length, time }));
+        let attributes = tree.attributes(file).iter().cloned();
+        changes.extend(attributes.map(|(name, value)| Change::SetAttribute { file, name, value: Some(value), time }));
+        let [accessed, modified] = [times.accessed, times.modified].map(Some);
+        last.push(Change::SetTimes { file, accessed, modified, time });
+    }
+    changes.into_iter().chain(last).collect()
+}
+
+impl Replica {
+    /// Adds the files of the shared volumes of a container to a machine's tree.
+    pub(crate) fn new(container: &Container, private: Vec<String>, trees: &[Tree], files: &mut Tree) -> Self {
+        let volumes = trees.iter().map(|tree| Mounted { next: tree.new_file(), ..Mounted::default() }).collect();
+        let mut replica = Self { container: Rc::new(container.clone()), private, volumes, places: BTreeMap::new() };
+        for (volume, tree) in trees.iter().enumerate() {
+            for change in changes_of(tree) {
+                replica.import(volume, change, files).into_iter().for_each(|change| files.apply(&change));
+            }
+        }
+        replica
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.volumes.is_empty()
+    }
+
+    pub(crate) fn volume_named(&self, name: &str) -> Option<usize> {
+        self.container.shared.iter().position(|it| it.name == name)
+    }
+
+    fn volume_at(&self, path: &str) -> Option<usize> {
+        self.container.shared_at(path).filter(|_| self.private.iter().all(|private| private != path))
+    }
+
+    /// The volume that a path of the machine is in, and the path there.
+    fn path_in_volume(&self, path: &str) -> Option<(usize, String)> {
+        let (mark, path) = split_whiteout(path);
+        let volume = self.volume_at(path)?;
+        Some((volume, format!("{mark}{ROOT}{}", &path[self.container.shared[volume].target.len()..])))
+    }
+
+    /// Takes a change of the machine if it concerns a volume. Otherwise it is returned, for the machine's disk.
+    pub(crate) fn export(&mut self, mut change: Change) -> Option<Change> {
+        if self.is_empty() {
+            return Some(change);
+        }
+        let is_new = matches!(change, Change::Create { .. } | Change::Install { .. });
+        let (paths, file) = change.subjects();
+        let Some(inside) = paths.iter().map(|path| self.path_in_volume(path)).collect::<Option<Vec<_>>>() else {
+            return Some(change);
+        };
+        let place = file.as_deref().and_then(|file| self.places.get(file)).copied();
+        let volume = inside.first().map(|(volume, _)| *volume).or(place.map(|place| place.volume));
+        let Some(volume) = volume.filter(|_| is_new || file.is_none() || place.is_some()) else { return Some(change) };
+        paths.into_iter().zip(inside).for_each(|(path, (_, inside))| *path = inside);
+        if let Some(file) = file {
+            let place = place.unwrap_or(Place { volume, file: self.volumes[volume].next, is_foreign: false });
+            self.add(*file, place);
+            *file = place.file;
+        }
+        self.volumes[volume].changes.push(change);
+        None
+    }
+
+    fn add(&mut self, own: FileId, place: Place) {
+        let Mounted { files, next, .. } = &mut self.volumes[place.volume];
+        *next = (*next).max(place.file + 1);
+        files.insert(place.file, own);
+        self.places.insert(own, place);
+    }
+
+    /// What a change of another machine is for this one, if it can see it.
+    pub(crate) fn import(&mut self, volume: usize, mut change: Change, files: &Tree) -> Option<Change> {
+        let is_new = matches!(change, Change::Create { .. } | Change::Install { .. });
+        let (paths, file) = change.subjects();
+        let next = &mut self.volumes[volume].next;
+        *next = file.as_deref().map_or(*next, |file| (*next).max(file + 1));
+        for path in paths {
+            let (mark, inside) = split_whiteout(path);
+            let rest = inside.strip_prefix(ROOT).filter(|_| is_in(inside, ROOT))?;
+            let own = format!("{}{rest}", self.container.shared[volume].target);
+            *path = (self.volume_at(&own) == Some(volume)).then(|| format!("{mark}{own}"))?;
+        }
+        if let Some(file) = file {
+            if is_new {
+                self.add(files.new_file(), Place { volume, file: *file, is_foreign: true });
+            }
+            *file = *self.volumes[volume].files.get(file)?;
+        }
+        Some(change)
+    }
+
+    pub(crate) fn is_foreign(&self, file: FileId) -> bool {
+        self.places.get(&file).is_some_and(|place| place.is_foreign)
+    }
+
+    fn locked_in_volume(&self, on: &Locked) -> Option<(usize, Locked)> {
+        match on {
+            Locked::File(file) => self.places.get(file).map(|place| (place.volume, Locked::File(place.file))),
+            Locked::Path(path) => self.path_in_volume(path).map(|(volume, path)| (volume, Locked::Path(path))),
+        }
+    }
+
+    pub(crate) fn set_foreign_locks(&mut self, volume: usize, locks: Vec<FileLock>) {
+        self.volumes[volume].foreign_locks = locks;
+    }
+
+    pub(crate) fn foreign_locks(&self, on: &Locked) -> Vec<FileLock> {
+        let Some((volume, on)) = self.locked_in_volume(on) else { return Vec::new() };
+        self.volumes[volume].foreign_locks.iter().filter(|lock| lock.on == on).cloned().collect()
+    }
+
+    /// Ends a turn, after which the machine holds these locks.
+    pub(crate) fn take_updates(&mut self, locks: Vec<FileLock>) -> Updates {
+        let mut by_volume = vec![Vec::new(); self.volumes.len()];
+        for lock in locks {
+            let Some((volume, on)) = self.locked_in_volume(&lock.on) else { continue };
+            by_volume[volume].push(FileLock { on, ..lock });
+        }
+        let updates = self.volumes.iter_mut().zip(by_volume).map(|(volume, locks)| {
+            let has_changed = std::mem::replace(&mut volume.own_locks, locks.clone()) != locks;
+            Update { changes: std::mem::take(&mut volume.changes), locks: has_changed.then_some(locks) }
+        });
+        let named = self.container.shared.iter().zip(updates).filter(|(_, update)| *update != Update::default());
+        named.map(|(volume, update)| (volume.name.clone(), update)).collect()
+    }
+}
