@@ -262,7 +262,9 @@ impl<'a> Machine<'a> {
                 self.out.fail(&key, format!("a simulated machine cannot see {path} of the host; remove this mount"));
             }
             Source::Bind(path) if !self.project.directory.join(path).exists() => {
-                self.note(&key, format!("{path} does not exist, so {target} is an empty directory"));
+                if self.out.notes.iter().all(|note| !note.contains(&format!(": {path} does not exist"))) {
+                    self.note(&key, format!("{path} does not exist, so {target} is an empty directory"));
+                }
                 self.push("directories", key, target.as_str().into());
             }
             Source::Bind(path) => {

@@ -165,14 +165,19 @@ impl Layer {
         let file = File::open(cache.path("blobs", &blob.digest)).map_err(|error| cache.error(&error))?;
         let budget = Cell::new(LARGEST_HEADER);
         let mut archive = tar::Archive::new(Hashing::new(Limited(decompressed(file).map_err(damaged)?, &budget)));
-        let (mut entries, mut bytes) = (Vec::new(), 0_u64);
+        let (mut entries, mut bytes, mut padding) = (Vec::new(), 0_u64, 0);
         for entry in archive.entries().map_err(damaged)? {
-            let mut entry = entry.map_err(damaged)?;
+            let mut entry = match entry {
+                // umoci ends an archive right after its last file, and Docker accepts that.
+                Err(_) if (LARGEST_HEADER + 1 - padding..=LARGEST_HEADER).contains(&budget.get()) => break,
+                entry => entry.map_err(damaged)?,
+            };
             bytes = bytes.saturating_add(entry.size()).saturating_add(entry.path_bytes().len() as u64);
             if bytes > MOST_BYTES || entries.len() >= MOST_ENTRIES {
                 return Err(format!("it expands to more than {} GiB or {MOST_ENTRIES} entries", MOST_BYTES >> 30));
             }
             budget.set(entry.size() + LARGEST_HEADER);
+            padding = entry.size().next_multiple_of(512) - entry.size();
             if entry.header().entry_type() != EntryType::XGlobalHeader {
                 entries.push(read_entry(cache, &mut entry)?);
             }
