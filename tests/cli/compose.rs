@@ -5,11 +5,13 @@
 mod assertions;
 mod commands;
 mod files;
+mod images;
 mod init;
 mod input;
 mod services;
 mod templates;
 mod tests;
+mod volumes;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -188,7 +188,7 @@ impl Root {
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
         let is_named = || self.named.iter().any(|named| is_in(path, named)) && !self.container.hides(path);
         self.container.mount_at(path).map_or_else(is_named, |mount| mount.is_read_only)
-            || path.contains("/__pycache__") && (self.has_image() || self.contains(path))
+            || path.contains("/__pycache__") && self.image_at(path).is_none() && self.contains(path)
     }
 
     /// Whether this directory exists from the start without being one of the host: by custom, or because it leads to a

@@ -41,8 +41,8 @@ fn mistakes_name_their_place() {
         ("    network_mode: host\n", &["compose.yaml:4:5: services.app.network_mode: `network_mode` is not supported"]),
         ("    deploy: {replicas: 100000}\n", &["compose.yaml:1:1: services: 100000 containers are too many"]),
         (
-            "    volumes: ['d:/d']\n  b: {command: x, volumes: ['d:/d']}\nvolumes: {d: {}}\n",
-            &[":5:", "services.b.volumes[0]", "shared with the service app"],
+            "    volumes: ['d:/d', 'd:/e']\n  b: {command: x, volumes: ['d:/d']}\nvolumes: {d: {}}\n",
+            &[":4:", "services.app.volumes[1]", "only once"],
         ),
         ("x-seedstorm: {test: tset}\n", &["compose.yaml:4:15: x-seedstorm.test: there is no service"]),
         (

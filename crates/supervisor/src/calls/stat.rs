@@ -96,9 +96,9 @@ impl<W: World> Machine<W> {
             }
         };
         let mut links = if mode & libc::S_IFMT == libc::S_IFDIR { 2 } else { 1 };
-        if let Some(entry) = self.root.in_image(&found.path).filter(|it| it.links > 1 && matches!(node, Node::Lower(_)))
-        {
-            (inode, links) = (1 << 39 | entry.inode, entry.links);
+        if let Some(entry) = self.root.in_image(&found.path).filter(|_| matches!(node, Node::Lower(_))) {
+            modified = self.root.modified(&found.path);
+            (inode, links) = if entry.links > 1 { (1 << 39 | entry.inode, entry.links) } else { (inode, links) };
         }
         let status = Status { inode, mode, links, length, times: Times { modified, ..Times::all(INSTALLED_AT) } };
         let device = if matches!(node, Node::Object(_)) { 3 } else { device };

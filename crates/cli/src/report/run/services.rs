@@ -22,8 +22,10 @@ pub(crate) fn text(scenario: &Scenario, outcome: &Outcome, format: TextFormat) -
             () if is(own, "job") || is_awaited(name) => "job",
             () => "service",
         };
-        let command = own.get("command").and_then(Value::as_str).unwrap_or_default();
-        table.row(TextStyle::Plain, vec![name.clone(), role.to_owned(), clipped(command, 100)]);
+        let [image, entrypoint, command] = ["image", "entrypoint", "command"].map(|it| own.get(it)?.as_str());
+        let of_image = image.filter(|_| entrypoint.or(command).is_none()).map(|image| format!("that of {image}"));
+        let command = of_image.unwrap_or_else(|| entrypoint.into_iter().chain(command).collect::<Vec<_>>().join(" "));
+        table.row(TextStyle::Plain, vec![name.clone(), role.to_owned(), clipped(&command, 100)]);
     }
     out.table("services", &table);
     if let Some(boot) = scenario.boot {

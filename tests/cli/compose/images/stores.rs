@@ -1,0 +1,63 @@
+//! Builders, and their local stores.
+
+use super::*;
+
+/// Answers as Docker does, with the image in `saved.tar`.
+const DOCKER: &str = r#"#!/bin/sh
+echo "$* $COLOUR" >> calls
+case $1 in
+  build) [ ! -e fails ] || { echo 'step 2 has failed' >&2; exit 1; } ;;
+  image) echo sha256:0123456789abcdef ;;
+  save) /bin/cp saved.tar "$3" ;;
+esac
+"#;
+
+#[test]
+fn docker_builds_once_and_its_store_is_used() {
+    if !are_installed(&["/usr/bin/skopeo"]) {
+        return;
+    }
+    let compose = r"
+name: shop
+x-seedstorm: {faults: none}
+services:
+  a: &a {build: {context: ., target: last, args: {COLOUR: red}}}
+  test: *a
+";
+    let lab = project(compose, &[("bin/docker", DOCKER), ("fails", "")]);
+    set_greeting(&lab, "app", "hello");
+    shell(&lab, "skopeo --insecure-policy copy -q oci:oci:app docker-archive:saved.tar:app:1");
+    let bin = lab.path("bin").display().to_string();
+    let run = |path: &str, code: i32, command: &str| {
+        expect_with(&lab, &[("PATH", path), ("SEEDSTORM_IMAGE_SOURCES", "")], code, command).err
+    };
+    let advice = "run `docker build --platform=linux/amd64 --tag=shop-a --target=last --build-arg=COLOUR";
+    assert_has(&run("/nowhere", 2, "run compose.yaml"), &["services.a.build", advice, "=docker-archive:shop-a.tar"]);
+    assert_has(&run(&bin, 2, "run compose.yaml"), &["docker cannot build it: step 2 has failed"]);
+    shell(&lab, "rm fails calls");
+    run(&bin, 0, "gate compose.yaml --seeds 2");
+    let calls = lab.read("calls");
+    let builds: Vec<&str> = calls.lines().filter(|line| line.starts_with("build ")).collect();
+    assert!(matches!(builds[..], [only] if only.ends_with(" red")), "{calls}");
+    // The registry of this name does not exist.
+    lab.write("compose.yaml", "services: {test: {image: '127.0.0.1:1/app'}}");
+    assert_has(&run(&bin, 0, "run compose.yaml --faults none --logs"), &["test hello"]);
+}
+
+#[test]
+fn buildah_builds_a_dockerfile() {
+    let works = || Command::new("buildah").arg("info").output().is_ok_and(|it| it.status.success());
+    if !are_installed(&["/usr/bin/buildah"]) || !works() {
+        return;
+    }
+    let dockerfile = "FROM scratch\nADD base.tar /\nARG WORD\nENV WORD=$WORD\nUSER app\nCMD echo $WORD $(id -u)\n";
+    let compose = "services: {test: {build: {context: app, args: {WORD: built}}}}";
+    let refuses = "#!/bin/sh\nexit 1";
+    let lab = project(compose, &[("app/Dockerfile", dockerfile), ("bin/docker", refuses), ("bin/podman", refuses)]);
+    fs::write(lab.path("app/base.tar"), &*BASE).unwrap();
+    let [store, run, file] = ["store", "run", "storage.conf"].map(|name| lab.path(name).display().to_string());
+    lab.write("storage.conf", &format!("[storage]\ndriver = \"vfs\"\ngraphroot = {store:?}\nrunroot = {run:?}\n"));
+    let path = format!("{}:/usr/bin:/bin", lab.path("bin").display());
+    let variables = [("PATH", path.as_str()), ("CONTAINERS_STORAGE_CONF", &file)];
+    assert_has(&expect_with(&lab, &variables, 0, "run compose.yaml --faults none --logs").err, &["test built 70"]);
+}
