@@ -3,7 +3,7 @@
 //! In a `console` block, a line that begins with `$ ` is a command, and the lines after it are its output, where `[…]`
 //! stands for any lines. Blocks with `file=PATH` are files of the reader; `diff` blocks change them. A page whose
 //! blocks say `slow` builds something or takes long. A page whose blocks say `needs=PROGRAM` is skipped where that is not
-//! installed.
+//! installed, and one that says `needs=images` unless `tests/images/serve.sh` runs the test.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -21,6 +21,9 @@ const OF_CI: [&str; 5] =
 
 /// The examples that pages run.
 const EXAMPLES: [&str; 2] = ["own_machine", "token_ring"];
+
+/// The variable with the address of the registry that stands in for Docker Hub.
+const REGISTRY: &str = "SEEDSTORM_TEST_REGISTRY";
 
 /// Stands for any lines of output.
 const ELLIPSIS: &str = "[…]";
@@ -71,7 +74,8 @@ impl Workspace {
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("{{ {command}\n}} 2>&1")]).current_dir(&self.here).env("PATH", path);
         shell.env_remove("NO_COLOR").env("CARGO_TERM_QUIET", "true").stdin(Stdio::null());
-        shell.env("SEEDSTORM_IMAGE_SOURCES", "docker.io=oci:no-registry").env("SEEDSTORM_CACHE", self.folder.path());
+        let registry = std::env::var(REGISTRY).unwrap_or_else(|_| "oci:no-registry".to_owned());
+        shell.env("SEEDSTORM_IMAGE_SOURCES", format!("docker.io={registry}")).env("SEEDSTORM_CACHE", self.folder.path());
         let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory");
         if self.builds {
             // With the settings of this repository, most dependencies are built already.
@@ -197,8 +201,11 @@ fn run_pages(slow: bool) {
     let is_missing = |page: &Page| {
         let blocks = page.blocks();
         let mut needed = blocks.iter().filter_map(|block| block.info.split_once("needs=")).map(|(_, program)| program);
-        let missing = needed.find(|program| Command::new(program).arg("--version").output().is_err());
-        missing.inspect(|program| println!("skipped: {}: {program} is not installed", page.name.display())).is_some()
+        let missing = needed.find(|&program| match program {
+            "images" => std::env::var(REGISTRY).is_err(),
+            _ => Command::new(program).arg("--version").output().is_err(),
+        });
+        missing.inspect(|program| println!("skipped: {}: it needs {program}", page.name.display())).is_some()
     };
     let is_slow = |page: &Page| page.blocks().iter().any(|block| block.info.contains("slow"));
     let pages: Vec<Page> = Page::all().into_iter().filter(|page| is_slow(page) == slow && !is_missing(page)).collect();
