@@ -75,7 +75,9 @@ impl Workspace {
         shell.args(["-c", &format!("{{ {command}\n}} 2>&1")]).current_dir(&self.here).env("PATH", path);
         shell.env_remove("NO_COLOR").env("CARGO_TERM_QUIET", "true").stdin(Stdio::null());
         let registry = std::env::var(REGISTRY).unwrap_or_else(|_| "oci:no-registry".to_owned());
-        shell.env("SEEDSTORM_IMAGE_SOURCES", format!("docker.io={registry}")).env("SEEDSTORM_CACHE", self.folder.path());
+        shell
+            .env("SEEDSTORM_IMAGE_SOURCES", format!("docker.io={registry}"))
+            .env("SEEDSTORM_CACHE", self.folder.path());
         let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory");
         if self.builds {
             // With the settings of this repository, most dependencies are built already.

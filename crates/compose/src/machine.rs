@@ -58,9 +58,9 @@ impl<'a> Machine<'a> {
         }
         let has_image = self.uses_image();
         if has_image {
-            self.add_image()
+            self.add_image();
         } else {
-            self.add_command()
+            self.add_command();
         }
         self.add_lifecycle();
         self.add_names();
@@ -232,8 +232,9 @@ impl<'a> Machine<'a> {
             self.add_mount(&mount, has_image);
             let Some(name) = shared else { continue };
             let (key, nocopy) = (Key::in_compose(&mount.key), mount.nocopy || matches!(mount.source, Source::Bind(_)));
-            let said = format!("the volume {name} is shared, so power failures do not affect it");
-            if matches!(mount.source, Source::Volume(_)) && self.out.notes.iter().all(|note| !note.ends_with(&said)) {
+            let what = if let Source::Bind(path) = &mount.source { path.clone() } else { format!("the volume {name}") };
+            let said = format!("{what} is shared, so power failures do not affect it");
+            if self.out.notes.iter().all(|note| !note.ends_with(&format!(": {said}"))) {
                 self.note(&key, said);
             }
             let volume =

@@ -28,10 +28,10 @@ impl<'a> Sharing<'a> {
 
     /// The name under which a source is shared, if one container can change it and another one sees it.
     pub(crate) fn name(&self, source: &Source) -> Option<String> {
-        let same = || self.mounts.iter().filter(|(_, mount, _)| mount.source == *source);
-        let around = self.mounts.iter().filter(|(_, mount, _)| below(self.project, &mount.source, source).is_some());
-        let users: BTreeSet<(&str, u32)> = same().chain(around).map(|&(name, _, replicas)| (name, replicas)).collect();
-        let is_shared = users.iter().map(|it| u64::from(it.1)).sum::<u64>() > 1 && same().any(|it| !it.1.read_only);
+        let sees_it = |mount: &Mount| mount.source == *source || below(self.project, &mount.source, source).is_some();
+        let all = || self.mounts.iter().filter(|(_, mount, _)| sees_it(mount));
+        let users: BTreeSet<(&str, u32)> = all().map(|&(name, _, replicas)| (name, replicas)).collect();
+        let is_shared = users.iter().map(|it| u64::from(it.1)).sum::<u64>() > 1 && all().any(|it| !it.1.read_only);
         match source {
             Source::Volume(Some(name)) if is_shared => Some(name.clone()),
             Source::Bind(path) if is_shared => Some(Path::new(".").join(path).to_string_lossy().into_owned()),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::cache::Cache;
 use crate::digest::{Digest, Hashing};
-use crate::http::ATTEMPTS;
+use crate::http::{ATTEMPTS, TOO_SLOW};
 use crate::layer::MOST_BYTES;
 use crate::manifest::Descriptor;
 use crate::progress::{self, megabytes};
@@ -24,8 +24,10 @@ pub(crate) fn fetch(
     if blob.size > MOST_BYTES {
         return Err(format!("it has more than {} GiB", MOST_BYTES >> 30));
     }
-    if let Some(digest) = blob.digest.as_ref().filter(|digest| cache.path("blobs", digest).is_file()) {
-        return Ok(Descriptor::new(digest.clone(), blob.size));
+    if let Some((digest, known)) =
+        blob.digest.as_ref().and_then(|it| Some((it, cache.path("blobs", it).metadata().ok()?)))
+    {
+        return Ok(Descriptor::new(digest.clone(), known.len()));
     }
     let (path, in_cache) = (cache.path("partial", blob.digest.as_ref().unwrap_or(key)), |error| cache.error(&error));
     let mut file = File::options().read(true).append(true).create(true).open(&path).map_err(in_cache)?;
@@ -68,6 +70,7 @@ fn complete(
             match content.read(&mut part) {
                 Ok(0) => break format!("it is truncated: it ends after {length} of {} bytes", blob.size),
                 Ok(count) => length += file.write_all(&part[..count]).map(|()| count as u64).map_err(in_cache)?,
+                Err(error) if error.kind() == TOO_SLOW => return Err(error.to_string()),
                 Err(error) => break format!("it cannot be read: {error}"),
             }
             if reported.elapsed() >= REPORT_EVERY {

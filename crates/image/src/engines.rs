@@ -18,8 +18,8 @@ pub struct Build {
     pub dockerfile: Option<String>,
     /// The stage to build.
     pub target: Option<String>,
-    /// The values of the Dockerfile's arguments.
-    pub args: BTreeMap<String, String>,
+    /// The values of the Dockerfile's arguments. One that is missing comes from the environment.
+    pub args: BTreeMap<String, Option<String>>,
 }
 
 /// Returns what a command prints, or the end of its errors.
@@ -55,12 +55,17 @@ pub(crate) fn save(engine: &str, id: &str, cache: &Cache) -> Result<(tempfile::T
 }
 
 impl Build {
-    fn options(&self, name: &str) -> Vec<String> {
+    fn options(&self, name: &str, has_values: bool) -> Vec<String> {
         let file = self.dockerfile.as_ref().map(|file| self.context.join(file).display().to_string());
         let named = [("--tag", Some(name.to_owned())), ("--file", file), ("--target", self.target.clone())];
         let named = named.into_iter().filter_map(|(option, value)| Some(format!("{option}={}", value?)));
-        // The values of arguments may be secret, so they are passed in the environment.
-        let args = self.args.keys().map(|name| format!("--build-arg={name}"));
+        // Other users can read a command line, so a value that the builder finds in its environment is left out.
+        let args = self.args.iter().map(|(name, value)| match value {
+            Some(value) if has_values && std::env::var(name).as_ref() != Ok(value) => {
+                format!("--build-arg={name}={value}")
+            }
+            _ => format!("--build-arg={name}"),
+        });
         let is_url = self.context.to_string_lossy().contains(':') && !self.context.exists();
         let context =
             if is_url { self.context.clone() } else { Path::new(".").join(&self.context).components().collect() };
@@ -75,18 +80,17 @@ impl Build {
 
     /// Builds it with the first engine that works. Returns that engine, and the id of the image there.
     pub(crate) fn run(&self, name: &str) -> Result<(&'static str, String), String> {
-        let options = self.options(name);
         let Some(engine) = ENGINES.into_iter().find(|engine| output(Command::new(engine).arg("info")).is_ok()) else {
             return Err(format!(
                 "neither Docker, Podman nor buildah works here; elsewhere, run `docker {}` and `docker save --output \
                  {name}.tar {name}`, and then set SEEDSTORM_IMAGE_SOURCES={name}=docker-archive:{name}.tar",
-                options.join(" ")
+                self.options(name, false).join(" ")
             ));
         };
         progress::report(&format!("building {name} with {engine}"));
         let mut command = Command::new(engine);
         // Without these, buildah would not cache layers, and neither would keep a health check.
-        command.args(options).env("BUILDAH_LAYERS", "true").env("BUILDAH_FORMAT", "docker").envs(&self.args);
+        command.args(self.options(name, true)).env("BUILDAH_LAYERS", "true").env("BUILDAH_FORMAT", "docker");
         output(&mut command).map_err(|why| format!("{engine} cannot build it: {why}"))?;
         Ok((engine, stored_id(engine, name).ok_or_else(|| format!("{engine} has built it, but does not have it"))?))
     }

@@ -1,9 +1,9 @@
 //! Sends requests to registries, with redirects, proxies and a bounded number of retries.
 
 use std::io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
-use std::io::Read;
+use std::io::{self, Read};
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use seedstorm_base::time::Span;
 use ureq::http::{Response, Uri};
@@ -20,6 +20,25 @@ const MOST_REDIRECTS: u32 = 8;
 const PAUSES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(30)];
 /// How long a registry may be silent, unless this variable says otherwise.
 const TIMEOUT: (&str, Span) = ("SEEDSTORM_REGISTRY_TIMEOUT", Span::secs(20));
+
+/// The kind of error for a body that arrives at less than 1 kB per second, after a start of three timeouts.
+pub(crate) const TOO_SLOW: io::ErrorKind = io::ErrorKind::QuotaExceeded;
+
+fn timeout() -> Duration {
+    Duration::from_nanos(std::env::var(TIMEOUT.0).ok().and_then(|text| text.parse().ok()).unwrap_or(TIMEOUT.1).0)
+}
+
+/// A body, and the instant at which it is too slow unless more of it has arrived.
+struct Paced<R>(R, Instant);
+
+impl<R: Read> Read for Paced<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        self.1 += Duration::from_millis(count as u64);
+        let too_slow = || io::Error::new(TOO_SLOW, "the registry sends less than 1 kB per second; try again later");
+        if Instant::now() > self.1 { Err(too_slow()) } else { Ok(count) }
+    }
+}
 
 pub(crate) struct Client(Agent);
 
@@ -38,9 +57,13 @@ impl Answer {
         self.response.headers().get(name)?.to_str().ok()
     }
 
+    pub(crate) fn body(self) -> impl Read {
+        Paced(self.response.into_body().into_reader(), Instant::now() + timeout() * 3)
+    }
+
     pub(crate) fn bytes(self) -> Result<Vec<u8>, String> {
         let mut bytes = Vec::new();
-        let read = self.response.into_body().into_reader().take(LARGEST).read_to_end(&mut bytes);
+        let read = self.body().take(LARGEST).read_to_end(&mut bytes);
         read.map(|_| bytes).map_err(|error| format!("the registry has not finished its answer: {error}"))
     }
 }
@@ -63,8 +86,7 @@ fn host_of(uri: &Uri) -> String {
 
 impl Client {
     pub(crate) fn new() -> Self {
-        let timeout = std::env::var(TIMEOUT.0).ok().and_then(|text| text.parse().ok()).unwrap_or(TIMEOUT.1);
-        let timeout = Some(Duration::from_nanos(timeout.0));
+        let timeout = Some(timeout());
         let installed = rustls_native_certs::load_native_certs().certs;
         let roots: Vec<Certificate<'static>> =
             installed.iter().map(|it| Certificate::from_der(it).to_owned()).collect();

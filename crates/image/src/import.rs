@@ -26,7 +26,7 @@ pub(crate) fn import(cache: &Cache, source: &mut dyn Source, found: &Found, name
         // A second process that needs this layer waits here, and then finds it.
         let lock = File::create(cache.path("partial", digest).with_extension("lock"));
         let _lock = lock.and_then(|file| file.lock().map(|()| file)).map_err(|error| cache.error(&error))?;
-        if Cache::read::<Layer>(&cache.path("layers", digest)).is_none() {
+        if Layer::load(cache, digest).is_none() {
             let layer = format!("layer {number} of {}", found.layers.len());
             progress::report(&format!("getting {name}, {layer}: {}", megabytes(blob.size)));
             let blob = blob::fetch(cache, source, (blob, digest), &format!("getting {name}, {layer}"));
@@ -50,7 +50,7 @@ pub(crate) fn config_of(cache: &Cache, id: &Digest) -> Result<(Vec<u8>, Config),
 }
 
 pub(crate) fn layer_of(cache: &Cache, digest: &Digest) -> Result<Layer, String> {
-    Cache::read(&cache.path("layers", digest)).ok_or_else(|| format!("the cache lacks the layer {digest}"))
+    Layer::load(cache, digest).ok_or_else(|| format!("the cache lacks the layer {digest}"))
 }
 
 fn assemble(cache: &Cache, id: &Digest) -> Result<Image, String> {

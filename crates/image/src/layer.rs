@@ -5,8 +5,10 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
 
 use flate2::bufread::MultiGzDecoder;
+use rustix::fs::AtFlags;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
+use seedstorm_machine::files::decode_path;
 use serde::{Deserialize, Serialize};
 use tar::EntryType;
 
@@ -17,6 +19,8 @@ use crate::manifest::Descriptor;
 /// How many bytes and entries a layer may expand to.
 pub(crate) const MOST_BYTES: u64 = 16 << 30;
 const MOST_ENTRIES: usize = 2_000_000;
+/// How many bytes the paths and the links of a layer may have together.
+pub(crate) const MOST_PATH_BYTES: usize = 128 << 20;
 /// How many bytes the headers of one entry may have, and its path.
 const LARGEST_HEADER: u64 = 1 << 20;
 const LONGEST_PATH: usize = 4096;
@@ -102,13 +106,18 @@ impl<R: Read> Read for Limited<'_, R> {
     }
 }
 
+pub(crate) fn too_large() -> String {
+    let (bytes, paths) = (MOST_BYTES >> 30, MOST_PATH_BYTES >> 20);
+    format!("it expands to more than {bytes} GiB, {MOST_ENTRIES} entries or {paths} MiB of paths")
+}
+
 fn damaged(error: io::Error) -> String {
     format!("it is truncated or damaged: {error}")
 }
 
 /// An absolute path without `.`, and without a slash at its end.
 fn path_of(bytes: &[u8]) -> Result<String, String> {
-    let text = String::from_utf8_lossy(bytes);
+    let text = decode_path(bytes);
     let names: Vec<&str> = text.split('/').filter(|name| !["", "."].contains(name)).collect();
     if names.contains(&"..") || bytes.len() > LONGEST_PATH || bytes.contains(&0) {
         return Err(format!("the path {text:.200?} leads out of the image, or is not valid"));
@@ -147,9 +156,7 @@ fn read_entry(cache: &Cache, entry: &mut tar::Entry<'_, impl Read>) -> Result<La
     let (modified, link) = (header.mtime().unwrap_or(0), entry.link_name_bytes().unwrap_or_default().into_owned());
     let content = match header.entry_type() {
         EntryType::Directory => Content::Directory,
-        EntryType::Symlink if link.len() <= LONGEST_PATH => {
-            Content::Symlink(String::from_utf8_lossy(&link).into_owned())
-        }
+        EntryType::Symlink if link.len() <= LONGEST_PATH => Content::Symlink(decode_path(&link)),
         EntryType::Link => Content::HardLink(path_of(&link)?),
         EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
             Content::File(store(cache, entry, length)?, length)
@@ -160,21 +167,34 @@ fn read_entry(cache: &Cache, entry: &mut tar::Entry<'_, impl Read>) -> Result<La
 }
 
 impl Layer {
+    /// The layer with this digest, if the cache has it with all of its files. A cleaner may have removed some.
+    pub(crate) fn load(cache: &Cache, digest: &Digest) -> Option<Self> {
+        let (layer, files): (Self, _) =
+            (Cache::read(&cache.path("layers", digest))?, File::open(cache.directory("files")).ok()?);
+        let is_there = |LayerEntry(_, content, ..): &LayerEntry| match content {
+            Content::File(digest, length) => rustix::fs::statat(&files, digest.digits(), AtFlags::empty())
+                .is_ok_and(|it| it.st_size as u64 == *length),
+            _ => true,
+        };
+        (layer.entries.iter().all(is_there) && cache.path("blobs", &layer.blob.digest).is_file()).then_some(layer)
+    }
+
     /// Reads a blob of the cache, which must have this digest once it is decompressed.
     pub(crate) fn index(cache: &Cache, blob: Descriptor, expected: &Digest) -> Result<Self, String> {
         let file = File::open(cache.path("blobs", &blob.digest)).map_err(|error| cache.error(&error))?;
         let budget = Cell::new(LARGEST_HEADER);
         let mut archive = tar::Archive::new(Hashing::new(Limited(decompressed(file).map_err(damaged)?, &budget)));
-        let (mut entries, mut bytes, mut padding) = (Vec::new(), 0_u64, 0);
+        let (mut entries, mut bytes, mut path_bytes, mut padding) = (Vec::new(), 0_u64, 0, 0);
         for entry in archive.entries().map_err(damaged)? {
             let mut entry = match entry {
                 // umoci ends an archive right after its last file, and Docker accepts that.
                 Err(_) if (LARGEST_HEADER + 1 - padding..=LARGEST_HEADER).contains(&budget.get()) => break,
                 entry => entry.map_err(damaged)?,
             };
-            bytes = bytes.saturating_add(entry.size()).saturating_add(entry.path_bytes().len() as u64);
-            if bytes > MOST_BYTES || entries.len() >= MOST_ENTRIES {
-                return Err(format!("it expands to more than {} GiB or {MOST_ENTRIES} entries", MOST_BYTES >> 30));
+            bytes = bytes.saturating_add(entry.size());
+            path_bytes += entry.path_bytes().len() + entry.link_name_bytes().map_or(0, |link| link.len());
+            if bytes > MOST_BYTES || entries.len() >= MOST_ENTRIES || path_bytes > MOST_PATH_BYTES {
+                return Err(too_large());
             }
             budget.set(entry.size() + LARGEST_HEADER);
             padding = entry.size().next_multiple_of(512) - entry.size();

@@ -1,8 +1,8 @@
 //! Gets container images without a daemon: from a registry, an OCI layout, an archive of `docker save`, the local store
 //! of Docker or Podman, or a builder.
 //!
-//! No path of a layer is ever created on the host. A layer becomes an index of its entries, and the content of each file
-//! is stored in the cache under its digest.
+//! No path of a layer is ever created on the host. A layer becomes an index of its entries, and the content of each
+//! file is stored in the cache under its digest.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 

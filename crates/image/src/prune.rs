@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::cache::{Cache, DIRECTORIES, Named};
@@ -29,7 +29,7 @@ fn entries(cache: &Cache, directory: &str) -> Vec<PathBuf> {
     fs::read_dir(cache.directory(directory)).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
-fn size(path: &PathBuf) -> u64 {
+fn size(path: &Path) -> u64 {
     path.metadata().map_or(0, |status| status.len())
 }
 
@@ -52,7 +52,7 @@ fn images(cache: &Cache) -> Vec<Listed> {
             }));
         }
         let names = own().map(|(named, _)| named.name.clone()).collect::<BTreeSet<_>>().into_iter().collect();
-        Some(Listed { id: id.to_string(), names, size: paths.iter().map(size).sum(), unused_for, paths })
+        Some(Listed { id: id.to_string(), names, size: paths.iter().map(|it| size(it)).sum(), unused_for, paths })
     };
     let mut all: Vec<Listed> = entries(cache, "images").into_iter().filter_map(listed).collect();
     all.sort_by(|a, b| (&a.names, &a.id).cmp(&(&b.names, &b.id)));

@@ -82,7 +82,7 @@ impl Source for Registry {
         let range = format!("bytes={offset}-");
         let answer = self.get(&blob.path, &[("Range", range.as_str())][..usize::from(offset > 0)])?;
         let start = if answer.status() == 206 { offset } else { 0 };
-        Ok((Box::new(answer.response.into_body().into_reader()), start))
+        Ok((Box::new(answer.body()), start))
     }
 
     fn is_remote(&self) -> bool {

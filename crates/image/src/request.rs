@@ -99,19 +99,22 @@ impl Request {
     }
 
     /// The source that it is mapped to, with the directory that its path is relative to.
-    fn mapped(&self, name: &Name) -> Option<(String, &Path)> {
+    fn mapped(&self, name: Option<&Name>) -> Option<(String, &Path)> {
         let variable = std::env::var(SOURCES).unwrap_or_default();
         let of_variable =
             variable.split(',').filter_map(|pair| pair.trim().split_once('=')).map(|it| (it, Path::new("")));
         let of_setting = self.sources.iter().map(|(from, to)| ((from.as_str(), to.as_str()), self.directory.as_path()));
-        let mapping = |((from, to), directory): ((&str, &str), _)| match Name::parse(from) {
-            _ if from == name.registry && self.build.is_none() && is_layout(to) => Some((2, to.to_owned(), directory)),
-            _ if from == name.registry && self.build.is_none() => {
+        let mapping = |((from, to), directory): ((&str, &str), _)| match (Name::parse(from), name) {
+            _ if from == self.name => Some((0, to.to_owned(), directory)),
+            (_, Some(name)) if from == name.registry && self.build.is_none() && is_layout(to) => {
+                Some((2, to.to_owned(), directory))
+            }
+            (_, Some(name)) if from == name.registry && self.build.is_none() => {
                 let rest = name.to_string().split_off(from.len());
                 Some((2, format!("{}{rest}", to.trim_end_matches('/')), directory))
             }
-            Ok(from) if from.to_string() == name.to_string() => Some((0, to.to_owned(), directory)),
-            Ok(from)
+            (Ok(from), Some(name)) if from.to_string() == name.to_string() => Some((0, to.to_owned(), directory)),
+            (Ok(from), Some(name))
                 if (&from.registry, &from.repository) == (&name.registry, &name.repository) && from.tag.is_none() =>
             {
                 Some((1, to.to_owned(), directory))
@@ -171,8 +174,7 @@ fn find(
 ) -> Result<(Image, Option<Digest>), String> {
     let is_source = is_layout(&request.name) || in_store(&request.name).is_some();
     let name = (!is_source).then(|| Name::parse(&request.name)).transpose()?;
-    let mapped =
-        name.as_ref().map_or(Some((request.name.clone(), request.directory.as_path())), |it| request.mapped(it));
+    let mapped = request.mapped(name.as_ref()).or(is_source.then(|| (request.name.clone(), &*request.directory)));
     let stored =
         |engines: &[&'static str], name: &str| engines.iter().find_map(|it| Some((*it, engines::stored_id(it, name)?)));
     let from_store = |(engine, id): (&str, String)| Ok((from_store(cache, (engine, &id), &request.name)?, None));

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_machine::files::folder_of;
 use seedstorm_machine::image::{EntryKind, Image, ImageEntry};
 
-use crate::layer::{Content, LayerEntry};
+use crate::layer::{Content, LayerEntry, MOST_PATH_BYTES, too_large};
 
 const WHITEOUT: &str = ".wh.";
 const OPAQUE: &str = ".wh..wh..opq";
@@ -15,6 +15,10 @@ pub(crate) struct Tree {
     last_inode: u64,
     /// The paths that the present layer has written, with their parents. Whiteouts only affect lower layers.
     own: BTreeSet<String>,
+    /// The bytes of these paths, and of their symbolic links.
+    own_bytes: usize,
+    /// The paths of devices and named pipes, which are left out with their hard links.
+    special: BTreeSet<String>,
 }
 
 fn joined(directory: &str, name: &str) -> String {
@@ -23,14 +27,16 @@ fn joined(directory: &str, name: &str) -> String {
 
 impl Tree {
     pub(crate) fn new(image: Image) -> Self {
-        let mut tree = Self { image, last_inode: 0, own: BTreeSet::new() };
+        let mut tree = Self { image, last_inode: 0, own: BTreeSet::new(), own_bytes: 0, special: BTreeSet::new() };
         tree.add_directory("/");
         tree
     }
 
     pub(crate) fn apply(&mut self, layer: Vec<LayerEntry>) -> Result<(), String> {
-        self.own.clear();
-        layer.into_iter().try_for_each(|entry| self.apply_entry(entry))
+        (self.own, self.own_bytes) = Default::default();
+        layer
+            .into_iter()
+            .try_for_each(|it| if self.own_bytes > MOST_PATH_BYTES { Err(too_large()) } else { self.apply_entry(it) })
     }
 
     pub(crate) fn finish(mut self) -> Image {
@@ -75,12 +81,17 @@ impl Tree {
             Content::Symlink(text) => new(EntryKind::Symlink(text)),
             Content::Special => None,
             Content::HardLink(target) => {
-                let found =
-                    self.place(&target).map(|(directory, name)| self.image.entries.get(&joined(&directory, name)))?;
-                let missing = || format!("the hard link {given:.200?} leads to no file of the image");
-                Some(found.filter(|entry| entry.kind != EntryKind::Directory).ok_or_else(missing)?.clone())
+                let target = self.place(&target).map(|(directory, name)| joined(&directory, name))?;
+                let found = self.image.entries.get(&target).filter(|entry| entry.kind != EntryKind::Directory);
+                if found.is_none() && !self.special.contains(&target) {
+                    return Err(format!("the hard link {given:.200?} leads to no file of the image"));
+                }
+                found.cloned()
             }
         };
+        self.special.extend(entry.is_none().then(|| path.clone()));
+        let link = if let Some(ImageEntry { kind: EntryKind::Symlink(text), .. }) = &entry { text.len() } else { 0 };
+        self.own_bytes += path.len() + link;
         self.add_directory(&directory);
         if entry.as_ref().is_none_or(|entry| entry.kind != EntryKind::Directory) && self.is_directory(&path) {
             self.remove_below(&path, false);
@@ -102,6 +113,7 @@ impl Tree {
                 let entry = ImageEntry { kind, mode: 0o755, owner: [0; 2], modified: 0, inode, links: 1 };
                 self.image.entries.insert(path.to_owned(), entry);
             }
+            self.own_bytes += path.len();
             self.own.insert(path.to_owned());
             path = folder_of(path);
         }

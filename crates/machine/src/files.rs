@@ -9,6 +9,7 @@ mod data;
 mod inode;
 mod journal;
 mod page_cache;
+mod path_text;
 mod power_failure;
 mod resolve;
 mod sync;
@@ -26,10 +27,12 @@ use crate::net::HeldPorts;
 pub use change::{Change, WHOLE_FILE};
 pub use data::{DISK, Data, LARGEST};
 pub use inode::{
-    BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, OWNER, Status, Times, UMASK, User, inode_of, timespec,
+    BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, OWNER, Status, Times, UMASK, User, inode_of, inode_of_path,
+    timespec,
 };
 use journal::Journal;
 use page_cache::PageCache;
+pub use path_text::{decode_path, encode_path};
 pub use resolve::{Found, Last, Mounted};
 pub use sync::LostPage;
 pub use tree::{Tree, folder_of, is_in, renamed};

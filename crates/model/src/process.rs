@@ -239,6 +239,12 @@ pub trait Process: Sized + Debug + 'static {
         None
     }
 
+    /// Whether the last turn has changed something outside of the node by itself, such as a shared volume. No fault can
+    /// then strike between its effects, because that could not undo the change.
+    fn is_turn_atomic(&self) -> bool {
+        false
+    }
+
     /// Stands for all that the node has done since it booted. Digests cover it. It is for nodes that do more than they
     /// tell the simulator.
     fn fingerprint(&self) -> Option<u64> {

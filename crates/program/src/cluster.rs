@@ -1,12 +1,14 @@
 //! What the settings of all nodes say together: their names, their order of starting, and their tests.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings};
 use seedstorm_machine::hosts::{Host, Hosts, is_host_name};
+use seedstorm_machine::image::Image;
 use seedstorm_model::fault::FaultKind;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::ParamError;
@@ -33,6 +35,8 @@ pub(crate) struct Member {
     pub(crate) healthcheck: Option<Healthcheck>,
     /// Whether its image may yet turn out to have a health check.
     lacks_image: bool,
+    /// The image with which it starts.
+    pub(crate) image: Option<Arc<Image>>,
     pub(crate) restart: RestartPolicy,
     pub(crate) is_job: bool,
     /// Whether its own command is the first of its tests.
@@ -227,6 +231,7 @@ fn member(layout: &ClusterLayout, (node, name): (NodeId, String), settings: &Set
         depends_on: settings.depends_on.iter().filter(|_| !is_client).map(dependency).collect::<Result<_, _>>()?,
         healthcheck: settings.healthcheck.clone().filter(|_| !is_client && settings.test.is_none()),
         lacks_image: settings.lacks_image(),
+        image: (!settings.lacks_image()).then(|| settings.image().ok()).flatten().flatten().map(|(image, _)| image),
         restart: RestartPolicy::parse(settings.restart.as_deref()).map_err(|why| ParamError::new("restart", why))?,
         is_job: settings.job && settings.test.is_none() && !is_client,
         is_test: settings.test.is_some() && !is_client,

@@ -142,6 +142,7 @@ impl Settings {
         });
         Ok(Container {
             image: image.cloned(),
+            first_image: None,
             directories: self.files.keys().filter_map(|path| guest_path("", folder_of(path), image).ok()).collect(),
             working_directory: self.working_directory(has_project, image)?,
             mounts,
@@ -151,7 +152,7 @@ impl Settings {
             groups: self.groups(image)?,
             tmpfs,
             limits: self.ulimits.iter().map(resource_limit).collect::<Result<_, _>>()?,
-            lacks_init: self.init == Some(false),
+            lacks_init: self.init.map_or(image.is_some(), |init| !init),
             stop_signal: stop_signal.transpose()?,
         })
     }

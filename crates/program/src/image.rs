@@ -13,12 +13,25 @@ pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/
 /// How many bytes of `/etc/passwd` or `/etc/group` are read.
 const LONGEST_TABLE: u64 = 1 << 20;
 
+/// Removes `USER:PASSWORD@` from the addresses in a text.
+pub(crate) fn without_credentials(text: &str) -> String {
+    let word = |word: &str| match word.rsplit_once('@').filter(|(_, host)| !host.starts_with("sha256:")) {
+        Some((start, host)) if start.contains(':') => {
+            format!("{}{host}", start.find("://").map_or("", |scheme| &start[..scheme + 3]))
+        }
+        _ => word.to_owned(),
+    };
+    text.split(' ').map(word).collect::<Vec<_>>().join(" ")
+}
+
 impl Settings {
     /// Its image, if it has one. That is pulled or built if necessary.
     pub(crate) fn image(&self) -> Result<Option<(Arc<Image>, ImageDigests)>, ParamError> {
         let Some(name) = &self.image else { return Ok(None) };
         let field = if self.build.is_some() { "build" } else { "image" };
-        self.get_image(name).map(Some).map_err(|why| ParamError::new(field, format!("the image {name:.200}: {why}")))
+        self.get_image(name)
+            .map(Some)
+            .map_err(|why| ParamError::new(field, without_credentials(&format!("the image {name:.200}: {why}"))))
     }
 
     #[cfg(feature = "images")]

@@ -72,6 +72,7 @@ pub struct Node {
     pub(crate) orders: Vec<Order>,
     /// The shared volumes of the run, which it gets with its first instruction.
     pub(crate) volumes: Rc<RefCell<Volumes>>,
+    has_changed_volume: bool,
 }
 
 fn invalid(why: ParamError) -> ! {
@@ -92,6 +93,11 @@ impl Role {
             let commands = [&mut program.command].into_iter().chain(&mut program.healthcheck).chain(&mut program.tests);
             commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
         }
+        let container = &mut program.command.container;
+        container.first_image = cluster.members[node.index()]
+            .image
+            .clone()
+            .filter(|first| container.image.as_ref().is_some_and(|image| image != first));
         let Shortcuts { is_plain, mut forks } = Shortcuts::current();
         program.is_plain |= is_plain;
         // What a disk has after a crash is rarely the same in two runs.
@@ -120,7 +126,10 @@ impl Node {
     /// Lets a server's programs run, or the clients go on, and passes on what they have done.
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
         match &mut self.role {
-            Role::Server(server) => server.turn(cause, (&mut self.alarm, &self.volumes), io),
+            Role::Server(server) => {
+                server.turn(cause, (&mut self.alarm, &self.volumes), io);
+                self.has_changed_volume = std::mem::take(&mut self.volumes.borrow_mut().has_changed);
+            }
             Role::Waiting => {
                 if let Cause::Message(from, segment) = cause {
                     segment.answer_for_dead().into_iter().for_each(|answer| io.send(from, answer));
@@ -194,8 +203,8 @@ impl Process for Node {
             cluster if cluster.is_managed => Role::Waiting,
             _ => Role::server(disk, &mut Volumes::default(), io),
         };
-        let (alarm, records, orders, volumes) = Default::default();
-        let mut node = Self { role, alarm, records, orders, volumes };
+        let (alarm, records, orders, volumes, has_changed_volume) = Default::default();
+        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume };
         node.turn(Cause::Boot, io);
         node
     }
@@ -237,6 +246,10 @@ impl Process for Node {
 
     fn on_sync_failed(&mut self, failed: WriteId, error: DiskError, io: &mut Io<'_, Self>) {
         self.turn(Cause::SyncFailed(failed, error), io);
+    }
+
+    fn is_turn_atomic(&self) -> bool {
+        self.has_changed_volume
     }
 
     fn fingerprint(&self) -> Option<u64> {
@@ -313,6 +326,7 @@ impl Process for Node {
                 self.role = Role::server(disk, &mut self.volumes.borrow_mut(), io);
                 self.turn(Cause::Boot, io);
                 if orders.len() > 1 {
+                    self.volumes.borrow_mut().has_changed = self.has_changed_volume;
                     self.turn(Cause::Orders(orders), io);
                 }
             }

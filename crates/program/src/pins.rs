@@ -6,9 +6,10 @@ use seedstorm_base::json::to_value;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_machine::image::ImageHealthcheck;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::cluster::settings_of_nodes;
+use crate::image::without_credentials;
 use crate::service::Healthcheck;
 use crate::settings::Settings;
 
@@ -30,6 +31,26 @@ fn healthcheck(check: &ImageHealthcheck) -> Healthcheck {
         interval,
         timeout: or_default(check.timeout),
         within: within.max(Healthcheck::default().within),
+    }
+}
+
+/// A reproducer does not build, so it needs no secrets for that. A later build takes them from the environment.
+fn remove_secrets(settings: &mut Map<String, Value>) {
+    const SECRETS: [&str; 6] = ["TOKEN", "SECRET", "PASS", "KEY", "AUTH", "CREDENTIAL"];
+    let clean = |text: &mut Value| *text = text.as_str().map_or(text.clone(), |it| without_credentials(it).into());
+    settings
+        .get_mut("image_sources")
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flat_map(Map::values_mut)
+        .for_each(clean);
+    let Some(build) = settings.get_mut("build") else { return };
+    build.get_mut("context").into_iter().for_each(clean);
+    for (name, value) in build.get_mut("args").and_then(Value::as_object_mut).into_iter().flatten() {
+        let is_secret = SECRETS.iter().any(|part| name.to_uppercase().contains(part));
+        if is_secret || value.as_str().is_some_and(|text| without_credentials(text) != text) {
+            *value = Value::Null;
+        }
     }
 }
 
@@ -69,6 +90,7 @@ pub(crate) fn pin_images(scenario: &mut Scenario) -> Result<bool, Vec<ScenarioEr
         );
     }
     errors.dedup();
+    scenario.params_of.values_mut().chain([&mut scenario.params]).for_each(remove_secrets);
     scenario.params.extend((!pins.is_empty()).then(|| ("image_digests".to_owned(), to_value(&pins))));
     if errors.is_empty() { Ok(!pins.is_empty()) } else { Err(errors) }
 }

@@ -80,7 +80,7 @@ impl Program {
     /// Its own command, and those of its questions.
     pub(crate) fn commands(&self) -> impl Iterator<Item = &Command> {
         let asking = self.questions.iter().filter_map(|question| match &question.way {
-            Way::Command(command) => Some(command),
+            Way::Command(command) => Some(&**command),
             Way::Port { .. } => None,
         });
         std::iter::once(&self.command).chain(asking)

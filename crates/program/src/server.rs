@@ -168,7 +168,7 @@ impl Server {
     ) -> Self {
         let mut world = NodeWorld::new(place, seed, files);
         world.set_names(hosts);
-        world.mount(&program.command.container, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
+        world.mount(&program.command, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
         world.sockets.held_ports = held_ports;
         let (machine, listens_by) = (start(&program, world), program.port.map(|_| now + LISTENS_WITHIN));
         let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));

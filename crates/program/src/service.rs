@@ -131,9 +131,9 @@ pub struct ImageBuild {
     /// The stage to build.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
-    /// The values of the Dockerfile's arguments.
+    /// The values of the Dockerfile's arguments. `null` takes one from the environment.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub args: BTreeMap<String, String>,
+    pub args: BTreeMap<String, Option<String>>,
 }
 
 /// The digests that name an image exactly.

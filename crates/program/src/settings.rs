@@ -180,6 +180,7 @@ pub struct Settings {
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub ulimits: BTreeMap<String, [i64; 2]>,
     /// If false, the program is process 1, which adopts orphans, and ignores a stop signal that it does not handle.
+    /// That is the default with an image.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub init: Option<bool>,
     /// The signal of the fault `terminate`. Default: "SIGTERM".
@@ -206,8 +207,8 @@ pub struct Settings {
     /// The supplementary groups of its programs, as names or numbers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub group_add: Vec<String>,
-    /// The container image that replaces the installed system, such as "postgres:15" or "oci:images:app". `command` then
-    /// replaces the image's `CMD`.
+    /// The container image that replaces the installed system, such as "postgres:15" or "oci:images:app". `command`
+    /// then replaces the image's `CMD`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
     /// Replaces the `ENTRYPOINT` of the image, and drops its `CMD`.
@@ -225,6 +226,7 @@ pub struct Settings {
 }
 
 impl Default for Settings {
+    #[rustfmt::skip]
     fn default() -> Self {
         Self {
             command: String::new(),
@@ -280,11 +282,8 @@ impl Default for Settings {
             extra_hosts: BTreeMap::new(),
             shared_volumes: Vec::new(),
             group_add: Vec::new(),
-            image: None,
-            entrypoint: None,
-            build: None,
-            image_sources: BTreeMap::new(),
-            image_digests: BTreeMap::new(),
+            image: None, entrypoint: None, build: None,
+            image_sources: BTreeMap::new(), image_digests: BTreeMap::new(),
         }
     }
 }

@@ -57,7 +57,7 @@ impl Default for Status {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Way {
     Port { port: u16, request: Vec<u8>, is_http: bool },
-    Command(Command),
+    Command(Box<Command>),
 }
 
 /// A question to a certain server.
@@ -89,7 +89,7 @@ impl Question {
                 }
             }
             (None, Some(text), None) => Way::Port { port, request: text.clone().into_bytes(), is_http: false },
-            (None, None, Some(text)) => Way::Command(command(text).map_err(|why| wrong(".command", why))?),
+            (None, None, Some(text)) => Way::Command(command(text).map_err(|why| wrong(".command", why))?.into()),
             _ => {
                 return Err(wrong(
                     "",

@@ -1,4 +1,4 @@
-//! Finds the commands of the test templates in the mounts or the image of a service, as Antithesis names and places them.
+//! Finds the commands of the test templates in the mounts or the image of a service, by the rules of Antithesis.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;

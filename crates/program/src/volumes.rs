@@ -19,6 +19,9 @@ pub(crate) use start::{Origin, first_content};
 /// The path of a volume in its own tree.
 const ROOT: &str = "/volume";
 
+/// After how many bytes of changes an idle machine gets a turn, so that they need not be kept.
+const MOST_UNSEEN: usize = 4 << 20;
+
 /// What has happened in a volume. Paths and files are those of the volume's own tree.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct Update {
@@ -43,6 +46,7 @@ pub(crate) struct Published {
 struct User {
     /// What it has not seen yet.
     unseen: Update,
+    unseen_bytes: usize,
     locks: Vec<FileLock>,
     waits_for: [bool; 2],
 }
@@ -61,15 +65,18 @@ impl Volume {
     /// Passes an update on to all others. Returns those that wait for it.
     fn publish(&mut self, node: NodeId, Update { changes, locks }: Update) -> Vec<NodeId> {
         changes.iter().for_each(|change| self.tree.apply(change));
+        let data = |change: &Change| if let Change::Write { data, .. } = change { data.len() } else { 0 };
+        let bytes: usize = changes.iter().map(|change| size_of::<Change>() + data(change)).sum();
         let has_changed = [locks.is_some(), !changes.is_empty()];
         self.users.get_mut(&node).into_iter().zip(locks).for_each(|(user, locks)| user.locks = locks);
         let mut others: Vec<NodeId> = self.users.keys().copied().filter(|&other| other != node).collect();
         others.retain(|&other| {
             let locks = has_changed[0].then(|| self.locks_besides(other));
-            let User { unseen, waits_for, .. } = self.users.entry(other).or_default();
+            let User { unseen, unseen_bytes, waits_for, .. } = self.users.entry(other).or_default();
             unseen.changes.extend_from_slice(&changes);
             unseen.locks = locks.or(unseen.locks.take());
-            (0..2).any(|kind| waits_for[kind] && has_changed[kind])
+            *unseen_bytes += bytes;
+            *unseen_bytes > MOST_UNSEEN || (0..2).any(|kind| waits_for[kind] && has_changed[kind])
         });
         others
     }
@@ -81,12 +88,14 @@ pub(crate) struct Volumes {
     by_name: BTreeMap<String, Volume>,
     /// The machines that need a turn.
     pub(crate) due: BTreeSet<NodeId>,
+    /// Whether the turn that is running has changed any files.
+    pub(crate) has_changed: bool,
 }
 
 impl Volumes {
     pub(crate) fn new(trees: BTreeMap<String, Tree>) -> Self {
         let by_name = trees.into_iter().map(|(name, tree)| (name, Volume { tree, users: BTreeMap::new() }));
-        Self { by_name: by_name.collect(), due: BTreeSet::new() }
+        Self { by_name: by_name.collect(), ..Self::default() }
     }
 
     /// A machine mounts these volumes. Returns their files.
@@ -114,7 +123,9 @@ impl Volumes {
     pub(crate) fn take_unseen(&mut self, node: NodeId) -> Updates {
         self.due.remove(&node);
         let unseen = |(name, volume): (&String, &mut Volume)| {
-            let update = std::mem::take(&mut volume.users.get_mut(&node)?.unseen);
+            let user = volume.users.get_mut(&node)?;
+            let update = std::mem::take(&mut user.unseen);
+            user.unseen_bytes = 0;
             (update != Update::default()).then(|| (name.clone(), update))
         };
         self.by_name.iter_mut().filter_map(unseen).collect()
@@ -123,6 +134,7 @@ impl Volumes {
     /// Ends a machine's turn. Returns whether others need one because of it.
     pub(crate) fn publish(&mut self, node: NodeId, Published { mut updates, waits_for }: Published) -> bool {
         let mut wakes = false;
+        self.has_changed |= updates.values().any(|update| !update.changes.is_empty());
         for (name, volume) in &mut self.by_name {
             volume.users.get_mut(&node).into_iter().for_each(|user| user.waits_for = waits_for);
             let waiting = updates.remove(name).map(|update| volume.publish(node, update)).unwrap_or_default();

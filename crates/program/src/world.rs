@@ -15,7 +15,7 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::os::Conditions;
-use seedstorm_supervisor::{COMPUTE_LIMIT, Container, FileLock, Limits, Locked, World};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Command, FileLock, Limits, Locked, World};
 
 use crate::log::{Log, Source};
 use crate::unsupported::{self, Unsupported};
@@ -136,9 +136,9 @@ impl NodeWorld {
         self.update_hosts();
     }
 
-    /// Mounts the shared volumes of a container, which have these files. The `private` paths stay its own.
-    pub(crate) fn mount(&mut self, container: &Container, private: Vec<String>, volumes: &[Tree]) {
-        self.volumes = Replica::new(container, private, volumes, &mut self.files);
+    /// Mounts the shared volumes of a program, which have these files. The `private` paths stay its own.
+    pub(crate) fn mount(&mut self, command: &Command, private: Vec<String>, volumes: &[Tree]) {
+        self.volumes = Replica::new(command, private, volumes, &mut self.files);
     }
 
     /// What a change in a shared volume is for this machine, if it can see it.
@@ -197,7 +197,8 @@ impl NodeWorld {
             self.change(Change::Remove { path: path.to_owned(), time: INSTALLED_AT });
         }
         self.provide_directory(folder_of(path));
-        self.install(path, FileKind::File, if self.owner[0] == 0 || self.has_image { 0o644 } else { 0o600 }, text);
+        let mode = if self.owner[0] == 0 || self.has_image { 0o644 } else { 0o600 };
+        self.install(path, FileKind::File, if text.starts_with("#!") { mode | mode >> 2 & 0o111 } else { mode }, text);
     }
 
     /// Puts a directory on the disk, with those above it, unless it is there.
@@ -263,6 +264,10 @@ impl World for NodeWorld {
 
     fn apply_foreign(&mut self, change: Change) {
         self.files.apply(&change);
+    }
+
+    fn inode(&self, file: FileId) -> u64 {
+        self.volumes.inode(file)
     }
 
     fn is_foreign(&self, file: FileId) -> bool {

@@ -12,7 +12,6 @@ use crate::container::Container;
 use crate::cpu::Cpu;
 use crate::elf::is_native;
 use crate::guest::{self, Failure, Stop};
-use crate::root::Root;
 use crate::{host, project};
 
 /// A program with its arguments and environment.
@@ -127,14 +126,8 @@ impl Command {
         self.container.on_host(&whole.map_or_else(|| path.to_owned(), |whole| project::text(&whole)))
     }
 
-    /// The file of the program on the host, or its path in an image.
-    ///
-    /// # Errors
-    /// There is none, or it can't run on this machine.
-    pub fn find(&self) -> Result<PathBuf, StartError> {
-        if self.container.image.is_some() {
-            return Root::of_image(self).find(self).map(PathBuf::from);
-        }
+    /// The file of an installed program on the host.
+    pub(crate) fn find_installed(&self) -> Result<PathBuf, StartError> {
         let is_program =
             |path: &Path| path.metadata().is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0);
         let name = Path::new(&self.program);
@@ -185,7 +178,7 @@ impl Command {
 
     /// Starts it. Returns its process, and the path of the program.
     pub(crate) fn start(&self) -> Result<(libc::pid_t, PathBuf), StartError> {
-        let path = self.find()?;
+        let path = self.find_installed()?;
         self.spawn(&path.to_string_lossy(), std::slice::from_ref(&self.program), &path).map(|process| (process, path))
     }
 

@@ -38,6 +38,8 @@ pub struct SharedVolume {
 pub struct Container {
     /// The image that replaces the installed system.
     pub image: Option<Arc<Image>>,
+    /// The image from which private volumes have got their files, if an upgrade has replaced that.
+    pub first_image: Option<Arc<Image>>,
     /// Further directories that exist even if the image lacks them.
     pub directories: Vec<String>,
     /// Where the program starts, instead of `/root`. If this is set, the program is looked for in its own `PATH` first.
@@ -78,6 +80,13 @@ impl Container {
     /// Whether a path is in a volume or a `tmpfs`.
     pub(crate) fn is_volume(&self, path: &str) -> bool {
         self.volume_at(path).is_some() && self.mount_at(path).is_none()
+    }
+
+    /// The mount point of the file system that a path is in, unless that is the root. Without an image, only shared
+    /// volumes count, because other mounts may stand for files that a Dockerfile copies.
+    pub(crate) fn mount_point(&self, path: &str) -> Option<&str> {
+        let innermost = || self.mount_at(path).map(|mount| &mount.target).or(self.volume_at(path));
+        (self.image.is_some() || self.shared_at(path).is_some()).then(innermost).flatten().map(String::as_str)
     }
 
     /// The index of the shared volume that a path is in, unless another mount covers it there.

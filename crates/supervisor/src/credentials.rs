@@ -14,6 +14,7 @@ pub(crate) enum Capability {
     Setgid = 6,
     Setuid = 7,
     Setpcap = 8,
+    SysChroot = 18,
     SysAdmin = 21,
     SysNice = 23,
 }

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_machine::faults::ActiveFaults;
-use seedstorm_machine::files::{Change, FileId, Tree};
+use seedstorm_machine::files::{Change, FileId, Tree, inode_of};
 use seedstorm_machine::net::Sockets;
 
 /// The default of [`World::compute_limit`].
@@ -66,6 +66,11 @@ pub trait World {
     /// Applies a change that another machine has made in a shared volume.
     fn apply_foreign(&mut self, change: Change) {
         self.change(change);
+    }
+
+    /// The number by which programs know a file.
+    fn inode(&self, file: FileId) -> u64 {
+        inode_of(file)
     }
 
     /// Whether another machine has created this file.

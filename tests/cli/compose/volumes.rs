@@ -138,3 +138,47 @@ volumes: {data: {}}
     let lines = timed_log(&project(compose, &[]), "--faults none");
     assert!(matches!(&lines[..], [(at, line)] if line == "reader news" && (2.25..2.3).contains(at)), "{lines:?}");
 }
+
+#[test]
+fn a_descriptor_for_reading_sees_the_writes_and_locks_of_another_service() {
+    let compose = r"
+services:
+  writer: {command: sh -c 'sleep 2; flock 9 9>>/app/data/f; echo new >> /app/data/f; sleep 99', volumes: ['.:/app']}
+  test: {command: sh -e /data/read, volumes: ['./data:/data:ro']}
+";
+    let script = "stat -c %i /data/f > /tmp/i; exec 9< /data/f; flock 9; stat -c %i /data/f | cmp /tmp/i
+                  sleep 2; echo $(cat <&9); flock -u 9; sleep 1; echo $(cat <&9)";
+    assert_eq!(
+        log(&project(compose, &[("data/f", "old\n"), ("data/read", script)]), "--faults none"),
+        ["test old", "test new"]
+    );
+}
+
+#[test]
+fn a_kill_keeps_the_order_of_private_and_shared_writes() {
+    let compose = r"
+x-seedstorm:
+  run_for: 1s
+  faults: {kill: {every: 50ms, down: 0s, strike: inside, who: writer}}
+services:
+  writer: {command: bash -e write, volumes: ['data:/data', '/own']}
+  test: {command: sleep 2, volumes: ['data:/data']}
+volumes: {data: {}}
+";
+    let script = "[ ! -e /data/n ] || [ $(</own/n) -ge $(</data/n) ]
+                  n=$(cat /own/n 2>/dev/null || echo 1000)
+                  while sleep 0.02; do n=$((n + 1)); echo $n 1<>/own/n; echo $n 1<>/data/n; done";
+    expect(&project(compose, &[("write", script)]), 0, "gate compose.yaml --seeds 6 --no-shrink");
+}
+
+#[test]
+fn a_file_keeps_its_inode_and_can_move_out_of_a_directory_that_another_service_covers() {
+    let compose = r"
+services:
+  writer: {command: sh -ec 'cd /d; sleep 0.5; mkdir tmp; touch tmp/f g; mv tmp/f .; mv g tmp; stat -c %i f', volumes: ['d:/d']}
+  test: {command: sh -c 'sleep 1; stat -c %i /d/f; echo $$(ls /d /d/tmp)', volumes: ['d:/d'], tmpfs: /d/tmp}
+volumes: {d: {}}
+";
+    let lines = log(&project(compose, &[]), "--faults none");
+    assert_eq!([&*lines[0].replace("writer", "test"), "test /d: f tmp /d/tmp:"], [&lines[1], &lines[2]]);
+}

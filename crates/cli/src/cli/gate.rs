@@ -335,7 +335,7 @@ impl Args {
         match job.missing() {
             // The trial run of an application shows whether it starts.
             None if job.document.origin().is_some_and(|origin| origin.is_compose) => {
-                note_roles(&job.document, &job.prepare(Seed(self.from))?.0, console)
+                note_roles(&job.document, &job.prepare(Seed(self.from))?.0, console);
             }
             None => {}
             Some(_) if is_named => return Err(job.all_missing().into()),

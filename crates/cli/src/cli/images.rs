@@ -47,9 +47,9 @@ pub(super) fn execute(args: &Args, console: &mut Console) -> Result<Exit, CliErr
     }
     let mut out = TextReport::new(console.format());
     if table.is_empty() {
-        out.raw("There are no images.")
+        out.raw("There are no images.");
     } else {
-        out.indented(&table)
+        out.indented(&table);
     }
     console.print(&out.into_text());
     Ok(Exit::Holds)

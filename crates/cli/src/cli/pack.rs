@@ -13,6 +13,7 @@ use super::replay::load_to_run;
 use super::run_output::check_overwrite;
 use super::shell::quote;
 use super::shrink::with_ending;
+use crate::report::run::changes::Changes;
 use crate::report::run::json;
 use crate::report::terminal::{plural, visible};
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
@@ -31,7 +32,7 @@ pub(super) struct Args {
     /// The archive [default: beside the reproducer]
     #[arg(long, value_name = "FILE.tar")]
     out: Option<PathBuf>,
-    /// Overwrite an existing archive
+    /// Overwrite an existing archive, and pack files that have changed since the run
     #[arg(long)]
     force: bool,
 }
@@ -59,7 +60,9 @@ impl Contents {
         let mounts = params_of.values_mut().chain([&mut *params]).filter_map(|it| it.get_mut("mounts")?.as_array_mut());
         for source in mounts.flatten().filter_map(|mount| mount.get_mut("source")) {
             let path = PathBuf::from(source.as_str().unwrap_or_default());
-            let is_inside = path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
+            let is_plain = path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
+            let has_link = || path.ancestors().any(|it| it.file_name().is_some() && project.join(it).is_symlink());
+            let is_inside = is_plain && !has_link();
             let place = if is_inside {
                 Path::new("project").join(&path)
             } else {
@@ -83,7 +86,7 @@ impl Contents {
         contents
     }
 
-    fn write(&self, reproducer: &Reproducer, top: &Path, file: impl Write) -> io::Result<()> {
+    fn write(&self, reproducer: &Reproducer, (top, out): (&Path, &Path), file: impl Write) -> io::Result<()> {
         let (mut archive, text) = (tar::Builder::new(file), json::text(reproducer));
         let mut add = |name: &str, kind: tar::EntryType, bytes: &[u8]| {
             let mut header = tar::Header::new_gnu();
@@ -95,20 +98,21 @@ impl Contents {
         add(REPRODUCER, tar::EntryType::Regular, text.as_bytes())?;
         add("project", tar::EntryType::Directory, &[])?;
         archive.follow_symlinks(false);
+        let out = out.canonicalize().unwrap_or_default();
         let is_outermost = |place: &PathBuf| place.ancestors().skip(1).all(|outer| !self.files.contains_key(outer));
         for (place, path) in self.files.iter().filter(|(place, _)| is_outermost(place)) {
-            add_tree(&mut archive, &path.canonicalize()?, &top.join(place))?;
+            add_tree(&mut archive, &path.canonicalize()?, &top.join(place), &out)?;
         }
         seedstorm_image::export(&self.images, &mut archive, top)?;
-        archive.finish()
+        archive.into_inner()?.flush()
     }
 }
 
-/// Leaves out devices, sockets and pipes, and archives that are being written.
-fn add_tree(archive: &mut tar::Builder<impl Write>, path: &Path, place: &Path) -> io::Result<()> {
+/// Leaves out devices, sockets and pipes, and the old and the new version of the archive `out`.
+fn add_tree(archive: &mut tar::Builder<impl Write>, path: &Path, place: &Path, out: &Path) -> io::Result<()> {
     let kind = path.symlink_metadata()?.file_type();
     let is_temporary = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(".seedstorm-"));
-    if kind.is_dir() || kind.is_symlink() || kind.is_file() && !is_temporary {
+    if kind.is_dir() || kind.is_symlink() || kind.is_file() && !is_temporary && path != out {
         archive.append_path_with_name(path, place)?;
     }
     let entries = if kind.is_dir() {
@@ -116,7 +120,7 @@ fn add_tree(archive: &mut tar::Builder<impl Write>, path: &Path, place: &Path) -
     } else {
         BTreeSet::new()
     };
-    entries.iter().try_for_each(|name| add_tree(archive, &path.join(name), &place.join(name)))
+    entries.iter().try_for_each(|name| add_tree(archive, &path.join(name), &place.join(name), out))
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -128,15 +132,33 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     runner.missing(&reproducer.scenario).map_or(Ok(()), |why| Err(CliError::input(why)))?;
     let (contents, top) = (Contents::of(&mut reproducer.scenario), PathBuf::from(out.file_stem().unwrap_or_default()));
+    let changes = Changes::since(&reproducer, runner).likely;
+    if !changes.is_empty() && !args.force {
+        let remedy = "the archive might not reproduce the run; undo that, or add --force";
+        return Err(CliError::input(format!(
+            "{}: since the run, {}, so {remedy}",
+            args.file.display(),
+            changes.join(", ")
+        )));
+    }
+    // In the archive, these files have other paths.
+    let is_packed = |path: &str| {
+        path.starts_with("/seedstorm/") || contents.files.values().any(|it| Path::new(path).starts_with(it))
+    };
+    reproducer.environment.iter_mut().for_each(|it| it.files.retain(|path, _| !is_packed(path)));
     let write = || {
         let mut file = temporary_file_in(parent_directory(&out))?;
-        contents.write(&reproducer, &top, io::BufWriter::new(&mut file))?;
+        contents.write(&reproducer, (&top, &out), io::BufWriter::new(&mut file))?;
         file.persist(&out).map_err(|error| error.error)
     };
     write().map_err(|error| CliError::input(format!("{}: cannot be written: {error}", out.display())))?;
     let [archive, inside] =
         [Path::new(out.file_name().unwrap_or_default()), &top.join(REPRODUCER)].map(|it| quote(&it.to_string_lossy()));
-    let files: String = contents.files.values().map(|path| format!(", {}", path.display())).collect();
+    let named = |path: &PathBuf| {
+        let shown = path.canonicalize().unwrap_or_else(|_| path.clone());
+        format!(", {}{}", if path.is_dir() { "all files in " } else { "" }, shown.display())
+    };
+    let files: String = contents.files.values().map(named).collect();
     let what = format!("Wrote {} with {}{files}.", out.display(), plural(contents.images.len() as u64, "image"));
     let how = [format!("tar -xf {archive}"), format!("seedstorm replay {inside}")]
         .map(|line| format!("    {}\n", visible(&line)));

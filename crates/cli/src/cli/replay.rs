@@ -32,7 +32,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::{
-    Document, Expect, FORMAT, LoadedReproducer, Reproducer, ScenarioError, open_settings,
+    Document, Expect, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
 };
 use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::draw;
@@ -172,6 +172,18 @@ fn prepare_to_run<'e>(
     Ok((reproducer, runner, notes))
 }
 
+/// A reproducer may come from a stranger, and a build would run outside of the simulation.
+fn refuse_builds(Scenario { params, params_of, .. }: &Scenario, file: &Path) -> Result<(), CliError> {
+    let would_build = params_of.values().chain([params]).any(|own| {
+        let [build, image] = ["build", "image"].map(|field| own.get(field).or(params.get(field)));
+        let is_pinned = |name: &str| params.get("image_digests").is_some_and(|pins| pins.get(name).is_some());
+        build.is_some_and(Value::is_object) && image.and_then(Value::as_str).is_some_and(|name| !is_pinned(name))
+    });
+    let message = "an image has no digest, and a replay builds nothing; run the scenario instead";
+    let error = || locate_error(file, ScenarioError::new("scenario.params.image_digests", message));
+    if would_build { Err(error().into()) } else { Ok(()) }
+}
+
 /// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
 /// does not know are removed, each with a note.
 fn load_checked<'e>(
@@ -181,6 +193,9 @@ fn load_checked<'e>(
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
     reproducer.scenario.params.retain(|name, _| keeps_images || name != "image_digests");
+    if keeps_images {
+        refuse_builds(&reproducer.scenario, file)?;
+    }
     find_project(&mut reproducer.scenario.params, file).map_err(|error| locate_error(file, error.under("scenario")))?;
     loop {
         match check_reproducer(runners, &reproducer, file) {

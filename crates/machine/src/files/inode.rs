@@ -33,6 +33,14 @@ pub fn inode_of(file: FileId) -> u64 {
     100 + u64::from(file)
 }
 
+/// The inode number of something that is not on the disk.
+#[must_use]
+pub fn inode_of_path(path: &str) -> u64 {
+    // FNV-1a (Fowler, Noll and Vo, 1991).
+    let hash = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    path.bytes().fold(0xcbf2_9ce4_8422_2325, hash) >> 16 | 1 << 40
+}
+
 /// What a name can stand for.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum FileKind {

@@ -3,10 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use seedstorm_machine::files::{Change, FileId, Tree, is_in};
-use seedstorm_supervisor::{Container, FileLock, Locked};
+use seedstorm_base::rng::content_hash;
+use seedstorm_machine::files::{Change, FileId, Tree, inode_of, inode_of_path};
+use seedstorm_supervisor::{Command, Container, FileLock, Locked};
 
 use super::{ROOT, Update, Updates};
+
+/// The owner of a file that was copied from the host. Each machine sees it with the owner that the original has there.
+const AS_ON_HOST: [u32; 2] = [u32::MAX; 2];
 
 /// One volume.
 #[derive(Clone, Default)]
@@ -26,12 +30,14 @@ struct Mounted {
 struct Place {
     volume: usize,
     file: FileId,
+    inode: u64,
     is_foreign: bool,
 }
 
 #[derive(Clone, Default)]
 pub(crate) struct Replica {
     container: Rc<Container>,
+    owner: [u32; 2],
     /// The files that the scenario gives to this machine alone.
     private: Vec<String>,
     volumes: Vec<Mounted>,
@@ -68,9 +74,10 @@ fn changes_of(tree: &Tree) -> Vec<Change> {
 
 impl Replica {
     /// Adds the files of the shared volumes of a container to a machine's tree.
-    pub(crate) fn new(container: &Container, private: Vec<String>, trees: &[Tree], files: &mut Tree) -> Self {
+    pub(crate) fn new(command: &Command, private: Vec<String>, trees: &[Tree], files: &mut Tree) -> Self {
         let volumes = trees.iter().map(|tree| Mounted { next: tree.new_file(), ..Mounted::default() }).collect();
-        let mut replica = Self { container: Rc::new(container.clone()), private, volumes, places: BTreeMap::new() };
+        let (container, owner) = (Rc::new(command.container.clone()), command.owner());
+        let mut replica = Self { container, owner, private, volumes, places: BTreeMap::new() };
         for (volume, tree) in trees.iter().enumerate() {
             for change in changes_of(tree) {
                 replica.import(volume, change, files).into_iter().for_each(|change| files.apply(&change));
@@ -104,6 +111,7 @@ impl Replica {
             return Some(change);
         }
         let is_new = matches!(change, Change::Create { .. } | Change::Install { .. });
+        let original = if let Change::Install { path, .. } = &change { Some(inode_of_path(path)) } else { None };
         let (paths, file) = change.subjects();
         let Some(inside) = paths.iter().map(|path| self.path_in_volume(path)).collect::<Option<Vec<_>>>() else {
             return Some(change);
@@ -113,40 +121,55 @@ impl Replica {
         let Some(volume) = volume.filter(|_| is_new || file.is_none() || place.is_some()) else { return Some(change) };
         paths.into_iter().zip(inside).for_each(|(path, (_, inside))| *path = inside);
         if let Some(file) = file {
-            let place = place.unwrap_or(Place { volume, file: self.volumes[volume].next, is_foreign: false });
-            self.add(*file, place);
-            *file = place.file;
+            let next = (volume, self.volumes[volume].next);
+            *file = place.unwrap_or_else(|| self.add(*file, next, original, false)).file;
+        }
+        if let Change::Install { owner, .. } = &mut change {
+            *owner = AS_ON_HOST;
         }
         self.volumes[volume].changes.push(change);
         None
     }
 
-    fn add(&mut self, own: FileId, place: Place) {
-        let Mounted { files, next, .. } = &mut self.volumes[place.volume];
-        *next = (*next).max(place.file + 1);
-        files.insert(place.file, own);
+    /// A file has the same inode on all machines, except that a copy keeps the one of its `original`.
+    fn add(&mut self, own: FileId, (volume, file): (usize, FileId), original: Option<u64>, is_foreign: bool) -> Place {
+        let of_volume = content_hash(&self.container.shared[volume].name) % 1024 + 1024;
+        let place = Place { volume, file, inode: original.unwrap_or(of_volume << 32 | u64::from(file)), is_foreign };
+        let Mounted { files, next, .. } = &mut self.volumes[volume];
+        *next = (*next).max(file + 1);
+        files.insert(file, own);
         self.places.insert(own, place);
+        place
     }
 
-    /// What a change of another machine is for this one, if it can see it.
+    /// The machine's path for one of a volume. What another mount covers is kept at a path that no program can name.
+    fn own_path(&self, volume: usize, path: &str) -> String {
+        let (mark, inside) = split_whiteout(path);
+        let own = format!("{}{}", self.container.shared[volume].target, &inside[ROOT.len()..]);
+        format!("{mark}{}{own}", if self.volume_at(&own) == Some(volume) { "" } else { "/\0" })
+    }
+
+    /// What a change of another machine is for this one, unless its file had lost all names before this one started.
     pub(crate) fn import(&mut self, volume: usize, mut change: Change, files: &Tree) -> Option<Change> {
-        let is_new = matches!(change, Change::Create { .. } | Change::Install { .. });
-        let (paths, file) = change.subjects();
-        let next = &mut self.volumes[volume].next;
-        *next = file.as_deref().map_or(*next, |file| (*next).max(file + 1));
-        for path in paths {
-            let (mark, inside) = split_whiteout(path);
-            let rest = inside.strip_prefix(ROOT).filter(|_| is_in(inside, ROOT))?;
-            let own = format!("{}{rest}", self.container.shared[volume].target);
-            *path = (self.volume_at(&own) == Some(volume)).then(|| format!("{mark}{own}"))?;
-        }
-        if let Some(file) = file {
+        change.subjects().0.into_iter().for_each(|path| *path = self.own_path(volume, path));
+        let (is_new, original) = match &mut change {
+            Change::Install { path, owner, .. } if *owner == AS_ON_HOST => {
+                *owner = self.owner;
+                (true, Some(inode_of_path(path)))
+            }
+            other => (matches!(other, Change::Create { .. } | Change::Install { .. }), None),
+        };
+        if let (_, Some(file)) = change.subjects() {
             if is_new {
-                self.add(files.new_file(), Place { volume, file: *file, is_foreign: true });
+                self.add(files.new_file(), (volume, *file), original, true);
             }
             *file = *self.volumes[volume].files.get(file)?;
         }
         Some(change)
+    }
+
+    pub(crate) fn inode(&self, file: FileId) -> u64 {
+        self.places.get(&file).map_or_else(|| inode_of(file), |place| place.inode)
     }
 
     pub(crate) fn is_foreign(&self, file: FileId) -> bool {

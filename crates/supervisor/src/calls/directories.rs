@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use seedstorm_base::rng::content_hash;
-use seedstorm_machine::files::{FileKind, inode_of};
+use seedstorm_machine::files::{FileKind, inode_of_path};
 
 use super::paths::{DEVICES, Node, is_of_kernel};
-use super::stat::inode_of_path;
 use super::{CallResult, procfs, value};
 use crate::abi::{Fd, Ptr, encode_path, u64s};
 use crate::machine::Machine;
@@ -83,7 +82,8 @@ impl<W: World> Machine<W> {
                 break;
             }
             open.next += 1;
-            let inode = self.world.files().at(&path).map_or_else(|| inode_of_path(&path), inode_of);
+            let inode =
+                self.world.files().at(&path).map_or_else(|| inode_of_path(&path), |file| self.world.inode(file));
             bytes.extend(u64s(&[inode, open.next as u64]));
             bytes.extend((length as u16).to_le_bytes());
             bytes.push(*kind);

@@ -11,9 +11,9 @@ use crate::root::Entry;
 use crate::world::World;
 
 impl<W: World> Machine<W> {
-    /// Shared memory is a file system of its own, and so is each shared volume.
+    /// Shared memory is a file system of its own, and so are the mounts of a container.
     fn check_same_file_system(&self, from: &Found, to: &Found) -> Result<(), Errno> {
-        let [from, to] = [from, to].map(|it| (is_in(&it.path, IN_MEMORY), self.root.container.shared_at(&it.path)));
+        let [from, to] = [from, to].map(|it| (is_in(&it.path, IN_MEMORY), self.root.container.mount_point(&it.path)));
         if from == to { Ok(()) } else { Err(libc::EXDEV) }
     }
 
@@ -32,7 +32,7 @@ impl<W: World> Machine<W> {
         match node {
             Node::Absent => Err(libc::ENOENT),
             _ if self.root.is_own_directory(&found.path) => Err(libc::EBUSY),
-            _ if self.root.container.shared.iter().any(|it| it.target == found.path) => Err(libc::EBUSY),
+            _ if self.root.container.mount_point(&found.path) == Some(&found.path) => Err(libc::EBUSY),
             _ if is_of_kernel(&found.path) || matches!(node, Node::Device(_)) => Err(libc::EPERM),
             _ => {
                 let parent = self.parent_stat(thread, &found.path)?;
@@ -82,13 +82,16 @@ impl<W: World> Machine<W> {
             return Err(libc::EINVAL);
         }
         let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { Last::Link } else { Last::Target };
-        let (from, to) = match self.locate(thread, from, last)? {
-            (from, Node::Disk(_)) => (from, self.new_name(thread, to)?),
-            (_, Node::Absent) => return Err(libc::ENOENT),
-            (_, Node::Lower(Entry::Directory { .. })) => return Err(libc::EPERM),
+        let (mut from, node) = self.locate(thread, from, last)?;
+        let to = match node {
+            Node::Absent => return Err(libc::ENOENT),
+            Node::Lower(Entry::Directory { .. }) => return Err(libc::EPERM),
+            Node::Disk(_) => self.new_name(thread, to)?,
+            Node::Lower(_) if self.root.has_image() && !is_of_kernel(&from.path) => self.new_name(thread, to)?,
             _ => return Err(libc::EXDEV),
         };
         self.check_same_file_system(&from, &to)?;
+        from.file = Some(self.copy_up(thread, (&from, &node))?);
         self.change_disk(self.world.files().link(&from, &to, self.file_time())?);
         DONE
     }
@@ -129,10 +132,11 @@ impl<W: World> Machine<W> {
             _ if flags != 0 => return Err(libc::EEXIST),
             _ => self.check_removable(thread, (&to, &replaced))?,
         }
+        let is_lower = self.is_directory(&self.lower(thread, &from.path));
         match (self.is_directory(&source), self.is_directory(&replaced)) {
             _ if from.file.is_none() && from.path == to.path => return DONE,
             // As on overlayfs, programs then copy the directory.
-            (true, _) if self.is_directory(&self.lower(thread, &from.path)) => return Err(libc::EXDEV),
+            (true, _) if is_lower && self.root.container.mount_point(&from.path).is_none() => return Err(libc::EXDEV),
             (true, true) if to.path != from.path && !self.list(thread, &to.path).is_empty() && to.file.is_none() => {
                 return Err(libc::ENOTEMPTY);
             }
@@ -142,8 +146,9 @@ impl<W: World> Machine<W> {
             _ => from.file = Some(self.copy_up(thread, (&from, &source))?),
         }
         let Some(change) = self.world.files().rename(&from, &to, self.file_time())? else { return DONE };
+        let below = if is_lower { self.copy_up_below(thread, &from.path)? } else { Vec::new() };
         self.change_disk(change);
-        self.white_out(thread, &from.path);
+        below.iter().chain([&from.path]).for_each(|path| self.white_out(thread, path));
         to.file.into_iter().for_each(|replaced| _ = self.forget_content(replaced));
         self.follow_rename(&from.path, &to.path);
         DONE

@@ -30,7 +30,12 @@ impl<W: World> Machine<W> {
             Node::Disk(_) => return self.open_on_disk(thread, &found, flags, mode),
             _ if has(libc::O_CREAT | libc::O_EXCL) => return Err(libc::EEXIST),
             Node::Lower(Entry::Directory { .. }) if writes || has(libc::O_CREAT) => return Err(libc::EISDIR),
-            Node::Lower(Entry::Directory { .. }) => directory(found.path),
+            Node::Lower(Entry::Directory { .. }) => {
+                if self.root.has_image() && !has(libc::O_PATH) {
+                    self.check_access(thread, (&found, &node), libc::R_OK)?;
+                }
+                directory(found.path)
+            }
             _ if has(libc::O_DIRECTORY) => return Err(libc::ENOTDIR),
             Node::Lower(Entry::Symlink { .. }) if has(libc::O_PATH) && self.root.contains(&found.path) => {
                 return self.open_as(thread, Kind::Installed(found.path), "/dev/null", flags & libc::O_CLOEXEC);
@@ -54,8 +59,11 @@ impl<W: World> Machine<W> {
                 return self.open_on_disk(thread, &found, flags, mode);
             }
             Node::Generated => Kind::Text { path: found.path, bytes: Vec::new(), position: 0 },
-            Node::Lower(Entry::File { .. }) => {
+            Node::Lower(Entry::File { mode, length }) => {
                 self.check_access(thread, (&found, &node), if has(libc::O_PATH) { 0 } else { libc::R_OK })?;
+                if let Some(file) = self.copy_if_shared(&found.path, (mode, length)) {
+                    return self.open_file(thread, &found.path, file, flags);
+                }
                 let real = self.root.host_path(&found.path);
                 return self.open_as(thread, Kind::Installed(found.path), &real, flags & libc::O_CLOEXEC);
             }

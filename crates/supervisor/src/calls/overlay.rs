@@ -81,8 +81,39 @@ impl<W: World> Machine<W> {
             Node::Generated => (FileKind::File, 0o644, self.generate(thread, &path)),
             _ => return Err(libc::EPERM),
         };
+        Ok(self.install(path, (kind, mode), data))
+    }
+
+    /// Copies all that the lower layer has below a directory. Returns the paths of all that is there.
+    pub(super) fn copy_up_below(&mut self, thread: usize, directory: &str) -> Result<Vec<String>, Errno> {
+        let (mut all, mut left) = (Vec::new(), vec![directory.to_owned()]);
+        while let Some(directory) = left.pop() {
+            for path in self.list(thread, &directory).into_keys().map(|name| format!("{directory}/{name}")) {
+                let node = self.node(thread, &path);
+                if self.root.container.mount_point(&path) == Some(&path) {
+                    return Err(libc::EBUSY);
+                }
+                self.copy_up(thread, (&Found::new(&path, None), &node))?;
+                left.extend(self.is_directory(&node).then(|| path.clone()));
+                all.push(path);
+            }
+        }
+        Ok(all)
+    }
+
+    fn install(&mut self, path: String, (kind, mode): (FileKind, u32), data: Vec<u8>) -> FileId {
         let (file, time, owner) = (self.world.files().new_file(), self.root.modified(&path), self.lower_owner(&path));
         self.world.change(Change::Install { path, file, kind, mode, owner, data: data.into(), time });
-        Ok(file)
+        file
+    }
+
+    /// Copies a file of a shared mount to the disk before it is read, so that the descriptor sees what other machines
+    /// write and lock. Programs and very large files are rarely changed, and stay where they are.
+    pub(super) fn copy_if_shared(&mut self, path: &str, (mode, length): (u32, u64)) -> Option<FileId> {
+        self.root.container.shared_at(path).filter(|_| self.world.files().held() + length <= HELD / 4)?;
+        let head = self.root.read_at(path, 0, 4).ok()?;
+        let data = (head != b"\x7fELF").then(|| self.root.read(path).ok()).flatten()?;
+        self.root.used.push(path.to_owned());
+        Some(self.install(path.to_owned(), (FileKind::File, mode), data))
     }
 }

@@ -3,10 +3,13 @@
 //! Each machine has its own file system. Its simulated disk lies over a lower layer, which has the installed files of
 //! the [root](crate::root), a few devices, and the [generated files](super::procfs).
 
+use std::cell::OnceCell;
+
 use seedstorm_machine::files::{FileId, Found, Last, Mounted, is_in};
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Fd, Ptr, encode_path};
+use crate::credentials::Capability;
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::root::Entry;
@@ -164,13 +167,26 @@ impl<W: World> Machine<W> {
                 _ => return Err(libc::ENOTDIR),
             },
         };
+        // The first directory of an image that the user may not search.
+        let (user, closed) = (self.credentials(thread).file_user(), OnceCell::new());
         let mounted = |path: &str| match self.lower(thread, path) {
+            Node::Lower(Entry::Directory { mode }) if mode & 0o111 != 0o111 => {
+                let refuses = |owner| user.allow(mode, true, owner, libc::X_OK).is_err();
+                if self.root.in_image(path).is_some_and(|entry| refuses(entry.owner)) {
+                    closed.get_or_init(|| path.to_owned());
+                }
+                Mounted::Folder
+            }
             Node::Lower(Entry::Directory { .. }) | Node::Unknown => Mounted::Folder,
             Node::Lower(Entry::Symlink { target, .. }) => Mounted::Symlink(target),
             Node::Absent => Mounted::Absent,
             _ => Mounted::File,
         };
-        let found = self.world.files().resolve_as(self.credentials(thread).file_user(), from, path, last, &mounted)?;
+        let found = self.world.files().resolve_as(user.clone(), from, path, last, &mounted);
+        if closed.get().is_some_and(|closed| !found.as_ref().is_ok_and(|found| found.path == *closed)) {
+            return Err(libc::EACCES);
+        }
+        let found = found?;
         Ok(match found.file.map_or_else(|| self.lower(thread, &found.path), Node::Disk) {
             Node::Object(object) if last == Last::Target => self.locate_object(thread, object),
             Node::Object(object) => (found, Node::symlink(self.link_text(object))),
@@ -257,6 +273,16 @@ impl<W: World> Machine<W> {
         self.check_access(thread, (&found, &node), libc::X_OK)?;
         self.process_mut(thread).working_directory = found.path;
         DONE
+    }
+
+    /// Entry points run `chroot --userspec=USER /` to drop their privileges.
+    pub(super) fn chroot(&mut self, thread: usize, target: Target) -> CallResult {
+        let (found, node) = self.locate_target(thread, target)?;
+        if !self.is_directory(&node) {
+            return Err(libc::ENOTDIR);
+        }
+        self.credentials(thread).require(Capability::SysChroot)?;
+        if found.path == "/" { DONE } else { Err(self.unsupported(thread, "chroot to another directory", libc::EPERM)) }
     }
 
     pub(super) fn getcwd(&mut self, thread: usize, to: Ptr, room: u64) -> CallResult {

@@ -1,7 +1,8 @@
 //! Lets a machine see the changes and the locks that other machines have made in shared volumes.
 //!
-//! The real kernel keeps the locks of a machine on that machine's memfds. So the supervisor takes the locks of all other
-//! machines on its own descriptor of the memfd for the time of a call, and after a turn it asks which ones programs hold.
+//! The real kernel keeps the locks of a machine on that machine's memfds. So the supervisor takes the locks of all
+//! other machines on its own descriptor of the memfd for the time of a call. After a turn, it asks which ones programs
+//! hold.
 
 use std::fs::File;
 use std::os::fd::AsRawFd;

@@ -1,7 +1,8 @@
 //! Reads and changes the metadata of files: their permissions, owners and times.
 
 use seedstorm_machine::files::{
-    BLOCK, Change, FileKind, FileTime, Found, IN_MEMORY, INSTALLED_AT, Status, Times, folder_of, is_in, timespec,
+    BLOCK, Change, FileKind, FileTime, Found, IN_MEMORY, INSTALLED_AT, Status, Times, folder_of, inode_of_path, is_in,
+    timespec,
 };
 
 use super::paths::{Device, Node, Target, is_of_kernel};
@@ -20,13 +21,6 @@ pub(super) struct Stat {
     /// The device that holds the file, and the minor number of the memory device that it is.
     device: u64,
     minor: Option<u64>,
-}
-
-/// The inode number of something that is not on the disk.
-pub(super) fn inode_of_path(path: &str) -> u64 {
-    // FNV-1a (Fowler, Noll and Vo, 1991).
-    let hash = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-    path.bytes().fold(0xcbf2_9ce4_8422_2325, hash) >> 16 | 1 << 40
 }
 
 fn times(times: &[FileTime]) -> impl Iterator<Item = u64> {
@@ -67,7 +61,8 @@ impl<W: World> Machine<W> {
             Node::Disk(file) => {
                 let tree = self.world.files();
                 let owner = if found.path == "/" { self.lower_owner("/") } else { tree.owner(file) };
-                return Ok(Stat { status: tree.status(file)?, owner, device, minor });
+                let status = Status { inode: self.world.inode(file), ..tree.status(file)? };
+                return Ok(Stat { status, owner, device, minor });
             }
             Node::Absent | Node::Unknown => return Err(libc::ENOENT),
             Node::Lower(Entry::Directory { mode }) => (mode, BLOCK),

@@ -41,6 +41,19 @@ pub(crate) struct Launch {
     pub(crate) words: Vec<String>,
 }
 
+impl Command {
+    /// The file of the program on the host, or its path in an image.
+    ///
+    /// # Errors
+    /// There is none, or it can't run on this machine.
+    pub fn find(&self) -> Result<PathBuf, StartError> {
+        if self.container.image.is_none() {
+            return self.find_installed();
+        }
+        Root::of_image(self).find(self).map(PathBuf::from)
+    }
+}
+
 impl Root {
     pub(crate) fn of_image(command: &Command) -> Self {
         let container = Rc::new(command.container.clone());
@@ -55,7 +68,8 @@ impl Root {
 
     /// The image, unless a bind mount covers it at this path.
     pub(super) fn image_at(&self, path: &str) -> Option<&Image> {
-        self.container.image.as_deref().filter(|_| self.container.mount_at(path).is_none())
+        let first = self.container.first_image.as_deref().filter(|_| self.container.is_volume(path));
+        first.or(self.container.image.as_deref()).filter(|_| self.container.mount_at(path).is_none())
     }
 
     pub(crate) fn in_image(&self, path: &str) -> Option<&ImageEntry> {
@@ -138,7 +152,8 @@ impl Root {
                 words.splice(..0, script_interpreter(line).map_err(|_| refused("its first line names no program"))?);
                 continue;
             }
-            let loader = Elf::new(&read).ok_or_else(|| StartError::Foreign(path.clone().into()))?.interpreter();
+            let foreign = || refused("it is neither a program for x86-64 nor a script that begins with #!");
+            let loader = Elf::new(&read).ok_or_else(foreign)?.interpreter();
             let find = |loader: String| self.executable_at(&loader).ok_or(StartError::NotInImage(loader));
             let loader = loader.map(|loader| find(decode_path(&loader))).transpose()?;
             let executable = self.executable(&path, loader.as_deref()).map_err(|why| refused(&why))?;

@@ -70,6 +70,7 @@ emulated {
         => m.open(t, (base, path), flags, mode);
     creat(path: Str, mode: Mode) => m.open(t, (Fd::CWD, path), libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, mode);
     truncate(path: Str, length: Offset) => m.truncate(t, path, length);
+    chroot(path: Str) "Only to the root." => m.chroot(t, Target::path(path));
     chdir(path: Str) => m.chdir(t, Target::path(path));
     fchdir(fd: Fd) => m.chdir(t, Target::fd(fd));
     getcwd(buffer: Ptr, size: Size) => m.getcwd(t, buffer, size);

@@ -78,6 +78,7 @@ fn what_is_missing_is_named() {
     for (keys, message) in [
         ("image: 'oci:oci:other'", "oci does not have it; add a colon and one of its names to the path: app"),
         ("image: 'docker-archive:none.tar'", "none.tar cannot be read"),
+        ("image: 'me:hunter2@127.0.0.1:1/a'", "the image 127.0.0.1:1/a: the name of an image must not contain"),
         ("image: 'a b'", "is not the name of an image"),
         ("image: 'oci:oci', command: python3", "the image has no executable file python3"),
         ("image: 'oci:oci', user: alice", r#"services.test.user: the image has no user "alice""#),
@@ -102,4 +103,27 @@ fn a_cache_without_room_stays_valid() {
         assert_has(&said, &["cannot be used", "make room with `seedstorm images --prune`", "code 2"]);
     }
     assert_eq!(log(&lab, ""), ["test hello"]);
+}
+
+#[test]
+fn a_cache_that_has_lost_files_is_repaired() {
+    if are_installed(&[]) {
+        let (lab, _) = greeting("oci:oci:app");
+        assert_eq!(log(&lab, ""), ["test hello"]);
+        shell(&lab, &format!("find {}/images/files -size -2 -type f -delete", lab.cache.path().display()));
+        assert_eq!(log(&lab, ""), ["test hello"]);
+    }
+}
+
+#[test]
+fn a_small_layer_cannot_fill_the_memory_with_paths() {
+    if are_installed(&[]) {
+        let ((lab, _), mut layer) = (greeting("oci:oci:app"), Layer::new());
+        for number in 0..40 {
+            let (mut header, path) = (layer.header(EntryType::Regular, "", 0o644, 0), "/a".repeat(2000));
+            layer.archive.append_data(&mut header, format!("{number}{path}"), &[][..]).unwrap();
+        }
+        add_image(&lab, "app", &[layer.finish()], &json!({}));
+        assert_refused(&lab, &["128 MiB of paths"]);
+    }
 }

@@ -14,6 +14,8 @@ fn layers() -> [Vec<u8>; 3] {
         .file("t/empty", 0o400, "")
         .file("t/large", 0o644, (0..3_000_000_u32).map(|n| (n % 251) as u8).collect::<Vec<_>>())
         .file("t/naïve name", 0o644, "utf-8")
+        .add(EntryType::Fifo, "pipe", 0o644, &[])
+        .link(EntryType::Link, "pipe-too", "pipe")
         .owned_by(70)
         .directory("t/sticky", 0o1777)
         .file("t/linked", 0o640, "first")

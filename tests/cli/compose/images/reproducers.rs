@@ -5,9 +5,9 @@ use super::*;
 /// A project whose test fails, with its reproducer in `bug.json`. Returns the digest of the run too.
 fn failing() -> (Sandbox, String) {
     let compose = r"
-x-seedstorm: {faults: none, image_sources: {app: 'oci:oci:app'}}
+x-seedstorm: {faults: none}
 services:
-  test: {image: app, command: tini -s -- sh /check/run, volumes: ['./check:/check']}
+  test: {image: 'oci:oci:app', command: tini -s -- sh /check/run, volumes: ['./check:/check']}
 ";
     let script = "cat /proc/1/maps; od -N8 /dev/urandom; stat /greeting /check/run; grep fixed /greeting";
     let lab = project(compose, &[("check/run", script), ("unrelated", "")]);
@@ -28,6 +28,8 @@ fn an_archive_replays_with_another_home_and_cache_and_no_source() {
         &["Wrote bug.tar with 1 image", "replay bug/run.reproducer.json"],
     );
     assert_has(&expect(&lab, 2, "pack bug.json").err, &["--force"]);
+    lab.write("check/run", "true");
+    assert_has(&expect(&lab, 2, "pack bug.json --out changed.tar").err, &["since the run, ./check/run differs"]);
     let other = Sandbox::new();
     let names = shell(&other, &format!("tar -xvf {}", lab.path("bug.tar").display()));
     assert!(names.contains("bug/project/check/run") && !names.contains("unrelated"), "{names}");
@@ -36,6 +38,7 @@ fn an_archive_replays_with_another_home_and_cache_and_no_source() {
     let variables = [("HOME", home.as_str()), ("SEEDSTORM_CACHE", ""), ("XDG_CACHE_HOME", "")];
     let said = expect_with(&other, &variables, 1, "replay bug/run.reproducer.json");
     assert_eq!(said.row("digest"), digest);
+    assert!(!said.out.contains("is missing"), "{}", said.out);
     assert_eq!(other.files_in("a/much/longer/path/of/a/home/.cache"), ["seedstorm"]);
 }
 
@@ -45,7 +48,8 @@ fn a_reproducer_keeps_its_image_after_the_name_has_moved() {
         return;
     }
     let (lab, digest) = failing();
-    let id = lab.json("bug.json")["scenario"]["params"]["image_digests"]["app"]["id"].as_str().unwrap().to_owned();
+    let id =
+        lab.json("bug.json")["scenario"]["params"]["image_digests"]["oci:oci:app"]["id"].as_str().unwrap().to_owned();
     let layer = Layer::new().program("/usr/bin/tini").file("greeting", 0o644, "fixed");
     add_image(&lab, "app", &[layer.finish()], &json!({}));
     expect(&lab, 0, "run compose.yaml");

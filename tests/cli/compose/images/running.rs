@@ -89,6 +89,22 @@ fn nothing_of_the_host_is_visible() {
 }
 
 #[test]
+fn mounts_links_and_permissions_behave_as_in_a_container() {
+    let compose = "x-seedstorm: {faults: none}\nservices: {test: {image: 'oci:oci', volumes: ['./m:/m', '/v']}}";
+    let script = "ln /etc/passwd /etc/p; stat -c %h /etc/p; mv /v/a /v/b; mkdir /v/a; echo $(find /v | sort)
+                  mv /m/d /m/e; cat /m/e/f
+                  ln /etc/p /v/p; rm -r /v; chroot / su app -c 'ls /private; cat /private/f; stat -c %a /private'";
+    if are_installed(&[]) {
+        let lab = project(compose, &[("m/d/f", "mounted\n")]);
+        let layer = Layer::new().file("v/a/deep/f", 0o644, "").directory("private", 0o700).file("private/f", 0o644, "");
+        add_image(&lab, "app", &[layer.finish()], &json!({ "Cmd": ["sh", "-c", script] }));
+        let lines = log(&lab, "");
+        let ends = ["2", "/v /v/a /v/b /v/b/deep /v/b/deep/f", "mounted", "link", "busy", "denied", "denied", "700"];
+        assert!(lines.len() == 8 && lines.iter().zip(ends).all(|(line, end)| line.ends_with(end)), "{lines:#?}");
+    }
+}
+
+#[test]
 fn a_shared_volume_starts_with_the_files_of_an_image() {
     let compose = r"
 x-seedstorm: {faults: none}
@@ -117,14 +133,16 @@ seedstorm: 1
 protocol: program
 nodes: {db: 1}
 run_for: 3s
-params: {image: 'oci:oci:old', command: sh -c 'cat /greeting >> /data/versions; echo $(cat /data/versions); sleep 99',
+params: {image: 'oci:oci:old', command: sh -c 'cat /greeting >> /data/versions; echo $(cat /data/versions /data/seed) $$; sleep 99',
   directories: [/data]}
 faults: {upgrade: {every: 500ms, who: db, down: 100ms, params: {image: 'oci:oci:new'}}}
 ";
     if are_installed(&[]) {
         let lab = project("", &[("upgrade.yaml", scenario)]);
-        set_greeting(&lab, "old", "one\n");
-        set_greeting(&lab, "new", "two\n");
-        assert_has(&expect(&lab, 0, "run upgrade.yaml --logs").err, &["db one ", "db one two"]);
+        for (tag, text) in [("old", "one\n"), ("new", "two\n")] {
+            let layer = Layer::new().file("greeting", 0o644, text).file("data/seed", 0o644, tag);
+            add_image(&lab, tag, &[layer.finish()], &json!({}));
+        }
+        assert_has(&expect(&lab, 0, "run upgrade.yaml --logs").err, &["db one old 1", "db one two old 1"]);
     }
 }

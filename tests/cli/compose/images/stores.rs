@@ -4,7 +4,7 @@ use super::*;
 
 /// Answers as Docker does, with the image in `saved.tar`.
 const DOCKER: &str = r#"#!/bin/sh
-echo "$* $COLOUR" >> calls
+echo "$* home=$HOME" >> calls
 case $1 in
   build) [ ! -e fails ] || { echo 'step 2 has failed' >&2; exit 1; } ;;
   image) echo sha256:0123456789abcdef ;;
@@ -21,7 +21,7 @@ fn docker_builds_once_and_its_store_is_used() {
 name: shop
 x-seedstorm: {faults: none}
 services:
-  a: &a {build: {context: ., target: last, args: {COLOUR: red}}}
+  a: &a {build: {context: ., target: last, args: {COLOUR: red, HOME: /app, NPM_TOKEN: hunter2}}}
   test: *a
 ";
     let lab = project(compose, &[("bin/docker", DOCKER), ("fails", "")]);
@@ -38,7 +38,14 @@ services:
     run(&bin, 0, "gate compose.yaml --seeds 2");
     let calls = lab.read("calls");
     let builds: Vec<&str> = calls.lines().filter(|line| line.starts_with("build ")).collect();
-    assert!(matches!(builds[..], [only] if only.ends_with(" red")), "{calls}");
+    assert!(matches!(builds[..], [only] if only.contains("=COLOUR=red") && !only.contains("home=/app")), "{calls}");
+    run(&bin, 0, "run compose.yaml --keep --out run.json");
+    let stored = lab.read("run.json");
+    assert!(stored.contains("COLOUR") && !stored.contains("hunter2"), "{stored}");
+    let mut edited = lab.json("run.json");
+    edited["scenario"]["params"]["image_digests"] = json!({});
+    lab.write("run.json", &edited.to_string());
+    assert_has(&run(&bin, 2, "replay run.json"), &["a replay builds nothing"]);
     // The registry of this name does not exist.
     lab.write("compose.yaml", "services: {test: {image: '127.0.0.1:1/app'}}");
     assert_has(&run(&bin, 0, "run compose.yaml --faults none --logs"), &["test hello"]);

@@ -105,8 +105,14 @@ impl RunSetup<'_> {
         out.row(&format!("nodes{}", self.drawn_marker("nodes")), &layout_text(&layout, &self.names()));
         let Ok(Value::Object(settings)) = self.runner.params(self.scenario) else { return };
         // The defaults are about clients and servers, which a Compose file need not have.
-        let settings = if settings.contains_key("containers") { &self.scenario.params } else { &settings };
-        out.row("settings", &self.settings("params", settings));
+        let mut settings = if settings.contains_key("containers") { self.scenario.params.clone() } else { settings };
+        let pins = settings.remove("image_digests").unwrap_or_default();
+        out.row("settings", &self.settings("params", &settings));
+        let short = |(name, pin): (&String, &Value)| format!("{name} ({:.19})", pin["id"].as_str().unwrap_or_default());
+        let images: Vec<String> = pins.as_object().into_iter().flatten().map(short).collect();
+        if !images.is_empty() {
+            out.row("images", &images.join(", "));
+        }
     }
 
     fn settings(&self, section: &str, settings: &Map<String, Value>) -> String {

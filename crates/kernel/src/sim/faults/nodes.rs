@@ -45,7 +45,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         loop {
             let Some(cold) = &mut self.nodes.0[node.index()].cold else { return };
             let Some(entry) = cold.waiting_for_turn.pop_front() else { return };
+            let is_atomic = self.nodes.0[node.index()].state.as_ref().is_some_and(P::is_turn_atomic);
             match self.entry(entry).kind {
+                _ if is_atomic => return self.nodes.0[node.index()].cold().due_in_turn.push((u32::MAX, entry)),
                 Fault::Pause { strike: StrikePoint::After(kept) } if kept > 0 => {
                     self.nodes.0[node.index()].cold().due_in_turn.push((kept, entry));
                 }
