@@ -266,8 +266,23 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 12] =
-    ["run", "replay", "gate", "explore", "sweep", "merge", "bugs", "shrink", "history", "maelstrom", "list", "schema"];
+const COMMANDS: [&str; 15] = [
+    "run",
+    "replay",
+    "gate",
+    "explore",
+    "sweep",
+    "merge",
+    "bugs",
+    "shrink",
+    "history",
+    "maelstrom",
+    "list",
+    "init",
+    "images",
+    "pack",
+    "schema",
+];
 
 fn commands(folder: &Path) -> String {
     let help = output(folder, "--help");
