@@ -8,6 +8,7 @@ mod damage;
 mod data;
 mod inode;
 mod journal;
+mod names;
 mod page_cache;
 mod path_text;
 mod power_failure;
@@ -68,7 +69,7 @@ const SHOWN_BYTES: usize = 400;
 impl Debug for Files {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut files = f.debug_map();
-        for (path, file) in &self.seen.names {
+        for (path, file) in &*self.seen.names {
             if let Some(FileKind::Symlink(target)) = self.seen.kind(*file) {
                 files.entry(&format_args!("{path}"), &format_args!("a link to {target}"));
             }
@@ -183,7 +184,7 @@ impl Durable for Files {
     fn lose_cache(&mut self, _by_file: bool, keep: &mut dyn FnMut(u64) -> u64) {
         self.keep_some(keep);
         let mut durable = std::mem::take(&mut self.durable);
-        durable.names.retain(|path, _| path == IN_MEMORY || !is_in(path, IN_MEMORY));
+        durable.names.retain(|path| path == IN_MEMORY || !is_in(path, IN_MEMORY));
         durable.drop_nameless();
         *self = Self { seen: durable.clone(), durable, clock: self.clock, ..Self::default() };
     }

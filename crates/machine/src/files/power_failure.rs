@@ -63,7 +63,7 @@ impl Files {
                     *limit = length.min(*limit);
                 }
                 Change::Create { path, kind: FileKind::Folder, .. } if self.durable.at(&path).is_none() => {
-                    self.durable.names.retain(|name, _| !is_in(name, &path));
+                    self.durable.names.retain(|name| !is_in(name, &path));
                 }
                 _ => {}
             }

@@ -10,6 +10,7 @@ use super::data::Data;
 use super::inode::{
     BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, Inode, OWNER, PERMISSIONS, Status, Times, User, inode_of,
 };
+use super::names::Names;
 
 /// Whether a path is in this folder, or is the folder itself. The folder is not the root.
 #[must_use]
@@ -35,7 +36,7 @@ pub fn renamed(path: &str, from: &str, to: &str) -> String {
 /// Names, inodes and data. Its paths begin at the root, and lead through no symbolic link.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Tree {
-    pub(super) names: BTreeMap<String, FileId>,
+    pub(super) names: Names,
     inodes: BTreeMap<FileId, Inode>,
     /// The data of each file that is neither a folder nor a symbolic link.
     pub data: BTreeMap<FileId, Data>,
@@ -45,7 +46,7 @@ impl Default for Tree {
     /// Only the root.
     fn default() -> Self {
         let root = Inode::new(FileKind::Folder, 0o755, INSTALLED_AT);
-        Self { names: [("/".to_owned(), 0)].into(), inodes: [(0, root)].into(), data: BTreeMap::new() }
+        Self { names: Names::from_iter([("/".to_owned(), 0)]), inodes: [(0, root)].into(), data: BTreeMap::new() }
     }
 }
 
@@ -93,7 +94,7 @@ impl Tree {
 
     /// All of its names.
     pub fn names_of(&self, file: FileId) -> impl Iterator<Item = &str> {
-        self.names.iter().filter(move |(_, named)| **named == file).map(|(path, _)| path.as_str())
+        self.names.of(file)
     }
 
     /// What is in a folder, in the order of the names.
