@@ -28,8 +28,12 @@ impl Settings {
         tolerated_losses: u32,
         own: &[OwnFact],
     ) -> Result<(), ScenarioError> {
-        scenario.check_faults(&self.layout, &self.policy, tolerated_losses)?;
         let ProtocolInfo { name, roles, facts, messages, .. } = self.info;
+        scenario.check_faults(&self.layout, &self.policy, tolerated_losses).map_err(|mut error| {
+            let role = roles.iter().find(|role| error.message.starts_with(&format!("there is no group {role:?}")));
+            error.message.extend(role.map(|role| format!("; a role is written {{\"role\": {role:?}}}")));
+            error
+        })?;
         let facts: Vec<&str> = facts.iter().copied().chain(own.iter().map(|fact| fact.name.as_str())).collect();
         let names = Names { roles, facts: &facts, messages };
         names.check_faults(&scenario.faults).map_err(|error| ScenarioError::from(error).under("faults"))?;

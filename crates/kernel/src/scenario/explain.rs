@@ -14,7 +14,7 @@ pub(super) fn explain(text: &str, value: &Value) -> Option<(String, String)> {
     if text.starts_with("expected a duration (") {
         return Some(explain_distribution(value));
     }
-    if text.starts_with("expected a node number, a list of nodes") {
+    if text.starts_with("expected the number or the name of a node") {
         return Some(explain_target(value));
     }
     None
@@ -120,14 +120,12 @@ fn not_odds(value: &Value) -> String {
     format!("expected a probability as a string, such as \"0.1%\" or \"3/100\", found {}{hint}", show(value))
 }
 
-const TARGET_WORDS: [&str; 3] = ["any", "majority", "all"];
 const TARGET_KINDS: [&str; 7] = ["group", "all_of", "links_between", "zone", "share", "role", "fact"];
 
 fn explain_target(value: &Value) -> (String, String) {
     match value {
         Value::String(word) => {
-            let message = unknown_name(&format!("unknown target {word:?}"), word, TARGET_WORDS);
-            at_value(format!("{message}; a role is written {{\"role\": {word:?}}}, nodes as numbers: [0, 2, \"5-9\"]"))
+            at_value(format!("unknown target {word:?}; a name has letters, and nodes are written as [0, 2, \"5-9\"]"))
         }
         Value::Array(items) => {
             let node = |item: &Value| item.as_u64().is_some_and(|node| node <= u32::MAX.into());

@@ -353,7 +353,7 @@ fn targets() {
         ("", r#""faults": {"crash": {"every": "5s", "down": "1s", "who": {"role": "leader"}, "per": "node"}}"#),
     ]), @r#"
     "faults": {"crash": {"every": "5s", "down": "1s", "who": "leader"}}
-        line 5, column 53: faults.crash.who: unknown target "leader" (known: any, majority, all); a role is written {"role": "leader"}, nodes as numbers: [0, 2, "5-9"]
+        line 5, column 53: faults.crash.who.group: there is no group "leader" (known: replica)
     "faults": {"crash": {"every": "5s", "down": "1s", "who": {"rol": "leader"}}}
         line 5, column 61: faults.crash.who.rol: unknown kind of target; did you mean "role"? (known: group, all_of, links_between, zone, share, role, fact)
     "faults": {"crash": {"every": "5s", "down": "1s", "who": 5}}
