@@ -91,7 +91,7 @@ impl Workspace {
         for name in OF_CI {
             shell.env_remove(name);
         }
-        let output = shell.output().unwrap();
+        let output = crate::examples::as_from_a_shell(&mut shell).output().unwrap();
         // These lines depend on the speed of the machine.
         let is_steady = |line: &&str| !line.starts_with("progress: ") && !line.starts_with("found: ");
         let mut printed: String =

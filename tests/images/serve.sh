@@ -6,7 +6,7 @@ kept=${1:?usage: tests/images/serve.sh DIRECTORY COMMAND...}
 shift
 here=$(cd "$(dirname "$0")" && pwd)
 for program in mmdebstrap buildah docker-registry; do
-  command -v $program >/dev/null && [ "$(id -u)" -eq 0 ] || exec "$@"
+  if ! command -v $program >/dev/null || [ "$(id -u)" -ne 0 ]; then exec "$@"; fi
 done
 
 work=$(mktemp -d)

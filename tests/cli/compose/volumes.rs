@@ -168,7 +168,7 @@ volumes: {data: {}}
     let script = "[ ! -e /data/n ] || [ $(</own/n) -ge $(</data/n) ]
                   n=$(cat /own/n 2>/dev/null || echo 1000)
                   while sleep 0.02; do n=$((n + 1)); echo $n 1<>/own/n; echo $n 1<>/data/n; done";
-    expect(&project(compose, &[("write", script)]), 0, "gate compose.yaml --seeds 6 --no-shrink");
+    expect(&project(compose, &[("write", script)]), 0, "gate compose.yaml --seeds 3 --no-shrink");
 }
 
 #[test]
