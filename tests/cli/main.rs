@@ -1,5 +1,6 @@
 //! Tests of the command line. They run the real program in a temporary directory.
 
+mod anchors;
 mod browser;
 mod bugs;
 mod clients;

@@ -122,6 +122,20 @@ impl FaultPlan {
         self.boot.map_or(Time::ZERO, |boot| boot.until)
     }
 
+    /// This plan as it was executed, but its entries wait for what they wait for in `original`. Their places then move
+    /// along when other faults are removed.
+    #[must_use]
+    pub fn waiting_as_in(mut self, original: &[FaultEntry]) -> Self {
+        let waiting: BTreeMap<&str, &FaultEntry> =
+            original.iter().filter(|entry| entry.after.is_some()).map(|entry| (entry.id.as_str(), entry)).collect();
+        for entry in &mut self.timeline {
+            if let Some(original) = waiting.get(entry.id.as_str()) {
+                (entry.at, entry.after) = (original.at, original.after.clone());
+            }
+        }
+        self
+    }
+
     /// The key for the random draws of one entry. It depends only on the plan seed and the entry's name.
     #[must_use]
     pub fn entry_rng(&self, id: &str) -> RngKey {
@@ -201,12 +215,13 @@ pub struct FaultEntry {
 #[serde(deny_unknown_fields)]
 pub struct AfterFact {
     /// The kind of fact: the leading identifier of its `Debug`, in snake case. All protocols have `"any repair"`: a
-    /// node restarts, a pause ends, or a link returns.
+    /// node restarts, a pause ends, or a link returns. Programs also have anchors, such as `"call rename"`, `"return
+    /// fsync /data/log"`, `"line became leader"` and `"new line"`.
     pub fact: String,
     /// How long after the fact.
     #[serde(default)]
     pub plus: Span,
-    /// Which fact of this kind, counted from 1.
+    /// Which fact of this kind, counted from 1. Anchors are counted from when the entry waits.
     #[serde(default = "first", skip_serializing_if = "is_first")]
     pub nth: u64,
 }

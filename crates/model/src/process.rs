@@ -4,6 +4,7 @@
 //! notifications of finished syncs, and responds with effects through [`Io`]. It has no clock, no sockets and no
 //! randomness of its own: everything it does is a function of its inputs.
 
+pub mod anchor;
 mod damage;
 mod elide;
 mod embed;
@@ -222,6 +223,9 @@ pub trait Process: Sized + Debug + 'static {
     /// [page cache](Durable::HAS_PAGE_CACHE). It then gets messages and timers while it is
     /// [paused](os::Conditions::paused), and the next four functions are called.
     const HAS_SOCKETS: bool = false;
+
+    /// Whether it reports the [anchors](os::Conditions::watches) that its programs reach.
+    const HAS_ANCHORS: bool = false;
 
     /// Applies a fault at once, without running any program. Returns whether it had an effect.
     fn strike(&mut self, _strike: &os::Strike) -> bool {

@@ -6,6 +6,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::logs;
 
+use crate::anchors::Anchors;
 use crate::fact::{Fact, Pattern};
 use crate::reports::{self, Reports};
 
@@ -13,6 +14,8 @@ use crate::reports::{self, Reports};
 const KEPT: usize = 16 << 10;
 /// Number of bytes at the start of a line that patterns and readers get.
 const LINE: usize = 16 << 10;
+/// The same for anchors.
+const ANCHORED: usize = 512;
 
 /// How many facts may be found in one turn.
 pub(crate) const MOST_FACTS: usize = 10_000;
@@ -31,6 +34,7 @@ pub(crate) struct Log {
     /// The lines that have no end yet.
     begun: BTreeMap<Source, Vec<u8>>,
     reports: Reports,
+    pub(crate) anchors: Anchors,
 }
 
 /// Where a part of the log comes from.
@@ -61,6 +65,10 @@ impl Log {
             if part.ends_with(b"\n") && self.facts.len() <= MOST_FACTS {
                 self.read_line(&line, at);
                 self.match_patterns(&line[..line.len().min(LINE)]);
+                // The output of a command is read only after its turn.
+                if !matches!(source, Source::Command(_)) {
+                    self.anchors.reach_line(&line[..line.len().min(ANCHORED)]);
+                }
                 line.clear();
             }
         }

@@ -309,6 +309,8 @@ impl Process for Node {
 
     const HAS_SOCKETS: bool = true;
 
+    const HAS_ANCHORS: bool = true;
+
     fn strike(&mut self, strike: &Strike) -> bool {
         match (&mut self.role, strike) {
             (Role::Server(server), _) => server.strike(strike),

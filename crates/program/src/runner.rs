@@ -11,6 +11,7 @@ use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, Scenario
 use seedstorm_kernel::sim::{Liveness, Outcome};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
+use seedstorm_model::process::anchor::Anchor;
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
 use seedstorm_supervisor::Command;
@@ -27,7 +28,7 @@ use crate::pins::pin_images;
 use crate::program::Program;
 use crate::version::version_of;
 use crate::world::{excerpt, recorded};
-use crate::{environment, missing, trial, unsupported};
+use crate::{anchors, environment, missing, trial, unsupported};
 
 /// A protocol, which also knows what is installed.
 pub struct ProgramRunner {
@@ -206,8 +207,12 @@ impl Runner for ProgramRunner {
         };
         let named =
             |error: ScenarioError| ScenarioError { message: self.with_names(scenario, &error.message), ..error };
+        let waiting = plan.timeline.iter().filter_map(|entry| Some((entry.id.clone(), entry.after.clone()?.fact)));
+        let planned: Vec<(String, String)> = waiting.filter(|(_, text)| Anchor::is_one(text)).collect();
         let mut result = run_checked((scenario, self.groups()), plan, options, &run).map_err(named)?;
         self.correct(scenario, &mut result.outcome);
+        let warnings = anchors::unreached(&planned, &result.outcome);
+        result.outcome.report.notes.extend(warnings);
         Ok(result)
     }
 

@@ -264,7 +264,8 @@ impl Server {
         }
         self.check_port(now);
         self.check_facts();
-        let noticed = self.take_noticed(now);
+        let mut noticed = self.take_noticed(now);
+        noticed.append(&mut self.machine.world.log.anchors.reached);
         if !self.state.syncs.excuses(now) {
             self.check_libraries();
         } else if self.state.ended.is_some_and(|exit| !exit.is_crash(true)) && !self.state.is_terminating {

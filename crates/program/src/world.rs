@@ -154,6 +154,7 @@ impl NodeWorld {
     /// Begins a turn at this time.
     pub(crate) fn begin_turn(&mut self, now: u64, conditions: &Conditions) {
         self.sockets.begin_turn(now, conditions);
+        self.log.anchors.watches.clone_from(&conditions.watches);
         let before = std::mem::replace(&mut self.faults.conditions, conditions.clone());
         if (&before.moves, &before.lookups) != (&conditions.moves, &conditions.lookups) {
             self.update_hosts();
@@ -315,6 +316,18 @@ impl World for NodeWorld {
 
     fn processors(&self) -> u32 {
         self.processors
+    }
+
+    fn has_anchors(&self) -> bool {
+        !self.log.anchors.watches.is_empty()
+    }
+
+    fn reach(&mut self, site: String, is_return: bool) {
+        self.log.anchors.reach_call(site, is_return);
+    }
+
+    fn take_due_fault(&mut self) -> bool {
+        std::mem::take(&mut self.log.anchors.is_due)
     }
 
     fn records_calls(&self) -> bool {

@@ -29,6 +29,7 @@ mod reports;
 mod sched;
 mod shared_volumes;
 mod signals;
+mod sites;
 mod sockets;
 mod splice;
 mod stat;

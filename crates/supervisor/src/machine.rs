@@ -186,7 +186,11 @@ impl<W: World> Machine<W> {
         self.now = self.now.max(now);
         self.clock.set_offsets(clocks.boot.wrapping_sub(now), clocks.wall.wrapping_sub(now));
         self.wake_for_world();
-        let wakes_at = self.run_threads()?;
+        // A fault begins after all other events of its instant.
+        let mut wakes_at = if self.scheduler.stopped_at == Some(now) { None } else { self.run_threads()? };
+        if std::mem::take(&mut self.scheduler.must_stop) || self.scheduler.stopped_at == Some(now) {
+            (self.scheduler.stopped_at, wakes_at) = (Some(now), Some(self.now.max(now + 1)));
+        }
         self.note_all_writes();
         self.fatal.take().map_or(Ok(wakes_at), Err)
     }
@@ -222,6 +226,9 @@ impl<W: World> Machine<W> {
             }
             if self.world.sockets().take_news() {
                 self.wake_for_files();
+            }
+            if self.scheduler.must_stop {
+                return Ok(None);
             }
         }
         // Waits that have ended before their time need no turn.

@@ -125,6 +125,19 @@ pub trait World {
         1
     }
 
+    /// Whether [`reach`](World::reach) is of use in this turn.
+    fn has_anchors(&self) -> bool {
+        false
+    }
+
+    /// A thread is about to make the call at this site, or returns from it.
+    fn reach(&mut self, _site: String, _is_return: bool) {}
+
+    /// Whether a fault is due at what was reached or printed since the last call. The turn then ends at once.
+    fn take_due_fault(&mut self) -> bool {
+        false
+    }
+
     /// Whether [`record_call`](World::record_call) is of use.
     fn records_calls(&self) -> bool {
         false

@@ -14,6 +14,7 @@ use seedstorm_kernel::scenario::{GroupSize, Nodes, Scenario};
 use seedstorm_model::fault::links::Cut;
 use seedstorm_model::fault::{Fault, FaultEntry, FixedFate, LinkEnd, MessageOverride, Target};
 use seedstorm_model::process::ClusterLayout;
+use seedstorm_model::process::anchor::Anchor;
 use seedstorm_model::workload::ClientPolicy;
 
 /// A part of a scenario that can be removed by itself.
@@ -286,6 +287,11 @@ pub(super) fn contains_link(cut: &Cut) -> bool {
 
 /// Describes an entry in a few words: its id and its target.
 pub(super) fn describe_entry(entry: &FaultEntry) -> String {
+    let anchor = entry.after.as_ref().filter(|after| Anchor::is_one(&after.fact));
+    describe_target(entry) + &anchor.map(|after| format!(" at {:?}", after.fact)).unwrap_or_default()
+}
+
+fn describe_target(entry: &FaultEntry) -> String {
     let FaultEntry { id, kind, who, .. } = entry;
     match (kind.links(), who) {
         (Some(links), _) if !links.cut.is_empty() => {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::elements::{self, Element, keep_clients, set_workload};
-use super::search::Search;
+use super::search::{Search, is_dear};
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
@@ -38,7 +38,8 @@ impl Search<'_> {
             shorter.run_for = add_slack(Span(at.0)).min(shorter.run_for);
             shorter.settle = Some(Span::ZERO);
             // The executed plan contains no entry that never started, and all of its targets are bound.
-            shorter.faults.timeline.clone_from(&self.best.plan.timeline);
+            let waiting = if is_dear(self.runner) { &shorter.faults.timeline[..] } else { &[] };
+            shorter.faults.timeline = self.best.plan.clone().waiting_as_in(waiting).timeline;
         } else {
             shorter.settle = Some(add_slack(at.since(horizon)));
         }

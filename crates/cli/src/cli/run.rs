@@ -168,10 +168,16 @@ impl Prepared<'_> {
 }
 
 impl Prepared<'_> {
+    /// The plan with the times and targets that it had in the run. The faults of programs keep what they wait for.
+    fn executed(&self, outcome: &Outcome) -> FaultPlan {
+        let has_programs = self.runner.environment(&[]).is_some();
+        outcome.plan.clone().waiting_as_in(if has_programs { &self.plan.timeline } else { &[] })
+    }
+
     /// Runs again to verify the digest. Returns the excerpt and the plan that reproduces the run: the plan with the
     /// times and targets fixed as they were in the run, or the drawn plan if fixing them changes the run.
     fn verify(&self, outcome: &Outcome) -> Result<(Excerpt, FaultPlan), CliError> {
-        for plan in [&outcome.plan, &self.plan] {
+        for plan in [&self.executed(outcome), &self.plan] {
             if let Some(excerpt) = (RunRequest { plan, ..self.request() }).rerun_for_excerpt(outcome)? {
                 return Ok((excerpt, plan.clone()));
             }
@@ -203,7 +209,8 @@ fn save_and_verify(
     notes: &mut Vec<String>,
     console: &mut Console,
 ) -> Result<(Excerpt, Option<SavedReproducer>), CliError> {
-    let reproducer = create_reproducer(prepared.runner, prepared.seed, &prepared.scenario, &outcome.plan, outcome);
+    let reproducer =
+        create_reproducer(prepared.runner, prepared.seed, &prepared.scenario, &prepared.executed(outcome), outcome);
     let saved = args.reproducer_args.write(&reproducer, notes, console)?;
     let (excerpt, plan) = prepared.verify(outcome).inspect_err(|_| {
         saved.iter().for_each(|saved| console.print_note(&format!("{} is written, but not verified", saved.path)));

@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use super::spec::{Direction, Durability, FaultForm, Faults, KindSpec, LinkHarm, Per, StrikeSpec};
 use super::{AfterFact, Budgets, Fault, FaultEntry, FaultPlan, SharedBoot, StrikePoint, Target};
 use crate::process::ClusterLayout;
+use crate::process::anchor::Anchor;
 use seedstorm_base::distribution::{Distribution, exponential};
 use seedstorm_base::ids::{ClientId, NodeId, NodeSet};
 use seedstorm_base::rng::{RandomSource, Ratio, RngKey, Seed, Seeds};
@@ -309,6 +310,8 @@ impl EntryGenerator<'_> {
         let inside = match spec {
             StrikeSpec::Between => false,
             StrikeSpec::Inside => true,
+            // An anchor ends the turn at its exact place.
+            StrikeSpec::Either if self.spec.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact)) => false,
             StrikeSpec::Either => share.hit(key.fold_in_str("strike").bits()),
         };
         if inside { StrikePoint::Inside } else { StrikePoint::Between }

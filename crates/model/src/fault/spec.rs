@@ -244,7 +244,8 @@ pub enum Direction {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AfterSpec {
-    /// The kind of fact, or `"any repair"`: a node restarts, a pause ends, or a link returns.
+    /// The kind of fact, or `"any repair"`: a node restarts, a pause ends, or a link returns. Programs also have
+    /// anchors, such as `"call rename"` and `"new line"`.
     pub fact: String,
     /// How long after the fact an entry begins, drawn for each. Default: at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 
+use super::anchor::Watch;
 use super::{NodeId, NodeSet, Ratio, Span, Time};
 
 /// The file system whose rules decide what survives a power failure.
@@ -94,9 +95,11 @@ pub struct Conditions {
     pub lookups: Option<(LookupFault, Moves)>,
     /// The addresses of all machines.
     pub moves: Moves,
+    /// The faults that wait for its programs. The turn ends when one of them is due.
+    pub watches: Vec<Watch>,
 }
 
-/// One of the [`Conditions`] that has given a program an error, a late answer or a wrong one.
+/// One of the [`Conditions`] that a program has met, such as by an error, a late answer or a wrong one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Condition {
     /// [`Conditions::is_full`].
@@ -109,6 +112,8 @@ pub enum Condition {
     LacksDescriptors,
     /// [`Conditions::lookups`].
     Lookups,
+    /// The anchor of this entry of [`Conditions::watches`] was reached once.
+    Anchor(u32),
 }
 
 /// A fault that acts on a machine at one instant.

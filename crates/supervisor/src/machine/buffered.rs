@@ -72,7 +72,7 @@ impl<W: World> Machine<W> {
     pub(super) fn open_buffer(&mut self, index: usize) {
         let thread = &mut self.threads[index];
         thread.buffer_tries = thread.buffer_tries.saturating_sub(1);
-        if !self.buffering.patches.has_detours() || thread.buffer_tries == 0 {
+        if !self.buffering.patches.has_detours() || thread.buffer_tries == 0 || self.world.has_anchors() {
             return;
         }
         let (calls, until) = self.scheduler.undisturbed();

@@ -39,6 +39,9 @@ pub(crate) struct Scheduler {
     pub(super) waits: u64,
     /// When the current turn of the machine ends at the latest.
     pub(super) turn_ends: u64,
+    /// Whether the turn ends at once, because a fault is due, and the instant at which one did last.
+    pub(super) must_stop: bool,
+    pub(super) stopped_at: Option<u64>,
     /// Since when some thread has always been runnable.
     pub(super) busy_since: Option<u64>,
     /// How many instructions have been single-stepped.

@@ -111,6 +111,10 @@ pub(crate) struct Thread {
     /// Where its sleep stores the remaining time if a signal interrupts it.
     pub(crate) remaining_to: Ptr,
     pub(crate) opening: Option<Opening>,
+    /// The site of its system call, if a fault may wait for the return from it.
+    pub(super) site: Option<String>,
+    /// Whether it has blocked since its last return was reported.
+    pub(super) has_blocked: bool,
     pub(crate) inherited: Inherited,
 }
 
@@ -171,6 +175,8 @@ impl Thread {
             empty_polls: 0,
             remaining_to: Ptr::NULL,
             opening: None,
+            site: None,
+            has_blocked: false,
             inherited,
         }
     }

@@ -1,7 +1,12 @@
-//! Entries of the plan that wait for a fact.
+//! Entries of the plan that wait for a fact, or for an anchor in a program.
 
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::fault::{AfterFact, FaultEntry};
+use seedstorm_model::fault::{AfterFact, FaultEntry, Target};
+use seedstorm_model::process::anchor::{Anchor, Watch};
 
 /// These entries, by their indices in the plan.
 #[derive(Debug, Default)]
@@ -12,12 +17,19 @@ pub(in crate::sim) struct Awaiting {
     later: Vec<(Time, u32)>,
     /// Number of repairs so far.
     repairs: u64,
+    /// Those that wait for an anchor, now or later.
+    watches: BTreeMap<u32, Watch>,
 }
 
 impl Awaiting {
     pub(super) fn new(timeline: &[FaultEntry]) -> Self {
         let mut awaiting = Self::default();
         for (place, entry) in (0..).zip(timeline).filter(|(_, entry)| entry.after.is_some()) {
+            if let Some((Ok(Some(anchor)), remaining)) =
+                entry.after.as_ref().map(|it| (Anchor::parse(&it.fact), it.nth))
+            {
+                awaiting.watches.insert(place, Watch { entry: place, anchor: Rc::new(anchor), remaining });
+            }
             match entry.at {
                 Some(at) => awaiting.later.push((at, place)),
                 None => awaiting.open.push(place),
@@ -49,6 +61,28 @@ impl Awaiting {
     pub(super) fn take_at_repair(&mut self, timeline: &[FaultEntry], now: Time) -> Vec<(u32, Span)> {
         self.repairs += 1;
         self.take(timeline, (AfterFact::ANY_REPAIR, self.repairs), now)
+    }
+
+    /// Those that wait for an anchor on this node: on their targets, or on any node if these are not known yet.
+    pub(super) fn watches(&mut self, timeline: &[FaultEntry], node: NodeId, now: Time) -> Vec<Watch> {
+        if self.watches.is_empty() {
+            return Vec::new();
+        }
+        self.open_due(timeline, now);
+        let is_here = |watch: &&Watch| match &timeline[watch.entry as usize].who {
+            Target::Nodes(nodes) => nodes.is_empty() || nodes.contains(node),
+            _ => true,
+        };
+        self.open.iter().filter_map(|entry| self.watches.get(entry)).filter(is_here).cloned().collect()
+    }
+
+    /// The anchor of an entry was reached once. Returns whether the entry is due, and so waits no longer.
+    pub(super) fn reach(&mut self, entry: u32) -> bool {
+        let Some(watch) = self.watches.get_mut(&entry).filter(|_| self.open.contains(&entry)) else { return false };
+        watch.remaining = watch.remaining.saturating_sub(1);
+        let is_due = watch.remaining == 0;
+        self.open.retain(|&other| other != entry || !is_due);
+        is_due
     }
 
     /// Lets those wait whose instant has come. Each replaces an earlier one of its sequence that waits for the same

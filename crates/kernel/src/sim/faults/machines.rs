@@ -56,6 +56,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 }
             }
         }
+        if P::HAS_ANCHORS {
+            conditions.watches = self.faults.awaiting.watches(&self.plan.timeline, node, self.now);
+        }
         self.conditions = conditions;
     }
 
@@ -64,6 +67,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(in crate::sim) fn note_affected(&mut self, node: NodeId, condition: Condition) {
         if !P::Disk::HAS_PAGE_CACHE || condition == Condition::Full {
             return self.write_refused(node);
+        }
+        if let Condition::Anchor(entry) = condition {
+            if let Some(after) =
+                self.plan.timeline[entry as usize].after.as_ref().filter(|_| self.faults.awaiting.reach(entry))
+            {
+                self.queue.push_last((self.now + after.plus).0, entry, Event::FaultBegins { entry });
+            }
+            return;
         }
         let is_cause = |entry: &u32| match self.entry(*entry).kind {
             Fault::ReadOnly {} => condition == Condition::ReadOnly,

@@ -4,6 +4,7 @@
 use super::PlanError;
 use crate::fault::spec::Faults;
 use crate::fault::{AfterFact, FaultEntry, FaultPlan, LinkEnd, MessageOverride, Target};
+use crate::process::anchor::Anchor;
 use seedstorm_base::suggest::unknown_name;
 
 /// The names that a protocol uses.
@@ -71,7 +72,12 @@ impl Names<'_> {
     }
 
     fn check_awaited(&self, fact: &str, path: String) -> Result<(), PlanError> {
-        if fact == AfterFact::ANY_REPAIR { Ok(()) } else { check_name("kind of fact", fact, self.facts, path) }
+        let is_anchor = Anchor::parse(fact).map_err(|why| PlanError::new(path.clone(), why))?.is_some();
+        if is_anchor || fact == AfterFact::ANY_REPAIR {
+            Ok(())
+        } else {
+            check_name("kind of fact", fact, self.facts, path)
+        }
     }
 
     fn check_target(&self, who: &Target, path: &str) -> Result<(), PlanError> {

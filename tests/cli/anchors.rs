@@ -1,0 +1,146 @@
+//! Faults that begin at system calls and at log lines.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use serde_json::{Value, json};
+
+use crate::lab::{ProgramOutput, Sandbox};
+
+/// Every 100 ms, it replaces a file by two renames. In between, there is none.
+const SWAP: &str = r#"cd /var/lib; echo "start: $(ls | xargs)"
+[ -e data ] || [ ! -e old ] || echo the data is gone
+touch data
+for n in $(seq 99); do sleep 0.1; echo round $n; echo $n > new; mv data old; mv new data; done"#;
+
+fn scenario(script: &str, faults: &Value) -> Sandbox {
+    let params = json!({ "command": "sh /script", "files": { "/script": script }, "facts": { "gone": "is gone", "round": "round" } });
+    let scenario = json!({
+        "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 }, "params": params, "faults": faults,
+        "workload": { "clients": 0, "ops": 0 }, "never": ["gone"], "run_for": "1s", "settle": "0s",
+    });
+    let lab = Sandbox::new();
+    lab.write("s.json", &scenario.to_string());
+    lab
+}
+
+fn entry(kind: &str, anchor: &str, nth: u64) -> Value {
+    json!({ "id": "aimed", "who": 1, "lasts": "1ms", "kind": { kind: {} }, "after": { "fact": anchor, "nth": nth } })
+}
+
+fn run(script: &str, entry: Value) -> ProgramOutput {
+    scenario(script, &json!({ "timeline": [entry] })).run(&["run", "s.json", "--logs"])
+}
+
+fn lines(said: &ProgramOutput) -> Vec<&str> {
+    said.err.lines().filter_map(|line| Some(line.split_once(" server ")?.1)).collect()
+}
+
+#[test]
+fn a_kill_comes_exactly_before_or_after_the_nth_call() {
+    for (anchor, nth, before, after) in [
+        ("call rename /var/lib/data", 1, 1, "start: data new"),
+        ("return rename /var/lib/data", 1, 1, "start: new old"),
+        ("call rename /var/lib/new", 3, 3, "start: new old"),
+        ("return rename /var/lib/n*", 3, 3, "start: data old"),
+        ("call rename", 4, 2, "start: new old"),
+        ("call open /var/lib/new", 1, 1, "start: data"),
+        ("return open /var/lib/new", 1, 1, "start: data new"),
+        ("line round 7", 2, 2, "start: data old"),
+        ("new line", 2, 1, "start: data"),
+    ] {
+        let said = run(SWAP, entry("kill", anchor, nth));
+        assert_eq!(
+            lines(&said).get(before..before + 2),
+            Some(&[&*format!("round {before}"), after][..]),
+            "{anchor}: {}",
+            said.err
+        );
+        assert_eq!(said.code, i32::from(after == "start: new old"), "{anchor}");
+    }
+}
+
+#[test]
+fn one_call_gets_an_error() {
+    let script = "cd /var/lib; for f in a b c; do echo data 2>&1 > $f && echo wrote $f; sleep 0.01; done; sleep 9";
+    let said = run(script, entry("too_many_files", "call open /var/lib/b", 1));
+    assert!(
+        matches!(lines(&said)[..], ["wrote a", error, "wrote c"] if error.contains("Too many open files")),
+        "{}",
+        said.err
+    );
+    let said = run(script, entry("disk_full", "call write /var/lib/b", 1));
+    assert!(matches!(lines(&said)[..], ["wrote a", _, "wrote c"]), "{}", said.err);
+}
+
+#[test]
+fn a_message_leaves_before_a_kill_at_its_return() {
+    if !std::path::Path::new("/bin/nc").exists() {
+        return println!("skipped: there is no nc");
+    }
+    let received = |anchor: &str| {
+        let lab = Sandbox::new();
+        let compose = json!({
+            "x-seedstorm": { "run_for": "3s", "faults": { "timeline": [
+                { "id": "k", "who": "a", "lasts": "9s", "kind": { "kill": {} }, "after": { "fact": anchor } },
+            ] } },
+            "services": {
+                "a": { "command": "sh -c 'sleep 2; (echo PREPARE; sleep 0.1; echo COMMIT; sleep 0.1; echo END) | nc b 7000; sleep 99'" },
+                "b": { "command": "sh -c 'nc -l 7000; sleep 99'" },
+            },
+        });
+        lab.write("compose.yaml", &compose.to_string());
+        let said = lab.run(&["run", "compose.yaml", "--logs"]);
+        said.err.lines().filter_map(|line| Some(line.split_once(" b ")?.1.to_owned())).collect::<Vec<_>>()
+    };
+    assert_eq!(received("call send :7000 COMMIT"), ["PREPARE"]);
+    assert_eq!(received("return send :7000 COMMIT"), ["PREPARE", "COMMIT"]);
+}
+
+#[test]
+fn drawn_faults_wait_too_and_shrinking_keeps_what_they_wait_for() {
+    let pause = json!({ "every": "50ms", "lasts": "20ms", "who": 1 });
+    let kill = json!({ "every": "300ms", "down": "0s", "who": 1, "after": { "fact": "call rename /var/lib/new" } });
+    let lab = scenario(SWAP, &json!({ "pause": pause, "kill": kill }));
+    assert_eq!(lab.run(&["run", "s.json", "--seed", "1", "--out", "r.json"]).code, 1);
+    assert!(lab.run(&["replay", "r.json"]).out.contains("Replayed exactly"));
+    let said = lab.run(&["shrink", "r.json", "--budget", "60", "--out", "small.json"]);
+    assert!(said.unwrapped().contains(r#"of server at "call rename /var/lib/new") is needed"#), "{}", said.out);
+    assert_eq!(lab.run(&["gate", "small.json", "--seeds", "2", "--no-shrink", "--recheck-every", "1"]).code, 1);
+}
+
+#[test]
+fn shrinking_keeps_a_fault_tied_to_its_fact() {
+    let cases = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/cases/search");
+    if !cases.exists() {
+        return println!("skipped: there is no {}", cases.display());
+    }
+    let lab = Sandbox::new();
+    let mut compile = std::process::Command::new("cc");
+    assert!(
+        compile
+            .args(["-w", "-static", "-o"])
+            .arg(lab.path("swap"))
+            .arg(cases.join("swap.c"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    std::fs::copy(cases.join("tied-crash.json"), lab.path("s.json")).unwrap();
+    let said = lab.run(&["gate", "s.json", "--seeds", "10"]);
+    assert!(said.unwrapped().contains("1 fault (tied of server) is needed"), "{}", said.out);
+}
+
+#[test]
+fn an_anchor_that_is_not_reached_or_not_valid_is_reported() {
+    let said = run(SWAP, entry("kill", "call rename /var/lib/elsewhere", 1));
+    assert!(said.unwrapped().contains(r#"no fault began at "call rename /var/lib/elsewhere""#), "{}", said.out);
+    let said = run(SWAP, entry("kill", "call renameat", 1));
+    assert!(said.code == 2 && said.err.contains("faults.timeline[0].after.fact: a fault cannot wait"), "{}", said.err);
+    let lab = Sandbox::new();
+    let faults = json!({ "timeline": [entry("kill", "new line", 1)] });
+    lab.write(
+        "s.json",
+        &json!({ "seedstorm": 1, "protocol": "raft", "nodes": 3, "run_for": "1s", "faults": faults }).to_string(),
+    );
+    assert!(lab.run(&["run", "s.json"]).err.contains("only the protocol program has anchors"));
+}
