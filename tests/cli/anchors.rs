@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 use crate::lab::{ProgramOutput, Sandbox};
 
 /// Every 100 ms, it replaces a file by two renames. In between, there is none.
-const SWAP: &str = r#"cd /var/lib; echo "start: $(ls | xargs)"
+pub(crate) const SWAP: &str = r#"cd /var/lib; echo "start: $(ls | xargs)"
 [ -e data ] || [ ! -e old ] || echo the data is gone
 touch data
 for n in $(seq 99); do sleep 0.1; echo round $n; echo $n > new; mv data old; mv new data; done"#;
 
-fn scenario(script: &str, faults: &Value) -> Sandbox {
-    let params = json!({ "command": "sh /script", "files": { "/script": script }, "facts": { "gone": "is gone", "round": "round" } });
+pub(crate) fn scenario(script: &str, faults: &Value) -> Sandbox {
+    let params = json!({ "command": "sh /script", "port": 80, "files": { "/script": script }, "facts": { "gone": "is gone", "round": "round" } });
     let scenario = json!({
         "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 }, "params": params, "faults": faults,
         "workload": { "clients": 0, "ops": 0 }, "never": ["gone"], "run_for": "1s", "settle": "0s",
@@ -23,7 +23,7 @@ fn scenario(script: &str, faults: &Value) -> Sandbox {
     lab
 }
 
-fn entry(kind: &str, anchor: &str, nth: u64) -> Value {
+pub(crate) fn entry(kind: &str, anchor: &str, nth: u64) -> Value {
     json!({ "id": "aimed", "who": 1, "lasts": "1ms", "kind": { kind: {} }, "after": { "fact": anchor, "nth": nth } })
 }
 
@@ -31,7 +31,7 @@ fn run(script: &str, entry: Value) -> ProgramOutput {
     scenario(script, &json!({ "timeline": [entry] })).run(&["run", "s.json", "--logs"])
 }
 
-fn lines(said: &ProgramOutput) -> Vec<&str> {
+pub(crate) fn lines(said: &ProgramOutput) -> Vec<&str> {
     said.err.lines().filter_map(|line| Some(line.split_once(" server ")?.1)).collect()
 }
 
@@ -42,7 +42,7 @@ fn a_kill_comes_exactly_before_or_after_the_nth_call() {
         ("return rename /var/lib/data", 1, 1, "start: new old"),
         ("call rename /var/lib/new", 3, 3, "start: new old"),
         ("return rename /var/lib/n*", 3, 3, "start: data old"),
-        ("call rename", 4, 2, "start: new old"),
+        ("return rename", 3, 2, "start: new old"),
         ("call open /var/lib/new", 1, 1, "start: data"),
         ("return open /var/lib/new", 1, 1, "start: data new"),
         ("line round 7", 2, 2, "start: data old"),
@@ -61,7 +61,12 @@ fn a_kill_comes_exactly_before_or_after_the_nth_call() {
 
 #[test]
 fn one_call_gets_an_error() {
-    let script = "cd /var/lib; for f in a b c; do echo data 2>&1 > $f && echo wrote $f; sleep 0.01; done; sleep 9";
+    let script = "cd /var/lib; for f in a b c; do echo data 2>&1 > $f && echo wrote $f; done; sleep 9";
+    let entry = |kind, anchor, nth| {
+        let mut entry = entry(kind, anchor, nth);
+        entry["lasts"] = json!("2ns");
+        entry
+    };
     let said = run(script, entry("too_many_files", "call open /var/lib/b", 1));
     assert!(
         matches!(lines(&said)[..], ["wrote a", error, "wrote c"] if error.contains("Too many open files")),
@@ -106,28 +111,6 @@ fn drawn_faults_wait_too_and_shrinking_keeps_what_they_wait_for() {
     let said = lab.run(&["shrink", "r.json", "--budget", "60", "--out", "small.json"]);
     assert!(said.unwrapped().contains(r#"of server at "call rename /var/lib/new") is needed"#), "{}", said.out);
     assert_eq!(lab.run(&["gate", "small.json", "--seeds", "2", "--no-shrink", "--recheck-every", "1"]).code, 1);
-}
-
-#[test]
-fn shrinking_keeps_a_fault_tied_to_its_fact() {
-    let cases = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/cases/search");
-    if !cases.exists() {
-        return println!("skipped: there is no {}", cases.display());
-    }
-    let lab = Sandbox::new();
-    let mut compile = std::process::Command::new("cc");
-    assert!(
-        compile
-            .args(["-w", "-static", "-o"])
-            .arg(lab.path("swap"))
-            .arg(cases.join("swap.c"))
-            .status()
-            .unwrap()
-            .success()
-    );
-    std::fs::copy(cases.join("tied-crash.json"), lab.path("s.json")).unwrap();
-    let said = lab.run(&["gate", "s.json", "--seeds", "10"]);
-    assert!(said.unwrapped().contains("1 fault (tied of server) is needed"), "{}", said.out);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod anchors;
 mod browser;
 mod bugs;
+mod call_faults;
 mod clients;
 mod compose;
 #[path = "../examples/mod.rs"]
@@ -30,6 +31,7 @@ mod report;
 mod run;
 #[path = "../scale/mod.rs"]
 mod scale;
+mod search;
 mod servers;
 mod shrink;
 mod snapshots;

@@ -5,7 +5,7 @@
 //! with the same kind of evidence, under *any* of many fresh seeds of the network, the nodes or the workload. The
 //! passes are:
 //!
-//! 1. Cut off the run after the violation.
+//! 1. Cut off the run after the violation. Tie each fault of a program to the system call or log line before it.
 //! 2. Remove faults: each kind as a whole, then halves, then single ones. Switch fault points off.
 //! 3. Reset settings of the environment, then remove clients, operations and nodes.
 //! 4. Make the network deterministic: a constant delay and no loss, except for single messages that matter.
@@ -25,6 +25,7 @@ mod pool;
 mod scenario_file;
 mod search;
 mod simplify;
+mod ties;
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
@@ -175,6 +176,8 @@ fn shrink_on(
     let mut search = Search::begin((runner, pool), scenario, failure, budget, (stop, listener))?;
     let original = search.best.clone();
     remove_parts(&mut search, budget.tries);
+    search.until(72);
+    search.untie_faults(&original.scenario.faults.timeline);
     let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
     // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.
     if search.estimate_percent(parts) < 10 {
@@ -220,6 +223,7 @@ fn shrink_on(
 fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.until(25);
     search.cut_tail();
+    search.tie_faults();
     search.halve_operations(tries.div_ceil(3));
     search.drop_faults(tries.min(6));
     search.until(50);
@@ -293,6 +297,10 @@ fn why(
         }
         [] if left == 1 => "1 fault is left; the required parts are unknown".to_owned(),
         [] => format!("{left} faults are left; the required parts are unknown"),
+        parts if needed.iter().any(|part| part.what.is_fault() && part.runs < 2) => {
+            let least = if is_complete { "" } else { "at least " };
+            format!("the run depends on the exact timing of {least}{}; no other draws were tried", parts.join(" and "))
+        }
         parts => {
             let least = if is_complete { "" } else { "at least " };
             format!("{least}{} {} needed", parts.join(" and "), if count == 1 { "is" } else { "are" })

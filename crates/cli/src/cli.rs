@@ -12,6 +12,7 @@ mod ci_output;
 mod completions;
 mod console;
 mod corpus;
+mod crashes;
 mod digests;
 mod early_findings;
 mod error;
@@ -82,6 +83,7 @@ enum Command {
     Run(run::Args),
     Replay(replay::Args),
     Gate(gate::Args),
+    Crashes(crashes::Args),
     Explore(explore::Args),
     Sweep(sweep::Args),
     Merge(merge::Args),
@@ -199,6 +201,7 @@ impl Command {
             Self::Maelstrom(args) => args.options.output.console(),
             Self::Replay(args) => args.output.console(),
             Self::Gate(args) => Console::new(args.outputs.json),
+            Self::Crashes(args) => Console::new(args.json),
             Self::Explore(args) => Console::new(args.json),
             Self::Sweep(args) => Console::new(args.json),
             Self::Merge(args) => Console::new(args.outputs.json),
@@ -231,6 +234,7 @@ impl Command {
             Self::Run(args) => run::execute(args, runners, console),
             Self::Replay(args) => replay::execute(args, runners, console),
             Self::Gate(args) => gate::execute(args, runners, console),
+            Self::Crashes(args) => crashes::execute(args, runners, console),
             Self::Explore(args) => explore::execute(args, runners, console),
             Self::Sweep(args) => sweep::execute(args, runners, console),
             Self::Merge(args) => merge::execute(args, runners, console),

@@ -42,6 +42,7 @@ use seedstorm_history::Event;
 use seedstorm_model::fault::draw::Names;
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
 use seedstorm_model::process::ClusterLayout;
+use seedstorm_model::process::anchor::Route;
 use seedstorm_model::property::{Properties, PropertyInfo};
 use seedstorm_model::protocol::{BugInfo, GivenUp, OwnFact, Protocol, ProtocolInfo, Schemas};
 
@@ -275,6 +276,19 @@ pub trait Runner: Sync {
     /// # Errors
     /// A setting is invalid.
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError>;
+
+    /// As [`run`](Runner::run), and also returns the anchors that programs have reached. Other nodes have none.
+    ///
+    /// # Errors
+    /// A setting is invalid.
+    fn run_with_route(
+        &self,
+        scenario: &Scenario,
+        plan: FaultPlan,
+        options: RunOptions<'_>,
+    ) -> Result<(RunResult, Route), ScenarioError> {
+        Ok((self.run(scenario, plan, options)?, Route::default()))
+    }
 
     /// Runs a plan twice in lockstep. Returns the digest of both runs, or the first event in which they differ.
     ///

@@ -47,6 +47,8 @@ impl ActiveFaults {
     #[must_use]
     pub fn gives_errors(&self, condition: Condition) -> bool {
         match self.conditions.lookups {
+            // A program has to make its call again.
+            _ if condition == Condition::Interrupts => false,
             Some((LookupFault::Stale, _)) => condition != Condition::Lookups,
             Some((LookupFault::Slow(by), _)) => condition != Condition::Lookups || by >= Span::secs(1),
             _ => true,
@@ -72,6 +74,16 @@ impl ActiveFaults {
     /// `EMFILE`.
     pub fn check_descriptor(&self) -> Result<(), c_int> {
         self.refuse(self.conditions.lacks_descriptors, Condition::LacksDescriptors, EMFILE)
+    }
+
+    /// A write of a program has been cut short.
+    pub fn notice_short_write(&self) {
+        self.notice(Condition::ShortWrites);
+    }
+
+    /// A call of a program has been interrupted.
+    pub fn notice_interrupt(&self) {
+        self.notice(Condition::Interrupts);
     }
 
     /// Checks that the disk has a free block.

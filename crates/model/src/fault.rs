@@ -209,6 +209,21 @@ pub struct FaultEntry {
     pub who: Target,
 }
 
+impl FaultEntry {
+    /// Its name without its number. Drawn entries that have it in common follow one another.
+    #[must_use]
+    pub fn sequence(&self) -> &str {
+        let numbered = self.id.rsplit_once('-').filter(|(_, number)| number.parse::<u64>().is_ok());
+        numbered.map_or(&self.id, |(name, _)| name)
+    }
+
+    /// Whether it watches this node for its anchor: its targets, or all nodes if these are not known beforehand.
+    #[must_use]
+    pub fn watches(&self, node: NodeId) -> bool {
+        !matches!(&self.who, Target::Nodes(nodes) if !nodes.is_empty() && !nodes.contains(node))
+    }
+}
+
 /// Begins an entry after a fact is reported.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -399,6 +414,17 @@ pub enum Fault {
     KillChild {},
     /// The machine stops, and restarts after `lasts` at a new IP address. All issued writes survive.
     NewAddress {},
+    /// Until `lasts` is over, each write to a file or to a non-blocking connection takes only a part of its bytes.
+    ShortWrite {},
+    /// Until `lasts` is over, `epoll_wait`, `sigtimedwait` and calls on sockets with a timeout fail with EINTR instead of
+    /// waiting, at most once a millisecond in each thread.
+    Interrupt {},
+    /// The thread at the anchor, or else the next one that runs, stands still for `lasts`.
+    Preempt {
+        /// How many instructions it executes before.
+        #[serde(default)]
+        instructions: u16,
+    },
 }
 
 /// That of Docker.
@@ -443,6 +469,9 @@ impl Fault {
             Self::Reset { .. } => FaultKind::Reset,
             Self::Terminate { .. } => FaultKind::Terminate,
             Self::KillChild {} => FaultKind::KillChild,
+            Self::ShortWrite {} => FaultKind::ShortWrite,
+            Self::Interrupt {} => FaultKind::Interrupt,
+            Self::Preempt { .. } => FaultKind::Preempt,
             Self::NewAddress {} => FaultKind::NewAddress,
         }
     }
@@ -513,7 +542,8 @@ pub enum StrikePoint {
     /// Between two turns.
     #[default]
     Between,
-    /// Inside the next turn. Before a crash, a random prefix of the turn's effects happens; before a pause, none.
+    /// Inside the next turn. Before a crash, a random prefix of the turn's effects happens; before a pause, none. The
+    /// crash of a program or a service waits for a turn that writes or sends.
     Inside,
     /// Inside the next turn, after this many of its effects. A write that holds back the rest of its turn counts when
     /// it is issued, so a crash after it finds it unsynced.

@@ -49,7 +49,7 @@ fn kinds_of(level: FaultLevel, window: Span) -> Value {
 
 /// Whether a kind of fault strikes this node unless it is told whom to strike. A test is only affected through its
 /// links.
-fn is_exposed(member: &Member, kind: &str) -> bool {
+pub(crate) fn is_exposed(member: &Member, kind: &str) -> bool {
     let is_exempt = |name: &String| name == "all" || name == kind || name == "kill" && KILLS.contains(&kind);
     let has_service =
         !member.is_job && !member.is_late && (!member.is_test && !member.is_client || OF_LINKS.contains(&kind));

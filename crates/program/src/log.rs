@@ -62,12 +62,15 @@ impl Log {
                 let rest = &part[LINE.saturating_sub(before).min(part.len())..];
                 line.extend(&rest[..rest.len().min(reports::LONGEST_LINE - line.len())]);
             }
-            if part.ends_with(b"\n") && self.facts.len() <= MOST_FACTS {
+            if self.facts.len() > MOST_FACTS {
+                return;
+            }
+            if part.ends_with(b"\n") {
                 self.read_line(&line, at);
                 self.match_patterns(&line[..line.len().min(LINE)]);
                 // The output of a command is read only after its turn.
                 if !matches!(source, Source::Command(_)) {
-                    self.anchors.reach_line(&line[..line.len().min(ANCHORED)]);
+                    self.anchors.reach_line(&line[..line.len().min(ANCHORED)], at);
                 }
                 line.clear();
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use seedstorm_base::ids::NodeNames;
+use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::rng::{Digest, Seeds};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::runner::setup_mistake::run_checked;
@@ -11,7 +11,7 @@ use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, Scenario
 use seedstorm_kernel::sim::{Liveness, Outcome};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
-use seedstorm_model::process::anchor::Anchor;
+use seedstorm_model::process::anchor::Route;
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
 use seedstorm_supervisor::Command;
@@ -22,13 +22,13 @@ use crate::boot_cache::{Shortcuts, take_slowdowns};
 use crate::cluster::Cluster;
 use crate::confined::can_simulate;
 use crate::event::COUNTED_AS;
-use crate::fault_sets::apply_grace_periods;
+use crate::fault_sets::{apply_grace_periods, is_exposed};
 use crate::orchestrator::RECOVERY;
 use crate::pins::pin_images;
 use crate::program::Program;
 use crate::version::version_of;
 use crate::world::{excerpt, recorded};
-use crate::{anchors, environment, missing, trial, unsupported};
+use crate::{aim, anchors, environment, missing, route, trial, unsupported};
 
 /// A protocol, which also knows what is installed.
 pub struct ProgramRunner {
@@ -191,7 +191,25 @@ impl Runner for ProgramRunner {
         if scenario.faults.includes(FaultKind::Terminate) {
             self.cluster(scenario).into_iter().for_each(|cluster| apply_grace_periods(&mut plan, &cluster));
         }
+        if self.has_applications {
+            aim::anchor(self, scenario, &mut plan)?;
+        }
         Ok(plan)
+    }
+
+    fn run_with_route(
+        &self,
+        scenario: &Scenario,
+        plan: FaultPlan,
+        options: RunOptions<'_>,
+    ) -> Result<(RunResult, Route), ScenarioError> {
+        let Some(cluster) = self.cluster(scenario) else {
+            return Ok((self.run(scenario, plan, options)?, Route::default()));
+        };
+        let (result, mut route) = route::recorded(plan, |plan| self.run(scenario, plan, options));
+        let spared = (0..).zip(&cluster.members).filter(|(_, member)| !is_exposed(member, "crash"));
+        route.spared = spared.map(|(node, _)| NodeId(node)).collect();
+        Ok((result?, route))
     }
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
@@ -208,7 +226,10 @@ impl Runner for ProgramRunner {
         let named =
             |error: ScenarioError| ScenarioError { message: self.with_names(scenario, &error.message), ..error };
         let waiting = plan.timeline.iter().filter_map(|entry| Some((entry.id.clone(), entry.after.clone()?.fact)));
-        let planned: Vec<(String, String)> = waiting.filter(|(_, text)| Anchor::is_one(text)).collect();
+        // An anchor that a seed has drawn may well be missed.
+        let stated = scenario.faults.anchors();
+        let planned: Vec<(String, String)> =
+            waiting.filter(|(_, text)| stated.iter().any(|it| it.1 == *text)).collect();
         let mut result = run_checked((scenario, self.groups()), plan, options, &run).map_err(named)?;
         self.correct(scenario, &mut result.outcome);
         let warnings = anchors::unreached(&planned, &result.outcome);

@@ -325,6 +325,10 @@ impl Server {
                 self.state.is_terminating = has_program && self.machine.terminate();
                 self.state.is_terminating
             }
+            Strike::Preempt(instructions, lasts) => {
+                self.machine.preempt(instructions.into(), lasts.0);
+                true
+            }
             Strike::KillChild(drawn) => {
                 let has_killed = has_program && self.machine.kill_child(drawn);
                 self.state.has_lost_child |= has_killed;

@@ -258,6 +258,7 @@ impl World for NodeWorld {
         {
             self.log.add(Source::File(index), data, (Time(self.sockets.now), self.sockets.me()));
         }
+        self.log.anchors.has_changed_files = true;
         self.files.apply(&change);
         self.faults.note(&change);
         self.changes.extend(self.volumes.export(change).map(|change| (change, None)));
@@ -322,8 +323,12 @@ impl World for NodeWorld {
         !self.log.anchors.watches.is_empty()
     }
 
+    fn has_anchors_on_streams(&self) -> bool {
+        self.log.anchors.watches_streams()
+    }
+
     fn reach(&mut self, site: String, is_return: bool) {
-        self.log.anchors.reach_call(site, is_return);
+        self.log.anchors.reach_call(site, is_return, (Time(self.sockets.now), self.sockets.me()));
     }
 
     fn take_due_fault(&mut self) -> bool {

@@ -189,14 +189,15 @@ impl<W: World> Machine<W> {
         // A fault begins after all other events of its instant.
         let mut wakes_at = if self.scheduler.stopped_at == Some(now) { None } else { self.run_threads()? };
         if std::mem::take(&mut self.scheduler.must_stop) || self.scheduler.stopped_at == Some(now) {
-            (self.scheduler.stopped_at, wakes_at) = (Some(now), Some(self.now.max(now + 1)));
+            (self.scheduler.stopped_at, wakes_at) = (Some(now), Some(now + 1));
         }
         self.note_all_writes();
         self.fatal.take().map_or(Ok(wakes_at), Err)
     }
 
     fn run_threads(&mut self) -> Result<Option<u64>, String> {
-        self.scheduler.turn_ends = self.now + SLICE;
+        // After a stop at an anchor, the turn has only that call. So the shortest fault affects just this one.
+        self.scheduler.turn_ends = self.now + if self.scheduler.stopped_thread.is_some() { 0 } else { SLICE };
         let mut last_process = 0;
         loop {
             while let Some(event) = self.scheduler.take_event_if(|time, _| time <= self.now) {
@@ -204,7 +205,7 @@ impl<W: World> Machine<W> {
             }
             self.scheduler.refill();
             if self.scheduler.ready.is_empty() {
-                self.scheduler.busy_since = None;
+                (self.scheduler.busy_since, self.scheduler.stopped_thread) = (None, None);
                 break;
             }
             if self.now > self.scheduler.turn_ends {
@@ -217,10 +218,12 @@ impl<W: World> Machine<W> {
                 }
                 return Ok(Some(self.now));
             }
-            let choice = (self.world.random() % self.scheduler.ready.len() as u64) as usize;
+            let stopped = self.scheduler.ready.iter().position(|&it| Some(it) == self.scheduler.stopped_thread);
+            let choice = stopped.unwrap_or_else(|| (self.world.random() % self.scheduler.ready.len() as u64) as usize);
             let thread = self.scheduler.ready.swap_remove(choice);
             last_process = self.threads[thread].process;
             self.run_thread(thread);
+            self.scheduler.stopped_thread = self.scheduler.must_stop.then_some(thread);
             if let Some(unknown) = self.fatal.take() {
                 return Err(unknown);
             }
@@ -279,6 +282,11 @@ impl<W: World> Machine<W> {
                         Wait::Files | Wait::Child | Wait::Disk | Wait::Signal => Next::Call,
                     };
                     self.wake(thread, next);
+                }
+            }
+            Event::Resume { thread, wait } => {
+                if matches!(self.threads[thread].state, State::Ready(_)) && self.threads[thread].wait == wait {
+                    self.scheduler.ready.push(thread);
                 }
             }
             Event::Timer { object, set } => self.expire(object, set),

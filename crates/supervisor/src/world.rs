@@ -130,6 +130,11 @@ pub trait World {
         false
     }
 
+    /// Whether it is also of use for calls on sockets, or the log is watched. Such calls must then stop their threads.
+    fn has_anchors_on_streams(&self) -> bool {
+        self.has_anchors()
+    }
+
     /// A thread is about to make the call at this site, or returns from it.
     fn reach(&mut self, _site: String, _is_return: bool) {}
 

@@ -8,6 +8,9 @@ use super::search::{AttemptResult, Search};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::Scenario;
 
+/// Under how many draws a fault is removed, even if the budget is short.
+const FEWEST_DRAWS: u32 = 4;
+
 /// A part without which the failure disappears.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct RequiredPart {
@@ -60,6 +63,7 @@ impl Search<'_> {
             let without = what.without(&self.best.scenario, groups);
             let is_node = matches!(what, Element::Node(_));
             let Some(without) = without.filter(|without| !is_node || self.is_valid(without)) else { continue };
+            let tries = if what.is_fault() { tries.max(self.budget.tries.min(FEWEST_DRAWS)) } else { tries };
             match self.attempt(&Scenario { run_for, ..without }, tries) {
                 AttemptResult::Reproduced => {
                     is_smaller = true;

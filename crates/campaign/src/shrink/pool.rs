@@ -16,6 +16,7 @@ use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::{FaultPlan, MessageOverride, Reseed};
+use seedstorm_model::process::anchor::Route;
 
 /// A run that the search asks for.
 pub(super) struct Trial {
@@ -23,11 +24,13 @@ pub(super) struct Trial {
     pub(super) reseed: Option<Reseed>,
     /// Whether to record the fate of every message.
     pub(super) records_fates: bool,
+    /// Whether to record the anchors that programs reach.
+    pub(super) records_route: bool,
 }
 
 impl From<Scenario> for Trial {
     fn from(scenario: Scenario) -> Self {
-        Self { scenario, reseed: None, records_fates: false }
+        Self { scenario, reseed: None, records_fates: false, records_route: false }
     }
 }
 
@@ -36,6 +39,7 @@ pub(super) struct Finished {
     pub(super) scenario: Scenario,
     pub(super) outcome: Outcome,
     pub(super) fates: Vec<MessageOverride>,
+    pub(super) route: Route,
 }
 
 struct Task {
@@ -86,18 +90,22 @@ impl Pool {
 impl Task {
     /// Sends no result if the scenario cannot be run.
     fn run(self, runner: &dyn Runner) {
-        let Self { trial: Trial { scenario, reseed, records_fates }, is_cancelled, result } = self;
+        let Self { trial: Trial { scenario, reseed, records_fates, records_route }, is_cancelled, result } = self;
         if is_cancelled.load(Ordering::Relaxed) {
             return;
         }
         let ran = catch_panic(|| {
             let plan = runner.plan(&scenario, scenario.faults.seeds.over(Seeds::derive(Seed(0))))?;
             let options = RunOptions { stop: Some(&is_cancelled), fates: records_fates, ..RunOptions::default() };
-            runner.run(&scenario, FaultPlan { reseed, ..plan }, options)
+            let plan = FaultPlan { reseed, ..plan };
+            if records_route {
+                return runner.run_with_route(&scenario, plan, options);
+            }
+            Ok((runner.run(&scenario, plan, options)?, Route::default()))
         });
-        if let Ok(Ok(ran)) = ran {
+        if let Ok(Ok((ran, route))) = ran {
             // The search may have gone on without it.
-            let _ = result.send(Finished { scenario, outcome: ran.outcome, fates: ran.fates });
+            let _ = result.send(Finished { scenario, outcome: ran.outcome, fates: ran.fates, route });
         }
     }
 }

@@ -9,6 +9,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::links::Cut;
 use seedstorm_model::fault::{Fault, FaultEntry, FixedFate, StrikePoint, Target, Unsynced};
+use seedstorm_model::process::anchor::Anchor;
 
 /// Units for rounding, the coarsest first.
 const UNITS: [Span; 6] = [Span::secs(1), Span::ms(100), Span::ms(10), Span::ms(1), Span::us(100), Span::us(10)];
@@ -28,7 +29,7 @@ impl Search<'_> {
     }
 
     /// Tries the scenario with one entry changed. Returns whether it reproduces the failure.
-    fn with_entry(&mut self, id: &str, tries: u32, change: impl FnOnce(&mut FaultEntry)) -> bool {
+    pub(super) fn with_entry(&mut self, id: &str, tries: u32, change: impl FnOnce(&mut FaultEntry)) -> bool {
         let mut candidate = self.best.scenario.clone();
         let Some(entry) = candidate.faults.timeline.iter_mut().find(|entry| entry.id == id) else { return false };
         change(entry);
@@ -158,7 +159,7 @@ impl Search<'_> {
         let mut numbered = self.best.scenario.clone();
         numbered.faults.messages.iter_mut().for_each(|fixed| fixed.sent_at = None);
         self.attempt(&numbered, 1);
-        let all: [fn(&mut Scenario, Span); 4] = [
+        let all: [fn(&mut Scenario, Span); 5] = [
             |scenario, unit| {
                 for entry in &mut scenario.faults.timeline {
                     entry.at = entry.at.map(|at| Time(round_to(at.0, unit)));
@@ -167,6 +168,13 @@ impl Search<'_> {
             |scenario, unit| {
                 for entry in &mut scenario.faults.timeline {
                     entry.lasts = entry.lasts.map(|lasts| Span(round_to(lasts.0, unit)));
+                }
+            },
+            |scenario, unit| {
+                for after in scenario.faults.timeline.iter_mut().filter_map(|entry| entry.after.as_mut()) {
+                    if Anchor::is_one(&after.fact) {
+                        after.plus = Span(round_to(after.plus.0, unit));
+                    }
                 }
             },
             |scenario, unit| {

@@ -35,8 +35,10 @@ use seedstorm_kernel::scenario::{
     Document, Expect, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
 };
 use seedstorm_kernel::sim::{Ending, Outcome};
+use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::fault::draw;
 use seedstorm_model::process::ClusterLayout;
+use seedstorm_model::process::anchor::Anchor;
 
 /// Replay a reproducer and verify that the run is identical
 ///
@@ -295,6 +297,11 @@ fn report(
     let mut found = evaluate(args, (reproducer, comparison), run_result, notes);
     print_verdict(args, request, &found, console);
     let outcome = &run_result.outcome;
+    if let Some(note) = found.comparison.as_ref().filter(|it| !it.same_verdict).and(missed_anchors(reproducer, outcome))
+    {
+        console.print_note(&note);
+        found.notes.push(note);
+    }
     // A run that exceeded its event budget has no excerpt, and would take long to trace.
     if outcome.violation.is_some() && !outcome.is_endless() {
         found.excerpt = request.rerun_for_excerpt(outcome)?.ok_or_else(|| request.nondeterminism())?;
@@ -334,6 +341,21 @@ fn evaluate<'a>(
     };
     notes.extend(summary::notes(outcome));
     ReplayResult { reproducer, run_result, verdict, comparison, excerpt: Excerpt::default(), notes, exit }
+}
+
+/// A note about the anchors at which no fault has begun, which a changed program may no longer have.
+fn missed_anchors(Reproducer { plan, verdict, .. }: &Reproducer, outcome: &Outcome) -> Option<String> {
+    const SHOWN: usize = 5;
+    let is_missed = |entry: &&FaultEntry| {
+        verdict.as_ref().is_some_and(|failure| entry.at.is_none_or(|at| at <= failure.at))
+            && outcome.plan.timeline.iter().all(|begun| begun.id != entry.id)
+    };
+    let awaited = plan.timeline.iter().filter(is_missed).filter_map(|entry| entry.after.as_ref());
+    let anchors: BTreeSet<String> =
+        awaited.filter(|after| Anchor::is_one(&after.fact)).map(|after| format!("{:?}", after.fact)).collect();
+    let more = if anchors.len() > SHOWN { format!(" and {} more", anchors.len() - SHOWN) } else { String::new() };
+    let shown = anchors.into_iter().take(SHOWN).collect::<Vec<_>>().join(", ");
+    (!shown.is_empty()).then(|| format!("no fault began at {shown}{more}; a changed program may no longer get there"))
 }
 
 fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {

@@ -1,6 +1,7 @@
 //! Reports of campaigns: findings and coverage for a terminal, GitHub and JUnit; the kill matrix; shrunk scenarios.
 
 mod caveats;
+pub(crate) mod crashes;
 pub mod explored;
 pub mod github;
 #[cfg(feature = "junit")]

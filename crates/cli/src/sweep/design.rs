@@ -282,6 +282,12 @@ impl Design {
             changed.map_err(|why| ScenarioError::new("", format!("--vary {why}")))?;
         }
         substitute_variables(&mut scenario, &named);
+        // An anchored fault may never begin, so the rate of faults would not be the stated one.
+        if scenario["protocol"] == "program"
+            && let Some(faults) = scenario.get_mut("faults").and_then(Value::as_object_mut)
+        {
+            faults.entry("anchored").or_insert("0%".into());
+        }
         Document::parse(&json::to_string_pretty(&scenario))
     }
 

@@ -4,11 +4,17 @@ use crate::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::{Fault, FaultKind};
 use seedstorm_model::process::Damage;
 
-/// `has` says whether the nodes of the protocol have a page cache, and whether they have sockets.
-pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 2]) -> Result<(), ScenarioError> {
-    let [has_page_cache, has_sockets] = has;
-    let reaches =
-        |kind: FaultKind| (has_page_cache || !kind.needs_page_cache()) && (has_sockets || !kind.needs_sockets());
+/// `has` says whether the nodes of the protocol have a page cache, sockets, and supervised system calls.
+pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Result<(), ScenarioError> {
+    let [has_page_cache, has_sockets, has_supervisor] = has;
+    if !has_supervisor {
+        check_without_supervisor(scenario)?;
+    }
+    let reaches = |kind: FaultKind| {
+        (has_page_cache || !kind.needs_page_cache())
+            && (has_sockets || !kind.needs_sockets())
+            && (has_supervisor || !kind.needs_supervisor())
+    };
     let refuse = |path: &str, what: &str| {
         let choices: Vec<&str> = FaultKind::ALL.iter().filter(|&&kind| reaches(kind)).map(|kind| kind.name()).collect();
         let message = format!(
@@ -43,4 +49,18 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 2]) -> Resu
         return refuse(&format!("faults.timeline[{n}].kind"), what);
     }
     Ok(())
+}
+
+fn check_without_supervisor(Scenario { faults, .. }: &Scenario) -> Result<(), ScenarioError> {
+    if let Some((path, _)) = faults.anchors().first() {
+        let message = "only the protocol program has anchors; wait for a fact instead";
+        return Err(ScenarioError::new(format!("faults.{path}.after.fact"), message));
+    }
+    if faults.anchored.is_some() {
+        return Err(ScenarioError::new("faults.anchored", "only the protocol program has anchors; remove this"));
+    }
+    match FaultKind::ALL.iter().find(|&&kind| kind.needs_supervisor() && faults.includes(kind)) {
+        Some(kind) => Err(ScenarioError::new("faults", format!("{kind} only reaches the protocol program; remove it"))),
+        None => Ok(()),
+    }
 }

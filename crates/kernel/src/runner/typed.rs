@@ -103,12 +103,12 @@ impl<P: Protocol> ProtocolSetup<P> {
         P::check_network(self.configs.shared(), scenario.network.latency.lower())
             .map_err(|error| error_in("params", error))?;
         self.script()?;
-        let has = [<P::Node as Process>::Disk::HAS_PAGE_CACHE, <P::Node as Process>::HAS_SOCKETS];
+        let has = [
+            <P::Node as Process>::Disk::HAS_PAGE_CACHE,
+            <P::Node as Process>::HAS_SOCKETS,
+            <P::Node as Process>::HAS_ANCHORS,
+        ];
         super::reach::check(scenario, self.settings.info.name, has)?;
-        if let Some((path, _)) = scenario.faults.anchors().first().filter(|_| !<P::Node as Process>::HAS_ANCHORS) {
-            let message = "only the protocol program has anchors; wait for a fact instead";
-            return Err(ScenarioError::new(format!("faults.{path}.after.fact"), message));
-        }
         let damages = scenario.faults.includes(FaultKind::Damage);
         let mut rng = RngKey::new(Seed(0)).stream();
         if damages && !<P::Node as Process>::Disk::default().damage(Damage::Bit, &mut rng) {

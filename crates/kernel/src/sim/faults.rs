@@ -128,6 +128,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             | Fault::Terminate { .. }
             | Fault::GracefulUpgrade { .. }
             | Fault::KillChild {}
+            | Fault::ShortWrite {}
+            | Fault::Interrupt {}
+            | Fault::Preempt { .. }
             | Fault::NewAddress {} => self.apply_to_machines(entry, nodes, fault),
             Fault::Drift { ppm } => self.drift(entry, nodes, *ppm),
             Fault::Jump { by, back } => self.change(entry, nodes, |cold| cold.clock.jump(*by, *back)),

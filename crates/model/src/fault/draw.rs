@@ -260,6 +260,7 @@ impl EntryGenerator<'_> {
 
     fn lasts(&self, key: RngKey) -> Option<Span> {
         let restarts = !matches!(self.spec.form, FaultForm::Pause(_) | FaultForm::Slow(_) | FaultForm::Drift(_))
+            && !matches!(self.spec.form, FaultForm::Preempt(_))
             && !matches!(self.spec.form, FaultForm::DiskFull(_) | FaultForm::Links { .. } | FaultForm::Interval(_));
         let instant = self.swarm.is_some_and(|swarm| restarts && swarm.instant.hit(key.fold_in_str("instant").bits()));
         let lasts = self.spec.lasts.map(|lasts| lasts.sample(key.fold_in_str("lasts").bits()));
@@ -299,6 +300,7 @@ impl EntryGenerator<'_> {
             FaultForm::Jump(by, direction) => {
                 Fault::Jump { by: sample(by, key), back: draw_direction(*direction, key) }
             }
+            &FaultForm::Preempt(most) => Fault::Preempt { instructions: draw_instructions(most, key) },
             FaultForm::Start(_) => Fault::Start {},
             FaultForm::Retire(_) => Fault::Retire {},
             FaultForm::Upgrade(_, fault) | FaultForm::Interval(fault) | FaultForm::Instant(fault) => fault.clone(),
@@ -341,6 +343,13 @@ fn sample(by: &Distribution, key: RngKey) -> Span {
 fn draw_drift(width: i64, key: RngKey) -> i64 {
     let below = u64::try_from(width).unwrap_or(0).saturating_add(1);
     i64::try_from(key.fold_in_str("ppm").stream().below(below)).unwrap_or(0)
+}
+
+/// Draws up to `most`, or up to a half, a quarter, an eighth or a sixteenth of it.
+fn draw_instructions(most: u16, key: RngKey) -> u16 {
+    let mut rng = key.fold_in_str("instructions").stream();
+    let limit = most >> rng.below(5);
+    u16::try_from(rng.below(u64::from(limit) + 1)).unwrap_or(most)
 }
 
 fn draw_direction(direction: Direction, key: RngKey) -> bool {

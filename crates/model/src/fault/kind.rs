@@ -89,6 +89,12 @@ fault_kinds! {
     KillChild = "kill_child",
     /// The machine of a program or service restarts at a new IP address, with all of its data.
     NewAddress = "new_address",
+    /// Writes of programs to files and to non-blocking connections take only a part of their bytes.
+    ShortWrite = "short_write",
+    /// Calls of programs fail with EINTR instead of waiting, as after SIGSTOP and SIGCONT.
+    Interrupt = "interrupt",
+    /// One thread of a program loses its processor between two instructions, while the others go on.
+    Preempt = "preempt",
 }
 
 impl FaultKind {
@@ -96,6 +102,12 @@ impl FaultKind {
     #[must_use]
     pub const fn needs_page_cache(self) -> bool {
         matches!(self, Self::ReadError | Self::ReadOnly | Self::TooManyFiles)
+    }
+
+    /// Whether it only applies to nodes whose system calls are supervised.
+    #[must_use]
+    pub const fn needs_supervisor(self) -> bool {
+        matches!(self, Self::ShortWrite | Self::Interrupt | Self::Preempt)
     }
 
     /// Whether it only applies to nodes that have sockets.

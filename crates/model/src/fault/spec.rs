@@ -23,7 +23,7 @@ use seedstorm_base::time::Span;
 
 pub use budget::{Budget, Durability};
 pub(super) use kind_spec::{FaultForm, KindSpec, LinkHarm};
-pub use machine::{DnsSpec, IntervalSpec, KillChildSpec, NewAddressSpec, ResetSpec, TerminateSpec};
+pub use machine::{DnsSpec, IntervalSpec, KillChildSpec, NewAddressSpec, PreemptSpec, ResetSpec, TerminateSpec};
 
 /// The faults of a scenario: kinds to draw from the seed, and entries given by hand. Both apply.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -39,6 +39,10 @@ pub struct Faults {
     /// which one of them has no effect gets a warning, and a gate in which one never has is vacuous.
     #[serde(skip_serializing_if = "is_false")]
     pub at_least_once: bool,
+    /// The share of the seeds of programs in which drawn faults begin at system calls and log lines, instead of at
+    /// random instants. Default: 50%, and 0% in sweeps.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub anchored: Option<Ratio>,
     /// Limits on simultaneous faults and on data loss.
     #[serde(skip_serializing_if = "Budget::is_unlimited")]
     pub budget: Budget,
@@ -126,6 +130,15 @@ pub struct Faults {
     /// Machines restart at a new IP address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub new_address: Option<NewAddressSpec>,
+    /// Writes of programs take only a part of their bytes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub short_write: Option<IntervalSpec>,
+    /// Calls of programs fail with EINTR instead of waiting.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub interrupt: Option<IntervalSpec>,
+    /// Threads of programs stand still between two instructions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preempt: Option<PreemptSpec>,
     /// More kinds to draw, so that one kind can have several targets or rates: `[{"crash": {…}}, {"crash": {…}}]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schemars(with = "Vec<Map<String, Value>>"))]

@@ -4,9 +4,12 @@
 //! an address, that stays the same when the program or its libraries are built again, and it tells apart the calls that
 //! an interpreter makes from one place.
 
+use std::fmt;
 use std::rc::Rc;
 
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::suggest::unknown_name;
+use seedstorm_base::time::Time;
 
 /// The names of calls. Each stands for its whole family: `write` for `pwrite64` and `writev` too.
 #[rustfmt::skip]
@@ -16,7 +19,7 @@ pub const CALLS: [&str; 14] = [
 ];
 
 /// A place that a program has reached, or a pattern for such places.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Anchor {
     /// A thread is about to make this call.
     Call(String),
@@ -37,16 +40,84 @@ pub struct Watch {
     pub anchor: Rc<Anchor>,
     /// How often that must still be reached.
     pub remaining: u64,
+    /// Whether the fault begins without a delay, so that the machine has to stop there.
+    pub is_immediate: bool,
 }
 
-/// Replaces each number by `#`.
+/// The anchors that the programs of a run have reached, from the end of its shared boot until its faults stop.
+#[derive(Clone, Debug, Default)]
+pub struct Route {
+    /// Each anchor once.
+    pub anchors: Vec<Anchor>,
+    /// Each time that one was reached, in order.
+    pub visits: Vec<Visit>,
+    /// Whether the run had more than [`Route::MOST_VISITS`].
+    pub is_cut: bool,
+    /// The nodes that do not crash unless a scenario names them, such as those of tests.
+    pub spared: NodeSet,
+}
+
+/// A program has reached an anchor.
+#[derive(Clone, Copy, Debug)]
+pub struct Visit {
+    /// The instant of its machine's turn.
+    pub at: Time,
+    /// The machine.
+    pub node: NodeId,
+    /// The index in [`Route::anchors`].
+    pub anchor: u32,
+    /// Whether this is the return of a call that has changed or synced a file.
+    pub changes_files: bool,
+}
+
+impl Route {
+    /// How many visits are recorded at most. They take 48 MB.
+    pub const MOST_VISITS: usize = 2_000_000;
+
+    /// The anchor of a visit.
+    #[must_use]
+    pub fn anchor_of(&self, visit: &Visit) -> &Anchor {
+        &self.anchors[visit.anchor as usize]
+    }
+
+    /// Names the visit with this index for a fault that watches these nodes: from when it has to wait, and for which
+    /// occurrence. It waits from halfway since the previous one, so that it survives shifts in time.
+    #[must_use]
+    pub fn locate(&self, index: usize, start: Time, is_watched: impl Fn(NodeId) -> bool) -> (Time, u64) {
+        let visit = &self.visits[index];
+        let is_alike = |other: &&Visit| is_watched(other.node) && self.anchor_of(visit).matches(self.anchor_of(other));
+        let mut earlier = self.visits[..index].iter().rev().filter(is_alike).peekable();
+        let at_once = std::iter::from_fn(|| earlier.next_if(|other| other.at == visit.at)).count();
+        let from = earlier.next().map_or(start.0 + 1, |previous| previous.at.0.midpoint(visit.at.0 + 1));
+        (Time(from.min(visit.at.0)), at_once as u64 + 1)
+    }
+}
+
+/// Replaces each number by `#`. A word of hexadecimal digits is one number, unless it has only letters.
 #[must_use]
 pub fn without_numbers(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
-    for char in text.chars().map(|char| if char.is_ascii_digit() { '#' } else { char }) {
-        plain.extend((char != '#' || !plain.ends_with('#')).then_some(char));
+    for part in text.split_inclusive(|char: char| !char.is_ascii_alphanumeric()) {
+        let (word, end) = part.split_at(part.trim_end_matches(|char: char| !char.is_ascii_alphanumeric()).len());
+        let is_number = word.bytes().all(|it| it.is_ascii_hexdigit()) && word.bytes().any(|it| it.is_ascii_digit());
+        for char in if is_number { "#" } else { word }.chars().chain(end.chars()) {
+            let char = if char.is_ascii_digit() { '#' } else { char };
+            plain.extend((char != '#' || !plain.ends_with('#')).then_some(char));
+        }
     }
     plain
+}
+
+/// The text that [`Anchor::parse`] reads.
+impl fmt::Display for Anchor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Call(site) => write!(f, "call {site}"),
+            Self::Return(site) => write!(f, "return {site}"),
+            Self::Line(text) => write!(f, "line {text}"),
+            Self::NewLine => f.write_str("new line"),
+        }
+    }
 }
 
 impl Anchor {
@@ -104,6 +175,7 @@ mod tests {
         assert!(fits("call fsync", "fsync /d/wal-#") && fits("call fsync /d/wal-12", "fsync /d/wal-#"));
         assert!(fits("call fsync /d/*", "fsync /d/wal-#") && fits("call send :80", "send :80 HTTP"));
         assert!(!fits("call fsync /d", "fsync /d/wal-#") && !fits("call send :80", "send :8080"));
+        assert_eq!(without_numbers("/d/00a1-7.wal data12 cafe ä1"), "/d/#-#.wal data# cafe ä#");
         assert!(!fits("return fsync", "fsync /d"));
         assert_eq!(Anchor::parse("any repair"), Ok(None));
         assert!(Anchor::parse("call fsinc").is_err_and(|why| why.contains("did you mean \"fsync\"")));

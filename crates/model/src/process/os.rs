@@ -91,6 +91,10 @@ pub struct Conditions {
     pub reads_fail: bool,
     /// Its programs get no new descriptors.
     pub lacks_descriptors: bool,
+    /// Writes take only a part of their bytes.
+    pub has_short_writes: bool,
+    /// Calls that a stop signal would interrupt fail instead of waiting.
+    pub interrupts: bool,
     /// What is wrong with its lookups, and the addresses from when that began.
     pub lookups: Option<(LookupFault, Moves)>,
     /// The addresses of all machines.
@@ -112,6 +116,10 @@ pub enum Condition {
     LacksDescriptors,
     /// [`Conditions::lookups`].
     Lookups,
+    /// [`Conditions::has_short_writes`].
+    ShortWrites,
+    /// [`Conditions::interrupts`].
+    Interrupts,
     /// The anchor of this entry of [`Conditions::watches`] was reached once.
     Anchor(u32),
 }
@@ -134,4 +142,6 @@ pub enum Strike {
     Terminate,
     /// A child process, which these random bits select, gets SIGKILL.
     KillChild(u64),
+    /// A thread executes this many instructions, and then stands still for this time.
+    Preempt(u16, Span),
 }

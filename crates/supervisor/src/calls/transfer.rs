@@ -1,5 +1,6 @@
 //! Reads from descriptors and writes to them, whatever they refer to.
 
+use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::Change;
 use seedstorm_machine::net::Failure;
 
@@ -322,7 +323,8 @@ impl<W: World> Machine<W> {
         let (object, parts) = self.begin_io(thread, fd, io)?;
         // What was written before the call had to block is not written again.
         let parts = left_of(&parts, self.threads[thread].written).map(|(from, length)| self.load(thread, from, length));
-        let bytes = parts.collect::<Result<Vec<_>, _>>()?.concat();
+        let mut bytes = parts.collect::<Result<Vec<_>, _>>()?.concat();
+        bytes.truncate(self.length_taken(object, bytes.len(), io));
         let count = match self.put(thread, object, &bytes, io) {
             Ok(count)
                 if count < bytes.len()
@@ -335,6 +337,23 @@ impl<W: World> Machine<W> {
             count => count,
         };
         self.finish_write((thread, object), count, io)
+    }
+
+    /// How many bytes of a write count, which is fewer than all while a fault makes writes short.
+    fn length_taken(&mut self, object: usize, length: usize, io: Io) -> usize {
+        if length < 2 || !self.world.faults().is_some_and(|faults| faults.conditions.has_short_writes) {
+            return length;
+        }
+        let may_be_short = match &self.objects[object].kind {
+            Kind::File(open) => open.writes && !open.is_direct,
+            Kind::Socket => !self.blocks(object, io) && !self.world.sockets().has_datagrams(socket_of(object)),
+            _ => false,
+        };
+        if !may_be_short {
+            return length;
+        }
+        self.world.faults().into_iter().for_each(ActiveFaults::notice_short_write);
+        1 + (self.world.random() % (length as u64 - 1)) as usize
     }
 
     fn is_log(&self, object: usize) -> bool {

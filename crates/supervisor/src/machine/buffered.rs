@@ -72,7 +72,10 @@ impl<W: World> Machine<W> {
     pub(super) fn open_buffer(&mut self, index: usize) {
         let thread = &mut self.threads[index];
         thread.buffer_tries = thread.buffer_tries.saturating_sub(1);
-        if !self.buffering.patches.has_detours() || thread.buffer_tries == 0 || self.world.has_anchors() {
+        if !self.buffering.patches.has_detours() || thread.buffer_tries == 0 || self.world.has_anchors_on_streams() {
+            return;
+        }
+        if self.world.faults().is_some_and(|faults| faults.conditions.has_short_writes) {
             return;
         }
         let (calls, until) = self.scheduler.undisturbed();

@@ -1,9 +1,10 @@
 //! Preempts threads between system calls, so that races on shared memory can happen.
 //!
 //! Now and then a thread is single-stepped for a few instructions, and then another one runs. Each step costs as much
-//! as a system call, so steps have a budget.
+//! as a system call, so steps have a budget. A fault can also preempt a thread at an exact place, and for longer.
 
-use super::{Machine, Next};
+use super::scheduler::Preemption;
+use super::{Event, Machine, Next, State};
 use crate::abi::SECOND;
 use crate::guest::{self, Stop};
 use crate::pages::Pages;
@@ -36,36 +37,65 @@ impl<W: World> Machine<W> {
         Some(least + self.world.random() % least)
     }
 
+    /// Lets the thread at an anchor, or else the next one that runs, stand still after some instructions.
+    pub fn preempt(&mut self, instructions: u64, nanoseconds: u64) {
+        let thread = self.scheduler.stopped_thread;
+        self.scheduler.preemption = Some(Preemption { thread, instructions, lasts: nanoseconds });
+    }
+
     /// Lets a thread run until it stops. Returns `None` if it has lost its turn before.
-    pub(super) fn run_on(&mut self, index: usize, mut signal: i32) -> Option<Stop> {
-        let real = self.threads[index].real;
+    pub(super) fn run_on(&mut self, index: usize, signal: i32) -> Option<Stop> {
         let spins = self.threads[index].spins_at.is_some();
-        let Some(instructions) = (!spins).then(|| self.instructions(index)).flatten() else {
+        let ordered = self.scheduler.preemption.take_if(|it| !spins && it.thread.is_none_or(|thread| thread == index));
+        let drawn = || (!spins).then(|| self.instructions(index)).flatten();
+        let Some(mut left) = ordered.map(|ordered| ordered.instructions).or_else(drawn) else {
             return self.run_until_stop(index, signal);
         };
-        let mut left = instructions;
-        let mut registers = self.buffering.patches.settle(real);
+        let registers = self.buffering.patches.settle(self.threads[index].real);
         // How many instructions the dynamic loader needs depends on all libraries that the host has.
         if self.process(index).loader.contains(&registers.rip) {
             return self.run_until_stop(index, signal);
         }
+        let (stop, steps) = self.step(index, registers.rip, &mut left, signal);
+        if stop.is_none() {
+            self.now = self.clock.now();
+        }
+        match (ordered, stop) {
+            (None, _) => {
+                self.scheduler.stepped += steps;
+                stop.is_none().then(|| self.put_back(index, Next::Run));
+            }
+            (Some(ordered), Some(_)) => {
+                self.scheduler.preemption = Some(Preemption { thread: Some(index), instructions: left, ..ordered });
+            }
+            (Some(ordered), None) => {
+                self.scheduler.waits += 1;
+                let (thread, wait) = (&mut self.threads[index], self.scheduler.waits);
+                (thread.state, thread.wait) = (State::Ready(Next::Run), wait);
+                self.scheduler.schedule(self.now.saturating_add(ordered.lasts), Event::Resume { thread: index, wait });
+            }
+        }
+        stop
+    }
+
+    /// Steps a thread that is at this address. Returns why it has stopped early, and the number of steps.
+    fn step(&mut self, index: usize, mut address: u64, left: &mut u64, mut signal: i32) -> (Option<Stop>, u64) {
+        let (real, mut steps) = (self.threads[index].real, 0);
         // In the middle of reading a clock, it would write an old time later.
-        while left > 0 || Pages::contain(registers.rip) {
-            left = left.saturating_sub(1);
-            self.scheduler.stepped += 1;
+        while *left > 0 || signal != 0 || Pages::contain(address) {
+            (*left, steps) = (left.saturating_sub(1), steps + 1);
             loop {
-                match guest::step_instruction(real, self.cpu, std::mem::take(&mut signal)) {
-                    Stop::Signal(libc::SIGTRAP) => registers = self.buffering.patches.settle(real),
-                    stop => return Some(stop),
-                }
+                let registers = match guest::step_instruction(real, self.cpu, std::mem::take(&mut signal)) {
+                    Stop::Signal(libc::SIGTRAP) => self.buffering.patches.settle(real),
+                    stop => return (Some(stop), steps),
+                };
+                address = registers.rip;
                 // A detour counts as the one instruction that it stands for.
                 if !self.buffering.patches.skip_detour(real, registers) {
                     break;
                 }
             }
         }
-        self.now = self.clock.now();
-        self.put_back(index, Next::Run);
-        None
+        (None, steps)
     }
 }

@@ -13,10 +13,38 @@ const PARKED_FOR: u64 = 256;
 /// A timer that fires. `wait` and `set` tell whether it has been cancelled or set again since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Event {
-    Timeout { thread: usize, wait: u64 },
-    Timer { object: usize, set: u64 },
-    Alarm { process: usize, set: u64 },
-    Interval { process: usize, id: i32, set: u64 },
+    Timeout {
+        thread: usize,
+        wait: u64,
+    },
+    /// A thread that a fault has preempted goes on.
+    Resume {
+        thread: usize,
+        wait: u64,
+    },
+    Timer {
+        object: usize,
+        set: u64,
+    },
+    Alarm {
+        process: usize,
+        set: u64,
+    },
+    Interval {
+        process: usize,
+        id: i32,
+        set: u64,
+    },
+}
+
+/// A thread will lose its processor.
+#[derive(Clone, Copy)]
+pub(super) struct Preemption {
+    /// `None` stands for the next one that runs.
+    pub(super) thread: Option<usize>,
+    /// How many instructions it executes before.
+    pub(super) instructions: u64,
+    pub(super) lasts: u64,
 }
 
 #[derive(Clone, Default)]
@@ -42,6 +70,10 @@ pub(crate) struct Scheduler {
     /// Whether the turn ends at once, because a fault is due, and the instant at which one did last.
     pub(super) must_stop: bool,
     pub(super) stopped_at: Option<u64>,
+    /// The thread that stands at the anchor then, until any runs again.
+    pub(super) stopped_thread: Option<usize>,
+    /// The preemption that a fault has ordered.
+    pub(super) preemption: Option<Preemption>,
     /// Since when some thread has always been runnable.
     pub(super) busy_since: Option<u64>,
     /// How many instructions have been single-stepped.
@@ -93,6 +125,7 @@ impl Scheduler {
     }
 
     pub(super) fn remove(&mut self, thread: usize) {
+        self.preemption.take_if(|preemption| preemption.thread == Some(thread));
         for queue in [&mut self.ready, &mut self.descheduled, &mut self.parked] {
             queue.retain(|&it| it != thread);
         }

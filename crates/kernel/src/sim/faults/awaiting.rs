@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::fault::{AfterFact, FaultEntry, Target};
+use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Watch};
 
 /// These entries, by their indices in the plan.
@@ -19,16 +19,19 @@ pub(in crate::sim) struct Awaiting {
     repairs: u64,
     /// Those that wait for an anchor, now or later.
     watches: BTreeMap<u32, Watch>,
+    /// When the last of those ends that has reached its anchor, for each sequence.
+    busy_until: BTreeMap<String, Time>,
 }
 
 impl Awaiting {
     pub(super) fn new(timeline: &[FaultEntry]) -> Self {
         let mut awaiting = Self::default();
         for (place, entry) in (0..).zip(timeline).filter(|(_, entry)| entry.after.is_some()) {
-            if let Some((Ok(Some(anchor)), remaining)) =
-                entry.after.as_ref().map(|it| (Anchor::parse(&it.fact), it.nth))
+            if let Some(after) = &entry.after
+                && let Ok(Some(anchor)) = Anchor::parse(&after.fact)
             {
-                awaiting.watches.insert(place, Watch { entry: place, anchor: Rc::new(anchor), remaining });
+                let (anchor, is_immediate) = (Rc::new(anchor), after.plus == Span::ZERO);
+                awaiting.watches.insert(place, Watch { entry: place, anchor, remaining: after.nth, is_immediate });
             }
             match entry.at {
                 Some(at) => awaiting.later.push((at, place)),
@@ -63,35 +66,37 @@ impl Awaiting {
         self.take(timeline, (AfterFact::ANY_REPAIR, self.repairs), now)
     }
 
-    /// Those that wait for an anchor on this node: on their targets, or on any node if these are not known yet.
+    /// Those that wait for an anchor on this node.
     pub(super) fn watches(&mut self, timeline: &[FaultEntry], node: NodeId, now: Time) -> Vec<Watch> {
         if self.watches.is_empty() {
             return Vec::new();
         }
         self.open_due(timeline, now);
-        let is_here = |watch: &&Watch| match &timeline[watch.entry as usize].who {
-            Target::Nodes(nodes) => nodes.is_empty() || nodes.contains(node),
-            _ => true,
-        };
-        self.open.iter().filter_map(|entry| self.watches.get(entry)).filter(is_here).cloned().collect()
+        let here = self.open.iter().filter(|&&entry| timeline[entry as usize].watches(node));
+        here.filter_map(|entry| self.watches.get(entry)).cloned().collect()
     }
 
-    /// The anchor of an entry was reached once. Returns whether the entry is due, and so waits no longer.
-    pub(super) fn reach(&mut self, entry: u32) -> bool {
-        let Some(watch) = self.watches.get_mut(&entry).filter(|_| self.open.contains(&entry)) else { return false };
-        watch.remaining = watch.remaining.saturating_sub(1);
-        let is_due = watch.remaining == 0;
-        self.open.retain(|&other| other != entry || !is_due);
-        is_due
+    /// The anchor of an entry was reached once. Returns when the entry begins, if it waits no longer. It goes on
+    /// waiting rather than overlap another entry of its sequence.
+    pub(super) fn reach(&mut self, timeline: &[FaultEntry], place: u32, now: Time) -> Option<Time> {
+        let watch = self.watches.get_mut(&place).filter(|_| self.open.contains(&place))?;
+        let entry = &timeline[place as usize];
+        let begins = now + entry.after.as_ref()?.plus;
+        if watch.remaining > 1 || self.busy_until.get(entry.sequence()).is_some_and(|&until| begins < until) {
+            watch.remaining = watch.remaining.saturating_sub(1).max(1);
+            return None;
+        }
+        self.busy_until.insert(entry.sequence().to_owned(), begins + entry.lasts.unwrap_or_default().max(Span(1)));
+        self.open.retain(|&other| other != place);
+        Some(begins)
     }
 
     /// Lets those wait whose instant has come. Each replaces an earlier one of its sequence that waits for the same
     /// fact: otherwise a rare fact would start a heap of them at once.
     fn open_due(&mut self, timeline: &[FaultEntry], now: Time) {
         let sort = |entry: u32| {
-            let FaultEntry { id, at, after, .. } = &timeline[entry as usize];
-            let sequence = id.rsplit_once('-').filter(|(_, number)| number.parse::<u64>().is_ok());
-            (at.is_some(), after.as_ref().map(|after| &after.fact), sequence.map_or(id.as_str(), |(name, _)| name))
+            let entry = &timeline[entry as usize];
+            (entry.at.is_some(), entry.after.as_ref().map(|after| &after.fact), entry.sequence())
         };
         while let Some((from, due)) = self.later.pop_if(|(at, _)| *at <= now) {
             self.open.retain(|&entry| sort(entry) != sort(due) || timeline[entry as usize].at == Some(from));

@@ -23,6 +23,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         match *fault {
             Fault::Reset { ref links, silent, odds } => self.reset(entry, links, silent, odds),
             Fault::KillChild {} => nodes.iter().for_each(|node| self.kill_child(entry, node)),
+            Fault::Preempt { instructions } => nodes.iter().for_each(|node| self.preempt(entry, node, instructions)),
             Fault::NewAddress {} => nodes.iter().for_each(|node| self.move_machine(entry, node)),
             Fault::Terminate { grace } | Fault::GracefulUpgrade { grace, .. } => {
                 nodes.iter().for_each(|node| self.terminate(entry, node, grace));
@@ -51,6 +52,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     Fault::ReadOnly {} => conditions.is_read_only = true,
                     Fault::ReadError {} => conditions.reads_fail = true,
                     Fault::TooManyFiles {} => conditions.lacks_descriptors = true,
+                    Fault::ShortWrite {} => conditions.has_short_writes = true,
+                    Fault::Interrupt {} => conditions.interrupts = true,
                     Fault::Dns { how } => conditions.lookups = Some((how, moves.clone())),
                     _ => {}
                 }
@@ -69,10 +72,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return self.write_refused(node);
         }
         if let Condition::Anchor(entry) = condition {
-            if let Some(after) =
-                self.plan.timeline[entry as usize].after.as_ref().filter(|_| self.faults.awaiting.reach(entry))
-            {
-                self.queue.push_last((self.now + after.plus).0, entry, Event::FaultBegins { entry });
+            if let Some(begins) = self.faults.awaiting.reach(&self.plan.timeline, entry, self.now) {
+                self.queue.push_last(begins.0, entry, Event::FaultBegins { entry });
             }
             return;
         }
@@ -80,6 +81,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::ReadOnly {} => condition == Condition::ReadOnly,
             Fault::ReadError {} => condition == Condition::ReadsFail,
             Fault::TooManyFiles {} => condition == Condition::LacksDescriptors,
+            Fault::ShortWrite {} => condition == Condition::ShortWrites,
+            Fault::Interrupt {} => condition == Condition::Interrupts,
             _ => condition == Condition::Lookups,
         };
         let active = self.nodes.0[node.index()].cold.iter().flat_map(|cold| &cold.conditions);
@@ -113,6 +116,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         self.took_effect(entry, Some(node));
         self.input_outlined(node, Input::Wake);
+    }
+
+    fn preempt(&mut self, entry: u32, node: NodeId, instructions: u16) {
+        let lasts = self.entry(entry).lasts.unwrap_or(Span::ms(1));
+        if !self.strike(node, &Strike::Preempt(instructions, lasts)) {
+            return self.no_effect_on(entry, node, "it runs no program");
+        }
+        self.took_effect(entry, Some(node));
     }
 
     fn move_machine(&mut self, entry: u32, node: NodeId) {

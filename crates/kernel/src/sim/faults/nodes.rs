@@ -12,8 +12,8 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RngKey, Seed, scale};
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::{Fault, FaultEntry, StrikePoint, Target, Unsynced};
-use seedstorm_model::process::Process;
 use seedstorm_model::process::turn::Input;
+use seedstorm_model::process::{Durable, Effect, Process};
 use seedstorm_model::property::{Properties, WorldEvent};
 use seedstorm_model::workload::Workload;
 
@@ -52,15 +52,32 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     self.nodes.0[node.index()].cold().due_in_turn.push((kept, entry));
                 }
                 Fault::Pause { .. } => self.pause(entry, node),
+                Fault::Crash { strike: StrikePoint::Inside, .. } | Fault::Kill { strike: StrikePoint::Inside }
+                    if P::Disk::HAS_PAGE_CACHE && self.is_turn_empty() =>
+                {
+                    return self.nodes.0[node.index()].cold().waiting_for_turn.push_front(entry);
+                }
                 _ => {
                     let kept = self.effects_before_crash(entry, node);
-                    self.resolve_strike(entry, kept);
+                    // With a number, it would no longer pass over empty turns.
+                    if !P::Disk::HAS_PAGE_CACHE {
+                        self.resolve_strike(entry, kept);
+                    }
                     self.nodes.0[node.index()].cold().due_in_turn.push((kept, entry));
                     // Only one crash can end this turn; others wait until after the next boot.
                     return;
                 }
             }
         }
+    }
+
+    /// Whether the current turn neither writes nor sends. A program has many such turns, such as for each finished write.
+    fn is_turn_empty(&self) -> bool {
+        !self
+            .outbox
+            .effects
+            .iter()
+            .any(|it| matches!(it, Effect::Write(..) | Effect::Send { .. } | Effect::Reply { .. }))
     }
 
     /// Applies the crashes and pauses that are due after the effects that have left so far, or all of them at the end
@@ -219,7 +236,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             }
             Fault::DiskFull { .. } => slot.cold().full_disks.retain(|&full| full != entry),
             Fault::DiskStall {} => self.end_stall(entry, node),
-            Fault::ReadError {} | Fault::ReadOnly {} | Fault::TooManyFiles {} | Fault::Dns { .. } => {
+            Fault::ReadError {}
+            | Fault::ReadOnly {}
+            | Fault::TooManyFiles {}
+            | Fault::Dns { .. }
+            | Fault::ShortWrite {}
+            | Fault::Interrupt {} => {
                 slot.cold().conditions.retain(|(active, _)| *active != entry);
             }
             Fault::Drift { ppm } => self.add_drift(node, ppm.saturating_neg()),

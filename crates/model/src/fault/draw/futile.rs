@@ -121,6 +121,7 @@ impl Faults {
             Wipe | Damage if may_lose == 0 => "under budget.durability, no node of this protocol may lose its data",
             Loss | Delay | Duplicate | Slow | Drift | Jump | Start | Partition | Clog | Dns | KillChild | ReadError
             | ReadOnly | Reset | TooManyFiles => return None,
+            kind if kind.needs_supervisor() => return None,
             _ if self.budget.availability == Some(0) => "budget.availability allows no node to stop",
             _ => return None,
         };

@@ -114,6 +114,9 @@ fn everything() -> Value {
         "reset": { "every": "8s", "silent": true, "odds": "50%" },
         "terminate": { "every": "8s", "down": "1s", "grace": "2s" },
         "kill_child": { "every": "8s" },
+        "short_write": { "every": "8s", "lasts": "1s" },
+        "interrupt": { "every": "8s", "lasts": "1s" },
+        "preempt": { "every": "8s", "lasts": "1s" },
         "new_address": { "every": "8s", "down": "1s" },
     })
 }

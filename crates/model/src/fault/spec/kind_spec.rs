@@ -2,8 +2,8 @@
 
 use super::{
     AfterSpec, ClogSpec, CrashSpec, DamageSpec, DelaySpec, Direction, DiskFullSpec, DnsSpec, DriftSpec, DuplicateSpec,
-    Faults, IntervalSpec, JumpSpec, KillSpec, LossSpec, NewAddressSpec, PartitionSpec, PauseSpec, Per, ResetSpec,
-    SlowSpec, StrikeSpec, SyncFailSpec, TerminateSpec, WipeSpec,
+    Faults, IntervalSpec, JumpSpec, KillSpec, LossSpec, NewAddressSpec, PartitionSpec, PauseSpec, Per, PreemptSpec,
+    ResetSpec, SlowSpec, StrikeSpec, SyncFailSpec, TerminateSpec, WipeSpec,
 };
 use crate::fault::FaultKind;
 use crate::fault::links::Shape;
@@ -65,6 +65,7 @@ pub(in crate::fault) enum FaultForm {
     Start(Option<u32>),
     Retire(Option<u32>),
     Upgrade(Option<u32>, Fault),
+    Preempt(u16),
     /// Each entry is this fault, which holds for a time.
     Interval(Fault),
     /// Each entry is this fault, which acts at an instant.
@@ -138,6 +139,9 @@ impl Faults {
             FaultKind::Terminate => self.terminate.is_some(),
             FaultKind::KillChild => self.kill_child.is_some(),
             FaultKind::NewAddress => self.new_address.is_some(),
+            FaultKind::ShortWrite => self.short_write.is_some(),
+            FaultKind::Interrupt => self.interrupt.is_some(),
+            FaultKind::Preempt => self.preempt.is_some(),
         }
     }
 
@@ -168,7 +172,7 @@ impl Faults {
         specs
     }
 
-    fn machine_kind_specs(&self) -> [Option<KindSpec>; 9] {
+    fn machine_kind_specs(&self) -> [Option<KindSpec>; 12] {
         use FaultForm::{Instant, Interval};
         let lasts = |s: &IntervalSpec| Some(s.lasts);
         [
@@ -187,6 +191,11 @@ impl Faults {
             kind_spec!(self.kill_child, KillChild, |_| None, |_| Instant(Fault::KillChild {})),
             kind_spec!(self.new_address, NewAddress, |s: &NewAddressSpec| Some(s.down), |_| {
                 Instant(Fault::NewAddress {})
+            }),
+            kind_spec!(self.short_write, ShortWrite, lasts, |_| Interval(Fault::ShortWrite {})),
+            kind_spec!(self.interrupt, Interrupt, lasts, |_| Interval(Fault::Interrupt {})),
+            kind_spec!(self.preempt, Preempt, |s: &PreemptSpec| Some(s.lasts), |s: &PreemptSpec| {
+                FaultForm::Preempt(s.instructions)
             }),
         ]
     }
@@ -265,9 +274,7 @@ impl Faults {
             }),
         ]
     }
-}
 
-impl Faults {
     /// The anchors that its entries wait for, each with the path of its setting.
     #[must_use]
     pub fn anchors(&self) -> Vec<(String, String)> {

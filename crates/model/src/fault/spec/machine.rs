@@ -72,3 +72,18 @@ spec! {
         down: Distribution,
     }
 }
+
+const fn default_instructions() -> u16 {
+    500
+}
+
+spec! {
+    /// One thread of a program stands still between two instructions, while the others go on.
+    PreemptSpec {
+        /// For how long.
+        lasts: Distribution,
+        /// After how many instructions at most, counted from a system call. Small numbers are more likely.
+        #[serde(default = "default_instructions")]
+        instructions: u16,
+    }
+}

@@ -1,0 +1,138 @@
+#!/usr/bin/env python3
+"""Measures how soon a gate finds each of the bugs of four small servers, and how far `shrink` reduces them.
+
+    benches/search/run.py PROGRAM [find] [shrink] [correct] [--tries N] [--only BUG]...
+
+Times are processor seconds of seedstorm and its programs, on one thread. It needs a C compiler.
+"""
+
+import argparse
+import json
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any, NamedTuple
+
+HERE = Path(__file__).resolve().parent
+SERVERS = {"store": 1, "threads": 1, "chain": 2, "cache": 2}
+LIMIT, NOT_FOUND, SHRINK_LIMIT = 40, 200.0, 30
+
+
+class Bug(NamedTuple):
+    name: str
+    server: str
+    fewest_faults: int
+
+
+BUGS = [
+    Bug("answer-first", "store", 1),
+    Bug("in-place", "store", 1),
+    Bug("unlink-first", "store", 1),
+    Bug("log-first", "store", 1),
+    Bug("replay-twice", "store", 1),
+    Bug("empty-log", "store", 1),
+    Bug("ignored-write", "store", 1),
+    Bug("ignored-open", "store", 2),
+    Bug("torn-tail", "store", 2),
+    Bug("recovery-order", "store", 2),
+    Bug("sync-retry", "store", 2),
+    Bug("send-first", "chain", 1),
+    Bug("number-first", "chain", 1),
+    Bug("no-deduplication", "chain", 1),
+    Bug("no-resend", "chain", 1),
+    Bug("late-lease", "cache", 1),
+    Bug("stale-number", "threads", 1),
+    Bug("unlocked-compaction", "threads", 1),
+]
+
+
+def write_scenario(server: str, bug: str, is_plain: bool) -> None:
+    scenario = json.loads((HERE / "generic.json").read_text())
+    scenario["nodes"]["server"] = SERVERS[server]
+    scenario["params"].update(command=f"./{server} {{index}} {{each {{address}}}}", env={"BUG": bug})
+    if is_plain:
+        scenario["faults"]["anchored"] = "0%"
+    Path("scenario.json").write_text(json.dumps(scenario))
+
+
+def timed(program: str, *arguments: str) -> tuple[Any, float]:
+    """Returns what a command prints, and its processor time."""
+    before = os.times()
+    said = subprocess.run([program, *arguments, "--json"], capture_output=True, text=True)
+    after = os.times()
+    if said.returncode == 2:
+        sys.exit(said.stderr + said.stdout)
+    seconds = after.children_user + after.children_system - before.children_user - before.children_system
+    return json.loads(said.stdout), seconds
+
+
+def find(program: str, bug: Bug, is_plain: bool, attempt: int) -> tuple[str | None, float]:
+    """Returns the reproducer of the first failure, and the time until then."""
+    write_scenario(bug.server, bug.name, is_plain)
+    options = f"--from {attempt * 1_000_000} --for {LIMIT}s --fail-fast --jobs 1 --recheck-every 0"
+    results, seconds = timed(program, "gate", "scenario.json", *options.split(), "--no-shrink", "--no-reports")
+    findings = results["scenarios"][0]["findings"]
+    return (findings[0]["kept"]["reproducer"], seconds) if findings else (None, NOT_FOUND)
+
+
+def compare_searches(program: str, bugs: list[Bug], tries: int) -> None:
+    print("| bug | plain seeds | with anchors |\n|---|--:|--:|")
+    rows = []
+    for bug in bugs:
+        times = [[find(program, bug, is_plain, attempt)[1] for attempt in range(tries)] for is_plain in (True, False)]
+        rows.append([statistics.geometric_mean(each) for each in times])
+        misses = [f" ({each.count(NOT_FOUND)} missed)" if NOT_FOUND in each else "" for each in times]
+        print(f"| {bug.name} | {rows[-1][0]:.2f} s{misses[0]} | {rows[-1][1]:.2f} s{misses[1]} |", flush=True)
+    plain, anchored = map(statistics.geometric_mean, zip(*rows))
+    print(f"| geometric mean | {plain:.2f} s | {anchored:.2f} s, {anchored / plain:.2f} times as long |\n")
+
+
+def shrink_all(program: str, bugs: list[Bug], is_plain: bool) -> None:
+    print("| bug | faults | after shrinking | fewest | time |\n|---|--:|--:|--:|--:|")
+    fewest = found = 0
+    for bug in bugs:
+        reproducer, _ = find(program, bug, is_plain, 0)
+        if reproducer:
+            options = f"--time {SHRINK_LIMIT}s --jobs 1 --out {bug.name}.json --force"
+            result, seconds = timed(program, "shrink", reproducer, *options.split())
+            before, after = result["before"]["faults"], result["after"]["faults"]
+            fewest, found = fewest + (after <= bug.fewest_faults), found + 1
+            print(f"| {bug.name} | {before} | {after} | {bug.fewest_faults} | {seconds:.1f} s |", flush=True)
+    print(f"\n{fewest} of {found} have the fewest faults\n")
+
+
+def check_correct(program: str) -> None:
+    for server in SERVERS:
+        write_scenario(server, "", False)
+        results, seconds = timed(program, "gate", "scenario.json", "--seeds", "300", "--no-shrink")
+        print(f"{server} without a bug: exit code {results['exit_code']} after 300 seeds, {seconds:.0f} s", flush=True)
+        if results["exit_code"]:
+            sys.exit(json.dumps(results["scenarios"][0]["findings"], indent=2))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("program", type=os.path.abspath)
+    parser.add_argument("parts", nargs="*", default=["find", "shrink", "correct"])
+    parser.add_argument("--tries", type=int, default=3, help="searches for each bug, from different seeds")
+    parser.add_argument("--only", action="append", choices=[bug.name for bug in BUGS], metavar="BUG")
+    parser.add_argument("--plain", action="store_true", help="shrink what plain seeds find")
+    args = parser.parse_args()
+    bugs = [bug for bug in BUGS if not args.only or bug.name in args.only]
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        for server in SERVERS:
+            subprocess.run(["cc", "-O", "-static", "-pthread", "-o", server, str(HERE / f"{server}.c")], check=True)
+        if "find" in args.parts:
+            compare_searches(args.program, bugs, args.tries)
+        if "shrink" in args.parts:
+            shrink_all(args.program, bugs, args.plain)
+        if "correct" in args.parts:
+            check_correct(args.program)
+
+
+if __name__ == "__main__":
+    main()

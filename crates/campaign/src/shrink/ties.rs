@@ -1,0 +1,89 @@
+//! Ties the faults of programs to the system calls and log lines before them.
+//!
+//! Without one fault, everything after it happens at other times. A fault at a fixed instant then misses its window, and
+//! the removed one seems to be needed. A tied fault moves along with its window.
+
+use super::pool::{Finished, Trial};
+use super::search::{Search, Trials, is_dear, with_fresh_seeds};
+use seedstorm_base::time::Time;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_model::fault::{AfterFact, FaultEntry};
+use seedstorm_model::process::anchor::{Anchor, Route};
+
+/// Under how many other draws a fault must work at a fixed instant to lose its anchor.
+const DRAWS: u32 = 6;
+
+/// An entry that waits for the last anchor before the instant at which it began.
+fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<FaultEntry> {
+    let anchor = entry.after.as_ref().map(|after| (Anchor::parse(&after.fact), after.nth));
+    if !matches!(anchor, None | Some((Ok(Some(Anchor::NewLine)), _) | (Ok(Some(_)), 2..))) || entry.who.is_late_bound()
+    {
+        return None;
+    }
+    let reached = entry.after.as_ref().map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
+    let before = &route.visits[..route.visits.partition_point(|visit| visit.at <= reached)];
+    let is_last = route.is_cut && before.len() == route.visits.len();
+    let index = before.iter().rposition(|visit| entry.watches(visit.node)).filter(|_| !is_last)?;
+    let (visit, (at, nth)) = (&before[index], route.locate(index, start, |node| entry.watches(node)));
+    let after = AfterFact { fact: route.anchor_of(visit).to_string(), plus: began.since(visit.at), nth };
+    Some(FaultEntry { at: Some(at), after: Some(after), ..entry.clone() })
+}
+
+impl Search<'_> {
+    /// Ties all faults at once, or else each by itself.
+    pub(super) fn tie_faults(&mut self) {
+        let mut candidate = self.best.scenario.clone();
+        if !is_dear(self.runner) || candidate.faults.timeline.is_empty() {
+            return;
+        }
+        let mut trials = Trials::new(0..1, |_| Trial { records_route: true, ..candidate.clone().into() });
+        let Some(Finished { outcome, route, .. }) = self.next_of(&mut trials) else { return };
+        drop(trials);
+        let began = |entry: &FaultEntry| outcome.plan.timeline.iter().find(|other| other.id == entry.id)?.at;
+        let timeline = candidate.faults.timeline.iter();
+        let all: Vec<FaultEntry> =
+            timeline.filter_map(|entry| tied(entry, began(entry)?, &route, outcome.plan.start())).collect();
+        for entry in &mut candidate.faults.timeline {
+            if let Some(tied) = all.iter().find(|tied| tied.id == entry.id) {
+                entry.clone_from(tied);
+            }
+        }
+        if all.is_empty() || self.attempt(&candidate, 1).is_reproduced() {
+            return;
+        }
+        for tied in all.into_iter().rev() {
+            self.with_entry(&tied.id.clone(), 1, |entry| *entry = tied);
+        }
+    }
+
+    /// Under how many of [`DRAWS`] other draws a scenario fails in the same way.
+    fn failures_of(&mut self, scenario: &Scenario) -> u32 {
+        let mut trials = Trials::new(1..DRAWS + 1, |number| with_fresh_seeds(scenario.clone(), 0, number).into());
+        let mut failed = 0;
+        while !self.is_at_limit()
+            && let Some(Finished { outcome, .. }) = self.next_of(&mut trials)
+        {
+            failed += u32::from(self.reproduces(&outcome));
+        }
+        failed
+    }
+
+    /// Gives a fixed instant to each tied fault that does not depend on its anchor. `stated` are the entries as they
+    /// were before the search.
+    pub(super) fn untie_faults(&mut self, stated: &[FaultEntry]) {
+        let is_anchored = |entry: &&FaultEntry| entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact));
+        let was_timed = |entry: &&FaultEntry| stated.iter().any(|was| was.id == entry.id && was.after.is_none());
+        let timeline = self.best.scenario.faults.timeline.clone();
+        for tied in timeline.iter().filter(is_anchored).filter(was_timed) {
+            let began = self.best.plan.timeline.iter().find(|entry| entry.id == tied.id).and_then(|entry| entry.at);
+            let (mut timed, anchored) = (self.best.scenario.clone(), self.best.scenario.clone());
+            for entry in timed.faults.timeline.iter_mut().filter(|entry| entry.id == tied.id && began.is_some()) {
+                (entry.at, entry.after) = (began, None);
+            }
+            let without = self.failures_of(&timed);
+            if without == DRAWS || without > 0 && without >= self.failures_of(&anchored) {
+                self.attempt(&timed, 1);
+            }
+        }
+    }
+}

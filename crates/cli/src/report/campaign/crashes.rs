@@ -1,0 +1,104 @@
+//! The result of crashing programs at each point at which they change files.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use super::text::add_artifacts;
+use crate::report::TextFormat;
+use crate::report::run::verdict::with_names;
+use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural};
+use seedstorm_base::ids::NodeNames;
+use seedstorm_campaign::campaign::Artifacts;
+use seedstorm_campaign::crash_points::CrashPoint;
+use seedstorm_kernel::sim::Failure;
+
+/// How many sites the table has at most. Those with failures come first.
+const MOST_ROWS: usize = 30;
+
+#[derive(Serialize)]
+pub(crate) struct CrashResults {
+    pub(crate) points: Vec<TriedPoint>,
+    pub(crate) findings: Vec<CrashFinding>,
+    /// Whether all points were tried.
+    pub(crate) is_complete: bool,
+}
+
+#[derive(Serialize)]
+pub(crate) struct TriedPoint {
+    #[serde(flatten)]
+    pub(crate) point: CrashPoint,
+    /// The name of its node.
+    pub(crate) name: String,
+    /// How many runs crashed there, and how many of them failed.
+    pub(crate) crashes: usize,
+    pub(crate) failures: usize,
+}
+
+/// The runs that fail in one way, with the failure and the files of the first.
+#[derive(Serialize)]
+pub(crate) struct CrashFinding {
+    pub(crate) failure: Failure,
+    pub(crate) count: usize,
+    pub(crate) kept: Artifacts,
+}
+
+/// A row for each site of each node, and how many more there are.
+fn table(points: &[TriedPoint]) -> (Table, usize) {
+    let mut sites = BTreeMap::<(&str, &str), (usize, [usize; 4])>::new();
+    for (index, TriedPoint { point, name, crashes, failures }) in points.iter().enumerate() {
+        let (_, sums) = sites.entry((name, &point.site)).or_insert((index, [0; 4]));
+        sums.iter_mut().zip([point.count, 1, *crashes, *failures]).for_each(|(sum, more)| *sum += more);
+    }
+    let mut rows: Vec<_> = sites.into_iter().collect();
+    rows.sort_by_key(|&(_, (first, [.., failures]))| (failures == 0, first));
+    let more = rows.drain(MOST_ROWS.min(rows.len())..).count();
+    let mut table = Table::new(&["<node", "<crash after", "calls", "points", "crashes", "failed"]);
+    for ((name, site), (_, sums)) in rows {
+        let cells = [name, site].map(str::to_owned).into_iter().chain(sums.map(|sum| count(sum as u64)));
+        table.row(if sums[3] > 0 { TextStyle::Bad } else { TextStyle::Plain }, cells.collect());
+    }
+    (table, more)
+}
+
+pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat) -> String {
+    let (CrashResults { points, findings, is_complete }, mut out) = (results, TextReport::new(format));
+    let sum = |number: fn(&TriedPoint) -> usize| points.iter().map(number).sum::<usize>() as u64;
+    let (crashes, all) = (count(sum(|tried| tried.crashes)), plural(points.len() as u64, "distinct point"));
+    out.heading("Crash points");
+    out.row("points", &format!("{all}, among {} that change files", plural(sum(|tried| tried.point.count), "call")));
+    let (table, more) = table(points);
+    if !table.is_empty() {
+        out.indented(&table);
+    }
+    if more > 0 {
+        out.row("", &format!("and {}; --json has all", plural(more as u64, "more site")));
+    }
+    for CrashFinding { failure, count, kept } in findings {
+        out.raw("");
+        out.row_in(
+            TextStyle::Bad,
+            "found",
+            &format!("VIOLATED: {}, after {count} of {crashes} crashes", failure.property),
+        );
+        out.row("", &failure.evidence.kind);
+        for (name, value) in &with_names(&failure.evidence, names).values {
+            out.row("", &format!("{name} {}", clipped(value, 200)));
+        }
+        add_artifacts(&mut out, kept);
+    }
+    let (failing, untried) =
+        (sum(|tried| usize::from(tried.failures > 0)), sum(|tried| usize::from(tried.crashes == 0)));
+    let (style, verdict) = match () {
+        () if !findings.is_empty() => (TextStyle::Bad, format!("FAILS: after a crash at {failing} of {all}")),
+        () if !is_complete => {
+            (TextStyle::Warning, format!("UNKNOWN: no failure in {crashes} crashes, but not all were tried"))
+        }
+        () if points.is_empty() => (TextStyle::Warning, "VACUOUS: no program changes a file after its boot".to_owned()),
+        () if untried > 0 => (TextStyle::Warning, format!("VACUOUS: no crash took place at {untried} of {all}")),
+        () => (TextStyle::Good, format!("HOLDS: no failure in {crashes} crashes at {all}")),
+    };
+    out.raw("");
+    out.line(style, &verdict);
+    out.into_text()
+}
