@@ -116,7 +116,11 @@ fn drawn_faults_wait_too_and_shrinking_keeps_what_they_wait_for() {
 #[test]
 fn an_anchor_that_is_not_reached_or_not_valid_is_reported() {
     let said = run(SWAP, entry("kill", "call rename /var/lib/elsewhere", 1));
-    assert!(said.unwrapped().contains(r#"no fault began at "call rename /var/lib/elsewhere""#), "{}", said.out);
+    assert!(
+        said.unwrapped().contains(r#"aimed did not begin: its target did not reach "call rename /var/lib/elsewhere""#),
+        "{}",
+        said.out
+    );
     let said = run(SWAP, entry("kill", "call renameat", 1));
     assert!(said.code == 2 && said.err.contains("faults.timeline[0].after.fact: a fault cannot wait"), "{}", said.err);
     let lab = Sandbox::new();

@@ -69,7 +69,8 @@ fn preemption_finds_a_race_of_three_instructions_and_shrinking_pins_it() {
         int main() { pthread_t other; pthread_create(&other, 0, count, (void *)1); count(0); }"#
             .replace("INCREMENT", increment)
     };
-    let faults = json!({ "preempt": { "every": "5ms", "lasts": "50ms", "instructions": 60, "who": 1 }, "anchored": "100%" });
+    let faults =
+        json!({ "preempt": { "every": "5ms", "lasts": "50ms", "instructions": 60, "who": 1 }, "anchored": "100%" });
     let gate = ["gate", "s.json", "--seeds", "200", "--fail-fast", "--recheck-every", "20", "--no-reports"];
     let said = program(&source("shared++"), &faults).run(&gate);
     assert!(said.code == 1 && said.unwrapped().contains("1 fault (preempt-"), "{}", said.out);
@@ -86,4 +87,44 @@ fn other_protocols_refuse_them() {
         let said = lab.run(&["run", "s.json"]);
         assert!(said.code == 2 && said.err.contains("the protocol program"), "{}", said.err);
     }
+}
+
+#[test]
+fn a_short_write_is_followed_by_an_edge() {
+    let source = r#"int main() {
+        static char data[999];
+        struct sockaddr_in address = {AF_INET, htons(80), {htonl(0x7f000001)}};
+        struct epoll_event event = {EPOLLOUT | EPOLLET};
+        int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0), poller = epoll_create1(0);
+        bind(listener, (void *)&address, sizeof address), listen(listener, 1), connect(client, (void *)&address, sizeof address);
+        epoll_ctl(poller, EPOLL_CTL_ADD, client, &event), epoll_wait(poller, &event, 1, 10);
+        int is_short = send(client, data, sizeof data, MSG_DONTWAIT) < sizeof data;
+        fprintf(stderr, "%d %d\n", is_short, epoll_wait(poller, &event, 1, 10));
+        pause();
+    }"#;
+    let lab = program(source, &json!({ "timeline": [entry("short_write", "call send :80", 1)] }));
+    assert_eq!(lines(&lab.run(&["run", "s.json", "--logs"])), ["1 1"]);
+}
+
+#[test]
+fn a_preempted_thread_goes_on_when_the_faults_stop() {
+    let source = r#"int main() { usleep(9999); fputs("on\n", stderr); pause(); }"#;
+    let fault = json!({ "id": "p", "at": "1ms", "lasts": "10min", "who": 1, "kind": { "preempt": {} } });
+    let lab = program(source, &json!({ "timeline": [fault] }));
+    let scenario = std::fs::read_to_string(lab.path("s.json")).unwrap();
+    lab.write("s.json", &scenario.replace(r#""settle":"0s""#, r#""settle":"1s""#));
+    let said = lab.run(&["run", "s.json", "--logs"]);
+    assert!(said.err.starts_with("1s server on"), "{}", said.err);
+}
+
+#[test]
+fn a_write_that_blocks_is_a_crash_point_while_other_threads_run() {
+    let source = r#"void *look(void *unused) { for (int n = 0; n < 99; n++, usleep(100)) close(open("/var/lib", O_RDONLY)); }
+    int main() {
+        pthread_t other;
+        pthread_create(&other, 0, look, 0);
+        write(open("/var/lib/wal", O_WRONLY | O_CREAT | O_DSYNC, 0600), "x", 1), symlink("wal", "/var/lib/now"), _exit(pause());
+    }"#;
+    let said = program(source, &json!({})).run(&["crashes", "s.json", "--states", "0"]);
+    assert!(said.out.contains("write /var/lib/wal") && said.out.contains("link /var/lib/now"), "{}", said.out);
 }

@@ -93,6 +93,10 @@ fn crashes_says_when_it_has_tested_nothing() {
     assert!(said.code == 5 && said.out.contains("no program changes a file"), "{}", said.out);
     let said = scenario("echo it is gone; sleep 99", &json!({})).run(&["crashes", "s.json"]);
     assert!(said.code == 1 && said.err.contains("without any crash"), "{}", said.err);
+    let lab = scenario("date >/var/lib/f; sleep 99", &json!({}));
+    lab.write("s.json", &document(&lab, "s.json").to_string().replace(r#"["gone"]"#, "[]"));
+    let said = lab.run(&["crashes", "s.json", "--states", "0"]);
+    assert!(said.code == 5 && said.out.contains("no invariant was evaluated"), "{}", said.out);
     let said = Sandbox::new().run(&["crashes", "raft"]);
     assert!(said.code == 2 && said.err.contains("only for Compose files"), "{}", said.err);
 }

@@ -9,8 +9,8 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, StrikePoint, Target, Unsynced};
 use seedstorm_model::process::anchor::{Anchor, Route};
 
-/// A call that changes or syncs a file. Calls are the same point if their nodes and their sites are the same, and so are
-/// the sites of the changes before them.
+/// A call that changes or syncs a file. Calls are the same point if their nodes and their sites are the same, and so
+/// are the sites of the changes before them.
 #[derive(Clone, Debug, Serialize)]
 pub struct CrashPoint {
     /// The node.

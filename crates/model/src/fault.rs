@@ -416,10 +416,10 @@ pub enum Fault {
     NewAddress {},
     /// Until `lasts` is over, each write to a file or to a non-blocking connection takes only a part of its bytes.
     ShortWrite {},
-    /// Until `lasts` is over, `epoll_wait`, `sigtimedwait` and calls on sockets with a timeout fail with EINTR instead of
-    /// waiting, at most once a millisecond in each thread.
+    /// Until `lasts` is over, `epoll_wait`, `sigtimedwait` and calls on sockets with a timeout fail with EINTR
+    /// instead of waiting, at most once a millisecond in each thread.
     Interrupt {},
-    /// The thread at the anchor, or else the next one that runs, stands still for `lasts`.
+    /// The thread at the anchor, or else the next one that runs, stands still until `lasts` is over.
     Preempt {
         /// How many instructions it executes before.
         #[serde(default)]

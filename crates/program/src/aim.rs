@@ -1,6 +1,6 @@
 //! Moves the drawn faults of some seeds from random instants to system calls and log lines.
 //!
-//! Each entry keeps its kind, its target and its duration. The entries of a sequence still do not overlap: its first
+//! Each entry keeps its kind and its duration. The entries of a sequence still do not overlap: its first
 //! ones keep their times, and the simulator lets only one of the others be active at once.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,10 +15,13 @@ use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, FaultKind, FaultPlan,
 use seedstorm_model::process::anchor::Anchor;
 
 use crate::cluster::Cluster;
-use crate::profile::{GroupProfile, Profile, Site, profile_of};
+use crate::profile::{GroupProfile, Profile, Site, profile_of, restarts};
 
 /// Of a site that is reached at most this often, each occurrence is equally likely. Of others, the next few are.
 const RARE: u64 = 16;
+
+/// An entry waits no earlier than the one this many before it was drawn for. So only a few wait at once.
+const MOST_OVERTAKEN: usize = 16;
 
 /// Where a kind of fault makes a difference.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -148,10 +151,6 @@ impl<'a> Choices<'a> {
     }
 }
 
-fn restarts(entry: &FaultEntry) -> bool {
-    matches!(entry.kind, Fault::Crash { .. } | Fault::Kill { .. } | Fault::Power { .. })
-}
-
 /// An anchor ends the turn at its exact place.
 fn strike_at_once(entry: &mut FaultEntry) {
     if let Fault::Crash { strike, .. } | Fault::Kill { strike } | Fault::Pause { strike } = &mut entry.kind {
@@ -174,7 +173,9 @@ fn anchor_sequence(entries: &mut [FaultEntry], timed: usize, plan: &FaultPlan, k
     let (kept, anchored) = entries.split_at_mut(timed);
     let free = kept.last().and_then(|last| Some(last.at? + last.lasts.unwrap_or_default()));
     let earliest = free.unwrap_or(plan.start() + Span(1));
+    let times: Vec<Option<Time>> = anchored.iter().map(|entry| entry.at).collect();
     for (number, entry) in anchored.iter_mut().enumerate() {
+        let earliest = number.checked_sub(MOST_OVERTAKEN).and_then(|before| times[before]).unwrap_or(earliest);
         let mut rng = plan.entry_rng(&entry.id).fold_in_str("anchor").stream();
         let previous = kept.last().filter(|_| hits_recovery && number == 0);
         let (at, after) = match previous.and_then(|it| Some((it, choices(it)?.in_recovery(&mut rng)?))) {
@@ -194,10 +195,14 @@ fn anchor_sequence(entries: &mut [FaultEntry], timed: usize, plan: &FaultPlan, k
 
 /// Whether the scenario leaves it open where an entry begins.
 fn is_free(entry: &FaultEntry, Scenario { faults, .. }: &Scenario) -> bool {
-    let stated = match entry.sequence().split('-').next() {
-        Some("crash") => faults.crash.as_ref().map(|spec| spec.strike),
-        Some("kill") => faults.kill.as_ref().map(|spec| spec.strike),
-        Some("pause") => faults.pause.as_ref().map(|spec| spec.strike),
+    // The entries of the first item under `also` have names such as `kill.1-3`.
+    let also = entry.id.split(['.', '-']).nth(1).filter(|_| entry.id.contains('.'));
+    let kinds =
+        also.and_then(|number| faults.also.get(number.parse::<usize>().ok()?.checked_sub(1)?)).unwrap_or(faults);
+    let stated = match entry.kind.kind() {
+        FaultKind::Crash => kinds.crash.as_ref().map(|spec| spec.strike),
+        FaultKind::Kill => kinds.kill.as_ref().map(|spec| spec.strike),
+        FaultKind::Pause => kinds.pause.as_ref().map(|spec| spec.strike),
         _ => None,
     };
     Aim::of(entry.kind.kind()).is_some()
@@ -216,8 +221,7 @@ pub(crate) fn anchor(runner: &dyn Runner, scenario: &Scenario, plan: &mut FaultP
         return Ok(());
     }
     let cluster = Cluster::of(scenario)?;
-    let can_restart = [FaultKind::Crash, FaultKind::Kill, FaultKind::Power].map(|kind| scenario.faults.includes(kind));
-    let profile = profile_of(runner, scenario, &cluster, can_restart.contains(&true))?;
+    let profile = profile_of(runner, scenario, &cluster)?;
     let mut sequences = BTreeMap::<String, Vec<usize>>::new();
     for (index, entry) in plan.timeline.iter().enumerate() {
         sequences.entry(entry.sequence().to_owned()).or_default().push(index);

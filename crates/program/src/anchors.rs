@@ -1,11 +1,13 @@
 //! Matches what programs do against the anchors that faults wait for.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
+use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{Ending, Outcome};
+use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::anchor::{Anchor, Visit, Watch, without_numbers};
 use seedstorm_model::process::os::Condition;
 
@@ -21,10 +23,13 @@ pub(crate) struct Anchors {
     /// What the simulator has to be told at the end of the turn.
     pub(crate) reached: Vec<Condition>,
     pub(crate) is_due: bool,
-    /// Whether a file has been changed since the last anchor.
-    pub(crate) has_changed_files: bool,
     /// The hashes of its lines, without their numbers.
     kinds_of_lines: BTreeSet<u64>,
+}
+
+/// A site without the numbers in its path.
+fn general(site: &str) -> String {
+    if site.contains(" /") { without_numbers(site) } else { site.to_owned() }
 }
 
 impl Anchors {
@@ -47,15 +52,18 @@ impl Anchors {
         }
     }
 
-    pub(crate) fn reach_call(&mut self, site: String, is_return: bool, at: (Time, NodeId)) {
-        let is_of_file = site.contains(" /");
-        let has_changed = std::mem::take(&mut self.has_changed_files) && is_of_file;
-        let changes_files = match site.split(' ').next() {
-            Some("fsync") => is_of_file,
-            name => has_changed && !matches!(name, Some("read" | "close")),
+    pub(crate) fn reach_call(&mut self, site: &str, at: (Time, NodeId)) {
+        self.reach(&Anchor::Call(general(site)), false, at);
+    }
+
+    pub(crate) fn reach_return(&mut self, site: &str, has_changed_files: bool, at: (Time, NodeId)) {
+        // Reading and closing change times, and pass on what was stored through memory.
+        let changes_files = match site.split_once(" /") {
+            Some(("fsync", _)) => true,
+            Some(("read" | "close", _)) | None => false,
+            Some(_) => has_changed_files,
         };
-        let site = if is_of_file { without_numbers(&site) } else { site };
-        self.reach(&if is_return { Anchor::Return(site) } else { Anchor::Call(site) }, changes_files && is_return, at);
+        self.reach(&Anchor::Return(general(site)), changes_files, at);
     }
 
     pub(crate) fn reach_line(&mut self, line: &[u8], at: (Time, NodeId)) {
@@ -69,11 +77,25 @@ impl Anchors {
     }
 }
 
-/// A warning for each anchor at which no fault has begun. `planned` has the ids of entries, each with its anchor.
-pub(crate) fn unreached(planned: &[(String, String)], outcome: &Outcome) -> BTreeSet<String> {
-    let has_begun = |id: &String| outcome.plan.timeline.iter().any(|entry| entry.id == *id);
-    let is_unreached = |anchor: &&String| planned.iter().all(|(id, other)| other != *anchor || !has_begun(id));
-    let anchors = planned.iter().map(|(_, anchor)| anchor).filter(|_| outcome.ending == Ending::Completed);
-    let warning = |anchor| format!("no fault began at {anchor:?}: its target did not reach that in time");
-    anchors.filter(is_unreached).map(warning).collect()
+/// A warning for each anchor that the scenario names, with the ids of the entries of which one has to begin there.
+/// Anchors that a seed has chosen may well be missed.
+pub(crate) fn stated(scenario: &Scenario, plan: &FaultPlan) -> BTreeMap<String, Vec<String>> {
+    let (anchors, mut stated) = (scenario.faults.anchors(), BTreeMap::<String, Vec<String>>::new());
+    for entry in &plan.timeline {
+        let Some(after) = entry.after.as_ref().filter(|after| anchors.iter().any(|it| it.1 == after.fact)) else {
+            continue;
+        };
+        let is_given = scenario.faults.timeline.iter().any(|given| given.id == entry.id);
+        let name = if is_given { &entry.id } else { entry.sequence() };
+        let warning = format!("{name} did not begin: its target did not reach {:?} in time", after.fact);
+        stated.entry(warning).or_default().push(entry.id.clone());
+    }
+    stated
+}
+
+/// The warnings about those of the [`stated`] anchors at which no fault has begun.
+pub(crate) fn unreached(stated: BTreeMap<String, Vec<String>>, outcome: &Outcome) -> Vec<String> {
+    let begun: BTreeSet<&String> = outcome.plan.timeline.iter().map(|entry| &entry.id).collect();
+    let is_missed = |ids: &[String]| outcome.ending == Ending::Completed && !ids.iter().any(|id| begun.contains(id));
+    stated.into_iter().filter(|(_, ids)| is_missed(ids)).map(|(warning, _)| warning).collect()
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
-use seedstorm_base::rng::{Seed, Seeds};
+use seedstorm_base::rng::{Ratio, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::{RunOptions, Runner};
@@ -17,10 +17,11 @@ use seedstorm_model::fault::{Fault, FaultEntry, StrikePoint, Target};
 use seedstorm_model::process::anchor::{Anchor, Route};
 
 use crate::cluster::Cluster;
-use crate::fault_sets::is_exposed;
 
 /// If a call has more sites than this in one directory or on one port, they become one. Such names are often random.
 const MOST_ALIKE: usize = 8;
+/// How many plans are drawn to see which nodes restart.
+const SAMPLED_PLANS: u64 = 16;
 /// How many profiles are remembered.
 const KEPT: usize = 64;
 
@@ -98,12 +99,34 @@ fn summarise(route: &Route, cluster: &Cluster, (restart, restarted): (Time, &BTr
     profile
 }
 
-/// Runs a scenario that has no faults. If `restarts` is set, one node of each group is killed at the end.
-fn measure(runner: &dyn Runner, mut scenario: Scenario, cluster: &Cluster, restarts: bool) -> Outcome {
+/// Whether an entry stops a program at once, and starts it again.
+pub(crate) fn restarts(entry: &FaultEntry) -> bool {
+    matches!(entry.kind, Fault::Crash { .. } | Fault::Kill { .. } | Fault::Power { .. })
+}
+
+/// One node of each group that the faults of this scenario restart, as far as some seeds show.
+fn restarted_by(
+    runner: &dyn Runner,
+    scenario: &Scenario,
+    cluster: &Cluster,
+) -> Result<BTreeSet<NodeId>, ScenarioError> {
+    let mut nodes = BTreeSet::new();
+    for seed in 0..SAMPLED_PLANS {
+        for entry in runner.plan(scenario, Seeds::derive(Seed(seed)))?.timeline.iter().filter(|entry| restarts(entry)) {
+            if let Target::Nodes(targets) = &entry.who {
+                nodes.extend(targets.iter());
+            }
+        }
+    }
     let mut groups = BTreeSet::new();
-    let exposed = (0..).zip(&cluster.members).filter(|(_, member)| restarts && is_exposed(member, "kill"));
-    let restarted: BTreeSet<NodeId> =
-        exposed.filter(|(_, it)| groups.insert(&it.group)).map(|it| NodeId(it.0)).collect();
+    nodes.retain(|node| groups.insert(&cluster.members[node.index()].group));
+    Ok(nodes)
+}
+
+/// Runs a scenario without its faults. If they restart nodes, some of these are killed at the end.
+fn measure(runner: &dyn Runner, mut scenario: Scenario, cluster: &Cluster) -> Outcome {
+    let restarted = restarted_by(runner, &scenario, cluster)?;
+    scenario.faults = Faults::default();
     let (restart, boot) = (Time::ZERO + scenario.run_for, scenario.boot.map_or(Span::ZERO, |boot| boot.lasts));
     if !restarted.is_empty() {
         scenario.run_for += (boot + Span(boot.0 / 2)).max(Span(scenario.run_for.0 / 8)).max(Span::ms(2));
@@ -117,24 +140,29 @@ fn measure(runner: &dyn Runner, mut scenario: Scenario, cluster: &Cluster, resta
         });
     }
     let plan = runner.plan(&scenario, Seeds::derive(Seed(0)))?;
-    let (_, route) = runner.run_with_route(&scenario, plan, RunOptions::default())?;
+    let (_, route) = runner.run_with_route(&scenario, plan, RunOptions::default()).map_err(|error| {
+        let message = format!("{}; this happened in the run that finds call sites (see \"anchored\")", error.message);
+        ScenarioError { message, ..error }
+    })?;
     Ok(Arc::new(summarise(&route, cluster, (restart, &restarted))))
 }
 
-/// The profile of a scenario. `restarts` says whether its faults can restart a node.
-pub(crate) fn profile_of(runner: &dyn Runner, scenario: &Scenario, cluster: &Cluster, restarts: bool) -> Outcome {
-    let (faults, settle, expect) = (Faults::default(), Some(Span::ZERO), Expect::Holds);
-    let calm = Scenario { faults, settle, expect, never: Vec::new(), ..scenario.clone() };
+/// The profile of a scenario.
+pub(crate) fn profile_of(runner: &dyn Runner, scenario: &Scenario, cluster: &Cluster) -> Outcome {
+    let Faults { crash, kill, power, also, .. } = scenario.faults.clone();
+    let faults = Faults { crash, kill, power, also, anchored: Some(Ratio::NEVER), ..Faults::default() };
+    let calm =
+        Scenario { faults, settle: Some(Span::ZERO), expect: Expect::Holds, never: Vec::new(), ..scenario.clone() };
     let cell = {
         let mut known = PROFILES.lock().unwrap_or_else(PoisonError::into_inner);
         if known.len() > KEPT {
             known.clear();
         }
-        Arc::clone(known.entry(json::to_string(&(&calm, restarts))).or_default())
+        Arc::clone(known.entry(json::to_string(&calm)).or_default())
     };
-    match cell.get_or_init(|| logs::read_during(None, || measure(runner, calm.clone(), cluster, restarts))) {
+    match cell.get_or_init(|| logs::read_during(None, || measure(runner, calm.clone(), cluster))) {
         // Who reads the logs wants to see why it fails.
-        Err(_) if logs::reader().is_some() => measure(runner, calm, cluster, restarts),
+        Err(_) if logs::reader().is_some() => measure(runner, calm, cluster),
         outcome => outcome.clone(),
     }
 }

@@ -225,14 +225,10 @@ impl Runner for ProgramRunner {
         };
         let named =
             |error: ScenarioError| ScenarioError { message: self.with_names(scenario, &error.message), ..error };
-        let waiting = plan.timeline.iter().filter_map(|entry| Some((entry.id.clone(), entry.after.clone()?.fact)));
-        // An anchor that a seed has drawn may well be missed.
-        let stated = scenario.faults.anchors();
-        let planned: Vec<(String, String)> =
-            waiting.filter(|(_, text)| stated.iter().any(|it| it.1 == *text)).collect();
+        let stated = anchors::stated(scenario, &plan);
         let mut result = run_checked((scenario, self.groups()), plan, options, &run).map_err(named)?;
         self.correct(scenario, &mut result.outcome);
-        let warnings = anchors::unreached(&planned, &result.outcome);
+        let warnings = anchors::unreached(stated, &result.outcome);
         result.outcome.report.notes.extend(warnings);
         Ok(result)
     }

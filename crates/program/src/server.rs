@@ -250,6 +250,7 @@ impl Server {
             self.restart(now);
         }
         self.follow_orders(now);
+        self.machine.set_preemptions(&conditions.preemptions);
         let mut wakes_at = self.state.restarts_at;
         if self.state.restarts_at.is_none() && !self.state.is_stopped {
             std::mem::swap(points, &mut self.machine.world.points);
@@ -265,6 +266,7 @@ impl Server {
         self.check_port(now);
         self.check_facts();
         let mut noticed = self.take_noticed(now);
+        noticed.extend(self.machine.take_preempted().into_iter().map(Condition::Preempted));
         noticed.append(&mut self.machine.world.log.anchors.reached);
         if !self.state.syncs.excuses(now) {
             self.check_libraries();
@@ -324,10 +326,6 @@ impl Server {
             Strike::Terminate => {
                 self.state.is_terminating = has_program && self.machine.terminate();
                 self.state.is_terminating
-            }
-            Strike::Preempt(instructions, lasts) => {
-                self.machine.preempt(instructions.into(), lasts.0);
-                true
             }
             Strike::KillChild(drawn) => {
                 let has_killed = has_program && self.machine.kill_child(drawn);

@@ -75,6 +75,8 @@ pub(crate) struct NodeWorld {
     pub(crate) volumes: Replica,
     /// What was changed in this turn; of a sync, also its number.
     pub(crate) changes: Vec<(Change, Option<u64>)>,
+    /// How many changes there have been since the boot.
+    file_changes: u64,
     /// The results of syncs.
     synced: BTreeMap<u64, i32>,
     syncs: u64,
@@ -111,6 +113,7 @@ impl NodeWorld {
             files,
             volumes: Replica::default(),
             changes: Vec::new(),
+            file_changes: 0,
             synced: BTreeMap::new(),
             syncs: 0,
             faults: ActiveFaults::default(),
@@ -258,7 +261,7 @@ impl World for NodeWorld {
         {
             self.log.add(Source::File(index), data, (Time(self.sockets.now), self.sockets.me()));
         }
-        self.log.anchors.has_changed_files = true;
+        self.file_changes += 1;
         self.files.apply(&change);
         self.faults.note(&change);
         self.changes.extend(self.volumes.export(change).map(|change| (change, None)));
@@ -327,8 +330,16 @@ impl World for NodeWorld {
         self.log.anchors.watches_streams()
     }
 
-    fn reach(&mut self, site: String, is_return: bool) {
-        self.log.anchors.reach_call(site, is_return, (Time(self.sockets.now), self.sockets.me()));
+    fn reach_call(&mut self, site: String) {
+        self.log.anchors.reach_call(&site, (Time(self.sockets.now), self.sockets.me()));
+    }
+
+    fn reach_return(&mut self, site: String, has_changed_files: bool) {
+        self.log.anchors.reach_return(&site, has_changed_files, (Time(self.sockets.now), self.sockets.me()));
+    }
+
+    fn file_changes(&self) -> u64 {
+        self.file_changes
     }
 
     fn take_due_fault(&mut self) -> bool {

@@ -284,11 +284,6 @@ impl<W: World> Machine<W> {
                     self.wake(thread, next);
                 }
             }
-            Event::Resume { thread, wait } => {
-                if matches!(self.threads[thread].state, State::Ready(_)) && self.threads[thread].wait == wait {
-                    self.scheduler.ready.push(thread);
-                }
-            }
             Event::Timer { object, set } => self.expire(object, set),
             Event::Alarm { process, set } => self.ring(process, set),
             Event::Interval { process, id, set } => self.end_interval(process, id, set),

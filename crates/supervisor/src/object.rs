@@ -286,6 +286,8 @@ pub(crate) struct Object {
     pub(crate) flock: Option<bool>,
     /// Counts the events that an edge-triggered `epoll` reports.
     pub(crate) changes: u64,
+    /// How many writes a fault has cut short. Each is followed by an event, as when a full buffer has room again.
+    pub(crate) short_writes: u64,
 }
 
 /// The number by which the machine's sockets know an object.

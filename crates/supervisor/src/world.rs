@@ -125,7 +125,7 @@ pub trait World {
         1
     }
 
-    /// Whether [`reach`](World::reach) is of use in this turn.
+    /// Whether [`reach_call`](World::reach_call) and [`reach_return`](World::reach_return) are of use in this turn.
     fn has_anchors(&self) -> bool {
         false
     }
@@ -135,8 +135,16 @@ pub trait World {
         self.has_anchors()
     }
 
-    /// A thread is about to make the call at this site, or returns from it.
-    fn reach(&mut self, _site: String, _is_return: bool) {}
+    /// A thread is about to make the call at this site.
+    fn reach_call(&mut self, _site: String) {}
+
+    /// The call at this site has succeeded.
+    fn reach_return(&mut self, _site: String, _has_changed_files: bool) {}
+
+    /// How many changes of files it has been given.
+    fn file_changes(&self) -> u64 {
+        0
+    }
 
     /// Whether a fault is due at what was reached or printed since the last call. The turn then ends at once.
     fn take_due_fault(&mut self) -> bool {

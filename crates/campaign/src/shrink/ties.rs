@@ -1,7 +1,7 @@
 //! Ties the faults of programs to the system calls and log lines before them.
 //!
-//! Without one fault, everything after it happens at other times. A fault at a fixed instant then misses its window, and
-//! the removed one seems to be needed. A tied fault moves along with its window.
+//! Without one fault, everything after it happens at other times. A fault at a fixed instant then misses its window,
+//! and the removed one seems to be needed. A tied fault moves along with its window.
 
 use super::pool::{Finished, Trial};
 use super::search::{Search, Trials, is_dear, with_fresh_seeds};

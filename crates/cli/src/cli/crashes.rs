@@ -20,7 +20,7 @@ use super::run::check_bug;
 use super::scenario_campaign::all_cores;
 use super::scenario_files::{check_is_scenario, load_or_read, note_origin};
 use crate::report::campaign::crashes::{self, CrashFinding, CrashResults, TriedPoint};
-use crate::report::run::verdict::run_verdict;
+use crate::report::run::verdict::{absences, run_verdict};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::{FailureSignature, Job, ProgressListener};
@@ -97,12 +97,15 @@ struct Tally {
     /// How many crashes took place at each point.
     tried: BTreeMap<usize, usize>,
     failed: BTreeMap<FailureSignature, Failed>,
+    /// Whether a run has evaluated an invariant or an assertion.
+    has_checked: bool,
     error: Option<ScenarioError>,
 }
 
 impl Tally {
     fn add(&mut self, crash: (usize, usize), outcome: Outcome) {
         *self.tried.entry(crash.0).or_default() += usize::from(!outcome.plan.timeline.is_empty());
+        self.has_checked |= !outcome.assertions.is_empty() || outcome.properties.iter().any(|line| line.evaluated > 0);
         let Some(failure) = outcome.failure() else { return };
         let signature = FailureSignature::of(&failure).anonymous();
         let mut failed =
@@ -191,7 +194,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let (Baseline { job, scenario, route, options, .. }, stop) = (&baseline, interrupt::stop_flag());
     let (points, jobs) = (points_of(route), args.jobs.unwrap_or_else(all_cores));
     let progress = Progress::over(Some(points.iter().map(|point| point.crashes(*options) as u64).sum()));
-    let Tally { tried, failed, error } = baseline.try_all(&points, jobs, &progress);
+    let Tally { tried, failed, has_checked, error } = baseline.try_all(&points, jobs, &progress);
     let time = args.failure_args.shrink_time(job).map(|time| time / u32::try_from(failed.len().max(1)).unwrap_or(1));
     let (mut findings, mut failures, mut exits) = (Vec::new(), vec![0; points.len()], Vec::new());
     for Failed { crashes, first } in failed.into_values() {
@@ -212,19 +215,20 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     };
     let points: Vec<TriedPoint> = points.into_iter().enumerate().map(tried_point).collect();
     let is_complete = !route.is_cut && error.is_none() && !stop.load(Ordering::Relaxed);
+    let has_checked = has_checked || !absences(job.runner, scenario).is_empty();
     let exit = match exits.into_iter().min_by_key(|exit| exit.code()) {
         _ if stop.load(Ordering::Relaxed) => Exit::Interrupted,
         Some(exit) => exit,
         None if error.is_some() => Exit::Input,
         None if !is_complete => Exit::Unknown,
-        None if points.is_empty() || points.iter().any(|point| point.crashes == 0) => Exit::Vacuous,
+        None if !has_checked || points.is_empty() || points.iter().any(|point| point.crashes == 0) => Exit::Vacuous,
         None => Exit::Holds,
     };
     if route.is_cut {
         console.print_note("the run has too many calls, so its later points were not tried; shorten run_for");
     }
     error.into_iter().for_each(|error| console.print_note(&format!("stopped {}", error.message)));
-    let results = CrashResults { points, findings, is_complete };
+    let results = CrashResults { points, findings, is_complete, has_checked };
     console.print(&crashes::text(&results, &names, console.format()));
     if console.is_json() {
         let (version, exit_code) = (env!("CARGO_PKG_VERSION"), exit.code());

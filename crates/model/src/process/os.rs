@@ -95,6 +95,8 @@ pub struct Conditions {
     pub has_short_writes: bool,
     /// Calls that a stop signal would interrupt fail instead of waiting.
     pub interrupts: bool,
+    /// The entries of the plan that let one thread each stand still, with the number of instructions before that.
+    pub preemptions: Vec<(u32, u16)>,
     /// What is wrong with its lookups, and the addresses from when that began.
     pub lookups: Option<(LookupFault, Moves)>,
     /// The addresses of all machines.
@@ -120,6 +122,8 @@ pub enum Condition {
     ShortWrites,
     /// [`Conditions::interrupts`].
     Interrupts,
+    /// A thread stands still for this entry of [`Conditions::preemptions`].
+    Preempted(u32),
     /// The anchor of this entry of [`Conditions::watches`] was reached once.
     Anchor(u32),
 }
@@ -142,6 +146,4 @@ pub enum Strike {
     Terminate,
     /// A child process, which these random bits select, gets SIGKILL.
     KillChild(u64),
-    /// A thread executes this many instructions, and then stands still for this time.
-    Preempt(u16, Span),
 }

@@ -19,8 +19,8 @@ impl<W: World> Machine<W> {
         let [first, second, third, ..] = self.threads[thread].call_arguments();
         let fd = Fd(first as i32);
         let (name, base, path) = match call {
-            Sysno::open | Sysno::creat => ("open", Fd::CWD, first),
-            Sysno::openat => ("open", fd, second),
+            Sysno::open | Sysno::creat | Sysno::mknod => ("open", Fd::CWD, first),
+            Sysno::openat | Sysno::openat2 | Sysno::mknodat => ("open", fd, second),
             Sysno::rename => ("rename", Fd::CWD, first),
             Sysno::renameat | Sysno::renameat2 => ("rename", fd, second),
             Sysno::unlink | Sysno::rmdir => ("unlink", Fd::CWD, first),
@@ -29,6 +29,12 @@ impl<W: World> Machine<W> {
             Sysno::mkdirat => ("mkdir", fd, second),
             Sysno::link => ("link", Fd::CWD, first),
             Sysno::linkat => ("link", fd, second),
+            Sysno::symlink => ("link", Fd::CWD, second),
+            Sysno::symlinkat => ("link", Fd(second as i32), third),
+            Sysno::sync | Sysno::msync => return Some("fsync /".to_owned()),
+            Sysno::splice | Sysno::copy_file_range => {
+                return self.site_of_descriptor(thread, call, (Fd(third as i32), Ptr::NULL, 0));
+            }
             Sysno::truncate => ("truncate", Fd::CWD, first),
             Sysno::connect => return self.site_of_connect(thread, Ptr(second)),
             _ => return self.site_of_descriptor(thread, call, (fd, Ptr(second), third)),
@@ -52,9 +58,10 @@ impl<W: World> Machine<W> {
         let [of_file, of_socket] = match call {
             Sysno::write | Sysno::writev | Sysno::sendto | Sysno::sendmsg => ["write", "send"],
             Sysno::read | Sysno::readv | Sysno::recvfrom | Sysno::recvmsg => ["read", "recv"],
+            Sysno::sendfile | Sysno::splice | Sysno::copy_file_range => ["write", "send"],
             Sysno::pwrite64 | Sysno::pwritev | Sysno::pwritev2 => ["write"; 2],
             Sysno::pread64 | Sysno::preadv | Sysno::preadv2 => ["read"; 2],
-            Sysno::fsync | Sysno::fdatasync => ["fsync"; 2],
+            Sysno::fsync | Sysno::fdatasync | Sysno::syncfs | Sysno::sync_file_range => ["fsync"; 2],
             Sysno::ftruncate | Sysno::fallocate => ["truncate"; 2],
             Sysno::accept | Sysno::accept4 => ["accept"; 2],
             Sysno::close => ["close"; 2],

@@ -353,6 +353,8 @@ impl<W: World> Machine<W> {
             return length;
         }
         self.world.faults().into_iter().for_each(ActiveFaults::notice_short_write);
+        self.objects[object].short_writes += 1;
+        self.wake_for_files();
         1 + (self.world.random() % (length as u64 - 1)) as usize
     }
 

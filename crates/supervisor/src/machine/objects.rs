@@ -13,7 +13,15 @@ impl<W: World> Machine<W> {
         if let Kind::File(open) = &kind {
             *self.files.open.entry(open.file).or_default() += 1;
         }
-        self.objects.push(Object { kind, users: 0, is_blocking: true, async_owner: None, flock: None, changes: 1 });
+        self.objects.push(Object {
+            kind,
+            users: 0,
+            is_blocking: true,
+            async_owner: None,
+            flock: None,
+            changes: 1,
+            short_writes: 0,
+        });
         self.objects.len() - 1
     }
 
@@ -69,7 +77,7 @@ impl<W: World> Machine<W> {
 
     pub(crate) fn changes(&mut self, object: usize) -> u64 {
         match self.objects[object].kind {
-            Kind::Socket => self.world.sockets().changes(socket_of(object)),
+            Kind::Socket => self.world.sockets().changes(socket_of(object)) + self.objects[object].short_writes,
             Kind::Fifo(ref end) => self.files.fifos.get(&end.file).map_or(0, |fifo| fifo.changes),
             _ => self.objects[object].changes,
         }

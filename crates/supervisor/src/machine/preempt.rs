@@ -3,8 +3,8 @@
 //! Now and then a thread is single-stepped for a few instructions, and then another one runs. Each step costs as much
 //! as a system call, so steps have a budget. A fault can also preempt a thread at an exact place, and for longer.
 
-use super::scheduler::Preemption;
-use super::{Event, Machine, Next, State};
+use super::scheduler::{Preemption, Stage};
+use super::{Machine, Next, State};
 use crate::abi::SECOND;
 use crate::guest::{self, Stop};
 use crate::pages::Pages;
@@ -37,18 +37,39 @@ impl<W: World> Machine<W> {
         Some(least + self.world.random() % least)
     }
 
-    /// Lets the thread at an anchor, or else the next one that runs, stand still after some instructions.
-    pub fn preempt(&mut self, instructions: u64, nanoseconds: u64) {
-        let thread = self.scheduler.stopped_thread;
-        self.scheduler.preemption = Some(Preemption { thread, instructions, lasts: nanoseconds });
+    /// Sets the preemptions that faults order, each as its id and its number of instructions. A new one affects the
+    /// thread at an anchor, or else the next one that runs. The thread goes on when its preemption is no longer listed.
+    pub fn set_preemptions(&mut self, ordered: &[(u32, u16)]) {
+        let scheduler = &mut self.scheduler;
+        for ended in scheduler.preemptions.extract_if(.., |it| ordered.iter().all(|&(id, _)| id != it.id)) {
+            if let Stage::Holding(thread) = ended.stage {
+                scheduler.ready.push(thread);
+            }
+        }
+        for &(id, instructions) in ordered {
+            if scheduler.preemptions.iter().all(|known| known.id != id) {
+                let stage = Stage::Pending(scheduler.stopped_thread, instructions.into());
+                scheduler.preemptions.push(Preemption { id, stage });
+            }
+        }
+    }
+
+    /// The ids of the preemptions that have stopped a thread since the last call.
+    pub fn take_preempted(&mut self) -> Vec<u32> {
+        std::mem::take(&mut self.scheduler.preempted)
     }
 
     /// Lets a thread run until it stops. Returns `None` if it has lost its turn before.
     pub(super) fn run_on(&mut self, index: usize, signal: i32) -> Option<Stop> {
         let spins = self.threads[index].spins_at.is_some();
-        let ordered = self.scheduler.preemption.take_if(|it| !spins && it.thread.is_none_or(|thread| thread == index));
+        let ordered = self.scheduler.preemptions.iter().enumerate().find_map(|(place, it)| match it.stage {
+            Stage::Pending(thread, left) if !spins && thread.is_none_or(|thread| thread == index) => {
+                Some((place, left))
+            }
+            _ => None,
+        });
         let drawn = || (!spins).then(|| self.instructions(index)).flatten();
-        let Some(mut left) = ordered.map(|ordered| ordered.instructions).or_else(drawn) else {
+        let Some(mut left) = ordered.map(|(_, left)| left).or_else(drawn) else {
             return self.run_until_stop(index, signal);
         };
         let registers = self.buffering.patches.settle(self.threads[index].real);
@@ -65,14 +86,11 @@ impl<W: World> Machine<W> {
                 self.scheduler.stepped += steps;
                 stop.is_none().then(|| self.put_back(index, Next::Run));
             }
-            (Some(ordered), Some(_)) => {
-                self.scheduler.preemption = Some(Preemption { thread: Some(index), instructions: left, ..ordered });
-            }
-            (Some(ordered), None) => {
-                self.scheduler.waits += 1;
-                let (thread, wait) = (&mut self.threads[index], self.scheduler.waits);
-                (thread.state, thread.wait) = (State::Ready(Next::Run), wait);
-                self.scheduler.schedule(self.now.saturating_add(ordered.lasts), Event::Resume { thread: index, wait });
+            (Some((place, _)), Some(_)) => self.scheduler.preemptions[place].stage = Stage::Pending(Some(index), left),
+            (Some((place, _)), None) => {
+                self.threads[index].state = State::Ready(Next::Run);
+                self.scheduler.preemptions[place].stage = Stage::Holding(index);
+                self.scheduler.preempted.push(self.scheduler.preemptions[place].id);
             }
         }
         stop

@@ -13,38 +13,27 @@ const PARKED_FOR: u64 = 256;
 /// A timer that fires. `wait` and `set` tell whether it has been cancelled or set again since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Event {
-    Timeout {
-        thread: usize,
-        wait: u64,
-    },
-    /// A thread that a fault has preempted goes on.
-    Resume {
-        thread: usize,
-        wait: u64,
-    },
-    Timer {
-        object: usize,
-        set: u64,
-    },
-    Alarm {
-        process: usize,
-        set: u64,
-    },
-    Interval {
-        process: usize,
-        id: i32,
-        set: u64,
-    },
+    Timeout { thread: usize, wait: u64 },
+    Timer { object: usize, set: u64 },
+    Alarm { process: usize, set: u64 },
+    Interval { process: usize, id: i32, set: u64 },
 }
 
-/// A thread will lose its processor.
+/// A fault lets a thread stand still.
 #[derive(Clone, Copy)]
 pub(super) struct Preemption {
-    /// `None` stands for the next one that runs.
-    pub(super) thread: Option<usize>,
-    /// How many instructions it executes before.
-    pub(super) instructions: u64,
-    pub(super) lasts: u64,
+    pub(super) id: u32,
+    pub(super) stage: Stage,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// This thread, or else the next one that runs, first executes this many instructions.
+    Pending(Option<usize>, u64),
+    /// This thread is in no queue.
+    Holding(usize),
+    /// Its thread has ended.
+    Over,
 }
 
 #[derive(Clone, Default)]
@@ -72,8 +61,9 @@ pub(crate) struct Scheduler {
     pub(super) stopped_at: Option<u64>,
     /// The thread that stands at the anchor then, until any runs again.
     pub(super) stopped_thread: Option<usize>,
-    /// The preemption that a fault has ordered.
-    pub(super) preemption: Option<Preemption>,
+    /// The preemptions that faults order, and those that have begun to hold a thread in this turn.
+    pub(super) preemptions: Vec<Preemption>,
+    pub(super) preempted: Vec<u32>,
     /// Since when some thread has always been runnable.
     pub(super) busy_since: Option<u64>,
     /// How many instructions have been single-stepped.
@@ -125,7 +115,11 @@ impl Scheduler {
     }
 
     pub(super) fn remove(&mut self, thread: usize) {
-        self.preemption.take_if(|preemption| preemption.thread == Some(thread));
+        for preemption in &mut self.preemptions {
+            if matches!(preemption.stage, Stage::Pending(Some(own), _) | Stage::Holding(own) if own == thread) {
+                preemption.stage = Stage::Over;
+            }
+        }
         for queue in [&mut self.ready, &mut self.descheduled, &mut self.parked] {
             queue.retain(|&it| it != thread);
         }

@@ -115,6 +115,8 @@ pub(crate) struct Thread {
     pub(super) site: Option<String>,
     /// Whether it has blocked since its last return was reported.
     pub(super) has_blocked: bool,
+    /// Whether its system call has changed a file.
+    pub(super) has_changed_files: bool,
     /// From when on a fault may interrupt its calls again.
     pub(super) interruptible_from: u64,
     pub(crate) inherited: Inherited,
@@ -179,6 +181,7 @@ impl Thread {
             opening: None,
             site: None,
             has_blocked: false,
+            has_changed_files: false,
             interruptible_from: 0,
             inherited,
         }

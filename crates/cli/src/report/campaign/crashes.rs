@@ -22,6 +22,8 @@ pub(crate) struct CrashResults {
     pub(crate) findings: Vec<CrashFinding>,
     /// Whether all points were tried.
     pub(crate) is_complete: bool,
+    /// Whether the runs have checked anything.
+    pub(crate) has_checked: bool,
 }
 
 #[derive(Serialize)]
@@ -62,7 +64,7 @@ fn table(points: &[TriedPoint]) -> (Table, usize) {
 }
 
 pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat) -> String {
-    let (CrashResults { points, findings, is_complete }, mut out) = (results, TextReport::new(format));
+    let (CrashResults { points, findings, is_complete, has_checked }, mut out) = (results, TextReport::new(format));
     let sum = |number: fn(&TriedPoint) -> usize| points.iter().map(number).sum::<usize>() as u64;
     let (crashes, all) = (count(sum(|tried| tried.crashes)), plural(points.len() as u64, "distinct point"));
     out.heading("Crash points");
@@ -95,6 +97,9 @@ pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat
             (TextStyle::Warning, format!("UNKNOWN: no failure in {crashes} crashes, but not all were tried"))
         }
         () if points.is_empty() => (TextStyle::Warning, "VACUOUS: no program changes a file after its boot".to_owned()),
+        () if !has_checked => {
+            (TextStyle::Warning, "VACUOUS: no invariant was evaluated; add clients, a test or an assertion".to_owned())
+        }
         () if untried > 0 => (TextStyle::Warning, format!("VACUOUS: no crash took place at {untried} of {all}")),
         () => (TextStyle::Good, format!("HOLDS: no failure in {crashes} crashes at {all}")),
     };

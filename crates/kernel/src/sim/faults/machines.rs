@@ -23,7 +23,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         match *fault {
             Fault::Reset { ref links, silent, odds } => self.reset(entry, links, silent, odds),
             Fault::KillChild {} => nodes.iter().for_each(|node| self.kill_child(entry, node)),
-            Fault::Preempt { instructions } => nodes.iter().for_each(|node| self.preempt(entry, node, instructions)),
             Fault::NewAddress {} => nodes.iter().for_each(|node| self.move_machine(entry, node)),
             Fault::Terminate { grace } | Fault::GracefulUpgrade { grace, .. } => {
                 nodes.iter().for_each(|node| self.terminate(entry, node, grace));
@@ -54,6 +53,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     Fault::TooManyFiles {} => conditions.lacks_descriptors = true,
                     Fault::ShortWrite {} => conditions.has_short_writes = true,
                     Fault::Interrupt {} => conditions.interrupts = true,
+                    Fault::Preempt { instructions } => conditions.preemptions.push((*entry, instructions)),
                     Fault::Dns { how } => conditions.lookups = Some((how, moves.clone())),
                     _ => {}
                 }
@@ -83,6 +83,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::TooManyFiles {} => condition == Condition::LacksDescriptors,
             Fault::ShortWrite {} => condition == Condition::ShortWrites,
             Fault::Interrupt {} => condition == Condition::Interrupts,
+            Fault::Preempt { .. } => condition == Condition::Preempted(*entry),
             _ => condition == Condition::Lookups,
         };
         let active = self.nodes.0[node.index()].cold.iter().flat_map(|cold| &cold.conditions);
@@ -116,14 +117,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         self.took_effect(entry, Some(node));
         self.input_outlined(node, Input::Wake);
-    }
-
-    fn preempt(&mut self, entry: u32, node: NodeId, instructions: u16) {
-        let lasts = self.entry(entry).lasts.unwrap_or(Span::ms(1));
-        if !self.strike(node, &Strike::Preempt(instructions, lasts)) {
-            return self.no_effect_on(entry, node, "it runs no program");
-        }
-        self.took_effect(entry, Some(node));
     }
 
     fn move_machine(&mut self, entry: u32, node: NodeId) {

@@ -71,7 +71,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
-    /// Whether the current turn neither writes nor sends. A program has many such turns, such as for each finished write.
+    /// Whether the current turn neither writes nor sends. A program has such a turn for each finished write.
     fn is_turn_empty(&self) -> bool {
         !self
             .outbox
@@ -243,6 +243,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             | Fault::ShortWrite {}
             | Fault::Interrupt {} => {
                 slot.cold().conditions.retain(|(active, _)| *active != entry);
+            }
+            Fault::Preempt { .. } if P::HAS_ANCHORS => {
+                slot.cold().conditions.retain(|(active, _)| *active != entry);
+                if slot.is_up() {
+                    self.input_outlined(node, Input::Wake);
+                }
             }
             Fault::Drift { ppm } => self.add_drift(node, ppm.saturating_neg()),
             _ => {}
