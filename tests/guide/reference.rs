@@ -270,6 +270,7 @@ const COMMANDS: [&str; 15] = [
     "run",
     "replay",
     "gate",
+    "crashes",
     "explore",
     "sweep",
     "merge",
