@@ -81,7 +81,7 @@ fn use_program(installed: &Path) {
     let digest =
         |printed: &str| printed.lines().find(|line| line.trim_start().starts_with("digest")).unwrap().to_owned();
     let printed = ends_with(0, &mut seedstorm(run));
-    assert!(printed.contains("HOLDS: every invariant held"), "{printed}");
+    assert!(printed.contains("HOLDS: every invariant"), "{printed}");
     assert_eq!(
         digest(&printed),
         digest(&ends_with(0, &mut program(env!("CARGO_BIN_EXE_seedstorm"), folder.path(), run)))

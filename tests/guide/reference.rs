@@ -266,7 +266,7 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 15] = [
+const COMMANDS: [&str; 16] = [
     "run",
     "replay",
     "gate",

@@ -176,7 +176,7 @@ fn shrink_on(
     let mut search = Search::begin((runner, pool), scenario, failure, budget, (stop, listener))?;
     let original = search.best.clone();
     remove_parts(&mut search, budget.tries);
-    search.until(72);
+    search.until(74);
     search.untie_faults(&original.scenario.faults.timeline);
     let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
     // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.

@@ -288,7 +288,11 @@ pub(super) fn contains_link(cut: &Cut) -> bool {
 /// Describes an entry in a few words: its id and its target.
 pub(super) fn describe_entry(entry: &FaultEntry) -> String {
     let anchor = entry.after.as_ref().filter(|after| Anchor::is_one(&after.fact));
-    describe_target(entry) + &anchor.map(|after| format!(" at {:?}", after.fact)).unwrap_or_default()
+    match anchor {
+        None => describe_target(entry),
+        Some(after) if after.plus == Span::ZERO => format!("{} at {:?}", describe_target(entry), after.fact),
+        Some(after) => format!("{}, {} after {:?}", describe_target(entry), after.plus, after.fact),
+    }
 }
 
 fn describe_target(entry: &FaultEntry) -> String {

@@ -8,10 +8,19 @@ use super::search::{Search, Trials, is_dear, with_fresh_seeds};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
-use seedstorm_model::process::anchor::{Anchor, Route};
+use seedstorm_model::process::anchor::{Anchor, Route, Visit};
 
 /// Under how many other draws a fault must work at a fixed instant to lose its anchor.
 const DRAWS: u32 = 6;
+
+/// Whether a visit says something about the state of its program: it changes a file, exchanges a message, or logs.
+fn is_telling(visit: &Visit, route: &Route) -> bool {
+    match route.anchor_of(visit) {
+        Anchor::Call(site) => site.starts_with("fsync"),
+        Anchor::Return(site) => visit.changes_files || site.starts_with("send") || site.starts_with("recv"),
+        Anchor::Line(_) | Anchor::NewLine => true,
+    }
+}
 
 /// An entry that waits for the last anchor before the instant at which it began.
 fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<FaultEntry> {
@@ -23,7 +32,8 @@ fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<F
     let reached = entry.after.as_ref().map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
     let before = &route.visits[..route.visits.partition_point(|visit| visit.at <= reached)];
     let is_last = route.is_cut && before.len() == route.visits.len();
-    let index = before.iter().rposition(|visit| entry.watches(visit.node)).filter(|_| !is_last)?;
+    let fits = |visit: &Visit| entry.watches(visit.node) && (entry.after.is_some() || is_telling(visit, route));
+    let index = before.iter().rposition(fits).filter(|_| !is_last)?;
     let (visit, (at, nth)) = (&before[index], route.locate(index, start, |node| entry.watches(node)));
     let after = AfterFact { fact: route.anchor_of(visit).to_string(), plus: began.since(visit.at), nth };
     Some(FaultEntry { at: Some(at), after: Some(after), ..entry.clone() })
