@@ -11,7 +11,7 @@ use std::ptr;
 use crate::cpu::Cpu;
 use crate::cpu::sites::{CPUID, REPLACEMENT};
 use libc::{c_long, c_void, pid_t, user_regs_struct};
-pub(crate) use memory::{Mapping, host_vdso, in_memory, mappings, path_of, touched};
+pub(crate) use memory::{Mapping, host_vdso, in_memory, mapped_memfds, mappings, path_of, touched};
 pub(crate) use start::{Failure, LARGE_MAPPING, start};
 
 const GET_SIGNAL_MASK: libc::c_uint = 0x420a;

@@ -95,9 +95,9 @@ impl<W: World> Machine<W> {
         }
         let is_meant = |it: &guest::Mapping| {
             let overlaps = it.addresses.start.max(from) < it.addresses.end.min(from.saturating_add(length));
-            overlaps && it.is_shared() && it.path.starts_with("/memfd:")
+            overlaps && it.is_shared()
         };
-        let mappings = guest::mappings(self.threads[thread].real).into_iter();
+        let mappings = guest::mapped_memfds(self.threads[thread].real).into_iter();
         let inodes: Vec<u64> = mappings.filter(is_meant).map(|it| it.inode).collect();
         let is_there = |content: &File| content.metadata().is_ok_and(|status| inodes.contains(&status.ino()));
         let files: Vec<FileId> =

@@ -79,9 +79,13 @@ impl<W: World> Machine<W> {
             let shown = bytes[..bytes.len().min(RECORDED)].escape_ascii();
             self.world.record_call(self.now, format!("thread {id} {what} \"{shown}\", {} bytes", bytes.len()));
         }
-        for chunk in bytes.chunks(8) {
+        let (whole, rest) = bytes.as_chunks();
+        for &word in whole {
+            self.fold(u64::from_le_bytes(word));
+        }
+        if !rest.is_empty() {
             let mut word = [0; 8];
-            word[..chunk.len()].copy_from_slice(chunk);
+            word[..rest.len()].copy_from_slice(rest);
             self.fold(u64::from_le_bytes(word));
         }
     }

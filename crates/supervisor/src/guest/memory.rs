@@ -83,8 +83,18 @@ impl Mapping {
 
 /// All that a process has mapped.
 pub(crate) fn mappings(process: pid_t) -> Vec<Mapping> {
-    let text = decode_path(&fs::read(format!("/proc/{process}/maps")).unwrap_or_default());
-    text.lines().filter_map(Mapping::parse).collect()
+    maps(process).lines().filter_map(Mapping::parse).collect()
+}
+
+/// Those of its mappings that are of a `memfd`.
+pub(crate) fn mapped_memfds(process: pid_t) -> Vec<Mapping> {
+    let text = maps(process);
+    let lines = text.lines().filter(|line| line.ends_with(" (deleted)"));
+    lines.filter_map(Mapping::parse).filter(|mapping| mapping.path.starts_with("/memfd:")).collect()
+}
+
+fn maps(process: pid_t) -> String {
+    decode_path(&fs::read(format!("/proc/{process}/maps")).unwrap_or_default())
 }
 
 /// The host's vDSO with its data, in a process whose vDSO is at this address: its addresses, and that of a `syscall`
