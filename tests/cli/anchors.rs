@@ -131,3 +131,16 @@ fn an_anchor_that_is_not_reached_or_not_valid_is_reported() {
     );
     assert!(lab.run(&["run", "s.json"]).err.contains("only the protocol program has anchors"));
 }
+
+#[test]
+fn a_pause_between_two_stops_is_no_busy_loop() {
+    let mut pause = entry("pause", "call open /var/lib/b", 1);
+    pause["lasts"] = json!("5s");
+    let mut full = entry("disk_full", "call open /var/lib/a", 1);
+    (full["id"], full["lasts"]) = (json!("full"), json!("2ns"));
+    let lab = scenario("cd /var/lib; : >a; : >c; : >b; : >d; sleep 99", &json!({ "timeline": [full, pause] }));
+    let text = std::fs::read_to_string(lab.path("s.json")).unwrap();
+    lab.write("s.json", &text.replace(r#""run_for":"1s""#, r#""run_for":"9s""#));
+    let said = lab.run(&["run", "s.json"]);
+    assert!(said.code == 0 && said.out.contains("pause 1"), "{}{}", said.out, said.err);
+}

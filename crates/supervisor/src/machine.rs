@@ -182,6 +182,8 @@ impl<W: World> Machine<W> {
     pub fn turn(&mut self, now: u64, clocks: Clocks) -> Result<Option<u64>, String> {
         self.fatal.take().map_or(Ok(()), Err)?;
         guest::tick();
+        // The time for which it was paused is no work.
+        self.scheduler.busy_since = self.scheduler.busy_since.map(|since| since + now.saturating_sub(self.now));
         // A machine that has computed for long is ahead of the cluster.
         self.now = self.now.max(now);
         self.clock.set_offsets(clocks.boot.wrapping_sub(now), clocks.wall.wrapping_sub(now));
