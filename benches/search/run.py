@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures how soon a gate finds each of the bugs of four small servers, and how far `shrink` reduces them.
 
-    benches/search/run.py PROGRAM [find] [shrink] [correct] [--tries N] [--only BUG]...
+    benches/search/run.py PROGRAM [find] [shrink] [correct] [--tries N] [--only BUG]... [--plain]
 
 Times are processor seconds of seedstorm and its programs, on one thread. It needs a C compiler.
 """
@@ -115,7 +115,7 @@ def check_correct(program: str) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("program", type=os.path.abspath)
+    parser.add_argument("program", type=lambda path: os.path.abspath(str(path)))
     parser.add_argument("parts", nargs="*", default=["find", "shrink", "correct"])
     parser.add_argument("--tries", type=int, default=3, help="searches for each bug, from different seeds")
     parser.add_argument("--only", action="append", choices=[bug.name for bug in BUGS], metavar="BUG")

@@ -223,6 +223,7 @@ fn shrink_on(
 fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.until(25);
     search.cut_tail();
+    search.isolate_anchored();
     search.tie_faults();
     search.halve_operations(tries.div_ceil(3));
     search.drop_faults(tries.min(6));

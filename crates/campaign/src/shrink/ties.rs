@@ -12,6 +12,12 @@ use seedstorm_model::process::anchor::{Anchor, Route, Visit};
 
 /// Under how many other draws a fault must work at a fixed instant to lose its anchor.
 const DRAWS: u32 = 6;
+/// How many faults are tried alone, and at how many occurrences of their anchors.
+const ISOLATED: usize = 4;
+
+fn is_anchored(entry: &FaultEntry) -> bool {
+    entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact))
+}
 
 /// Whether a visit says something about the state of its program: it changes a file, exchanges a message, or logs.
 fn is_telling(visit: &Visit, route: &Route) -> bool {
@@ -40,6 +46,26 @@ fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<F
 }
 
 impl Search<'_> {
+    /// Tries the last faults that have begun at anchors, each alone and at the first occurrences of its anchor. The
+    /// others may only have led the program there, such as by a restart.
+    pub(super) fn isolate_anchored(&mut self) {
+        let (timeline, start) = (self.best.scenario.faults.timeline.clone(), self.best.plan.start());
+        let began = |entry: &FaultEntry| self.best.plan.timeline.iter().find(|other| other.id == entry.id)?.at;
+        let anchored = timeline.iter().filter(|entry| is_anchored(entry) && timeline.len() > 1);
+        let mut begun: Vec<(Time, &FaultEntry)> = anchored.filter_map(|entry| Some((began(entry)?, entry))).collect();
+        begun.sort_by_key(|&(at, _)| at);
+        for (_, entry) in begun.into_iter().rev().take(ISOLATED) {
+            for nth in 1..=ISOLATED as u64 {
+                let after = entry.after.clone().map(|after| AfterFact { nth, ..after });
+                let mut alone = self.best.scenario.clone();
+                alone.faults.timeline = vec![FaultEntry { at: Some(Time(start.0 + 1)), after, ..entry.clone() }];
+                if self.attempt(&alone, 1).is_reproduced() {
+                    return self.cut_tail();
+                }
+            }
+        }
+    }
+
     /// Ties all faults at once, or else each by itself.
     pub(super) fn tie_faults(&mut self) {
         let mut candidate = self.best.scenario.clone();
@@ -81,10 +107,9 @@ impl Search<'_> {
     /// Gives a fixed instant to each tied fault that does not depend on its anchor. `stated` are the entries as they
     /// were before the search.
     pub(super) fn untie_faults(&mut self, stated: &[FaultEntry]) {
-        let is_anchored = |entry: &&FaultEntry| entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact));
         let was_timed = |entry: &&FaultEntry| stated.iter().any(|was| was.id == entry.id && was.after.is_none());
         let timeline = self.best.scenario.faults.timeline.clone();
-        for tied in timeline.iter().filter(is_anchored).filter(was_timed) {
+        for tied in timeline.iter().filter(|entry| is_anchored(entry)).filter(was_timed) {
             let began = self.best.plan.timeline.iter().find(|entry| entry.id == tied.id).and_then(|entry| entry.at);
             let (mut timed, anchored) = (self.best.scenario.clone(), self.best.scenario.clone());
             for entry in timed.faults.timeline.iter_mut().filter(|entry| entry.id == tied.id && began.is_some()) {
