@@ -18,7 +18,7 @@ pub const CALLS: [&str; 14] = [
     "unlink", "write",
 ];
 
-/// A place that a program has reached, or a pattern for such places.
+/// A system call or a log line that a program has reached, or a pattern that matches such anchors.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Anchor {
     /// A thread is about to make this call.
@@ -148,7 +148,7 @@ impl Anchor {
         Self::parse(text) != Ok(None)
     }
 
-    /// Whether a place fits this pattern. A call may leave out its last words, or end with `*`.
+    /// Whether this pattern matches a reached anchor. The pattern of a call may omit its last words, or end with `*`.
     #[must_use]
     pub fn matches(&self, reached: &Self) -> bool {
         match (self, reached) {
