@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures how soon a gate finds each of the bugs of four small servers, and how far `shrink` reduces them.
 
-    benches/search/run.py PROGRAM [find] [shrink] [correct] [--tries N] [--only BUG]... [--plain]
+    benches/search/run.py PROGRAM [find] [shrink] [correct] [--tries N] [--only BUG]... [--search NAME]...
 
 Times are processor seconds of seedstorm and its programs, on one thread. It needs a C compiler.
 """
@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 HERE = Path(__file__).resolve().parent
 SERVERS = {"store": 1, "threads": 1, "chain": 2, "cache": 2}
+SEARCHES = {"plain": "plain seeds", "anchors": "with anchors", "guided": "with the guided search"}
 LIMIT, NOT_FOUND, SHRINK_LIMIT = 40, 200.0, 30
 
 
@@ -69,48 +70,68 @@ def timed(program: str, *arguments: str) -> tuple[Any, float]:
     return json.loads(said.stdout), seconds
 
 
-def find(program: str, bug: Bug, is_plain: bool, attempt: int) -> tuple[str | None, float]:
+def find(program: str, bug: Bug, search: str, attempt: int) -> tuple[str | None, float]:
     """Returns the reproducer of the first failure, and the time until then."""
-    write_scenario(bug.server, bug.name, is_plain)
+    write_scenario(bug.server, bug.name, search == "plain")
     options = f"--from {attempt * 1_000_000} --for {LIMIT}s --fail-fast --jobs 1 --recheck-every 0"
+    options += "" if search == "guided" else " --no-guided-search"
     results, seconds = timed(program, "gate", "scenario.json", *options.split(), "--no-shrink", "--no-reports")
     findings = results["scenarios"][0]["findings"]
     return (findings[0]["kept"]["reproducer"], seconds) if findings else (None, NOT_FOUND)
 
 
-def compare_searches(program: str, bugs: list[Bug], tries: int) -> None:
-    print("| bug | plain seeds | with anchors |\n|---|--:|--:|")
+def compare_searches(program: str, bugs: list[Bug], searches: list[str], tries: int) -> None:
+    print(f"| bug | {' | '.join(SEARCHES[search] for search in searches)} |\n|---|{'--:|' * len(searches)}")
     rows = []
     for bug in bugs:
-        times = [[find(program, bug, is_plain, attempt)[1] for attempt in range(tries)] for is_plain in (True, False)]
+        times = [[find(program, bug, search, attempt)[1] for attempt in range(tries)] for search in searches]
         rows.append([statistics.geometric_mean(each) for each in times])
         misses = [f" ({each.count(NOT_FOUND)} missed)" if NOT_FOUND in each else "" for each in times]
-        print(f"| {bug.name} | {rows[-1][0]:.2f} s{misses[0]} | {rows[-1][1]:.2f} s{misses[1]} |", flush=True)
-    plain, anchored = map(statistics.geometric_mean, zip(*rows))
-    print(f"| geometric mean | {plain:.2f} s | {anchored:.2f} s, {anchored / plain:.2f} times as long |\n")
+        cells = [f"{mean:.2f} s{missed}" for mean, missed in zip(rows[-1], misses)]
+        print(f"| {bug.name} | {' | '.join(cells)} |", flush=True)
+    means = list(map(statistics.geometric_mean, zip(*rows)))
+    print(f"| geometric mean | {' | '.join(f'{mean:.2f} s, {mean / means[0]:.2f}' for mean in means)} |\n")
 
 
-def shrink_all(program: str, bugs: list[Bug], is_plain: bool) -> None:
-    print("| bug | faults | after shrinking | fewest | time |\n|---|--:|--:|--:|--:|")
-    fewest = found = 0
+def removals(program: str, reproducer: str, needed: set[str]) -> list[bool]:
+    """Removes each fault that the bug does not need from a run, and returns whether the failure has gone."""
+    run, hidden = json.loads(Path(reproducer).read_text()), []
+    timeline = run["plan"]["timeline"]
+    for entry in [entry for entry in timeline if entry["id"] not in needed]:
+        run["plan"]["timeline"] = [other for other in timeline if other is not entry]
+        Path("removed.json").write_text(json.dumps(run))
+        result, _ = timed(program, "replay", "removed.json")
+        hidden.append(result["outcome"]["violation"] is None)
+    return hidden
+
+
+def shrink_all(program: str, bugs: list[Bug], search: str) -> None:
+    print("| bug | faults | after shrinking | fewest | time | removals that hide it |\n|---|--:|--:|--:|--:|--:|")
+    fewest, hidden = [], []
     for bug in bugs:
-        reproducer, _ = find(program, bug, is_plain, 0)
+        reproducer, _ = find(program, bug, search, 0)
         if reproducer:
             options = f"--time {SHRINK_LIMIT}s --jobs 1 --out {bug.name}.json --force"
             result, seconds = timed(program, "shrink", reproducer, *options.split())
             before, after = result["before"]["faults"], result["after"]["faults"]
-            fewest, found = fewest + (after <= bug.fewest_faults), found + 1
-            print(f"| {bug.name} | {before} | {after} | {bug.fewest_faults} | {seconds:.1f} s |", flush=True)
-    print(f"\n{fewest} of {found} have the fewest faults\n")
+            own = removals(program, reproducer, {entry["id"] for entry in result["scenario"]["faults"]["timeline"]})
+            fewest.append(after <= bug.fewest_faults)
+            hidden += own
+            cells = [bug.name, before, after, bug.fewest_faults, f"{seconds:.1f} s", f"{sum(own)} of {len(own)}"]
+            print(f"| {' | '.join(map(str, cells))} |", flush=True)
+    print(f"\n{sum(fewest)} of {len(fewest)} have the fewest faults; {sum(hidden)} of {len(hidden)} removals hide a bug\n")
 
 
 def check_correct(program: str) -> None:
     for server in SERVERS:
         write_scenario(server, "", False)
-        results, seconds = timed(program, "gate", "scenario.json", "--seeds", "300", "--no-shrink")
-        print(f"{server} without a bug: exit code {results['exit_code']} after 300 seeds, {seconds:.0f} s", flush=True)
-        if results["exit_code"]:
-            sys.exit(json.dumps(results["scenarios"][0]["findings"], indent=2))
+        for limit in ("--seeds 300", "--for 20s"):
+            results, _ = timed(program, "gate", "scenario.json", *limit.split(), "--no-shrink")
+            scenario = results["scenarios"][0]
+            runs = f"{scenario['runs']} seeds and {scenario.get('guided', {}).get('branches', 0)} branches"
+            print(f"{server} without a bug: exit code {results['exit_code']} after {runs}", flush=True)
+            if results["exit_code"]:
+                sys.exit(json.dumps(scenario["findings"], indent=2))
 
 
 def main() -> None:
@@ -119,17 +140,18 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", default=["find", "shrink", "correct"])
     parser.add_argument("--tries", type=int, default=3, help="searches for each bug, from different seeds")
     parser.add_argument("--only", action="append", choices=[bug.name for bug in BUGS], metavar="BUG")
-    parser.add_argument("--plain", action="store_true", help="shrink what plain seeds find")
+    parser.add_argument("--search", action="append", choices=SEARCHES, help="only these; what the last finds is shrunk")
     args = parser.parse_args()
     bugs = [bug for bug in BUGS if not args.only or bug.name in args.only]
+    searches = args.search or list(SEARCHES)
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         for server in SERVERS:
             subprocess.run(["cc", "-O", "-static", "-pthread", "-o", server, str(HERE / f"{server}.c")], check=True)
         if "find" in args.parts:
-            compare_searches(args.program, bugs, args.tries)
+            compare_searches(args.program, bugs, searches, args.tries)
         if "shrink" in args.parts:
-            shrink_all(args.program, bugs, args.plain)
+            shrink_all(args.program, bugs, searches[-1])
         if "correct" in args.parts:
             check_correct(args.program)
 

@@ -45,6 +45,7 @@ use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Failure;
+use seedstorm_search::explicit::with_explicit_plan;
 
 /// The budget of a search.
 #[derive(Clone, Copy, Debug)]
@@ -171,12 +172,13 @@ fn shrink_on(
     let failure = reproducer.verdict.as_ref().ok_or(ShrinkError::NoFailure)?;
     let tries = if search::is_dear(runner) { budget.tries.min(DEAR_TRIES) } else { budget.tries };
     let budget = ShrinkBudget { tries, ..budget };
-    let scenario = scenario_file::with_explicit_plan(reproducer);
+    let scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
     let before = Size::of(&scenario, runner.groups());
     let mut search = Search::begin((runner, pool), scenario, failure, budget, (stop, listener))?;
     let original = search.best.clone();
     remove_parts(&mut search, budget.tries);
     search.until(74);
+    search.drop_reseeds(budget.tries);
     search.untie_faults(&original.scenario.faults.timeline);
     let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
     // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.

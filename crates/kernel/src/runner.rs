@@ -11,6 +11,7 @@ mod find;
 mod lockstep;
 mod node_params;
 mod observe;
+mod of_protocol;
 mod reach;
 pub mod remote;
 mod settings;
@@ -20,22 +21,19 @@ pub mod setup_mistake;
 pub mod stepwise;
 mod typed;
 
-use std::marker::PhantomData;
 use std::sync::atomic::AtomicBool;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use crate::panics::{fail, give_up, panic_text};
-use crate::scenario::{Document, Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
+use crate::scenario::{Document, Environment, ProtocolSchema, Scenario, ScenarioError};
 use crate::sim::{Outcome, REPETITION, Sim, Tracer};
-use drive::run_to_end;
 use find::with_known;
 pub use find::{absent_engine, runner_for, runner_named};
 pub use lockstep::FirstDifference;
 pub use observe::{NodeSnapshot, StateObserver};
 use seedstorm_base::ids::{NodeId, NodeNames};
-use seedstorm_base::json;
 use seedstorm_base::rng::{Digest, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::Event;
@@ -43,10 +41,10 @@ use seedstorm_model::fault::draw::Names;
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::anchor::Route;
-use seedstorm_model::property::{Properties, PropertyInfo};
-use seedstorm_model::protocol::{BugInfo, GivenUp, OwnFact, Protocol, ProtocolInfo, Schemas};
+use seedstorm_model::property::PropertyInfo;
+use seedstorm_model::protocol::{BugInfo, GivenUp, OwnFact, Protocol, ProtocolInfo};
 
-use typed::ProtocolSetup;
+pub use of_protocol::ProtocolRunner;
 pub use typed::{TypedScenario, sim};
 
 /// Properties that the kernel checks itself, for every protocol.
@@ -277,7 +275,13 @@ pub trait Runner: Sync {
     /// A setting is invalid.
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError>;
 
-    /// As [`run`](Runner::run), and also returns the anchors that programs have reached. Other nodes have none.
+    /// Whether faults can begin at the system calls of its nodes.
+    fn has_anchors(&self) -> bool {
+        false
+    }
+
+    /// As [`run`](Runner::run), and also returns the anchors that nodes have reached after
+    /// [`shared_until`](RunOptions::shared_until), if they [have any](Runner::has_anchors).
     ///
     /// # Errors
     /// A setting is invalid.
@@ -324,6 +328,8 @@ pub struct RunOptions<'a> {
     pub stop: Option<&'a AtomicBool>,
     /// Take none of the engine's shortcuts, such as snapshots. That is slower, and must give the same run.
     pub plain: bool,
+    /// Other runs on this thread have the same events up to this instant, so a snapshot there may spare them time.
+    pub shared_until: Option<Time>,
 }
 
 /// The result of a run.
@@ -358,25 +364,6 @@ pub struct NodeDump {
     pub memory: Option<String>,
     /// Its synced disk.
     pub disk: String,
-}
-
-/// Implements [`Runner`] for a protocol.
-#[derive(Debug)]
-pub struct ProtocolRunner<P> {
-    /// What is known of the protocol, if its type does not say it.
-    info: Option<ProtocolInfo>,
-    types: PhantomData<fn() -> P>,
-}
-
-impl<P: Protocol> ProtocolRunner<P> {
-    /// This protocol, in the form in which commands use it.
-    pub const NEW: &'static dyn Runner = &Self { info: None, types: PhantomData };
-
-    /// A protocol that shares its types with others, such as all services of one kind.
-    #[must_use]
-    pub fn described(info: ProtocolInfo) -> Self {
-        Self { info: Some(info), types: PhantomData }
-    }
 }
 
 /// What one seed draws from a scenario file, ready to run.
@@ -432,93 +419,4 @@ impl std::fmt::Debug for DrawnRun<'_> {
 /// The file is invalid, or what this seed draws from it is.
 pub fn prepare(runner: &dyn Runner, document: &Document, seed: Seed) -> Result<(Scenario, FaultPlan), ScenarioError> {
     DrawnRun::of(runner, document, seed).map(|drawn| (drawn.scenario, drawn.plan))
-}
-
-fn schema_of(runner: &dyn Runner, Schemas { params, workload }: Schemas) -> ProtocolSchema<'static> {
-    let ProtocolInfo { name, about, bugs, .. } = runner.info();
-    ProtocolSchema {
-        name,
-        about,
-        params,
-        workload,
-        bugs: bugs.iter().map(|bug| bug.name).collect(),
-        properties: runner.properties().iter().chain(KERNEL_PROPERTIES).map(|info| info.name).collect(),
-    }
-}
-
-impl<P: Protocol> Runner for ProtocolRunner<P> {
-    fn info(&self) -> ProtocolInfo {
-        self.info.unwrap_or_else(P::info)
-    }
-
-    fn properties(&self) -> Vec<PropertyInfo> {
-        P::Checks::infos()
-    }
-
-    fn schema(&self) -> ProtocolSchema<'static> {
-        schema_of(self, P::schemas())
-    }
-
-    fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
-        ProtocolSetup::<P>::of(self.info(), scenario)?.check(scenario)
-    }
-
-    fn doubts(&self, scenario: &Scenario) -> Vec<String> {
-        ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.doubts(scenario)).unwrap_or_default()
-    }
-
-    fn given_up(&self, scenario: &Scenario) -> Vec<GivenUp> {
-        ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.given_up(scenario)).unwrap_or_default()
-    }
-
-    fn own_facts(&self, scenario: &Scenario) -> Vec<OwnFact> {
-        ProtocolSetup::<P>::of(self.info(), scenario).map(|typed| typed.own_facts()).unwrap_or_default()
-    }
-
-    fn stepwise(&self, scenario: &Scenario) -> Result<Box<dyn stepwise::Stepwise>, ScenarioError> {
-        // The rest is compiled only for protocols that need it.
-        if const { P::EXPLORABLE.0.is_some() }
-            && let Some(copier) = P::EXPLORABLE.0
-        {
-            return Ok(Box::new(stepwise::Typed::new(
-                ProtocolSetup::<P>::of(self.info(), scenario)?,
-                copier,
-                scenario,
-            )?));
-        }
-        let message = format!(
-            "{} cannot be explored; for that, its node and its properties derive `Clone` and `Hash`, and its \
-             `Protocol` has \
-             `const EXPLORABLE: Explorable<Self::Node, Self::Checks> = Explorable::YES;`",
-            self.name()
-        );
-        Err(ScenarioError::new("protocol", message))
-    }
-
-    fn params(&self, scenario: &Scenario) -> Result<Value, ScenarioError> {
-        let params: P::Params = parse_settings(&Value::Object(scenario.params.clone()), "params")?;
-        Ok(json::to_value(&params))
-    }
-
-    fn typed(&self, scenario: &Scenario) -> Result<Box<dyn TypedScenario + '_>, ScenarioError> {
-        let typed = ProtocolSetup::<P>::of(self.info(), scenario)?;
-        typed.check(scenario)?;
-        Ok(Box::new(typed))
-    }
-
-    fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        ProtocolSetup::<P>::of(self.info(), scenario)?.plan(scenario, seeds)
-    }
-
-    fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-        run_to_end(typed::any_sim::<P>(self.info(), scenario, plan)?, options)
-    }
-
-    fn run_lockstep(
-        &self,
-        scenario: &Scenario,
-        plan: &FaultPlan,
-    ) -> Result<Result<Digest, Box<FirstDifference>>, ScenarioError> {
-        lockstep::run_lockstep(plan, &|plan| typed::any_sim::<P>(self.info(), scenario, plan))
-    }
 }

@@ -285,13 +285,15 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             }
         }
         self.schedule_plan();
-        if let Some(Reseed { at, seed }) = self.plan.reseed {
-            self.queue.push_last(at.0, u32::MAX, Event::Reseed { seed });
+        let stated = self.plan.reseeds.iter().filter(|it| self.plan.reseed.is_none_or(|last| it.at < last.at));
+        let reseeds: Vec<Reseed> = stated.copied().chain(self.plan.reseed).collect();
+        for (rank, &Reseed { at, seed }) in (0..=u32::MAX).rev().zip(reseeds.iter().rev()) {
+            self.queue.push_last(at.0, rank, Event::Reseed { seed });
         }
         if let Some(SharedBoot { until, seed }) = self.plan.boot {
             self.draw_from(Seeds::derive(seed));
             // What is drawn anew during the boot stays so.
-            if self.plan.reseed.is_none_or(|reseed| reseed.at > until) {
+            if reseeds.iter().all(|reseed| reseed.at > until) {
                 self.queue.push_last(until.0, u32::MAX, Event::Booted);
             }
         }

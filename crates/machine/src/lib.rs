@@ -1,6 +1,7 @@
 //! What an operating system gives to programs, in a simulated cluster: sockets and files.
 
 pub mod alarm;
+pub mod attempts;
 pub mod faults;
 pub mod files;
 pub mod hosts;

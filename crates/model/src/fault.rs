@@ -66,6 +66,9 @@ pub struct FaultPlan {
     /// Replaces the random draws from an instant on, to find out what else could have happened from there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reseed: Option<Reseed>,
+    /// The instants at which the run continues with other random draws. Those after `reseed` are ignored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reseeds: Vec<Reseed>,
     /// The beginning that this run has in common with others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub boot: Option<SharedBoot>,
@@ -112,6 +115,7 @@ impl FaultPlan {
             omit: Vec::new(),
             points: BTreeMap::new(),
             reseed: None,
+            reseeds: Vec::new(),
             boot: None,
         }
     }

@@ -221,11 +221,16 @@ pub trait Process: Sized + Debug + 'static {
 
     /// Whether the node simulates an operating system with sockets, for a disk with a
     /// [page cache](Durable::HAS_PAGE_CACHE). It then gets messages and timers while it is
-    /// [paused](os::Conditions::paused), and the next four functions are called.
+    /// [paused](os::Conditions::paused), and the next five functions are called.
     const HAS_SOCKETS: bool = false;
 
     /// Whether it reports the [anchors](os::Conditions::watches) that its programs reach.
     const HAS_ANCHORS: bool = false;
+
+    /// Where a message stands in its connection, if it belongs to one.
+    fn message_place(_msg: &Self::Msg) -> Option<os::MessagePlace> {
+        None
+    }
 
     /// Applies a fault at once, without running any program. Returns whether it had an effect.
     fn strike(&mut self, _strike: &os::Strike) -> bool {

@@ -25,8 +25,12 @@ use crate::fact::Fact;
 use crate::server::{BootParams, Server, ServerSnapshot, Situation, Written};
 use crate::volumes::{Published, Updates, Volumes};
 
-/// How many snapshots of each node a thread keeps.
-const KEPT: usize = 3;
+/// How many snapshots of each node a thread keeps: at the end of a boot, and at later instants.
+const MOST_SNAPSHOTS: [usize; 2] = [3, 20];
+/// How many bytes the snapshots of a thread may have: all together, and those at later instants.
+const MOST_BYTES: [u64; 2] = [4 << 30, 1 << 30];
+/// About what a recorded turn takes.
+const BYTES_OF_TURN: u64 = 1 << 10;
 
 /// What a run may do to be quick.
 #[derive(Clone, Default)]
@@ -35,6 +39,8 @@ pub(crate) struct Shortcuts {
     pub(crate) is_plain: bool,
     /// The last instants that the run may have in common with others, in ascending order.
     pub(crate) forks: Vec<u64>,
+    /// The last instant of the shared boot.
+    pub(crate) boot: Option<u64>,
 }
 
 thread_local! {
@@ -125,6 +131,9 @@ struct Checkpoint {
     boot_params: BootParams,
     turns: Vec<Rc<Turn>>,
     snapshot: ServerSnapshot,
+    /// Whether it is later than the end of the shared boot.
+    is_late: bool,
+    bytes: u64,
 }
 
 impl TurnInput {
@@ -232,10 +241,9 @@ impl CachedServer {
     /// The turn of an earlier run that has been told the same.
     fn play_back(&mut self, input: &TurnInput) -> Option<Rc<Turn>> {
         let number = self.turns.len();
-        let is_same = |checkpoint: &Checkpoint| checkpoint.turns.get(number).is_some_and(|turn| turn.input == *input);
-        let turn = Rc::clone(&self.checkpoints.iter().find(|checkpoint| is_same(checkpoint))?.turns[number]);
-        self.checkpoints.retain(|checkpoint| checkpoint.turns.len() <= number || is_same(checkpoint));
-        // The run that has noted it has passed these, too.
+        let is_same = |turn: &&Rc<Turn>| turn.input == *input;
+        let turn = Rc::clone(self.checkpoints.iter().find_map(|it| it.turns.get(number).filter(is_same))?);
+        self.checkpoints.retain(|it| it.turns.get(number).is_none_or(|own| Rc::ptr_eq(own, &turn) || is_same(&own)));
         self.forks.retain(|&fork| fork >= input.situation.now);
         Some(turn)
     }
@@ -244,21 +252,15 @@ impl CachedServer {
     fn pass_forks(&mut self, now: u64) {
         let is_known = self.checkpoints.iter().any(|checkpoint| checkpoint.turns.len() == self.turns.len());
         self.running();
-        let mut has_passed = false;
-        while self.forks.pop_if(|fork| *fork < now).is_some() {
-            has_passed = true;
-        }
-        if has_passed && !is_known && !self.turns.is_empty() {
-            match self.running().snapshot() {
-                Ok(snapshot) => {
-                    keep(Rc::new(Checkpoint {
-                        boot_params: self.boot_params.clone(),
-                        turns: self.turns.clone(),
-                        snapshot,
-                    }));
-                }
-                Err(why) => note_slowdown(&why),
-            }
+        let passed = std::iter::from_fn(|| self.forks.pop_if(|fork| *fork < now)).min();
+        if let Some(fork) = passed.filter(|_| !is_known && !self.turns.is_empty()) {
+            let is_late = Shortcuts::current().boot != Some(fork);
+            let kept = self.running().snapshot().and_then(|snapshot| {
+                let (boot_params, turns) = (self.boot_params.clone(), self.turns.clone());
+                let bytes = snapshot.bytes() + turns.len() as u64 * BYTES_OF_TURN;
+                keep(Rc::new(Checkpoint { boot_params, turns, snapshot, is_late, bytes }))
+            });
+            kept.err().filter(|_| !is_late).into_iter().for_each(|why| note_slowdown(&why));
         }
         if self.forks.is_empty() {
             self.turns = Vec::new();
@@ -309,7 +311,7 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
         .into_iter()
         .filter(|checkpoint| checkpoint.turns.len() <= turns.len())
         .max_by_key(|checkpoint| checkpoint.turns.len());
-    if checkpoint.is_none() {
+    if checkpoint.is_none() && Shortcuts::current().boot.is_some() {
         note_slowdown(
             "they differ during their boot, by faults of a timeline, or by clocks or settings that are drawn",
         );
@@ -333,19 +335,30 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
 fn restore(checkpoint: &Rc<Checkpoint>) -> Option<Server> {
     CHECKPOINTS.with_borrow_mut(|checkpoints| checkpoints.retain(|known| !Rc::ptr_eq(known, checkpoint)));
     let server = checkpoint.snapshot.restore().inspect_err(|why| note_slowdown(why)).ok()?;
-    keep(Rc::clone(checkpoint));
+    keep(Rc::clone(checkpoint)).ok()?;
     Some(server)
 }
 
-/// Keeps a checkpoint as the latest. The oldest of its node may go.
-fn keep(checkpoint: Rc<Checkpoint>) {
+/// Keeps a checkpoint as the latest. Those that were not used for the longest time go if there are too many.
+fn keep(new: Rc<Checkpoint>) -> Result<(), String> {
+    let (is_late, node) = (new.is_late, new.boot_params.node());
+    if new.bytes > MOST_BYTES[usize::from(is_late)] {
+        return Err(format!("a snapshot would take more than {} GiB", MOST_BYTES[usize::from(is_late)] >> 30));
+    }
     CHECKPOINTS.with_borrow_mut(|checkpoints| {
-        let own: Vec<usize> = (0..checkpoints.len())
-            .filter(|&at| checkpoints[at].boot_params.node() == checkpoint.boot_params.node())
-            .collect();
-        if own.len() >= KEPT {
-            checkpoints.remove(own[0]);
-        }
-        checkpoints.push(checkpoint);
+        checkpoints.push(new);
+        let mut limit = |is_meant: &dyn Fn(&Checkpoint) -> bool, size: fn(&Checkpoint) -> u64, most: u64| {
+            let mut sum: u64 = checkpoints.iter().filter(|it| is_meant(it)).map(|it| size(it)).sum();
+            checkpoints.retain(|it| {
+                let goes = sum > most && is_meant(it);
+                sum -= if goes { size(it) } else { 0 };
+                !goes
+            });
+        };
+        let is_alike = |it: &Checkpoint| (it.is_late, it.boot_params.node()) == (is_late, node);
+        limit(&is_alike, |_| 1, MOST_SNAPSHOTS[usize::from(is_late)] as u64);
+        limit(&|it| it.is_late, |it| it.bytes, MOST_BYTES[1]);
+        limit(&|_| true, |it| it.bytes, MOST_BYTES[0]);
     });
+    Ok(())
 }

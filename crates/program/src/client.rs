@@ -17,6 +17,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::rng::Stream;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Answer, Op, Reply};
@@ -91,11 +92,11 @@ pub(crate) struct Manner {
 }
 
 impl Manner {
-    async fn ask(&self, network: &Rc<Network>, server: NodeId, op: &Op) -> Result<Answer, Failed> {
+    async fn ask(&self, network: &Rc<Network>, server: NodeId, op: &Op, random: Stream) -> Result<Answer, Failed> {
         if op.carried().is_some() {
             return Err(NO_SUCH_OPERATION);
         }
-        let mut line = Line::open(network, (server, self.port))?;
+        let mut line = Line::open(network, (server, self.port), random)?;
         let answer = match &self.kind {
             ClientKind::Redis => redis::ask(&mut line, op).await,
             ClientKind::Sentinel { replicas } => redis::ask_primary(&mut line, *replicas, op).await,
@@ -122,8 +123,8 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    pub(crate) fn new(manner: Rc<Manner>, sockets: Sockets, seed: u64) -> Self {
-        Self { manner, network: Rc::new(Network::new(sockets, seed)), open: Vec::new() }
+    pub(crate) fn new(manner: Rc<Manner>, sockets: Sockets) -> Self {
+        Self { manner, network: Rc::new(Network::new(sockets)), open: Vec::new() }
     }
 
     pub(crate) fn sockets(&self) -> RefMut<'_, Sockets> {
@@ -132,14 +133,14 @@ impl Clients {
 
     /// A message has arrived.
     pub(crate) fn receive(&self, from: NodeId, segment: Segment) {
-        let drawn = self.network.draw();
-        self.sockets().receive(from, segment, || drawn);
+        // Only a socket that listens draws a number.
+        self.sockets().receive(from, segment, || 0);
     }
 
     /// Begins to ask a server.
-    pub(crate) fn begin(&mut self, id: OpId, op: Op, server: NodeId) {
+    pub(crate) fn begin(&mut self, (id, op): (OpId, Op), server: NodeId, random: Stream) {
         let (manner, network) = (Rc::clone(&self.manner), Rc::clone(&self.network));
-        self.open.push((id, Box::pin(async move { manner.ask(&network, server, &op).await })));
+        self.open.push((id, Box::pin(async move { manner.ask(&network, server, &op, random).await })));
     }
 
     /// The errors that servers have answered with since the last call.

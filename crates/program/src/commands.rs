@@ -56,7 +56,7 @@ impl Running {
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
         // The output of a health check is not in the log.
         let lines = self.output.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
-        lines.filter_map(in_output).for_each(|report| world.log.report(report));
+        lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
         let output = if exit == Some(Exit::Code(0)) { &[] } else { &self.output[..] };
         world.log.facts.push(Event::CommandEnded(self.id, exit, why_failed(&String::from_utf8_lossy(output))).into());
     }

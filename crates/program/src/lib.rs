@@ -27,8 +27,6 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-mod aim;
-mod anchors;
 mod boot_cache;
 mod check;
 mod client;
@@ -52,13 +50,11 @@ mod orchestrator;
 mod parts;
 mod pins;
 mod placeholders;
-mod profile;
 mod program;
 mod programs;
 mod protocol;
 mod records;
 mod reports;
-mod route;
 mod runner;
 mod served;
 mod server;

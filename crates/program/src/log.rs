@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, VecDeque};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::logs;
+use seedstorm_model::process::anchor::Mark;
+use seedstorm_search::anchors::Anchors;
 
-use crate::anchors::Anchors;
 use crate::fact::{Fact, Pattern};
 use crate::reports::{self, Reports};
 
@@ -82,7 +83,7 @@ impl Log {
         if let Some(read) = logs::reader() {
             read(now, node, String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']));
         }
-        reports::in_output(line).into_iter().for_each(|report| self.report(report));
+        reports::in_output(line).into_iter().for_each(|report| self.report(report, now));
     }
 
     fn match_patterns(&mut self, line: &[u8]) {
@@ -94,8 +95,11 @@ impl Log {
     }
 
     /// A program has reported a line of JSON.
-    pub(crate) fn report(&mut self, line: &[u8]) {
+    pub(crate) fn report(&mut self, line: &[u8], at: Time) {
         self.facts.extend(self.reports.read(line).into_iter().map(Fact::from));
+        if let Some((subject, value)) = self.reports.progress.take() {
+            self.anchors.mark(Mark { at, subject, value });
+        }
     }
 
     /// A command has ended, so the line that it has begun gets no end.

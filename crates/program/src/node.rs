@@ -5,14 +5,15 @@ use std::fmt::{self, Debug};
 use std::rc::Rc;
 
 use seedstorm_base::ids::{NodeId, OpId};
-use seedstorm_base::rng::content_hash;
+use seedstorm_base::rng::{RandomSource, content_hash};
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::alarm::Alarm;
+use seedstorm_machine::attempts::Attempts;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::net::{Segment, Sockets};
-use seedstorm_model::process::os::Strike;
+use seedstorm_model::process::os::{MessagePlace, Strike};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, MonotonicTime, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
@@ -73,6 +74,7 @@ pub struct Node {
     /// The shared volumes of the run, which it gets with its first instruction.
     pub(crate) volumes: Rc<RefCell<Volumes>>,
     has_changed_volume: bool,
+    attempts: Attempts,
 }
 
 fn invalid(why: ParamError) -> ! {
@@ -98,7 +100,7 @@ impl Role {
             .image
             .clone()
             .filter(|first| container.image.as_ref().is_some_and(|image| image != first));
-        let Shortcuts { is_plain, mut forks } = Shortcuts::current();
+        let Shortcuts { is_plain, mut forks, .. } = Shortcuts::current();
         program.is_plain |= is_plain;
         // What a disk has after a crash is rarely the same in two runs.
         forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
@@ -118,7 +120,7 @@ impl Role {
         let Settings { client, sql, port, plain_reads, .. } = settings.clone();
         let servers = settings.server_nodes(layout).len();
         let manner = Rc::new(Manner { kind: client, sql, port, plain_reads, servers });
-        Self::Clients(Clients::new(manner, Sockets::new(node, layout.len()), io.choose(u64::MAX)))
+        Self::Clients(Clients::new(manner, Sockets::new(node, layout.len())))
     }
 }
 
@@ -203,8 +205,8 @@ impl Process for Node {
             cluster if cluster.is_managed => Role::Waiting,
             _ => Role::server(disk, &mut Volumes::default(), io),
         };
-        let (alarm, records, orders, volumes, has_changed_volume) = Default::default();
-        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume };
+        let (alarm, records, orders, volumes, has_changed_volume, attempts) = Default::default();
+        let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts };
         node.turn(Cause::Boot, io);
         node
     }
@@ -220,11 +222,12 @@ impl Process for Node {
 
     fn on_request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Self>) {
         let servers = io.config().settings.server_nodes(&io.config().layout);
-        let server = servers[io.choose(servers.len() as u64) as usize];
+        let mut random = self.attempts.random_for(id, io);
+        let server = servers[random.below(servers.len() as u64) as usize];
         self.records.request(id, server, io.config().cluster.hosts.name_of(server));
         match &mut self.role {
             Role::Clients(clients) => {
-                clients.begin(id, op, server);
+                clients.begin((id, op), server, random);
                 self.serve_clients(io);
             }
             Role::ClientPrograms(machine, clients) => {
@@ -310,6 +313,10 @@ impl Process for Node {
     const HAS_SOCKETS: bool = true;
 
     const HAS_ANCHORS: bool = true;
+
+    fn message_place(segment: &Segment) -> Option<MessagePlace> {
+        segment.place()
+    }
 
     fn strike(&mut self, strike: &Strike) -> bool {
         match (&mut self.role, strike) {

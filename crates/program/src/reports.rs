@@ -36,6 +36,8 @@ pub(crate) struct Reports {
     seen: BTreeSet<u64>,
     malformed: u32,
     uses_sdk: bool,
+    /// What the last line means for the guided search: the hash of a new assertion, or of a guidance with its value.
+    pub(crate) progress: Option<(u64, Option<i64>)>,
 }
 
 /// How many bytes of a line may be a report.
@@ -72,10 +74,12 @@ impl Reports {
         let is_of_sdk =
             |fields: &Fields| ["antithesis_sdk", "antithesis_assert"].iter().any(|it| fields.contains_key(*it));
         let is_new_sdk = parsed.as_ref().is_ok_and(is_of_sdk) && !std::mem::replace(&mut self.uses_sdk, true);
+        self.progress = parsed.as_ref().ok().and_then(guidance_in).map(|(subject, value)| (subject, Some(value)));
         let event = match parsed.and_then(|fields| event_in(&fields)) {
             Ok(Some(Event::Assertion(it))) => {
-                let is_new = self.seen.len() < MOST_REPORTS
-                    && self.seen.insert(content_hash(&(&it.message, it.kind.name(), it.condition)));
+                let hash = content_hash(&(&it.message, it.kind.name(), it.condition));
+                let is_new = self.seen.len() < MOST_REPORTS && self.seen.insert(hash);
+                self.progress = (is_new && it.condition.is_some()).then_some((hash, None));
                 is_new.then_some(Event::Assertion(it))
             }
             Ok(event) => event,
@@ -89,9 +93,34 @@ impl Reports {
     }
 }
 
-/// Other lines are guidance or events of the program's own, which have no effect.
+/// The hash of the name of a guidance, and its value in thousandths. The sign makes higher values the better ones.
+fn guidance_in(fields: &Fields) -> Option<(u64, i64)> {
+    let (name, value, is_maximized) = match fields.get("seedstorm") {
+        Some(own) => {
+            let name = own.get("maximize").or(own.get("minimize"))?;
+            (name, own["value"].as_f64()?, own.get("maximize").is_some())
+        }
+        None => {
+            let report = fields.get("antithesis_guidance").filter(|report| report["hit"] == true)?;
+            let data = &report["guidance_data"];
+            let value = match report["guidance_type"].as_str()? {
+                "numeric" => data["left"].as_f64()? - data["right"].as_f64()?,
+                "boolean" => data.as_object()?.values().filter(|holds| **holds == true).count() as f64,
+                _ => return None,
+            };
+            (&report["message"], value, report["maximize"].as_bool()?)
+        }
+    };
+    Some((content_hash(&(name.as_str()?, is_maximized)), (if is_maximized { value } else { -value } * 1000.0) as i64))
+}
+
+/// Other lines are guidance, or events of the program's own, which have no effect on the run.
 fn event_in(fields: &Fields) -> Result<Option<Event>, String> {
     if let Some(own) = fields.get("seedstorm") {
+        if own.get("maximize").or(own.get("minimize")).is_some() {
+            let why = "\"maximize\" and \"minimize\" need a name, and a number under \"value\"";
+            return guidance_in(fields).map(|_| None).ok_or_else(|| why.to_owned());
+        }
         return own_event(own).map(Some);
     }
     if let Some(assertion) = fields.get("antithesis_assert").filter(|it| it["message"] != WITHOUT_CGO) {
@@ -142,7 +171,8 @@ fn own_event(report: &Value) -> Result<Event, String> {
         let span = report["stop_faults"].as_str().and_then(|span| span.parse().ok());
         return span.map(Event::StopFaults).ok_or_else(|| "\"stop_faults\" must be a time such as \"5s\"".to_owned());
     }
-    let keys = "\"always\", \"sometimes\", \"reachable\", \"unreachable\", \"measure\", \"stop_faults\" or \"ready\"";
+    let keys = "\"always\", \"sometimes\", \"reachable\", \"unreachable\", \"measure\", \"maximize\", \
+        \"minimize\", \"stop_faults\" or \"ready\"";
     (report["ready"] == true).then_some(Event::SetupComplete).ok_or_else(|| format!("it needs one of {keys}"))
 }
 

@@ -14,6 +14,7 @@ use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::process::anchor::Route;
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
+use seedstorm_search::{anchors, route, seeds};
 use seedstorm_supervisor::Command;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -28,7 +29,7 @@ use crate::pins::pin_images;
 use crate::program::Program;
 use crate::version::version_of;
 use crate::world::{excerpt, recorded};
-use crate::{aim, anchors, environment, missing, route, trial, unsupported};
+use crate::{environment, missing, trial, unsupported};
 
 /// A protocol, which also knows what is installed.
 pub struct ProgramRunner {
@@ -91,7 +92,7 @@ pub fn all_settings<T: DeserializeOwned>(scenario: &Scenario) -> impl Iterator<I
 fn first_call(typed: &dyn Runner, scenario: &Scenario, plan: &FaultPlan) -> Option<FirstDifference> {
     let run = || _ = typed.run(scenario, plan.clone(), RunOptions::default());
     let [first, second] =
-        [false, true].map(|is_plain| Shortcuts { is_plain, forks: Vec::new() }.during(|| recorded(run)));
+        [false, true].map(|is_plain| Shortcuts { is_plain, ..Shortcuts::default() }.during(|| recorded(run)));
     let differs = |n: &usize| first.get(*n) != second.get(*n);
     let event = (0..first.len().max(second.len())).find(differs)?;
     let both = [&first, &second].map(|calls| calls.get(event));
@@ -192,21 +193,27 @@ impl Runner for ProgramRunner {
             self.cluster(scenario).into_iter().for_each(|cluster| apply_grace_periods(&mut plan, &cluster));
         }
         if self.has_applications {
-            aim::anchor(self, scenario, &mut plan)?;
+            seeds::anchor((self, 0), scenario, &mut plan)?;
         }
         Ok(plan)
+    }
+
+    fn has_anchors(&self) -> bool {
+        self.has_applications
     }
 
     fn run_with_route(
         &self,
         scenario: &Scenario,
-        plan: FaultPlan,
+        mut plan: FaultPlan,
         options: RunOptions<'_>,
     ) -> Result<(RunResult, Route), ScenarioError> {
         let Some(cluster) = self.cluster(scenario) else {
             return Ok((self.run(scenario, plan, options)?, Route::default()));
         };
-        let (result, mut route) = route::recorded(plan, |plan| self.run(scenario, plan, options));
+        route::request(&mut plan, options.shared_until);
+        route::begin();
+        let (result, mut route) = (self.run(scenario, plan, options), route::finish().unwrap_or_default());
         let spared = (0..).zip(&cluster.members).filter(|(_, member)| !is_exposed(member, "crash"));
         route.spared = spared.map(|(node, _)| NodeId(node)).collect();
         Ok((result?, route))
@@ -216,9 +223,10 @@ impl Runner for ProgramRunner {
         let run = |plan: FaultPlan, options: RunOptions<'_>| {
             // A server that is played back has no state to show, and prints nothing.
             let shows_nodes = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
-            let forks = plan.boot.map(|boot| boot.until).into_iter().chain(plan.reseed.map(|reseed| reseed.at));
-            let forks: BTreeSet<u64> = forks.filter(|_| !shows_nodes).map(|at| at.0).collect();
-            let shortcuts = Shortcuts { is_plain: options.plain, forks: forks.into_iter().collect() };
+            let boot = plan.boot.map(|boot| boot.until);
+            let later = plan.reseed.map(|reseed| reseed.at).or(options.shared_until).filter(|&at| Some(at) > boot);
+            let forks = boot.into_iter().chain(later).filter(|_| !shows_nodes).map(|at| at.0).collect();
+            let shortcuts = Shortcuts { is_plain: options.plain, forks, boot: boot.map(|at| at.0) };
             environment::recorded(|| {
                 unsupported::reported(|| shortcuts.during(|| self.typed.run(scenario, plan, options)))
             })

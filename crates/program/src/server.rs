@@ -151,6 +151,11 @@ pub struct Server {
 pub(crate) struct ServerSnapshot(Snapshot<NodeWorld>, ServerState);
 
 impl ServerSnapshot {
+    /// How much memory it takes at most, with the files of its disk.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.bytes() + self.0.world().stored_bytes()
+    }
+
     pub(crate) fn restore(&self) -> Result<Server, String> {
         Ok(Server { machine: Box::new(self.0.restore()?), state: self.1.clone() })
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream, content_hash};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::{activity, logs};
 use seedstorm_machine::alarm::outgoing;
@@ -14,6 +14,7 @@ use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, Los
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
+use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{COMPUTE_LIMIT, Command, FileLock, Limits, Locked, World};
 
@@ -167,6 +168,11 @@ impl NodeWorld {
     /// Learns which pages failed syncs have lost. Returns the files that have lost new ones.
     pub(crate) fn lose(&mut self, pages: &[LostPage], now: u64) -> BTreeSet<FileId> {
         self.faults.lose(pages, &self.files, now, self.random.next())
+    }
+
+    /// How many bytes its files have.
+    pub(crate) fn stored_bytes(&self) -> u64 {
+        self.files.held()
     }
 
     /// Draws from this seed from now on.
@@ -398,7 +404,12 @@ impl World for NodeWorld {
     }
 
     fn report(&mut self, line: &[u8]) {
-        self.log.report(line);
+        self.log.report(line, Time(self.sockets.now));
+    }
+
+    fn report_edge(&mut self, edge: u64) {
+        let subject = content_hash(&("edge", edge));
+        self.log.anchors.mark(Mark { at: Time(self.sockets.now), subject, value: None });
     }
 
     fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {

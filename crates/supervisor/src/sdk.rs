@@ -17,8 +17,10 @@ pub const OUTPUT: &str = "/run/antithesis/sdk.jsonl";
 pub const STOP_FAULTS: &str = "/run/antithesis/stop_faults";
 const LIBRARY: &str = "/usr/lib/libvoidstar.so";
 
-/// The system call with which the library passes on a report. Its arguments are the address and the length.
+/// The system call with which the library passes on a report. Its arguments are the address and the length,
+/// or the number of an edge and [`EDGE`].
 pub(crate) const REPORT_CALL: i64 = 0x5eed;
+pub(crate) const EDGE: u64 = u64::MAX;
 /// How many bytes of a report are kept.
 pub(crate) const LONGEST_REPORT: usize = 16 << 20;
 
@@ -30,22 +32,38 @@ const RANDOM: &[u8] =
 /// `xor eax, eax; ret`
 const NOTHING: &[u8] = &[0x31, 0xc0, 0xc3];
 
-/// The functions of the library. Those for code coverage do nothing.
+/// Reports an edge if its bit in the table behind the code was not set. The table's address holds only at the start of
+/// the code. `and edi, 0x7fffff; lea rax, [rip + 0xff3]; mov ecx, edi; shr ecx, 5; mov edx, [rax + 4 * rcx];
+/// bts edx, edi; jc done; mov [rax + 4 * rcx], edx; or rsi, -1; mov eax, REPORT_CALL; syscall; done: xor eax, eax; ret`
+#[rustfmt::skip]
+const COVERAGE: &[u8] = &[
+    0x81, 0xe7, 0xff, 0xff, 0x7f, 0, 0x48, 0x8d, 0x05, 0xf3, 0x0f, 0, 0, 0x89, 0xf9, 0xc1, 0xe9, 5, 0x8b, 0x14, 0x88,
+    0x0f, 0xab, 0xfa, 0x72, 14, 0x89, 0x14, 0x88, 0x48, 0x83, 0xce, 0xff, 0xb8, 0xed, 0x5e, 0, 0, 0x0f, 0x05,
+    0x31, 0xc0, 0xc3,
+];
+const TABLE_BYTES: u64 = 1 << 20;
+
+/// The same for the address of a guard, as the n-th function after that one. `shr rdi, 2; jmp COVERAGE`
+const fn guard(nth: u8) -> [u8; 6] {
+    [0x48, 0xc1, 0xef, 2, 0xeb, 0_u8.wrapping_sub(COVERAGE.len() as u8 + 6 * nth)]
+}
+
+/// The functions of the library.
 const FUNCTIONS: [(&str, &[u8]); 9] = [
+    ("notify_coverage", COVERAGE),
+    ("__sanitizer_cov_trace_pc_guard", &guard(1)),
+    ("__sanitizer_cov_trace_pc_guard_internal", &guard(2)),
     ("fuzz_json_data", REPORT),
     ("fuzz_get_random", RANDOM),
     ("fuzz_flush", NOTHING),
     ("fuzz_set_source_name", NOTHING),
     ("init_coverage_module", NOTHING),
-    ("notify_coverage", NOTHING),
-    ("__sanitizer_cov_trace_pc_guard", NOTHING),
     ("__sanitizer_cov_trace_pc_guard_init", NOTHING),
-    ("__sanitizer_cov_trace_pc_guard_internal", NOTHING),
 ];
 
-/// An ELF library with two pages: its tables, which older loaders write to, and its code.
+/// An ELF library with two pages: its tables, which older loaders write to, and its code. The table of edges follows.
 fn library() -> Vec<u8> {
-    const DYNAMIC: u64 = 0x140;
+    const DYNAMIC: u64 = 0x160;
     const HASH: u64 = 0x200;
     const SYMBOLS: u64 = 0x300;
     const NAMES: u64 = 0x600;
@@ -60,13 +78,14 @@ fn library() -> Vec<u8> {
     let count = FUNCTIONS.len() as u32 + 1;
     // One bucket, whose chain has all symbols.
     let hash: Vec<u32> = [1, count, 1, 0].into_iter().chain(2..count).chain([0]).collect();
-    let header = [0x0001_0102_464c_457f, 0, 0x1_003e_0003, 0, 64, 0, 0x0038_0040 << 32, 4 | 64 << 16];
+    let header = [0x0001_0102_464c_457f, 0, 0x1_003e_0003, 0, 64, 0, 0x0038_0040 << 32, 5 | 64 << 16];
     let segment = |kind: u32, rights: u64, at: u64, size: u64, alignment: u64| {
         [u64::from(kind) | rights << 32, at, at, at, size, size, alignment]
     };
     let segments = [
         segment(libc::PT_LOAD, 6, 0, CODE, CODE),
         segment(libc::PT_LOAD, 5, CODE, code.len() as u64, CODE),
+        [u64::from(libc::PT_LOAD) | 6 << 32, 0, 2 * CODE, 2 * CODE, 0, TABLE_BYTES, CODE],
         segment(libc::PT_DYNAMIC, 6, DYNAMIC, HASH - DYNAMIC, 8),
         segment(libc::PT_GNU_STACK, 6, 0, 0, 16),
     ];

@@ -201,6 +201,9 @@ pub trait World {
     /// A program has reported a line of JSON through the [files for that](crate::sdk).
     fn report(&mut self, _line: &[u8]) {}
 
+    /// A process that is instrumented for coverage has passed an edge of its code for the first time.
+    fn report_edge(&mut self, _edge: u64) {}
+
     /// If machines have static addresses: the one that programs see for an address of the simulated network.
     fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
         ip

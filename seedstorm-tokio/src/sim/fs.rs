@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use seedstorm_machine::files::{Change, Data, Last, WHOLE_FILE};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use disk::{Disk, on_node};
+use disk::{Disk, at_site, on_node};
 pub use file::File;
 pub use folders::{DirBuilder, DirEntry, ReadDir, create_dir, create_dir_all, read_dir, remove_dir, remove_dir_all};
 pub use metadata::{FileTimes, Metadata};
@@ -41,7 +41,7 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
         disk.check_readable(file, WHOLE_FILE)?;
         disk.tree().data.get(&file).map(Data::to_vec).ok_or(libc::EISDIR)
     };
-    match on_node(act).await {
+    match at_site(("read", path), act).await {
         Some(done) => done,
         None => tokio::fs::read(path).await,
     }
@@ -145,7 +145,7 @@ pub async fn hard_link(original: impl AsRef<Path>, link: impl AsRef<Path>) -> io
     let act = |disk: Disk<'_>| {
         disk.change(|tree, now| tree.link(&disk.find(original, Last::Link)?, &disk.find(link, Last::Name)?, now))
     };
-    match on_node(act).await {
+    match at_site(("link", original), act).await {
         Some(done) => done,
         None => tokio::fs::hard_link(original, link).await,
     }
@@ -161,7 +161,7 @@ pub async fn symlink(original: impl AsRef<Path>, link: impl AsRef<Path>) -> io::
     let act = |disk: Disk<'_>| {
         disk.change(|tree, now| tree.symlink(&original.to_string_lossy(), &disk.find(link, Last::Name)?, now))
     };
-    match on_node(act).await {
+    match at_site(("link", link), act).await {
         Some(done) => done,
         None => tokio::fs::symlink(original, link).await,
     }
@@ -187,7 +187,7 @@ pub async fn read_link(path: impl AsRef<Path>) -> io::Result<PathBuf> {
 pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     let act = |disk: Disk<'_>| disk.change(|tree, now| tree.remove(&disk.find(path, Last::Name)?, false, now));
-    match on_node(act).await {
+    match at_site(("unlink", path), act).await {
         Some(done) => done,
         None => tokio::fs::remove_file(path).await,
     }
@@ -203,7 +203,7 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
     let act = |disk: Disk<'_>| {
         disk.change(|tree, now| tree.rename(&disk.find(from, Last::Name)?, &disk.find(to, Last::Name)?, now))
     };
-    match on_node(act).await {
+    match at_site(("rename", from), act).await {
         Some(done) => done,
         None => tokio::fs::rename(from, to).await,
     }

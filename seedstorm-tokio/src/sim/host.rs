@@ -13,10 +13,12 @@ use std::time::Duration;
 use seedstorm::process::{FaultPoints, Io, NodeId, RandomSource, Ratio};
 use seedstorm::rng::{RngKey, Seed, Stream};
 use seedstorm::runner::panic_text;
+use seedstorm::time::Time;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Sockets;
+use seedstorm_search::anchors::Anchors;
 
 use crate::report::View;
 use crate::sim::blocking::Pool;
@@ -58,6 +60,9 @@ pub(crate) struct Host {
     /// What was written to open files, and is still on its way.
     pub(crate) writes: RefCell<Writes>,
     pub(crate) faults: RefCell<ActiveFaults>,
+    pub(crate) anchors: RefCell<Anchors>,
+    /// The true instant of its turn.
+    instant: Cell<Time>,
     facts: RefCell<Vec<Fact>>,
     shown: RefCell<Vec<Show>>,
     panic: RefCell<Option<[String; 2]>>,
@@ -142,6 +147,8 @@ impl Host {
             changes: RefCell::default(),
             writes: RefCell::default(),
             faults: RefCell::default(),
+            anchors: RefCell::default(),
+            instant: Cell::default(),
             facts: RefCell::default(),
             shown: RefCell::default(),
             panic: RefCell::default(),
@@ -154,9 +161,44 @@ impl Host {
     pub(crate) fn begin_turn(&self, io: &Io<'_, Node>) {
         let (monotonic, wall, conditions) = (io.now(), io.wall(), io.conditions());
         self.sockets.borrow_mut().begin_turn(monotonic.0, &conditions);
+        self.anchors.borrow_mut().watches.clone_from(&conditions.watches);
+        self.instant.set(io.true_time());
         self.faults.borrow_mut().conditions = conditions;
         let wall = Duration::from_nanos(START.saturating_add_signed(wall.0));
         self.clocks.set([UPTIME + Duration::from_nanos(monotonic.0), wall]);
+    }
+
+    /// Draws from this seed from now on.
+    pub(crate) fn reseed(&self, seed: u64) {
+        self.random.replace(RngKey::new(Seed(seed)).stream());
+        self.order.replace(RngKey::new(Seed(seed)).fold_in_str("order").stream());
+    }
+
+    /// The site of a call, if a fault waits for any.
+    pub(crate) fn site(&self, name: impl FnOnce() -> Option<String>) -> Option<String> {
+        let is_watched = !self.anchors.borrow().watches.is_empty();
+        is_watched.then(name).flatten()
+    }
+
+    /// A task is about to make a call.
+    pub(crate) fn reach_call(&self, site: Option<&String>) {
+        site.into_iter().for_each(|site| self.anchors.borrow_mut().reach_call(site, (self.instant.get(), self.me)));
+    }
+
+    /// A call has succeeded.
+    pub(crate) fn reach_return(&self, site: Option<&String>, has_changed_files: bool) {
+        let at = (self.instant.get(), self.me);
+        site.into_iter().for_each(|site| self.anchors.borrow_mut().reach_return(site, has_changed_files, at));
+    }
+
+    /// Whether the turn has to end, because a fault begins.
+    pub(crate) fn is_fault_due(&self) -> bool {
+        self.anchors.borrow().is_due
+    }
+
+    /// How many changes of files this turn has made.
+    pub(crate) fn change_count(&self) -> usize {
+        self.changes.borrow().len()
     }
 
     pub(crate) fn monotonic(&self) -> Duration {
@@ -266,7 +308,12 @@ fn record_panics() {
 pub(crate) fn report<T: Debug + 'static>(fact: T) {
     #[cfg(feature = "programs")]
     super::own::report(&fact);
-    with(|host| host.facts.borrow_mut().push(Fact::new(fact)));
+    with(|host| {
+        let fact = Fact::new(fact);
+        // A service in a shared process has no log, so its facts stand for the lines.
+        host.anchors.borrow_mut().reach_line(fact.kind_name().as_bytes(), (host.instant.get(), host.me));
+        host.facts.borrow_mut().push(fact);
+    });
 }
 
 /// [`show`](crate::show)

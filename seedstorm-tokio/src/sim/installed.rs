@@ -3,9 +3,10 @@
 use std::fmt;
 
 use seedstorm::process::os::Strike;
-use seedstorm::process::{DiskError, Io, NodeId, OpId, WriteId};
+use seedstorm::process::{DiskError, Io, NodeId, OpId, RandomSource, WriteId};
 use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
+use seedstorm_machine::attempts::Attempts;
 use seedstorm_machine::files::Files;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_program::{ClientPrograms, Server, Talker};
@@ -18,6 +19,7 @@ use crate::sim::service::Cluster;
 pub(crate) struct Installed {
     server: Server,
     clients: ClientPrograms,
+    attempts: Attempts,
     /// Those of this turn.
     replies: Vec<(OpId, Reply)>,
 }
@@ -35,7 +37,12 @@ impl Installed {
     /// Starts the machine of a node. Returns `None` if the service has no program for it.
     pub(crate) fn boot(cluster: &Cluster, disk: &Files, io: &mut Io<'_, Node>) -> Option<Self> {
         let config = io.config();
-        let with = |server| Self { server, clients: ClientPrograms::default(), replies: Vec::new() };
+        let with = |server| Self {
+            server,
+            clients: ClientPrograms::default(),
+            attempts: Attempts::default(),
+            replies: Vec::new(),
+        };
         let program = match &config.service.program {
             _ if io.layout().group_of(io.me()) == 0 => {
                 let program = config.service.client_program.as_ref()?(cluster.clone()).with_own_files();
@@ -62,7 +69,7 @@ impl Resident for Installed {
 
     fn request(&mut self, id: OpId, op: Op, io: &mut Io<'_, Node>) {
         let servers = io.layout().groups()[1].members.clone();
-        let server = NodeId(servers.start + io.choose(servers.len() as u64) as u32);
+        let server = NodeId(servers.start + self.attempts.random_for(id, io).below(servers.len() as u64) as u32);
         self.server.sockets().begin_turn(io.now().0, &io.conditions());
         self.clients.begin(&mut self.server, (id, op), server);
     }

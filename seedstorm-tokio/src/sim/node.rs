@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use seedstorm::operations::{Judged, Judgement};
-use seedstorm::process::os::Strike;
+use seedstorm::process::os::{MessagePlace, Strike};
 use seedstorm::process::{
     ClusterLayout, DiskError, Io, MonotonicTime, NodeId, NodeStatus, OpId, Process, Voters, WriteId,
 };
@@ -43,6 +43,11 @@ impl Fact {
         let hash = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(16_777_619);
         let kind = kind_of(&value).bytes().fold(2_166_136_261, hash);
         Self { value: Rc::new(value), text: text.into(), kind }
+    }
+
+    /// The identifier with which its text begins.
+    pub(crate) fn kind_name(&self) -> &str {
+        self.text.split(|char: char| !char.is_alphanumeric() && char != '_').next().unwrap_or_default()
     }
 
     /// What was reported, if it is of this type.
@@ -264,6 +269,12 @@ impl Process for Node {
     }
 
     const HAS_SOCKETS: bool = true;
+
+    const HAS_ANCHORS: bool = true;
+
+    fn message_place(segment: &Segment) -> Option<MessagePlace> {
+        segment.place()
+    }
 
     fn strike(&mut self, strike: &Strike) -> bool {
         let &Strike::Reset { ref peers, silent, odds, drawn } = strike else { return self.resident.signal(strike) };

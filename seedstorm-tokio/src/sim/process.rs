@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use seedstorm::fault::FaultPlan;
 use seedstorm::process::NodeId;
+use seedstorm::process::anchor::Route;
 use seedstorm::property::Evidence;
 use seedstorm::runner::remote::{RunMessage, RunRequest};
 use seedstorm::runner::{RunOptions, RunResult};
@@ -40,6 +41,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 #[derive(Debug, Serialize, Deserialize)]
 enum Answer<M> {
     Run(M),
+    /// The anchors of the run, if they were asked for. They come before its last message.
+    Route(Route),
     /// The process of the run ended before the run did.
     Lost(Loss),
 }
@@ -70,6 +73,11 @@ fn anchor() -> usize {
 impl ServiceAddress {
     pub(crate) fn of(service: fn() -> Service) -> Self {
         Self((service as usize).wrapping_sub(anchor()))
+    }
+
+    /// Differs between the services of a program.
+    pub(crate) fn number(self) -> usize {
+        self.0
     }
 
     pub(crate) fn service(self) -> fn() -> Service {
@@ -176,6 +184,7 @@ pub(crate) struct Run {
     plan: FaultPlan,
     /// Whether the worker has answered completely, and waits for another run.
     is_done: bool,
+    pub(crate) route: Route,
 }
 
 impl Run {
@@ -200,7 +209,7 @@ impl Run {
             });
             started.unwrap_or_else(|error| panic!("cannot start a process for the run: {error}"))
         });
-        Self { worker, plan, is_done: false }
+        Self { worker, plan, is_done: false, route: Route::default() }
     }
 
     /// Receives the next message. Returns the result at the end.
@@ -214,6 +223,10 @@ impl Run {
                 let received = message.receive(options);
                 self.is_done = !matches!(received, Ok(None));
                 return received;
+            }
+            Ok(Answer::Route(route)) => {
+                self.route = route;
+                return Ok(None);
             }
             Ok(Answer::Lost(loss)) => loss,
             Err(error) => Loss { why: format!("the process of the run was lost: {error}"), ..Loss::default() },

@@ -1,10 +1,11 @@
 //! A service as a protocol of seedstorm. All services share one type, so that seedstorm is compiled for it only once.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::sync::atomic::AtomicBool;
 
 use seedstorm::fault::{FaultKind, FaultPlan};
 use seedstorm::operations::{self, Confinement, Judgement, Requests};
+use seedstorm::process::anchor::Route;
 use seedstorm::process::{NodeId, NodeSet, RandomSource, Span, Voters};
 use seedstorm::property::{ClusterView, PropertyInfo};
 use seedstorm::protocol::raft::{Membership, RaftConfig, RaftParams};
@@ -17,13 +18,12 @@ use seedstorm::scenario::{ProtocolSchema, Scenario, ScenarioError};
 use seedstorm::sim::Record;
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::Segment;
+use seedstorm_search::{anchors, route, seeds};
 use serde::{Deserialize, Serialize};
 
 use crate::sim::invariants::{Invariant, Invariants};
 use crate::sim::node::{Config, Node};
-use crate::sim::process::Run;
-#[cfg(feature = "programs")]
-use crate::sim::process::ServiceAddress;
+use crate::sim::process::{Run, ServiceAddress};
 use crate::sim::run_queue::RunQueue;
 use crate::sim::service::Service;
 
@@ -176,6 +176,29 @@ impl ServiceRunner {
         result
     }
 
+    /// Runs a plan. The route is empty unless the plan asks for it.
+    fn run_in_process(
+        &self,
+        scenario: &Scenario,
+        plan: FaultPlan,
+        options: RunOptions<'_>,
+    ) -> Result<(RunResult, Route), ScenarioError> {
+        let (stated, first_route) = (anchors::stated(scenario, &plan), OnceCell::new());
+        let mut result = run_checked((scenario, self.groups()), plan, options, &|plan, mut options| {
+            let mut run = Run::begin(self.describe, scenario, plan, &options);
+            loop {
+                if let Some(result) = run.next(&mut options)? {
+                    first_route.get_or_init(|| std::mem::take(&mut run.route));
+                    run.end();
+                    return Ok(result);
+                }
+            }
+        })?;
+        let warnings = anchors::unreached(stated, &result.outcome);
+        result.outcome.report.notes.extend(warnings);
+        Ok((result, first_route.into_inner().unwrap_or_default()))
+    }
+
     /// Runs a plan twice at once, and finds the first trace record that differs.
     fn first_difference(
         &self,
@@ -224,9 +247,14 @@ impl Runner for ServiceRunner {
     }
 
     fn check(&self, scenario: &Scenario) -> Result<(), ScenarioError> {
-        if self.service.shares_process() && scenario.faults.includes(FaultKind::KillChild) {
-            let message = "kill_child cannot reach servers that share a process; \
-                use kill, or give them processes of their own with Service::in_processes";
+        let needs_processes = |kind: &&FaultKind| **kind == FaultKind::KillChild || kind.needs_supervisor();
+        let kind = FaultKind::ALL.iter().filter(needs_processes).find(|&&kind| scenario.faults.includes(kind));
+        if let Some(&kind) = kind.filter(|_| self.service.shares_process()) {
+            let instead = if kind == FaultKind::KillChild { "use kill" } else { "remove it" };
+            let message = format!(
+                "{kind} cannot reach servers that share a process; {instead}, or give them processes of their own with \
+                 Service::in_processes"
+            );
             return Err(ScenarioError::new("faults", message));
         }
         self.with(|typed| typed.check(scenario))
@@ -260,19 +288,27 @@ impl Runner for ServiceRunner {
     }
 
     fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        self.with(|typed| typed.plan(scenario, seeds))
+        let mut plan = self.with(|typed| typed.plan(scenario, seeds))?;
+        seeds::anchor((self, ServiceAddress::of(self.describe).number()), scenario, &mut plan)?;
+        Ok(plan)
     }
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-        run_checked((scenario, self.groups()), plan, options, &|plan, mut options| {
-            let mut run = Run::begin(self.describe, scenario, plan, &options);
-            loop {
-                if let Some(result) = run.next(&mut options)? {
-                    run.end();
-                    return Ok(result);
-                }
-            }
-        })
+        self.run_in_process(scenario, plan, options).map(|(result, _)| result)
+    }
+
+    fn has_anchors(&self) -> bool {
+        true
+    }
+
+    fn run_with_route(
+        &self,
+        scenario: &Scenario,
+        mut plan: FaultPlan,
+        options: RunOptions<'_>,
+    ) -> Result<(RunResult, Route), ScenarioError> {
+        route::request(&mut plan, options.shared_until);
+        self.run_in_process(scenario, plan, options)
     }
 
     #[cfg(feature = "programs")]

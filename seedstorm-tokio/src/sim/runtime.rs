@@ -13,7 +13,7 @@ use tokio::runtime::{self, Builder};
 use tokio::task::{LocalSet, yield_now};
 
 use crate::sim::blocking::{Pool, run_thread};
-use crate::sim::host;
+use crate::sim::host::{self, Host};
 use crate::sim::run_queue::RunQueue;
 
 /// Tokio's timers count milliseconds from the start of the runtime.
@@ -36,7 +36,7 @@ impl Runtime {
         Self { queue: RunQueue::of(&tokio), tokio: Some((LocalSet::new(), tokio)), started: now }
     }
 
-    /// Handles an input: runs until every task waits. `now` is the node's clock, and `wakes_at` what the last call has
+    /// Handles an input: runs until every task waits, or a fault begins. `now` is the node's clock, and `wakes_at` what the last call has
     /// returned: when the next timer is due.
     pub(crate) fn turn(&mut self, now: u64, wakes_at: Option<u64>, input: impl FnOnce()) -> Option<u64> {
         let (local, tokio) = self.tokio.as_ref()?;
@@ -46,7 +46,8 @@ impl Runtime {
                 yield_now().await;
             }
             input();
-            poll_fn(|_| host::with(|host| host.take_wait()).flatten().map_or(Poll::Pending, Poll::Ready)).await
+            let wait = |host: &Rc<Host>| host.take_wait().or(host.is_fault_due().then_some(0));
+            poll_fn(|_| host::with(wait).flatten().map_or(Poll::Pending, Poll::Ready)).await
         }));
         let wait = tokio.block_on(poll_fn(|context| {
             let wait = until_idle.as_mut().poll(context);
@@ -60,6 +61,9 @@ impl Runtime {
             }
             wait
         }));
+        if host::with(|host| host.is_fault_due()) == Some(true) {
+            return Some(now + 1);
+        }
         let ticks = (now - self.started) / TICK;
         u64::try_from(wait).ok().map(|wait| self.started + (ticks + wait) * TICK)
     }

@@ -117,6 +117,7 @@ impl Tasks {
         let host = Host::new(io.me(), config, io.choose(u64::MAX), files);
         host.sockets.swap(&self.host.sockets);
         host.faults.swap(&self.host.faults);
+        host.anchors.swap(&self.host.anchors);
         self.host = host;
         self.restarts_at = None;
         *shown = Shown::new(config);
@@ -149,6 +150,7 @@ impl Tasks {
                 self.syncs.add(write, sync);
             }
         }
+        self.host.anchors.borrow_mut().reached.drain(..).for_each(|anchor| io.affected(anchor));
         let faults = self.host.faults.borrow();
         for condition in faults.take_noticed() {
             if faults.gives_errors(condition) {
@@ -215,6 +217,9 @@ impl Resident for Tasks {
             self.restart(shown, io);
         }
         self.host.begin_turn(io);
+        // What is drawn in a turn then does not depend on how much earlier turns have drawn.
+        self.host.reseed(io.choose(u64::MAX));
+        self.host.anchors.borrow_mut().is_due = false;
         self.lose_pages(io);
         self.run(io, shown);
         // First, since a crash in the middle of a turn must not lose what an answer promises.

@@ -243,7 +243,7 @@ impl CoverageGap {
             let is_decided = |gap: &Self| !matches!(gap, Self::Property { name, .. } if undecided.contains(name));
             missing.extend(vacuous_properties(job, tally).into_iter().filter(is_decided));
             // A failing run ends early too.
-            if tally.failures() == 0 {
+            if tally.findings.is_empty() {
                 missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
                 missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
                 missing.extend(missing_assertions(tally));
@@ -311,7 +311,7 @@ impl Coverage {
         // Results of earlier versions do not count what happened in how many runs.
         let Some(usual) = usual.filter(|_| !tally.seen.is_empty()) else { return coverage };
         // A failing run ends early, so a campaign with failures reaches less than usual.
-        if tally.failures() == 0 {
+        if tally.findings.is_empty() {
             let mut known: Vec<String> = coverage.missing.iter().filter_map(CoverageGap::seen_as).collect();
             for what in usual.seen.keys() {
                 let (now, usual) = (now(what), usual.share(what));

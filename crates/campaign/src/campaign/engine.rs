@@ -10,6 +10,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::determinism::{DeterminismCheck, RecheckSample};
+use super::finding::{self, Finding};
+use super::guided::{GuidedSearch, Step};
 use super::run::{Job, SeedResult};
 use super::tally::Tally;
 use seedstorm_base::rng::Seed;
@@ -70,6 +72,9 @@ pub trait ProgressListener: Sync {
 
     /// Called as soon as a run has failed, before it is repeated. Runs do not finish in the order of their seeds.
     fn run_failed(&self, _run: &SeedResult) {}
+
+    /// Called when a branch of the guided search is the first to fail in its way.
+    fn branch_failed(&self, _finding: &Finding) {}
 }
 
 /// Runs a campaign.
@@ -80,8 +85,22 @@ pub fn run(
     stop: &AtomicBool,
     listener: &dyn ProgressListener,
 ) -> CampaignOutcome {
+    run_guided(job, None, options, stop, listener)
+}
+
+/// Runs a campaign that gives half of its time to a guided search, if there is one. The result of each seed stays the
+/// same, but which branches are run depends on the speed and the number of the threads.
+#[must_use]
+pub fn run_guided(
+    job: &Job<'_>,
+    guided: Option<&GuidedSearch>,
+    options: &CampaignOptions,
+    stop: &AtomicBool,
+    listener: &dyn ProgressListener,
+) -> CampaignOutcome {
     let shared = Shared {
         job,
+        guided,
         options,
         stop,
         listener,
@@ -101,12 +120,14 @@ pub fn run(
             collector.add(batch);
         }
     }
-    let Collector { tally, seeds, recheck, end, failed, .. } = collector;
+    let Collector { mut tally, seeds, recheck, end, failed, .. } = collector;
+    finding::merge(&mut tally.findings, guided.map(GuidedSearch::findings).unwrap_or_default());
     CampaignOutcome { tally, seeds, recheck, end: end.unwrap_or(StopReason::Completed), failed }
 }
 
 struct Shared<'a> {
     job: &'a Job<'a>,
+    guided: Option<&'a GuidedSearch>,
     options: &'a CampaignOptions,
     stop: &'a AtomicBool,
     listener: &'a dyn ProgressListener,
@@ -115,6 +136,13 @@ struct Shared<'a> {
     /// Set when no further batch may start.
     stopping: AtomicBool,
     collector: Mutex<Collector>,
+}
+
+/// The time that a thread has spent on seeds and on the guided search.
+#[derive(Default)]
+struct Shares {
+    of_seeds: Duration,
+    of_branches: Duration,
 }
 
 /// Maximum number of finished batches that wait for an earlier one.
@@ -179,6 +207,7 @@ fn is_checkpoint(seeds: u64) -> bool {
 impl Shared<'_> {
     fn work(&self) {
         let Range { start, end } = self.options.seeds.clone();
+        let mut shares = Shares::default();
         while !self.stopping.load(Ordering::Relaxed) {
             if self.collector().out_of_order.len() > MAX_WAITING_BATCHES {
                 // Bounds memory: finished batches queue up behind one slow run.
@@ -190,7 +219,7 @@ impl Shared<'_> {
             if seeds.start >= end - start {
                 return;
             }
-            let batch = self.run_batch(start + seeds.start..end.min(start + seeds.end));
+            let batch = self.run_batch(start + seeds.start..end.min(start + seeds.end), &mut shares);
             if batch.stop_reason.is_some() {
                 // All earlier batches have been started already, because batches are started in order.
                 self.stopping.store(true, Ordering::Relaxed);
@@ -208,14 +237,18 @@ impl Shared<'_> {
         self.collector.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn run_batch(&self, seeds: Range<u64>) -> Batch {
+    fn run_batch(&self, seeds: Range<u64>, shares: &mut Shares) -> Batch {
         let mut batch = Batch { start: seeds.start, ..Batch::default() };
         for seed in seeds.map(Seed) {
+            self.run_branches(seed, shares);
             batch.stop_reason = self.stop_reason(seed);
             if batch.stop_reason.is_some() {
                 return batch;
             }
-            match self.run_seed(seed, &mut batch.recheck) {
+            let began = self.guided.map(|_| Instant::now());
+            let run = self.run_seed(seed, &mut batch.recheck);
+            shares.of_seeds += began.map_or(Duration::ZERO, |began| began.elapsed());
+            match run {
                 Ok(Some(run)) => {
                     self.listener.run_finished(run.has_failed());
                     batch.tally.add(&run);
@@ -237,6 +270,18 @@ impl Shared<'_> {
         batch
     }
 
+    /// Runs branches before this seed, until they have had as much time on this thread as seeds.
+    fn run_branches(&self, seed: Seed, shares: &mut Shares) {
+        let Some(guided) = self.guided else { return };
+        let is_over = || self.stopping.load(Ordering::Relaxed) || self.stop_reason(seed).is_some();
+        while shares.of_branches < shares.of_seeds && !is_over() {
+            let began = Instant::now();
+            let Step::Ran(found) = guided.step(self.job, self.stop) else { return };
+            found.into_iter().for_each(|finding| self.listener.branch_failed(&finding));
+            shares.of_branches += began.elapsed();
+        }
+    }
+
     fn run_seed(&self, seed: Seed, recheck: &mut DeterminismCheck) -> Result<Option<SeedResult>, ScenarioError> {
         let run = self.job.run(seed, self.stop)?;
         run.iter().filter(|run| run.has_failed()).for_each(|run| self.listener.run_failed(run));
@@ -252,6 +297,9 @@ impl Shared<'_> {
     fn stop_reason(&self, seed: Seed) -> Option<StopReason> {
         if self.stop.load(Ordering::Relaxed) {
             return Some(StopReason::Interrupted);
+        }
+        if self.options.fail_fast && self.guided.is_some_and(GuidedSearch::has_found) {
+            return Some(StopReason::FailFast);
         }
         // The first run always starts: a time limit must not leave the campaign without any result.
         let is_first = seed.0 == self.options.seeds.start;

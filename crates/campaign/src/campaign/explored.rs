@@ -134,6 +134,7 @@ impl ScenarioResults {
             slowdowns: Vec::new(),
             patterns: Vec::new(),
             node_names: Vec::new(),
+            guided: None,
             explored: Some(Explored::of(exploration, model)),
         }
     }

@@ -33,9 +33,12 @@ pub struct Finding {
     /// The signature of the first run.
     #[serde(flatten)]
     pub shape: FailureSignature,
-    /// Number of runs.
+    /// Number of seeds.
     pub count: u64,
-    /// The run with the lowest seed.
+    /// Number of branches of the guided search.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub branches: u64,
+    /// The run with the lowest seed, or the first branch if no seed has failed.
     pub first: FailingRun,
     /// The run with the fewest events; among equals, the one with the lowest seed.
     pub cheapest: FailingRun,
@@ -98,8 +101,11 @@ pub struct Artifacts {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FailingRun {
-    /// Its seed.
+    /// Its seed. A branch has only its settings and the start of its run from that seed.
     pub seed: Seed,
+    /// Its number, if it is a branch of the guided search.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub branch: Option<u64>,
     /// Number of events.
     pub events: u64,
     /// Identifies everything that happened in the run.
@@ -108,6 +114,18 @@ pub struct FailingRun {
     pub at: Time,
     /// The evidence of the failure.
     pub evidence: Evidence,
+}
+
+impl FailingRun {
+    /// Such as `seed 7` or `branch 12`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        self.branch.map_or_else(|| format!("seed {}", self.seed), |branch| format!("branch {branch}"))
+    }
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl FailureSignature {
@@ -182,10 +200,11 @@ impl Finding {
     fn new(failure: &Failure, run: &SeedResult) -> Self {
         let Failure { at, evidence, .. } = failure.clone();
         let failing_seeds = vec![FailingSeed::new(run.seed, &evidence)];
-        let first = FailingRun { seed: run.seed, events: run.events, digest: run.digest, at, evidence };
+        let first = FailingRun { seed: run.seed, branch: None, events: run.events, digest: run.digest, at, evidence };
         Self {
             shape: FailureSignature::of(failure),
             count: 1,
+            branches: 0,
             cheapest: first.clone(),
             first,
             failing_seeds,
@@ -193,16 +212,23 @@ impl Finding {
         }
     }
 
+    /// The same for a run that is the branch with this number.
+    pub(super) fn of_branch(mut self, number: u64) -> Self {
+        (self.first.branch, self.cheapest.branch) = (Some(number), Some(number));
+        Self { count: 0, branches: 1, failing_seeds: Vec::new(), ..self }
+    }
+
     /// Adds other runs with the same signature.
     pub fn add(&mut self, other: Self) {
         self.count += other.count;
+        self.branches += other.branches;
         self.failing_seeds.extend(other.failing_seeds);
         self.failing_seeds.sort_by_key(|failing| failing.seed);
         self.failing_seeds.truncate(MOST_SEEDS);
-        if other.first.seed < self.first.seed {
+        if (other.first.branch, other.first.seed) < (self.first.branch, self.first.seed) {
             (self.shape, self.first) = (other.shape, other.first);
         }
-        let key = |run: &FailingRun| (run.events, run.seed);
+        let key = |run: &FailingRun| (run.events, run.branch, run.seed);
         if key(&other.cheapest) < key(&self.cheapest) {
             (self.cheapest, self.kept) = (other.cheapest, other.kept);
         }
@@ -244,9 +270,16 @@ mod tests {
         let [property, kind] = ["agreement", kind].map(str::to_owned);
         let names = names.iter().map(|&name| name.to_owned()).collect();
         let evidence = Evidence::new(&kind);
-        let first = FailingRun { seed: Seed(seed), events: 1, digest: Digest::default(), at: Time::ZERO, evidence };
+        let first = FailingRun {
+            seed: Seed(seed),
+            branch: None,
+            events: 1,
+            digest: Digest::default(),
+            at: Time::ZERO,
+            evidence,
+        };
         let shape = FailureSignature { fault: FailureKind::Safety, property, kind, names };
-        Finding { shape, count: 1, cheapest: first.clone(), first, failing_seeds: Vec::new(), kept: None }
+        Finding { shape, count: 1, branches: 0, cheapest: first.clone(), first, failing_seeds: Vec::new(), kept: None }
     }
 
     #[test]

@@ -15,6 +15,7 @@ use super::determinism::DeterminismCheck;
 use super::explored::Explored;
 use super::finding::Finding;
 use super::frequencies::Frequencies;
+use super::guided::GuidedResults;
 use super::pairs::MissingPair;
 use super::run::Job;
 use super::tally::Tally;
@@ -100,6 +101,9 @@ pub struct ScenarioResults {
     /// For a small model, which runs no seeds: what exploring it has shown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explored: Option<Explored>,
+    /// What the guided search has done, if there was one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guided: Option<GuidedResults>,
 }
 
 impl ScenarioResults {
@@ -142,6 +146,12 @@ impl ScenarioResults {
         self.tally.merge(other.tally);
         self.recheck.merge(other.recheck);
         self.seeds.extend(other.seeds);
+        if let Some(more) = other.guided {
+            let sum = self.guided.get_or_insert_default();
+            (sum.branches, sum.moments) = (sum.branches + more.branches, sum.moments.max(more.moments));
+            sum.abandoned =
+                [sum.abandoned.take(), more.abandoned].into_iter().flatten().reduce(|a, b| (a.0 + b.0, a.1));
+        }
         self.slowdowns.extend(other.slowdowns);
         self.slowdowns.sort();
         self.slowdowns.dedup();

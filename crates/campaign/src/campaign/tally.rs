@@ -87,6 +87,12 @@ impl Tally {
         self.findings.iter().map(|finding| finding.count).sum()
     }
 
+    /// Returns the number of branches of the guided search that have failed. They are not among the runs.
+    #[must_use]
+    pub fn failed_branches(&self) -> u64 {
+        self.findings.iter().map(|finding| finding.branches).sum()
+    }
+
     /// Returns the number of failed runs and the lowest failing seed for each [name](Finding::name) of a finding.
     #[must_use]
     pub fn by_name(&self) -> BTreeMap<&str, (u64, Seed)> {

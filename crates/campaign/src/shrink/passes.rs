@@ -38,7 +38,8 @@ impl Search<'_> {
             shorter.run_for = add_slack(Span(at.0)).min(shorter.run_for);
             shorter.settle = Some(Span::ZERO);
             // The executed plan contains no entry that never started, and all of its targets are bound.
-            let waiting = if is_dear(self.runner) { &shorter.faults.timeline[..] } else { &[] };
+            let waiting =
+                if is_dear(self.runner) || self.runner.has_anchors() { &shorter.faults.timeline[..] } else { &[] };
             shorter.faults.timeline = self.best.plan.clone().waiting_as_in(waiting).timeline;
         } else {
             shorter.settle = Some(add_slack(at.since(horizon)));
@@ -93,6 +94,17 @@ impl Search<'_> {
             let mut candidate = search.best.scenario.clone();
             candidate.faults.waits = rest.to_vec();
             search.attempt(&candidate, 1).is_reproduced()
+        });
+    }
+
+    /// Lets the run keep its draws from start to end, as far as possible. No later candidate adds a change of them.
+    pub(super) fn drop_reseeds(&mut self, tries: u32) {
+        self.redraws_late = false;
+        let mut reseeds = self.best.scenario.faults.reseeds.clone();
+        self.reduce(&mut reseeds, |search, rest| {
+            let mut candidate = search.best.scenario.clone();
+            candidate.faults.reseeds = rest.to_vec();
+            search.attempt(&candidate, if rest.is_empty() { tries } else { 1 }).is_reproduced()
         });
     }
 

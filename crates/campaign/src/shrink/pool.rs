@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use crate::runner::{RunOptions, Runner};
 use seedstorm_base::rng::{Seed, Seeds};
+use seedstorm_base::time::Time;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
@@ -22,6 +23,8 @@ use seedstorm_model::process::anchor::Route;
 pub(super) struct Trial {
     pub(super) scenario: Scenario,
     pub(super) reseed: Option<Reseed>,
+    /// The last instant that it has in common with other trials.
+    pub(super) shared_until: Option<Time>,
     /// Whether to record the fate of every message.
     pub(super) records_fates: bool,
     /// Whether to record the anchors that programs reach.
@@ -30,7 +33,7 @@ pub(super) struct Trial {
 
 impl From<Scenario> for Trial {
     fn from(scenario: Scenario) -> Self {
-        Self { scenario, reseed: None, records_fates: false, records_route: false }
+        Self { scenario, reseed: None, shared_until: None, records_fates: false, records_route: false }
     }
 }
 
@@ -90,13 +93,15 @@ impl Pool {
 impl Task {
     /// Sends no result if the scenario cannot be run.
     fn run(self, runner: &dyn Runner) {
-        let Self { trial: Trial { scenario, reseed, records_fates, records_route }, is_cancelled, result } = self;
+        let Self { trial, is_cancelled, result } = self;
+        let Trial { scenario, reseed, shared_until, records_fates, records_route } = trial;
         if is_cancelled.load(Ordering::Relaxed) {
             return;
         }
         let ran = catch_panic(|| {
             let plan = runner.plan(&scenario, scenario.faults.seeds.over(Seeds::derive(Seed(0))))?;
-            let options = RunOptions { stop: Some(&is_cancelled), fates: records_fates, ..RunOptions::default() };
+            let options =
+                RunOptions { stop: Some(&is_cancelled), fates: records_fates, shared_until, ..RunOptions::default() };
             let plan = FaultPlan { reseed, ..plan };
             if records_route {
                 return runner.run_with_route(&scenario, plan, options);

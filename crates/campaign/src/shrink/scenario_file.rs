@@ -2,56 +2,10 @@
 
 use serde_json::{Map, Value};
 
-use super::elements::set_workload;
-use super::search::policy_of;
 use seedstorm_base::json::to_value;
-use seedstorm_base::rng::Seeds;
-use seedstorm_base::time::Span;
-use seedstorm_kernel::scenario::{Expect, Reproducer, Scenario};
+use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::config::{ClockConfig, DiskConfig, EventBudget, NetworkConfig, NodeConfig, Outside};
 use seedstorm_kernel::sim::{Failure, FailureKind};
-use seedstorm_model::fault::spec::{Faults, SeedOverrides};
-
-/// Returns a scenario that contains the whole plan of the reproducer, so that nothing is drawn any more.
-pub(super) fn with_explicit_plan(reproducer: &Reproducer) -> Scenario {
-    let mut scenario = reproducer.scenario.clone();
-    let plan = &reproducer.plan;
-    let Seeds { plan: of_plan, network, node, workload } = plan.seeds;
-    scenario.faults = Faults {
-        budget: scenario.faults.budget,
-        timeline: plan.timeline.clone(),
-        messages: plan.messages.clone(),
-        draws: plan.draws.clone(),
-        waits: plan.waits.clone(),
-        omit: plan.omit.clone(),
-        points: plan.points.clone(),
-        noise: plan.noise,
-        seeds: SeedOverrides {
-            plan: Some(of_plan),
-            network: Some(network),
-            node: Some(node),
-            workload: Some(workload),
-        },
-        ..Faults::default()
-    };
-    // An expected violation enables its property, even an optional one. This scenario expects no violation, so it has
-    // to name the property.
-    if let Expect::Violates(property) = std::mem::take(&mut scenario.expect)
-        && !scenario.checks.contains(&property)
-    {
-        scenario.checks.push(property);
-    }
-    // A single run cannot show all facts that a campaign requires.
-    scenario.sometimes = Some(Vec::new());
-    let policy = policy_of(&scenario);
-    if policy.clients > 0 && policy.ops > 0 && policy.every.is_none() {
-        // Keep the time between operations when some of them are removed.
-        let each = (policy.ops / u64::from(policy.clients)).max(1);
-        let every = Span(scenario.run_for.0.saturating_sub(plan.start().0) / each);
-        set_workload(&mut scenario, "every", every);
-    }
-    scenario
-}
 
 /// Describes the purpose of the file in a few sentences.
 pub(super) fn about(scenario: &Scenario, failure: &Failure, reproducer: &Reproducer, why: &str) -> String {

@@ -15,7 +15,7 @@ use seedstorm_base::rng::{Digest, Ratio, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Document, Scenario, shared_policy};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultPlan, Reseed};
 use seedstorm_model::workload::ClientPolicy;
 
 /// A search for a smaller scenario.
@@ -38,6 +38,8 @@ pub(super) struct Search<'a> {
     listener: &'a dyn ShrinkListener,
     /// Whether an injected bug causes the failure. The correct code must then pass every candidate.
     pub(super) has_injected_bug: bool,
+    /// Whether every other try of a candidate keeps its draws up to its first fault, and so can start from a snapshot.
+    pub(super) redraws_late: bool,
     /// Number of fresh seeds used so far.
     fresh: u64,
     pub(super) runs: u64,
@@ -121,6 +123,7 @@ impl<'a> Search<'a> {
             stop,
             listener,
             has_injected_bug: false,
+            redraws_late: is_dear(runner) && runner.has_anchors(),
             fresh: 0,
             runs: 0,
             events: 0,
@@ -196,13 +199,23 @@ impl<'a> Search<'a> {
     /// case.
     pub(super) fn attempt(&mut self, candidate: &Scenario, tries: u32) -> AttemptResult {
         let (mut passed, used) = (0, self.fresh);
+        let shared_until = before_faults(candidate, self.best.plan.start());
+        let redraws_at = shared_until.filter(|_| self.redraws_late);
         let mut trials = Trials::new(0..tries.max(1), |number| {
             let mut scenario = candidate.clone();
             if let Some(boot) = &mut scenario.boot {
                 // A run that fails during its boot ends there.
                 boot.lasts = boot.lasts.min(Span(scenario.run_for.0.saturating_sub(1)));
             }
-            with_fresh_seeds(scenario, used, number).into()
+            if let Some(at) = redraws_at.filter(|_| number % 2 == 1) {
+                scenario.faults.reseeds.retain(|reseed| reseed.at < at);
+                scenario.faults.reseeds.push(Reseed { at, seed: Seed(used + u64::from(number)) });
+                return Trial { shared_until, ..scenario.into() };
+            }
+            Trial {
+                shared_until: shared_until.filter(|_| number == 0),
+                ..with_fresh_seeds(scenario, used, number).into()
+            }
         });
         for number in 0..tries.max(1) {
             if self.is_at_limit() {
@@ -317,6 +330,7 @@ pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -
         return scenario;
     }
     let fresh = Seed(used + u64::from(number));
+    scenario.faults.reseeds.clear();
     let seeds = &mut scenario.faults.seeds;
     (seeds.network, seeds.node) = (Some(fresh), Some(fresh));
     if number.is_multiple_of(2) {
@@ -327,6 +341,13 @@ pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -
         boot.seed = Some(fresh);
     }
     scenario
+}
+
+/// The instant before the first fault of a scenario, if a quarter of the time after its boot has passed by then.
+fn before_faults(scenario: &Scenario, start: Time) -> Option<Time> {
+    let first = scenario.faults.timeline.iter().map(|entry| entry.at.unwrap_or(Time::ZERO)).min()?;
+    let is_late = first.0.saturating_sub(start.0) > scenario.run_for.0.saturating_sub(start.0) / 4;
+    is_late.then(|| Time(first.0 - 1))
 }
 
 /// Returns whether runs cost so much that a search takes fewer samples.

@@ -4,7 +4,7 @@
 //! and the removed one seems to be needed. A tied fault moves along with its window.
 
 use super::pool::{Finished, Trial};
-use super::search::{Search, Trials, is_dear, with_fresh_seeds};
+use super::search::{Search, Trials, with_fresh_seeds};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
@@ -31,14 +31,21 @@ fn is_telling(visit: &Visit, route: &Route) -> bool {
 /// An entry that waits for the last anchor before the instant at which it began.
 fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<FaultEntry> {
     let anchor = entry.after.as_ref().map(|after| (Anchor::parse(&after.fact), after.nth));
-    if !matches!(anchor, None | Some((Ok(Some(Anchor::NewLine)), _) | (Ok(Some(_)), 2..))) || entry.who.is_late_bound()
-    {
-        return None;
-    }
     let reached = entry.after.as_ref().map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
+    let own = match anchor {
+        _ if entry.who.is_late_bound() => return None,
+        None | Some((Ok(Some(Anchor::NewLine)), _)) => None,
+        // The guided search lets a fault wait from the very instant of its anchor.
+        Some((Ok(Some(own)), nth)) if nth > 1 || entry.at == Some(reached) => Some(own),
+        Some(_) => return None,
+    };
     let before = &route.visits[..route.visits.partition_point(|visit| visit.at <= reached)];
     let is_last = route.is_cut && before.len() == route.visits.len();
-    let fits = |visit: &Visit| entry.watches(visit.node) && (entry.after.is_some() || is_telling(visit, route));
+    let is_meant = |visit: &Visit| match &own {
+        Some(own) => own.matches(route.anchor_of(visit)),
+        None => entry.after.is_some() || is_telling(visit, route),
+    };
+    let fits = |visit: &Visit| entry.watches(visit.node) && is_meant(visit);
     let index = before.iter().rposition(fits).filter(|_| !is_last)?;
     let (visit, (at, nth)) = (&before[index], route.locate(index, start, |node| entry.watches(node)));
     let after = AfterFact { fact: route.anchor_of(visit).to_string(), plus: began.since(visit.at), nth };
@@ -69,7 +76,7 @@ impl Search<'_> {
     /// Ties all faults at once, or else each by itself.
     pub(super) fn tie_faults(&mut self) {
         let mut candidate = self.best.scenario.clone();
-        if !is_dear(self.runner) || candidate.faults.timeline.is_empty() {
+        if !self.runner.has_anchors() || candidate.faults.timeline.is_empty() {
             return;
         }
         let mut trials = Trials::new(0..1, |_| Trial { records_route: true, ..candidate.clone().into() });

@@ -113,6 +113,7 @@ fn run(job: &Job<'_>, seeds: Range<u64>, failures: &FailureArgs) -> Ended {
         asked: Some(seeds),
         bug: None,
         is_shard: false,
+        is_guided: false,
         saves_frequencies: false,
         failures,
     };

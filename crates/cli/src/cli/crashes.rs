@@ -39,7 +39,7 @@ use seedstorm_model::process::anchor::Route;
 /// the same node and site, and follow a change at the same site.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Scenario of programs, or Compose file
+    /// Scenario of programs or services, or Compose file
     #[arg(value_name = "SCENARIO")]
     scenario: PathBuf,
     /// Seed of the run without faults
@@ -122,8 +122,8 @@ impl<'e> Baseline<'e> {
         check_is_scenario(&document)?;
         note_origin(&document, console);
         let runner = Job::new(runners, document.clone())?.runner;
-        if runner.name() != "program" {
-            let message = "`crashes` is only for Compose files and the protocol program; use `gate`";
+        if !runner.has_anchors() {
+            let message = "`crashes` is only for Compose files, programs and services; use `gate`";
             return Err(document.add_place(ScenarioError::new("protocol", message)).into());
         }
         if let Some(bug) = &args.bug {

@@ -5,15 +5,18 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use super::failure_files::FailureArgs;
+use super::failure_files::{FailureArgs, Runs};
 use super::progress::Progress;
 use super::scenario_campaign::scenario_path;
 use crate::report::terminal::clipped;
-use seedstorm_campaign::campaign::{FailureSignature, Finding, Job, ProgressListener, ScenarioResults, SeedResult};
+use seedstorm_campaign::campaign::{
+    FailureSignature, Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult,
+};
 
 /// Listens to a campaign.
 pub(super) struct EarlyFindings<'a> {
     job: &'a Job<'a>,
+    guided: Option<&'a GuidedSearch>,
     failures: &'a FailureArgs,
     progress: &'a Progress,
     reported: Mutex<BTreeSet<FailureSignature>>,
@@ -22,8 +25,8 @@ pub(super) struct EarlyFindings<'a> {
 }
 
 impl<'a> EarlyFindings<'a> {
-    pub(super) fn new(job: &'a Job<'a>, failures: &'a FailureArgs, progress: &'a Progress) -> Self {
-        Self { job, failures, progress, reported: Mutex::default(), written: Mutex::default() }
+    pub(super) fn new((job, guided): Runs<'a>, failures: &'a FailureArgs, progress: &'a Progress) -> Self {
+        Self { job, guided, failures, progress, reported: Mutex::default(), written: Mutex::default() }
     }
 
     /// Removes the reproducers that those of shorter runs have replaced. Which run fails first depends on the speed of
@@ -46,14 +49,24 @@ impl ProgressListener for EarlyFindings<'_> {
     }
 
     fn run_failed(&self, run: &SeedResult) {
-        let Some(finding) = Finding::of(run) else { return };
+        Finding::of(run).iter().for_each(|finding| self.report(finding));
+    }
+
+    fn branch_failed(&self, finding: &Finding) {
+        self.report(finding);
+    }
+}
+
+impl EarlyFindings<'_> {
+    fn report(&self, finding: &Finding) {
         if !self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(finding.shape.anonymous()) {
             return;
         }
         let evidence = clipped(&finding.first.evidence.to_string(), 300);
-        let mut line = format!("found: {}: seed {}: {}: {evidence}", scenario_path(self.job), run.seed, finding.name());
+        let mut line =
+            format!("found: {}: {}: {}: {evidence}", scenario_path(self.job), finding.first.name(), finding.name());
         // An error comes again, and is reported, when the files of the finding are saved.
-        if let Ok(saved) = self.failures.save_reproducer(self.job, &finding) {
+        if let Ok(saved) = self.failures.save_reproducer((self.job, self.guided), finding) {
             line += &format!("; until a shorter run replaces it, the reproducer is {}", saved.path.display());
             self.written.lock().unwrap_or_else(PoisonError::into_inner).extend(saved.is_new.then_some(saved.path));
         }

@@ -21,7 +21,9 @@ use crate::report::run::verdict::run_verdict;
 use crate::report::terminal::plural;
 use seedstorm_base::atomic_file::{temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
-use seedstorm_campaign::campaign::{Artifacts, FailingRun, Finding, Job, Nondeterminism, ScenarioResults};
+use seedstorm_campaign::campaign::{
+    Artifacts, FailingRun, Finding, GuidedSearch, Job, Nondeterminism, ScenarioResults,
+};
 use seedstorm_campaign::runner::RunOptions;
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkListener};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
@@ -59,6 +61,9 @@ pub(super) struct Saved {
 /// The flag that ends a search early, the listener for its progress, and its number of threads.
 pub(super) type ShrinkControl<'a> = (&'a AtomicBool, &'a dyn ShrinkListener, NonZeroUsize);
 
+/// Where failing runs come from: the seeds of a scenario, and the branches of its guided search.
+pub(super) type Runs<'a> = (&'a Job<'a>, Option<&'a GuidedSearch>);
+
 impl FailureArgs {
     /// All files of each failure, in this directory, with this much time for shrinking.
     pub(super) fn all_in(folder: PathBuf, shrink: Duration) -> Self {
@@ -91,11 +96,11 @@ impl FailureArgs {
     /// Writes the reproducer of the cheapest run of each finding. An error does not remove those that are written.
     pub(super) fn save_reproducers(
         &self,
-        job: &Job<'_>,
+        runs: Runs<'_>,
         results: &mut ScenarioResults,
     ) -> Result<Vec<Saved>, CliError> {
         let save = |finding: &mut Finding| {
-            let saved = self.save_reproducer(job, finding)?;
+            let saved = self.save_reproducer(runs, finding)?;
             finding.kept = Some(saved.artifacts());
             Ok(saved)
         };
@@ -103,11 +108,15 @@ impl FailureArgs {
     }
 
     /// Writes the reproducer of a finding's cheapest run, without repeating the run.
-    pub(super) fn save_reproducer(&self, job: &Job<'_>, finding: &Finding) -> Result<Saved, CliError> {
-        let FailingRun { seed, events, digest, at, evidence } = finding.cheapest.clone();
-        let (scenario, plan) = catch_panic(|| job.prepare(seed)).map_err(|panic| panicked_at_start(seed, &panic))??;
+    pub(super) fn save_reproducer(&self, (job, guided): Runs<'_>, finding: &Finding) -> Result<Saved, CliError> {
+        let FailingRun { seed, branch, events, digest, at, evidence } = finding.cheapest.clone();
+        let (scenario, plan) = match branch.and_then(|branch| guided?.run_of(branch)) {
+            Some(run) => run,
+            None => catch_panic(|| job.prepare(seed)).map_err(|panic| panicked_at_start(seed, &panic))??,
+        };
         let failure = Failure { property: finding.name().to_owned(), kind: finding.shape.fault, at, evidence };
-        self.save(job, reproducer_of(job.runner, seed, (&scenario, &plan), (Some(failure), digest, events)))
+        let reproducer = reproducer_of(job.runner, seed, (&scenario, &plan), (Some(failure), digest, events));
+        self.save(job, Reproducer { seed: reproducer.seed.filter(|_| branch.is_none()), ..reproducer })
     }
 
     pub(super) fn save(&self, job: &Job<'_>, reproducer: Reproducer) -> Result<Saved, CliError> {
@@ -136,7 +145,9 @@ impl FailureArgs {
                 return Ok(());
             }
             if *digest != Some(again.outcome.digest) {
-                let what = "it failed, and gave another result when it was run again".to_owned();
+                let run =
+                    finding.cheapest.branch.map_or_else(|| "it".to_owned(), |number| format!("its branch {number}"));
+                let what = format!("{run} failed, and gave another result when it was run again");
                 let parting = RunRequest { runner: job.runner, scenario, plan }.first_difference(control.0);
                 results.recheck.differed.push(Nondeterminism { seed, what, parting });
                 results.recheck.name_sources(job.runner);

@@ -43,7 +43,7 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// Fails if a property is violated, if a run panics, or if two runs of one seed differ. Also fails if a pass is
 /// vacuous: a configured fault never took effect, a property was never evaluated or never had a verdict, one kind of
 /// operation never succeeded, or a required event never happened.
-/// The result does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its runs are
+/// The result of a seed does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its runs are
 /// explored, by the first shard.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
@@ -59,6 +59,9 @@ pub(super) struct Args {
     /// Start no more runs after this time, such as 5min, and report how many seeds were run
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
     time: Option<Duration>,
+    /// Run only seeds; otherwise programs and services that are limited by time alone spend half of it on a guided search
+    #[arg(long)]
+    no_guided_search: bool,
     /// Stop a scenario at its first failing seed
     #[arg(long)]
     fail_fast: bool,
@@ -426,6 +429,7 @@ impl Campaign<'_> {
             asked: args.requested_seeds(job),
             bug: args.bug.as_deref(),
             is_shard: args.shard.is_some(),
+            is_guided: time.is_some() && args.seeds.is_none() && !args.no_guided_search,
             saves_frequencies: args.save_frequencies,
             failures: &args.failure_args,
         };

@@ -17,8 +17,8 @@ use super::interrupt;
 use super::progress::Progress;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
-    self, CampaignOptions, CampaignOutcome, CampaignVerdict, DeterminismCheck, Frequencies, Job, ScenarioResults,
-    StopReason,
+    self, CampaignOptions, CampaignOutcome, CampaignVerdict, DeterminismCheck, Frequencies, GuidedSearch, Job,
+    ScenarioResults, StopReason,
 };
 
 /// What to run of a scenario, and what to do with the results.
@@ -28,6 +28,8 @@ pub(super) struct ScenarioCampaign<'a> {
     pub(super) asked: Option<Range<u64>>,
     pub(super) bug: Option<&'a str>,
     pub(super) is_shard: bool,
+    /// Whether a guided search may run beside the seeds.
+    pub(super) is_guided: bool,
     /// Whether the frequencies of these runs become what is usual.
     pub(super) saves_frequencies: bool,
     pub(super) failures: &'a FailureArgs,
@@ -44,8 +46,10 @@ impl ScenarioCampaign<'_> {
     /// `found` gets the results before failures are repeated and shrunk, which takes time.
     pub(super) fn run(&self, job: &Job<'_>, progress: &Progress, found: impl FnOnce(&ScenarioResults)) -> Ended {
         let stop = interrupt::stop_flag();
-        let early = EarlyFindings::new(job, self.failures, progress);
-        let CampaignOutcome { tally, seeds, recheck, end, failed } = campaign::run(job, &self.options, stop, &early);
+        let guided = self.is_guided.then(|| GuidedSearch::of(job, Seed(self.options.seeds.start))).flatten();
+        let early = EarlyFindings::new((job, guided.as_ref()), self.failures, progress);
+        let CampaignOutcome { tally, seeds, recheck, end, failed } =
+            campaign::run_guided(job, guided.as_ref(), &self.options, stop, &early);
         let mut errors: Vec<CliError> = failed.into_iter().map(CliError::from).collect();
         let mut interrupted = end == StopReason::Interrupted;
         if self.options.deadline.is_none() {
@@ -68,12 +72,14 @@ impl ScenarioCampaign<'_> {
             patterns: job.patterns(),
             node_names: job.node_names().0,
             explored: None,
+            guided: guided.as_ref().map(GuidedSearch::results),
         };
         // What is missing in one shard may be present in another.
         if !self.is_shard && !interrupted {
             errors.extend(self.compare_with_usual(job, &mut results).err());
         }
-        let saved = self.failures.save_reproducers(job, &mut results).map_err(|error| errors.push(error));
+        let saved =
+            self.failures.save_reproducers((job, guided.as_ref()), &mut results).map_err(|error| errors.push(error));
         early.remove_replaced(&results);
         found(&results);
         if !interrupted {

@@ -11,7 +11,19 @@ use seedstorm_base::time::Time;
 
 /// Runs a simulation as the options say.
 pub(super) fn run_to_end(mut sim: Box<dyn AnySim>, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-    let RunOptions { until, nodes, tracer, observer, traffic, fates, history, print_panics, stop, plain: _ } = options;
+    let RunOptions {
+        until,
+        nodes,
+        tracer,
+        observer,
+        traffic,
+        fates,
+        history,
+        print_panics,
+        stop,
+        plain: _,
+        shared_until: _,
+    } = options;
     let sim = &mut *sim;
     sim.observe(tracer, traffic, fates);
     let drive = || match observer {

@@ -53,14 +53,16 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Resu
 
 fn check_without_supervisor(Scenario { faults, .. }: &Scenario) -> Result<(), ScenarioError> {
     if let Some((path, _)) = faults.anchors().first() {
-        let message = "only the protocol program has anchors; wait for a fact instead";
+        let message = "only programs and services have anchors; wait for a fact instead";
         return Err(ScenarioError::new(format!("faults.{path}.after.fact"), message));
     }
     if faults.anchored.is_some() {
-        return Err(ScenarioError::new("faults.anchored", "only the protocol program has anchors; remove this"));
+        return Err(ScenarioError::new("faults.anchored", "only programs and services have anchors; remove this"));
     }
     match FaultKind::ALL.iter().find(|&&kind| kind.needs_supervisor() && faults.includes(kind)) {
-        Some(kind) => Err(ScenarioError::new("faults", format!("{kind} only reaches the protocol program; remove it"))),
+        Some(kind) => {
+            Err(ScenarioError::new("faults", format!("{kind} only reaches programs and services; remove it")))
+        }
         None => Ok(()),
     }
 }

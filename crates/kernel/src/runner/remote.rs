@@ -91,6 +91,7 @@ impl RunRequest {
             print_panics,
             stop: _,
             plain: _,
+            shared_until: _,
         } = options;
         let (scenario, nodes) = (json::to_string(scenario), nodes.clone());
         let (tracer, observer) = (tracer.is_some(), observer.is_some());
@@ -101,6 +102,12 @@ impl RunRequest {
     #[must_use]
     pub fn seed(&self) -> Seed {
         self.plan.seeds.node
+    }
+
+    /// Its plan.
+    #[must_use]
+    pub fn plan(&self) -> &FaultPlan {
+        &self.plan
     }
 
     /// Whether the run may print.
@@ -120,8 +127,18 @@ impl RunRequest {
             Box::new(move |snapshot| states.borrow_mut()(&RunMessage::State(NodeState::of(snapshot))))
         });
         let stop = Some(stop);
-        let options =
-            RunOptions { until, nodes, tracer, observer, traffic, fates, history, print_panics, stop, plain: false };
+        let options = RunOptions {
+            until,
+            nodes,
+            tracer,
+            observer,
+            traffic,
+            fates,
+            history,
+            print_panics,
+            stop,
+            ..RunOptions::default()
+        };
         let last = match runner.run(&read_scenario(&scenario), plan, options) {
             Ok(result) => RunMessage::Done(Box::new(Done::of(result))),
             Err(error) => RunMessage::Invalid(error.path, error.message),

@@ -2,8 +2,9 @@
 
 use super::any_sim::AnySim;
 use super::doubts::Known;
+use super::drive::run_to_end;
 use super::settings::{self, Settings, error_in};
-use super::{RunOptions, RunResult, Runner, SimOf, node_params, run_to_end};
+use super::{RunOptions, RunResult, Runner, SimOf, node_params};
 use crate::scenario::{OnViolation, Scenario, ScenarioError, split_workload};
 use crate::sim::{Configs, ProtocolHooks, Setup, Sim};
 use seedstorm_base::rng::{RngKey, Seed, Seeds};

@@ -316,6 +316,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             sent: self.now,
             hash: content_hash(&id),
             ordinal: attempt.requests.into(),
+            place: None,
         };
         let fate = self.client_fate(&envelope, &ClientMessage("request", &attempt.op));
         let detail = || format!("{id} {:?}", attempt.op);

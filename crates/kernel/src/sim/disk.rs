@@ -131,8 +131,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let cold = slot.cold();
         // The number of unsynced writes gives several writes at one instant different random draws.
         let place = cold.unsynced.len() as u64;
-        let key =
-            self.service_rng_key.fold_in(2).fold_in4([node.0.into(), life.into(), now.0, place]).fold_in(last_write);
+        let key = if P::HAS_SOCKETS {
+            let ((message, counts), is_sync) = (&mut cold.writes_since, P::Disk::flushes(&write));
+            counts[usize::from(is_sync)] += 1;
+            let count = counts[usize::from(is_sync)];
+            self.service_rng_key.fold_in(2).fold_in4([node.0.into(), *message, is_sync.into(), count])
+        } else {
+            self.service_rng_key.fold_in(2).fold_in4([node.0.into(), life.into(), now.0, place]).fold_in(last_write)
+        };
         let fixed = self.waits.begin(Endpoint::Node(node), life, fault::Wait::Sync);
         let latency = fixed.map_or_else(|| self.world.disk.sync.sample(key.bits()), |fixed| fixed.lasts);
         cold.synced_by = cold.synced_by.max(now + latency);

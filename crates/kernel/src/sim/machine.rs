@@ -49,6 +49,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if let Some(cold) = &mut self.nodes.0[from.index()].cold {
             cold.last_messages.retain(|(_, receiver, left)| (*receiver, content_hash(left)) != (to, hash));
         }
+        if let Some(place) = P::message_place(msg).filter(|place| place.has_data) {
+            self.nodes.0[to.index()].cold().writes_since = (place.key, [0; 2]);
+        }
         let answer = match &self.nodes.0[to.index()] {
             slot if slot.is_up() => None,
             slot if slot.is_only_process_down() => P::answer_for_dead(msg),

@@ -68,12 +68,19 @@ pub(crate) struct Envelope {
     pub(crate) hash: u64,
     /// Its number among the equal messages of one turn.
     pub(crate) ordinal: u64,
+    /// The key of its place in a connection, which then decides its latency.
+    pub(crate) place: Option<u64>,
 }
 
 impl Envelope {
     /// Sender and receiver.
     pub(crate) fn ends(&self) -> [Endpoint; 2] {
         [self.from, self.to]
+    }
+
+    #[inline(always)]
+    fn link(&self) -> u64 {
+        u64::from(self.from.word() as u32) << 32 | self.to.word()
     }
 }
 
@@ -291,14 +298,21 @@ impl Network {
     /// Decides the fate of a message.
     #[inline(always)]
     pub(crate) fn fate(&mut self, envelope: &Envelope, about: impl MessageInfo) -> Fate {
-        let link = u64::from(envelope.from.word() as u32) << 32 | envelope.to.word();
-        let key = self.rng_key.fold_in4([link, envelope.sent.0, envelope.hash, envelope.ordinal]);
+        let key = self.rng_key.fold_in4([envelope.link(), envelope.sent.0, envelope.hash, envelope.ordinal]);
         if self.is_uniform && self.is_clear(envelope.from_node, envelope.to_node) {
-            let fate = draw_ordinary_fate(key, &self.config.latency, self.config.loss, self.config.duplicate);
+            let keys = [key, self.latency_key(envelope, key)];
+            let fate = draw_ordinary_fate(keys, &self.config.latency, self.config.loss, self.config.duplicate);
             return self.limit_in_core(envelope, fate);
         }
         // With a copy, the envelope need not be in memory on the usual path.
         self.slow_path_fate(&{ *envelope }, key, about)
+    }
+
+    /// The key of a message's latency. Loss has the key of the message, since one that is sent again has the same
+    /// place.
+    #[inline(always)]
+    fn latency_key(&self, envelope: &Envelope, key: RngKey) -> RngKey {
+        envelope.place.map_or(key, |place| self.rng_key.fold_in4([envelope.link(), u64::MAX, place, 0]))
     }
 
     #[inline(never)]
@@ -348,7 +362,8 @@ impl Network {
             latency = Distribution::Constant(delay);
             (loss, duplicate) = (Ratio::NEVER, Ratio::NEVER);
         }
-        let mut fate = draw_ordinary_fate(key, &latency, loss, duplicate);
+        let latency_key = self.latency_key(envelope, key);
+        let mut fate = draw_ordinary_fate([key, latency_key], &latency, loss, duplicate);
         // Each entry has its own random draws, so that removing one entry does not change those of another.
         for active in self.touching(envelope.from_node, envelope.to_node) {
             let own = key.fold_in(active.key);
@@ -363,7 +378,7 @@ impl Network {
         // A slow link delays both copies, whichever entry began first.
         for active in self.touching(envelope.from_node, envelope.to_node) {
             let LinkEffect::Slow(by) = active.effect else { continue };
-            fate = delayed(fate, &by, key.fold_in(active.key));
+            fate = delayed(fate, &by, latency_key.fold_in(active.key));
         }
         fate
     }
@@ -431,11 +446,11 @@ fn delayed(fate: Fate, by: &Distribution, key: RngKey) -> Fate {
 }
 
 #[inline(always)]
-fn draw_ordinary_fate(key: RngKey, latency: &Distribution, loss: Ratio, duplicate: Ratio) -> Fate {
+fn draw_ordinary_fate([key, latency_key]: [RngKey; 2], latency: &Distribution, loss: Ratio, duplicate: Ratio) -> Fate {
     if !loss.is_never() && loss.hit(key.fold_in(1).bits()) {
         return Fate::Lost;
     }
-    let delay = latency.sample(key.bits());
+    let delay = latency.sample(latency_key.bits());
     if !duplicate.is_never() && duplicate.hit(key.fold_in(2).bits()) {
         return Fate::Twice(delay, latency.sample(key.fold_in(3).bits()));
     }

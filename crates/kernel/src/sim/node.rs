@@ -71,6 +71,9 @@ pub(crate) struct ColdState<P: Process> {
     pub(crate) cached: VecDeque<(Time, <P::Disk as Durable>::Write)>,
     /// When the last issued write will be synced.
     pub(crate) synced_by: Time,
+    /// For a node with sockets: the place of the last message that has brought data, and the numbers of writes and of
+    /// syncs since then. Their latencies depend on these.
+    pub(crate) writes_since: (u64, [u64; 2]),
     /// Incremented at each machine crash. Sync events of an earlier epoch are ignored, because their writes are lost.
     pub(crate) disk_epoch: u32,
     /// Entries that make the next sync fail, by index in the plan.
@@ -165,6 +168,7 @@ impl<P: Process> Default for ColdState<P> {
             unsynced: VecDeque::new(),
             cached: VecDeque::new(),
             synced_by: Time::ZERO,
+            writes_since: (0, [0; 2]),
             disk_epoch: 0,
             failing_syncs: VecDeque::new(),
             full_disks: Vec::new(),

@@ -40,6 +40,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             sent: self.now,
             hash,
             ordinal: self.ordinals.next(to.0.into(), hash),
+            place: P::message_place(&msg).map(|place| place.key),
         };
         let fate = self.network.fate(&envelope, NodeMessage::<P>(&msg));
         self.trace_message(
@@ -126,6 +127,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             sent: self.now,
             hash,
             ordinal: self.ordinals.next(to.word(), hash),
+            place: None,
         };
         if !self.clients.contains(id.client) {
             // The request was injected, so no client waits for the answer.

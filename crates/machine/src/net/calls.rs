@@ -53,6 +53,11 @@ impl Sockets {
         self.sockets.iter().filter(move |(_, socket)| uses(socket)).map(|(&fd, socket)| (fd, socket))
     }
 
+    /// Lets a random number decide where the search for the next free port begins.
+    pub fn draw_next_port(&mut self, drawn: u64) {
+        self.next_port = EPHEMERAL_PORTS.start + (drawn % EPHEMERAL_PORTS.len() as u64) as u16;
+    }
+
     /// A port that no socket uses.
     pub(super) fn free_port(&mut self, is_stream: bool) -> u16 {
         loop {
@@ -186,6 +191,14 @@ impl Sockets {
         self.streams.insert(key, fd);
         self.socket(fd)?.kind = Kind::Stream(key);
         Err(EINPROGRESS.into())
+    }
+
+    /// Says that a connection now serves the operation with this key. The latencies of its data then do not depend on
+    /// the operations that it has served before.
+    pub fn begin_operation(&mut self, fd: c_int, key: u64) {
+        if let Ok((_, connection)) = self.stream(fd, ENOTCONN) {
+            connection.begin_operation(key);
+        }
     }
 
     /// The connection of a socket, or this error.

@@ -1,8 +1,11 @@
 //! One end of a connection. A stream is complete and in order whatever happens to single segments, or it makes no
 //! progress, or it breaks.
 
+use std::num::NonZeroU64;
+
 use libc::{ECONNREFUSED, ECONNRESET, EHOSTUNREACH, ENOTCONN, EPIPE, ETIMEDOUT, c_int};
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::content_hash;
 
 use super::address::Way;
 use super::held_ports::Holder;
@@ -76,6 +79,8 @@ pub(super) struct Connection {
     error: Option<c_int>,
     /// Whether the service has closed its socket.
     is_closed: bool,
+    /// The key of the operation that the connection serves, if that is known, and the number of its first segment.
+    operation: Option<(u64, u32)>,
     /// When the connection was accepted or closed.
     changed_at: u64,
 }
@@ -102,6 +107,7 @@ impl Connection {
             is_broken: false,
             error: None,
             is_closed: false,
+            operation: None,
             changed_at: now,
         };
         it.keep_alive.set(tuning.keep_alive, now);
@@ -137,6 +143,11 @@ impl Connection {
         if !self.is_closed && !self.is_broken {
             self.keep_alive.set(tuning.keep_alive, now);
         }
+    }
+
+    /// The segments from now on belong to the operation with this key, and so do the answers to them.
+    pub(super) fn begin_operation(&mut self, key: u64) {
+        self.operation = Some((key, self.outgoing.next_number()));
     }
 
     pub(super) fn announce_more(&mut self, has_more: bool) {
@@ -194,7 +205,10 @@ impl Connection {
         let Ends { ports, way, .. } = self.ends;
         let segment = match item {
             Item::Open => Segment::Open { link, ports, way, progress },
-            Item::Data(bytes) => Segment::Data { link, number, progress, bytes },
+            Item::Data(bytes) => {
+                let hash = |(key, first): (u64, u32)| NonZeroU64::new(content_hash(&(key, number.wrapping_sub(first))));
+                Segment::Data { link, number, progress, bytes, label: self.operation.and_then(hash) }
+            }
             Item::End => Segment::End { link, number, progress },
         };
         self.emit(segment, sent);
@@ -336,7 +350,12 @@ impl Connection {
             Segment::HostUnreachable { .. } if self.is_unreachable(now) => return self.fail(EHOSTUNREACH),
             Segment::Datagram { .. } | Segment::Unreachable { .. } | Segment::HostUnreachable { .. } => return,
             Segment::Open { link, progress, .. } => (link, progress, Some((0, Item::Open))),
-            Segment::Data { link, number, progress, bytes } => (link, progress, Some((number, Item::Data(bytes)))),
+            Segment::Data { link, number, progress, bytes, label } => {
+                if let Some(label) = label.filter(|_| self.link.is_back && !self.incoming.knows(number)) {
+                    self.begin_operation(label.get());
+                }
+                (link, progress, Some((number, Item::Data(bytes))))
+            }
             Segment::End { link, number, progress } => (link, progress, Some((number, Item::End))),
             Segment::Read { link, progress } => (link, progress, None),
         };

@@ -182,9 +182,13 @@ impl Outgoing {
         if waits && !self.pushes && !self.owes_end { length - length % self.mss } else { length }
     }
 
+    pub(super) fn next_number(&self) -> u32 {
+        self.first + self.sent.len() as u32
+    }
+
     /// The next segment that may be sent now, with its number.
     pub(super) fn next(&mut self, now: u64) -> Option<(u32, Item)> {
-        let number = self.first + self.sent.len() as u32;
+        let number = self.next_number();
         let (length, room) = (self.next_length(number), self.room.saturating_sub(self.sent_bytes));
         // The rest of some room is not worth a segment, unless there is no answer to wait for.
         let length = if room >= length || self.sent.is_empty() { length.min(room) } else { 0 };

@@ -1,7 +1,11 @@
 //! What nodes send to each other: the segments of a small TCP, and datagrams.
 
 use std::fmt::{self, Debug};
+use std::num::NonZeroU64;
 use std::rc::Rc;
+
+use seedstorm_base::rng::content_hash;
+use seedstorm_model::process::os::MessagePlace;
 
 use super::address::Way;
 
@@ -91,6 +95,8 @@ pub enum Segment {
         progress: Progress,
         /// The data.
         bytes: Bytes,
+        /// Identifies it within the operation of a client that it belongs to, if that is known.
+        label: Option<NonZeroU64>,
     },
     /// The sender sends no more.
     End {
@@ -156,6 +162,21 @@ impl Segment {
     #[must_use]
     pub fn answer_for_absent(&self) -> Option<Self> {
         if let Self::Open { link, .. } = self { Some(Self::HostUnreachable { link: link.reverse() }) } else { None }
+    }
+
+    /// Where it stands in its connection, or in the operation that it belongs to.
+    #[must_use]
+    pub fn place(&self) -> Option<MessagePlace> {
+        let (kind, link, number) = match *self {
+            Self::Data { label: Some(label), .. } => return Some(MessagePlace { key: label.get(), has_data: true }),
+            Self::Open { link, .. } => (0_u8, link, 0),
+            Self::Data { link, number, .. } | Self::End { link, number, .. } => (1, link, number),
+            Self::Read { link, progress } => (2, link, progress.next),
+            Self::Reset { link } | Self::HostUnreachable { link } => (3, link, 0),
+            Self::Datagram { .. } | Self::Unreachable { .. } => return None,
+        };
+        let key = content_hash(&(kind, link.connection, link.is_back, number));
+        Some(MessagePlace { key, has_data: matches!(self, Self::Data { .. }) })
     }
 
     /// The direction that it belongs to, unless it concerns a datagram.

@@ -83,6 +83,7 @@ pub fn draw_after(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, conte
     plan.waits.clone_from(&faults.waits);
     plan.omit.clone_from(&faults.omit);
     plan.points.clone_from(&faults.points);
+    plan.reseeds.clone_from(&faults.reseeds);
     let seed = plan.seeds.plan;
     plan.clients = (0..context.clients).map(|client| place_client(seed, ClientId(client), context)).collect();
     plan.budgets = Budgets {

@@ -39,8 +39,8 @@ pub struct Faults {
     /// which one of them has no effect gets a warning, and a gate in which one never has is vacuous.
     #[serde(skip_serializing_if = "is_false")]
     pub at_least_once: bool,
-    /// The share of the seeds of programs in which drawn faults begin at system calls and log lines, instead of at
-    /// random instants. Default: 50%, and 0% in sweeps.
+    /// The share of the seeds of programs and services in which drawn faults begin at system calls and log lines,
+    /// instead of at random instants. Default: 50%, and 0% in sweeps. With 0%, there is no guided search either.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub anchored: Option<Ratio>,
     /// Limits on simultaneous faults and on data loss.
@@ -168,6 +168,9 @@ pub struct Faults {
     /// Seeds that replace those derived from the run's seed.
     #[serde(skip_serializing_if = "SeedOverrides::is_empty")]
     pub seeds: SeedOverrides,
+    /// Instants at which the run continues with other random draws, as a branch of the guided search does.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reseeds: Vec<super::Reseed>,
 }
 
 /// Replaces any of the four seeds. The others are derived from the run's seed as usual.

@@ -10,6 +10,7 @@ use std::rc::Rc;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Time;
+use serde::{Deserialize, Serialize};
 
 /// The names of calls. Each stands for its whole family: `write` for `pwrite64` and `writev` too.
 #[rustfmt::skip]
@@ -19,7 +20,7 @@ pub const CALLS: [&str; 14] = [
 ];
 
 /// A system call or a log line that a program has reached, or a pattern that matches such anchors.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Anchor {
     /// A thread is about to make this call.
     Call(String),
@@ -45,20 +46,33 @@ pub struct Watch {
 }
 
 /// The anchors that the programs of a run have reached, from the end of its shared boot until its faults stop.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Route {
     /// Each anchor once.
     pub anchors: Vec<Anchor>,
     /// Each time that one was reached, in order.
     pub visits: Vec<Visit>,
+    /// The progress that they have reported, in order.
+    pub marks: Vec<Mark>,
     /// Whether the run had more than [`Route::MOST_VISITS`].
     pub is_cut: bool,
     /// The nodes that do not crash unless a scenario names them, such as those of tests.
     pub spared: NodeSet,
 }
 
+/// A program has reported progress: it has passed an assertion or an edge of its code, or has a new guidance value.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Mark {
+    /// The instant of its machine's turn.
+    pub at: Time,
+    /// A hash that identifies the assertion, the edge or the value.
+    pub subject: u64,
+    /// The guidance value, of which higher ones are better. Other marks have none.
+    pub value: Option<i64>,
+}
+
 /// A program has reached an anchor.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Visit {
     /// The instant of its machine's turn.
     pub at: Time,

@@ -344,6 +344,13 @@ impl<'a, P: Process> Io<'a, P> {
         self.outbox.rng.draw(0, n.saturating_sub(1), false)
     }
 
+    /// Returns 64 random bits that depend on the seed, the node, its boot and `subject`, but not on the instant.
+    #[must_use]
+    pub fn draw_for(&self, subject: u64) -> u64 {
+        let [node, boot] = self.outbox.rng.node_and_boot;
+        self.outbox.rng.key.fold_in_str("subject").fold_in4([node, boot, subject, 0]).bits()
+    }
+
     /// Returns a random duration from `low` to `high`, both included.
     #[inline]
     pub fn jitter(&mut self, low: Span, high: Span) -> Span {

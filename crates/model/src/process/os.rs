@@ -147,3 +147,13 @@ pub enum Strike {
     /// A child process, which these random bits select, gets SIGKILL.
     KillChild(u64),
 }
+
+/// Identifies a message by its connection and its number there. Its latency depends on this, and not on its instant or
+/// its content, so that it stays the same when a fault or an operation is removed from the run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MessagePlace {
+    /// Differs between the messages of a link, unless one is sent again.
+    pub key: u64,
+    /// Whether it carries data. The receiver's writes to its disk are counted from the latest such message.
+    pub has_data: bool,
+}

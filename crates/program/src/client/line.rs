@@ -22,7 +22,6 @@ type Port = (NodeId, u16);
 /// What the clients on a node share.
 pub(super) struct Network {
     pub(super) sockets: RefCell<Sockets>,
-    random: RefCell<Stream>,
     opened: Cell<i32>,
     /// Connections that wait for another operation.
     idle: RefCell<Vec<(Port, i32)>>,
@@ -31,19 +30,8 @@ pub(super) struct Network {
 }
 
 impl Network {
-    pub(super) fn new(sockets: Sockets, seed: u64) -> Self {
-        let random = RngKey::new(Seed(seed)).stream().into();
-        Self {
-            sockets: sockets.into(),
-            random,
-            opened: Cell::new(0),
-            idle: RefCell::default(),
-            errors: RefCell::default(),
-        }
-    }
-
-    pub(super) fn draw(&self) -> u64 {
-        self.random.borrow_mut().next()
+    pub(super) fn new(sockets: Sockets) -> Self {
+        Self { sockets: sockets.into(), opened: Cell::new(0), idle: RefCell::default(), errors: RefCell::default() }
     }
 
     /// Closes the idle connections that their servers have closed, or on which they have sent something.
@@ -67,6 +55,8 @@ pub(super) struct Line {
     network: Rc<Network>,
     to: Port,
     socket: i32,
+    /// The random numbers of its operation.
+    random: RefCell<Stream>,
     received: Vec<u8>,
     /// Whether no earlier operation has used it.
     pub(super) is_new: bool,
@@ -75,7 +65,8 @@ pub(super) struct Line {
 
 impl Line {
     /// An idle connection, or a new one.
-    pub(super) fn open(network: &Rc<Network>, to: Port) -> Result<Self, Failed> {
+    pub(super) fn open(network: &Rc<Network>, to: Port, mut random: Stream) -> Result<Self, Failed> {
+        let [connection, port, operation] = [(); 3].map(|()| random.next());
         let place = network.idle.borrow().iter().rposition(|&(known, _)| known == to);
         let idle = place.map(|place| network.idle.borrow_mut().remove(place).1);
         let socket = idle.unwrap_or_else(|| FIRST_DESCRIPTOR + network.opened.replace(network.opened.get() + 1));
@@ -83,6 +74,7 @@ impl Line {
             network: Rc::clone(network),
             to,
             socket,
+            random: random.into(),
             received: Vec::new(),
             is_new: idle.is_none(),
             is_kept: false,
@@ -94,23 +86,26 @@ impl Line {
                 // As client libraries do.
                 let _ = sockets.set_option(socket, (libc::IPPROTO_TCP, libc::TCP_NODELAY), &1_i32.to_ne_bytes());
                 let address = sockets.address_of(to.0, to.1);
-                sockets.connect(socket, address, to.0, network.draw())
+                sockets.draw_next_port(port);
+                sockets.connect(socket, address, to.0, connection)
             };
             if matches!(result, Err(Failure::Error(error)) if error != libc::EINPROGRESS) {
                 return Err(Failed::Busy);
             }
         }
+        network.sockets.borrow_mut().begin_operation(socket, operation);
         Ok(line)
     }
 
     /// A connection to an address that this one has told.
     pub(super) fn open_other(&self, address: IpAddr, port: u16) -> Result<Self, Failed> {
         let node = self.network.sockets.borrow().node_at(address).ok_or(Failed::Busy)?;
-        Self::open(&self.network, (if address.is_loopback() { self.to.0 } else { node }, port))
+        let random = RngKey::new(Seed(self.draw())).stream();
+        Self::open(&self.network, (if address.is_loopback() { self.to.0 } else { node }, port), random)
     }
 
     pub(super) fn draw(&self) -> u64 {
-        self.network.draw()
+        self.random.borrow_mut().next()
     }
 
     /// Records an error of the server, which is quoted if that never serves.

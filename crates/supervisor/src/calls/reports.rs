@@ -4,13 +4,17 @@ use super::{CallResult, DONE};
 use crate::abi::Ptr;
 use crate::machine::Machine;
 use crate::object::Kind;
-use crate::sdk::LONGEST_REPORT;
+use crate::sdk::{EDGE, LONGEST_REPORT};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
     /// The library's own system call.
     pub(super) fn report_from_library(&mut self, thread: usize) -> CallResult {
         let [address, length, ..] = self.threads[thread].call_arguments();
+        if length == EDGE {
+            self.world.report_edge(address);
+            return DONE;
+        }
         let report = self.load(thread, Ptr(address), length.min(LONGEST_REPORT as u64) as usize)?;
         self.note_data(thread, "reports", &report);
         self.world.report(&report);

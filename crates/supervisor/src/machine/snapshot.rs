@@ -122,6 +122,22 @@ impl<W: World + Clone> Machine<W> {
 }
 
 impl<W: World + Clone> Snapshot<W> {
+    /// The world as it was.
+    pub fn world(&self) -> &W {
+        &self.machine.world
+    }
+
+    /// How much memory its processes take if they share no page with others, as the host counts it.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        let anonymous = |image: &ProcessImage| {
+            let status = std::fs::read_to_string(format!("/proc/{}/status", image.fork.first().0)).ok()?;
+            let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
+            Some(line.split_whitespace().next()?.parse::<u64>().ok()? << 10)
+        };
+        self.processes.iter().filter_map(anonymous).sum::<u64>() + self.memories.bytes()
+    }
+
     /// A machine that goes on from here.
     ///
     /// # Errors

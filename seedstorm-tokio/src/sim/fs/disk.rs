@@ -4,6 +4,8 @@ use std::cell::Ref;
 use std::future::poll_fn;
 use std::io;
 use std::path::Path;
+use std::pin::pin;
+use std::task::{Context, Poll};
 
 use libc::c_int;
 use seedstorm_machine::files::{Change, FileId, FileKind, FileTime, Found, Last, Tree, WHOLE_FILE};
@@ -74,6 +76,48 @@ pub(super) async fn on_node<T>(act: impl FnOnce(Disk<'_>) -> Result<T, c_int>) -
     with(act)
 }
 
+/// The same for a call at which faults can begin.
+pub(super) async fn at_site<T>(
+    (call, path): (&str, &Path),
+    act: impl FnOnce(Disk<'_>) -> Result<T, c_int>,
+) -> Option<io::Result<T>> {
+    let name = |host: &Host| Some(format!("{call} {}", Disk(host).find(path, Last::Link).ok()?.path));
+    let site = host::with(|host| host.site(|| name(host))).flatten();
+    suspend().await;
+    anchored(site, act).await
+}
+
+/// Calls `act` between the anchors of a site.
+pub(super) async fn anchored<T>(
+    site: Option<String>,
+    act: impl FnOnce(Disk<'_>) -> Result<T, c_int>,
+) -> Option<io::Result<T>> {
+    let_fault_begin().await;
+    host::with(|host| host.reach_call(site.as_ref()));
+    let_fault_begin().await;
+    let result = with(|disk| {
+        let changes = disk.0.change_count();
+        act(disk).inspect(|_| disk.0.reach_return(site.as_ref(), disk.0.change_count() > changes))
+    });
+    let_fault_begin().await;
+    result
+}
+
+/// The site of a call on an open file, if a fault waits for any.
+pub(super) fn site_of(host: &Host, call: &str, file: FileId) -> Option<String> {
+    host.site(|| host.files.borrow().names_of(file).next().map(|path| format!("{call} {path}")))
+}
+
+/// Waits for the next turn if a fault is about to begin.
+pub(super) fn poll_fault(context: &mut Context<'_>) -> Poll<()> {
+    let is_due = host::with(|host| host.is_fault_due()) == Some(true);
+    if is_due { pin!(tokio::task::yield_now()).poll(context) } else { Poll::Ready(()) }
+}
+
+async fn let_fault_begin() {
+    poll_fn(poll_fault).await;
+}
+
 /// Lets other tasks run, as tokio's functions do while they wait for a thread.
 async fn suspend() {
     let waits = host::with(|host| {
@@ -91,9 +135,14 @@ async fn suspend() {
 pub(super) async fn synced(file: FileId, is_data_only: bool) -> io::Result<()> {
     let sync =
         || if is_data_only { Change::SyncData { file, range: WHOLE_FILE } } else { Change::Sync { file: Some(file) } };
+    let site = host::with(|host| site_of(host, "fsync", file)).flatten();
+    let_fault_begin().await;
+    host::with(|host| host.reach_call(site.as_ref()));
+    let_fault_begin().await;
     with(|disk| disk.0.faults.borrow().check_writable("/")).transpose()?;
-    match host::with(|host| host.sync(sync())) {
-        Some(signal) => poll_fn(|context| signal.poll(context)).await,
-        None => Ok(()),
-    }
+    let Some(signal) = host::with(|host| host.sync(sync())) else { return Ok(()) };
+    poll_fn(|context| signal.poll(context)).await?;
+    host::with(|host| host.reach_return(site.as_ref(), true));
+    let_fault_begin().await;
+    Ok(())
 }

@@ -1,6 +1,7 @@
 //! Open files.
 
 use std::fs::Permissions;
+use std::future::poll_fn;
 use std::io::{self, SeekFrom};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -46,6 +47,8 @@ struct Handle {
     flags: c_int,
     /// How many bytes one read or write moves at most.
     buffer: usize,
+    /// Whether a read has reached its anchor, and waits for a fault to begin.
+    is_reading: bool,
 }
 
 /// What else the clones of a handle share.
@@ -73,10 +76,24 @@ impl Handle {
     }
 
     async fn sync(&self, is_data_only: bool) -> io::Result<()> {
+        poll_fn(disk::poll_fault).await;
         let result = synced(self.with(|_, file| Ok(file))?, is_data_only).await;
         let errors = self.with(|disk, file| Ok(disk.0.writes.borrow().sync_errors(file)))?;
         let has_missed = self.shared.sync_errors.swap(errors, Relaxed) != errors && self.flags & libc::O_DSYNC == 0;
         if has_missed { result.and(Err(io::Error::from_raw_os_error(libc::EIO))) } else { result }
+    }
+
+    async fn truncate(&self, length: u64) -> io::Result<()> {
+        let site = self.with(|disk, file| Ok(disk::site_of(disk.0, "truncate", file)))?;
+        let truncate = |disk: Disk<'_>| match length {
+            _ if self.is_only_for(libc::O_RDONLY) => Err(EINVAL),
+            0..=DISK => {
+                self.shared.has_emptied.fetch_or(length == 0, Relaxed);
+                disk.change(|_, time| Ok(Change::SetLength { file: self.file, length, time }))
+            }
+            _ => Err(libc::EFBIG),
+        };
+        disk::anchored(site, truncate).await.unwrap_or(Ok(()))
     }
 
     /// The result of its last write.
@@ -108,7 +125,15 @@ impl File {
         let number = disk.0.writes.borrow_mut().open();
         let sync_errors = disk.0.writes.borrow().sync_errors(file).into();
         let shared = Arc::new(Shared { has_emptied: (flags & libc::O_TRUNC != 0).into(), sync_errors });
-        Self(Kind::Simulated(Handle { number, file, at: Arc::default(), shared, flags, buffer: BUFFER }))
+        Self(Kind::Simulated(Handle {
+            number,
+            file,
+            at: Arc::default(),
+            shared,
+            flags,
+            buffer: BUFFER,
+            is_reading: false,
+        }))
     }
 
     /// A file that `std` has opened. It needs threads, so in a simulation only servers in processes can use it.
@@ -176,14 +201,7 @@ impl File {
     pub async fn set_len(&self, length: u64) -> io::Result<()> {
         match &self.0 {
             Kind::Real(file) => file.set_len(length).await,
-            Kind::Simulated(handle) => handle.with(|disk, file| match length {
-                _ if handle.is_only_for(libc::O_RDONLY) => Err(EINVAL),
-                0..=DISK => {
-                    handle.shared.has_emptied.fetch_or(length == 0, Relaxed);
-                    disk.change(|_, time| Ok(Change::SetLength { file, length, time }))
-                }
-                _ => Err(libc::EFBIG),
-            }),
+            Kind::Simulated(handle) => handle.truncate(length).await,
         }
     }
 
@@ -279,6 +297,12 @@ impl AsyncRead for File {
             Kind::Real(file) => return Pin::new(file).poll_read(context, into),
             Kind::Simulated(handle) => handle,
         };
+        let site = handle.with(|disk, file| Ok(disk::site_of(disk.0, "read", file)))?;
+        if !std::mem::replace(&mut handle.is_reading, true) {
+            host::with(|host| host.reach_call(site.as_ref()));
+        }
+        ready!(disk::poll_fault(context));
+        handle.is_reading = false;
         Poll::Ready(handle.with(|disk, file| {
             if handle.is_only_for(libc::O_WRONLY) {
                 return Err(EBADF);
@@ -289,6 +313,7 @@ impl AsyncRead for File {
             let length = disk.tree().data.get(&file).ok_or(libc::EISDIR)?.read(at, room);
             into.advance(length);
             handle.at.fetch_add(length as u64, Relaxed);
+            disk.0.reach_return(site.as_ref(), false);
             Ok(())
         }))
     }

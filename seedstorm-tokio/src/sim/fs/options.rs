@@ -6,7 +6,7 @@ use std::path::Path;
 use libc::c_int;
 use seedstorm_machine::files::{Last, UMASK};
 
-use super::disk::{self, Disk, on_node};
+use super::disk::{self, Disk, at_site};
 use super::file::File;
 
 /// As [`tokio::fs::OpenOptions`].
@@ -70,7 +70,7 @@ impl OpenOptions {
         let (path, mode) = (path.as_ref(), mode.unwrap_or(0o666));
         if disk::is_simulated() {
             let flags = self.flags().ok_or(ErrorKind::InvalidInput)?;
-            if let Some(opened) = on_node(|disk| open(disk, path, flags, mode)).await {
+            if let Some(opened) = at_site(("open", path), |disk| open(disk, path, flags, mode)).await {
                 return opened;
             }
         }

@@ -10,7 +10,7 @@ use std::task::{Context, Poll, ready};
 use libc::c_int;
 use seedstorm_machine::files::{Change, FileId, LARGEST};
 
-use super::disk::Disk;
+use super::disk::{Disk, poll_fault, site_of};
 use crate::sim::host::{Host, Signal};
 
 /// Stands for an open file.
@@ -57,6 +57,7 @@ impl Writes {
 
 /// Accepts a write. The one before has ended.
 pub(super) fn begin(host: &Host, number: FileNumber, write: Write) {
+    host.reach_call(site_of(host, "write", write.file).as_ref());
     host.writes.borrow_mut().begun.insert(number, write);
 }
 
@@ -71,6 +72,7 @@ pub(super) fn end(host: &Host, number: FileNumber) {
     };
     if fits > 0 {
         host.change(Change::Write { file, at: from, data: data[..fits].into(), time: Disk(host).now() });
+        host.reach_return(site_of(host, "write", file).as_ref(), true);
     }
     let mut writes = host.writes.borrow_mut();
     if fits < data.len() {
@@ -100,7 +102,9 @@ pub(super) fn poll_result(
     position: &AtomicU64,
     context: &mut Context<'_>,
 ) -> Poll<io::Result<()>> {
+    ready!(poll_fault(context));
     end(host, number);
+    ready!(poll_fault(context));
     let mut writes = host.writes.borrow_mut();
     if let Some(signal) = writes.syncing.get(&number) {
         let result = ready!(signal.poll(context));
@@ -114,8 +118,8 @@ pub(super) fn poll_result(
     Poll::Ready(Err(io::Error::from_raw_os_error(error)))
 }
 
-/// Ends all writes, as they do while all tasks wait.
+/// Ends all writes, as they do while all tasks wait. Those after the anchor of a fault wait for the next turn.
 pub(crate) fn end_all(host: &Host) {
     let numbers: Vec<FileNumber> = host.writes.borrow().begun.keys().copied().collect();
-    numbers.into_iter().for_each(|number| end(host, number));
+    numbers.into_iter().take_while(|_| !host.is_fault_due()).for_each(|number| end(host, number));
 }

@@ -11,6 +11,7 @@ use super::refusals::{IN_PROCESSES, refuse};
 use super::{answer, result};
 use crate::sim::host::{self, Host};
 use seedstorm_machine::net::{Answer, FIRST_DESCRIPTOR, Failure, Family, Sockets};
+use seedstorm_search::anchors::{LONGEST_WORD, socket_site};
 
 /// Calls `act` with the sockets of the current node if this is the descriptor of one.
 fn on_socket(fd: c_int, act: impl FnOnce(&mut Sockets) -> Result<c_int, c_int>) -> Option<c_int> {
@@ -37,6 +38,25 @@ fn waiting(fd: c_int, act: impl FnOnce(&mut Sockets) -> Answer<c_int>) -> Option
     });
     if waits {
         return refuse(|| "stops its only thread to wait for a socket".to_owned(), "use `tokio::net`");
+    }
+    answer
+}
+
+/// Makes a call on a socket between its anchors. `sent` is the data that it sends.
+fn anchored(fd: c_int, name: &str, sent: impl Fn() -> Vec<u8>, call: impl FnOnce() -> Option<c_int>) -> Option<c_int> {
+    let site = |host: &Host| {
+        // The other port is a random one.
+        let ends = [false, true].map(|of_peer| host.sockets.borrow_mut().address(fd, of_peer));
+        Some(socket_site(name, ends.into_iter().flatten().map(|address| address.port()).min()?, &sent()))
+    };
+    let site = (fd >= FIRST_DESCRIPTOR).then(|| host::with(|host| host.site(|| site(host)))).flatten().flatten();
+    if site.is_none() {
+        return call();
+    }
+    host::with(|host| host.reach_call(site.as_ref()));
+    let answer = call();
+    if answer.is_some_and(|answer| answer >= 0) {
+        host::with(|host| host.reach_return(site.as_ref(), false));
     }
     answer
 }
@@ -97,6 +117,9 @@ unsafe fn connect_to(fd: c_int, address: *const sockaddr, length: socklen_t) -> 
     // SAFETY: as the caller guarantees.
     let address = unsafe { read_address(address, length) };
     let mut unknown = None;
+    if let Some(address) = address.filter(|_| fd >= FIRST_DESCRIPTOR) {
+        host::with(|host| host.reach_call(host.site(|| Some(socket_site("connect", address.port(), &[]))).as_ref()));
+    }
     let answer = waiting(fd, |sockets| {
         let address = address.ok_or(EINVAL)?;
         let Some(node) = sockets.node_at(address.ip()) else {
@@ -124,7 +147,7 @@ pub(super) unsafe fn receive(
     flags: c_int,
     [address, size]: [*mut c_void; 2],
 ) -> Option<ssize_t> {
-    let answer = waiting(fd, |sockets| {
+    let read = |sockets: &mut Sockets| {
         let into = if length == 0 { std::ptr::dangling_mut() } else { into.cast::<u8>() };
         // SAFETY: the caller provides the buffer. Nothing reads what is in it.
         let into = unsafe { std::slice::from_raw_parts_mut(into, length) };
@@ -134,8 +157,8 @@ pub(super) unsafe fn receive(
             unsafe { write_address(from, address.cast(), size.cast()) };
         }
         Ok(length as c_int)
-    });
-    answer.map(|answer| answer as ssize_t)
+    };
+    anchored(fd, "recv", Vec::new, || waiting(fd, read)).map(|answer| answer as ssize_t)
 }
 
 /// # Safety
@@ -146,12 +169,10 @@ pub(super) unsafe fn send_all(
     length: usize,
     to: Option<SocketAddr>,
 ) -> Option<ssize_t> {
-    let answer = waiting(fd, |sockets| {
-        // SAFETY: the caller provides the data.
-        let from = unsafe { memory(from.cast::<u8>(), length) };
-        Ok(sockets.send_to(fd, from, to)? as c_int)
-    });
-    answer.map(|answer| answer as ssize_t)
+    // SAFETY: the caller provides the data.
+    let from = (fd >= FIRST_DESCRIPTOR).then(|| unsafe { memory(from.cast::<u8>(), length) })?;
+    let send = || waiting(fd, |sockets| Ok(sockets.send_to(fd, from, to)? as c_int));
+    anchored(fd, "send", || from[..length.min(LONGEST_WORD)].to_vec(), send).map(|answer| answer as ssize_t)
 }
 
 /// The buffers of a call that has several; `None` if it does not concern a node.
@@ -266,14 +287,14 @@ answer! {
 
     /// Accepts a connection.
     fn accept4(fd: c_int, address: *mut sockaddr, length: *mut socklen_t, flags: c_int) -> c_int =>
-        waiting(fd, |sockets| {
+        anchored(fd, "accept", Vec::new, || waiting(fd, |sockets| {
             check_descriptor()?;
             let new = new_descriptor();
             let from = sockets.accept(fd, new, flags & libc::SOCK_NONBLOCK == 0)?;
             // SAFETY: the caller provides room for an address, or none.
             unsafe { write_address(from, address, length) };
             Ok(new)
-        });
+        }));
 
     /// Connects a socket.
     fn connect(fd: c_int, address: *const sockaddr, length: socklen_t) -> c_int =>

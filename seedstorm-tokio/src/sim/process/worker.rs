@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use libc::{c_char, c_int, c_void};
 use seedstorm::rng::{RngKey, Seed};
 use seedstorm::runner::remote::{RunMessage, RunRequest};
+use seedstorm_search::route;
 
 use super::{Answer, ServiceAddress, progress, receive, send};
 #[cfg(feature = "programs")]
@@ -219,13 +220,18 @@ fn run() -> ! {
     let mut out = BufWriter::with_capacity(64 << 10, ManuallyDrop::into_inner(socket()));
     let answer = move |message: &RunMessage| {
         let is_last = matches!(message, RunMessage::Done(_) | RunMessage::Invalid(..));
-        let sent = send(&mut out, &Answer::Run(message));
+        let route = is_last.then(route::finish).flatten();
+        let sent = route.map_or(Ok(()), |route| send(&mut out, &Answer::<()>::Route(route)));
+        let sent = sent.and_then(|()| send(&mut out, &Answer::Run(message)));
         if sent.and_then(|()| if is_last { out.flush() } else { Ok(()) }).is_err() {
             // The process that asked is gone.
             // SAFETY: ends the process, without anything else.
             unsafe { libc::_exit(0) };
         }
     };
+    if route::is_requested(request.plan()) {
+        route::begin();
+    }
     protocol::serve(address.service(), request, &STOP, answer);
     progress::finish();
     // SAFETY: ends the process, without anything else: nothing that runs at its end may take part.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::text::branch_count;
 use crate::report::terminal::{TextReport, TextStyle, count, plural};
 use seedstorm_campaign::campaign::{MissingPair, RunWarning, ScenarioResults};
 use seedstorm_kernel::sim::NO_QUORUM;
@@ -30,6 +31,10 @@ pub(super) fn add_notes(out: &mut TextReport, scenarios: &[ScenarioResults]) {
                 "note",
                 &format!("{file}patterns that never matched: {}", unseen.join(", ")),
             );
+        }
+        if let Some((count, why)) = scenario.guided.as_ref().and_then(|guided| guided.abandoned.as_ref()) {
+            let text = format!("{file}{} of the guided search had no verdict; the first: {why}", branch_count(*count));
+            out.row_in(TextStyle::Warning, "note", &text);
         }
         scenario.gives_up.iter().for_each(|text| out.row_in(TextStyle::Aside, "note", &format!("{file}{text}")));
         scenario.slowdowns.iter().for_each(|why| out.row_in(TextStyle::Aside, "note", &format!("{file}{why}")));
@@ -71,7 +76,7 @@ pub(super) fn warning_text(RunWarning { text, seed, runs }: &RunWarning, scenari
 fn add_missing_pairs(out: &mut TextReport, scenarios: &[ScenarioResults]) {
     const SHOWN: usize = 4;
     let mut missing = MissingPair::all(scenarios);
-    if missing.is_empty() || scenarios.iter().any(|scenario| scenario.tally.failures() > 0) {
+    if missing.is_empty() || scenarios.iter().any(|scenario| !scenario.tally.findings.is_empty()) {
         return;
     }
     missing.sort_by_key(MissingPair::is_with_fact);

@@ -29,11 +29,11 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
                 artifacts.map_or_else(String::new, |artifacts| format!("\nreplay it: {}{page}", artifacts.replay));
             let first = &finding.first;
             let seed =
-                scenario.explored.as_ref().map_or_else(|| format!("; first seed {}", first.seed), |_| String::new());
+                scenario.explored.as_ref().map_or_else(|| format!("; first {}", first.name()), |_| String::new());
             let text = format!(
                 "{} in {}{seed}: {}{replay}",
                 finding.shape.kind,
-                how_often(finding.count, scenario),
+                how_often([finding.count, finding.branches], scenario),
                 first.evidence
             );
             command("error", &scenario.file, &finding_title(finding), &text)
@@ -105,7 +105,7 @@ pub fn summary(results: &Results) -> String {
                 .explored
                 .as_ref()
                 .map_or(scenario.tally.runs.to_string(), |model| format!("{} states", model.states)),
-            scenario.tally.failures()
+            scenario.tally.failures() + scenario.tally.failed_branches()
         );
     }
     for scenario in results.scenarios.iter().filter(|scenario| scenario.verdict() != CampaignVerdict::Holds) {
@@ -141,10 +141,10 @@ fn problems(scenario: &ScenarioResults) -> String {
     let mut text = format!("\n### {}\n\n{}\n", escape_cell(&scenario_name(scenario)), proven(scenario));
     for finding in &scenario.tally.findings {
         text += &format!(
-            "\n- **{}**: {}, first seed {}\n",
+            "\n- **{}**: {}, first {}\n",
             finding_title(finding),
             escape_cell(&finding.shape.kind),
-            finding.first.seed
+            finding.first.name()
         );
         if let Some(artifacts) = &finding.kept {
             text += &format!("\n  ```\n  {}\n  ```\n", artifacts.replay);

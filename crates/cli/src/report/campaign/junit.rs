@@ -117,7 +117,7 @@ fn assertion_case(scenario: &ScenarioResults, name: &str, assertion: &Assertion)
     let gap = scenario.missing.iter().find(|gap| matches!(gap, CoverageGap::Assertion { name: it, .. } if it == name));
     let status = property_status(scenario, name).unwrap_or_else(|| match gap {
         _ if assertion.failed > 0 => {
-            let message = format!("it failed beside another finding ({})", how_often(assertion.failed, scenario));
+            let message = format!("it failed beside another finding ({})", how_often([assertion.failed, 0], scenario));
             failure_status(NonSuccessKind::Failure, "safety", &message, "")
         }
         Some(gap) => failure_status(NonSuccessKind::Failure, "vacuous", &gap.to_string(), ""),
@@ -141,20 +141,22 @@ fn property_status(scenario: &ScenarioResults, name: &str) -> Option<TestCaseSta
     };
     let text: Vec<String> = all.iter().map(|finding| finding_text(scenario, finding)).collect();
     let seeds: u64 = all.iter().map(|finding| finding.count).sum();
-    let message = format!("{} ({})", first.shape.kind, how_often(seeds, scenario));
+    let branches: u64 = all.iter().map(|finding| finding.branches).sum();
+    let message = format!("{} ({})", first.shape.kind, how_often([seeds, branches], scenario));
     Some(failure_status(kind, fault, &message, &text.join("\n\n")))
 }
 
 fn finding_text(scenario: &ScenarioResults, finding: &Finding) -> String {
     let first = &finding.first;
-    let mut lines = vec![format!("{} in {}", finding.shape.kind, how_often(finding.count, scenario))];
+    let mut lines =
+        vec![format!("{} in {}", finding.shape.kind, how_often([finding.count, finding.branches], scenario))];
     match &scenario.explored {
         Some(model) => {
             lines.extend(model.story.iter().map(|step| step.what.clone()).chain([first.evidence.to_string()]));
         }
         None => lines.extend([
-            format!("first: seed {}, at {}: {}", first.seed, first.at, first.evidence),
-            format!("shortest: seed {}, {} events", finding.cheapest.seed, finding.cheapest.events),
+            format!("first: {}, at {}: {}", first.name(), first.at, first.evidence),
+            format!("shortest: {}, {} events", finding.cheapest.name(), finding.cheapest.events),
         ]),
     }
     let others = finding.failing_seeds.iter().filter(|failing| failing.seed != first.seed);

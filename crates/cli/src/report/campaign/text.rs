@@ -75,11 +75,15 @@ pub fn campaign_table(results: &Results, format: TextFormat) -> String {
                 word
             };
             let name = scenario_name(scenario)[folder.len()..].to_owned();
+            let failed = match tally.failed_branches() {
+                0 => count(tally.failures()),
+                branches => format!("{} + {}", count(tally.failures()), branch_count(branches)),
+            };
             let cells = match &scenario.explored {
                 Some(model) => {
                     [name, plural(model.states, "state"), count(tally.failures()), String::new(), String::new()]
                 }
-                None => [name, count(tally.runs), count(tally.failures()), count(tally.empty), per_cent(high)],
+                None => [name, count(tally.runs), failed, count(tally.empty), per_cent(high)],
             };
             table.row(style, cells.into_iter().chain([word.to_owned()]).collect());
         }
@@ -172,6 +176,9 @@ fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
     out.row("seeds", &format!("{}{seeds}", count(tally.runs)));
     let length = format!("{} of virtual time, {}", short_duration(tally.lasted), plural(tally.events, "event"));
     out.row("simulated", &length);
+    if let Some(guided) = scenario.guided.as_ref().filter(|guided| guided.moments > 0) {
+        out.row("guided", &format!("{} from {}", branch_count(guided.branches), plural(guided.moments, "moment")));
+    }
     let vacuous = [
         (tally.empty, "empty: no progress before the heal"),
         (tally.excused, "without a liveness check: too few healthy nodes left for a quorum"),
@@ -183,6 +190,16 @@ fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
         let after = short_duration(slowest.after);
         out.row("recovery", &format!("at most {after} after the faults stopped (seed {})", slowest.seed));
     }
+}
+
+pub(super) fn branch_count(branches: u64) -> String {
+    format!("{} {}", count(branches), if branches == 1 { "branch" } else { "branches" })
+}
+
+/// In how many branches of the guided search something was found, as an addition to the number of seeds.
+fn and_branches(found: u64, scenario: &ScenarioResults) -> String {
+    let guided = scenario.guided.as_ref().filter(|_| found > 0);
+    guided.map_or_else(String::new, |guided| format!(" and {} of {}", count(found), branch_count(guided.branches)))
 }
 
 fn seed_range(from: u64, to: u64) -> String {
@@ -252,21 +269,19 @@ fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResul
         FailureKind::Endless => "UNKNOWN".to_owned(),
         FailureKind::Safety | FailureKind::Liveness => format!("VIOLATED: {}", finding.shape.property),
     };
-    let often = format!("{} of {} seeds", count(finding.count), count(runs));
+    let often =
+        format!("{} of {} seeds{}", count(finding.count), count(runs), and_branches(finding.branches, scenario));
     out.raw("");
     out.row_in(TextStyle::Bad, "found", &format!("{what}, in {often}"));
     out.row("", &finding.shape.kind);
     let (first, cheapest) = (&finding.first, &finding.cheapest);
-    out.row("first", &format!("seed {}, at {}", first.seed, first.at));
+    out.row("first", &format!("{}, at {}", first.name(), first.at));
     for (name, value) in &with_names(&first.evidence, &names).values {
         out.row("", &format!("{name} {}", clipped(value, 200)));
     }
     add_other_seeds(out, finding);
-    if cheapest.seed != first.seed {
-        out.row(
-            "shortest",
-            &format!("seed {}, at {}, {}", cheapest.seed, cheapest.at, plural(cheapest.events, "event")),
-        );
+    if cheapest.name() != first.name() {
+        out.row("shortest", &format!("{}, at {}, {}", cheapest.name(), cheapest.at, plural(cheapest.events, "event")));
     }
 }
 
@@ -352,7 +367,7 @@ fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
             return (style, format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", ")));
         }
         (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
-        _ => format!("{word}: {}", confidence_text(tally.failures(), tally.runs)),
+        _ => format!("{word}: {}", proven(scenario)),
     };
     caveats::with_undecided((style, line), from_ref(scenario))
 }
@@ -361,15 +376,21 @@ fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
 pub(super) fn proven(scenario: &ScenarioResults) -> String {
     match &scenario.explored {
         Some(model) => explored::verdict(scenario, model),
-        None => confidence_text(scenario.tally.failures(), scenario.tally.runs),
+        None => {
+            let of_seeds = confidence_text(scenario.tally.failures(), scenario.tally.runs);
+            match scenario.tally.failed_branches() {
+                0 => of_seeds,
+                failed => format!("{} in the guided search; {of_seeds}", plural(failed, "failure")),
+            }
+        }
     }
 }
 
 /// In how many runs something was found, such as "3 of 100 seeds".
-pub(super) fn how_often(found: u64, scenario: &ScenarioResults) -> String {
+pub(super) fn how_often([found, branches]: [u64; 2], scenario: &ScenarioResults) -> String {
     match &scenario.explored {
         Some(model) => format!("a run of {}", plural(model.story.len() as u64, "step")),
-        None => format!("{found} of {} seeds", scenario.tally.runs),
+        None => format!("{found} of {} seeds{}", scenario.tally.runs, and_branches(branches, scenario)),
     }
 }
 
@@ -416,11 +437,13 @@ fn campaign_verdict(results: &Results) -> (TextStyle, String) {
         _ => (style, word),
     };
     let sum = |of: fn(&ScenarioResults) -> u64| results.scenarios.iter().map(of).sum::<u64>();
-    let failures = sum(|scenario| scenario.tally.failures());
+    let failures = sum(|scenario| scenario.tally.failures() + scenario.tally.failed_branches());
     let failing = results.corpus.iter().filter(|case| case.is_bad()).count() as u64;
     let mut parts =
         vec![plural(results.scenarios.len() as u64, "scenario"), plural(sum(|scenario| scenario.tally.runs), "run")];
     let states = sum(|scenario| scenario.explored.as_ref().map_or(0, |model| model.states));
+    let branches = sum(|scenario| scenario.guided.as_ref().map_or(0, |guided| guided.branches));
+    parts.extend((branches > 0).then(|| branch_count(branches)));
     parts.extend((states > 0).then(|| plural(states, "state")));
     if failures > 0 {
         parts.push(plural(failures, "failure"));

@@ -15,6 +15,7 @@ fn envelope(from: u32, to: u32, sent: u64, hash: u64) -> Envelope {
         sent: Time(sent),
         hash,
         ordinal: 0,
+        place: None,
     }
 }
 

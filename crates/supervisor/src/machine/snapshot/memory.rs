@@ -49,6 +49,11 @@ pub(super) fn copy_of(old: &File) -> Result<File, String> {
 }
 
 impl Memories {
+    /// How much memory they take.
+    pub(super) fn bytes(&self) -> u64 {
+        self.0.values().filter_map(|memory| memory.content.metadata().ok()).map(|status| status.blocks() * 512).sum()
+    }
+
     /// Keeps what a process has in a mapping.
     fn keep(&mut self, process: pid_t, mapping: &Mapping) -> Result<(), String> {
         let size = mapping.addresses.end - mapping.addresses.start;

@@ -8,7 +8,7 @@ use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_model::process::anchor::{Anchor, Visit, Watch, without_numbers};
+use seedstorm_model::process::anchor::{Anchor, Mark, Visit, Watch, without_numbers};
 use seedstorm_model::process::os::Condition;
 
 use crate::route;
@@ -17,14 +17,27 @@ use crate::route;
 const MOST_KINDS: usize = 4096;
 
 /// Those of one machine.
-#[derive(Clone, Default)]
-pub(crate) struct Anchors {
-    pub(crate) watches: Vec<Watch>,
+#[derive(Clone, Debug, Default)]
+pub struct Anchors {
+    /// What faults wait for in this turn.
+    pub watches: Vec<Watch>,
     /// What the simulator has to be told at the end of the turn.
-    pub(crate) reached: Vec<Condition>,
-    pub(crate) is_due: bool,
+    pub reached: Vec<Condition>,
+    /// Whether the machine has to stop, because a fault begins.
+    pub is_due: bool,
     /// The hashes of its lines, without their numbers.
     kinds_of_lines: BTreeSet<u64>,
+}
+
+/// How many letters at the start of a message are a part of its site.
+pub const LONGEST_WORD: usize = 16;
+
+/// The site of a call on a socket whose server has this port. A sent message adds the letters with which it begins.
+#[must_use]
+pub fn socket_site(call: &str, port: u16, sent: &[u8]) -> String {
+    let letters = sent.iter().take(LONGEST_WORD).take_while(|byte| byte.is_ascii_alphabetic());
+    let word: String = letters.map(|&letter| char::from(letter)).collect();
+    format!("{call} :{port} {word}").trim_end().to_owned()
 }
 
 /// A site without the numbers in its path.
@@ -34,7 +47,8 @@ fn general(site: &str) -> String {
 
 impl Anchors {
     /// Whether a fault waits for more than calls on files.
-    pub(crate) fn watches_streams(&self) -> bool {
+    #[must_use]
+    pub fn watches_streams(&self) -> bool {
         let is_of_file =
             |anchor: &Anchor| matches!(anchor, Anchor::Call(site) | Anchor::Return(site) if site.contains(" /"));
         self.watches.iter().any(|watch| !is_of_file(&watch.anchor))
@@ -52,11 +66,13 @@ impl Anchors {
         }
     }
 
-    pub(crate) fn reach_call(&mut self, site: &str, at: (Time, NodeId)) {
+    /// A program is about to make a call.
+    pub fn reach_call(&mut self, site: &str, at: (Time, NodeId)) {
         self.reach(&Anchor::Call(general(site)), false, at);
     }
 
-    pub(crate) fn reach_return(&mut self, site: &str, has_changed_files: bool, at: (Time, NodeId)) {
+    /// A call has succeeded.
+    pub fn reach_return(&mut self, site: &str, has_changed_files: bool, at: (Time, NodeId)) {
         // Reading and closing change times, and pass on what was stored through memory.
         let changes_files = match site.split_once(" /") {
             Some(("fsync", _)) => true,
@@ -66,7 +82,15 @@ impl Anchors {
         self.reach(&Anchor::Return(general(site)), changes_files, at);
     }
 
-    pub(crate) fn reach_line(&mut self, line: &[u8], at: (Time, NodeId)) {
+    /// A program has reported progress.
+    pub fn mark(&self, mark: Mark) {
+        if !self.watches.is_empty() {
+            route::mark(mark);
+        }
+    }
+
+    /// A program has logged a line.
+    pub fn reach_line(&mut self, line: &[u8], at: (Time, NodeId)) {
         let line = without_numbers(String::from_utf8_lossy(line).trim_end());
         if self.kinds_of_lines.len() < MOST_KINDS && self.kinds_of_lines.insert(content_hash(&line)) {
             self.reach(&Anchor::NewLine, false, at);
@@ -79,7 +103,8 @@ impl Anchors {
 
 /// A warning for each anchor that the scenario names, with the ids of the entries of which one has to begin there.
 /// Anchors that a seed has chosen may well be missed.
-pub(crate) fn stated(scenario: &Scenario, plan: &FaultPlan) -> BTreeMap<String, Vec<String>> {
+#[must_use]
+pub fn stated(scenario: &Scenario, plan: &FaultPlan) -> BTreeMap<String, Vec<String>> {
     let (anchors, mut stated) = (scenario.faults.anchors(), BTreeMap::<String, Vec<String>>::new());
     for entry in &plan.timeline {
         let Some(after) = entry.after.as_ref().filter(|after| anchors.iter().any(|it| it.1 == after.fact)) else {
@@ -94,7 +119,8 @@ pub(crate) fn stated(scenario: &Scenario, plan: &FaultPlan) -> BTreeMap<String, 
 }
 
 /// The warnings about those of the [`stated`] anchors at which no fault has begun.
-pub(crate) fn unreached(stated: BTreeMap<String, Vec<String>>, outcome: &Outcome) -> Vec<String> {
+#[must_use]
+pub fn unreached(stated: BTreeMap<String, Vec<String>>, outcome: &Outcome) -> Vec<String> {
     let begun: BTreeSet<&String> = outcome.plan.timeline.iter().map(|entry| &entry.id).collect();
     let is_missed = |ids: &[String]| outcome.ending == Ending::Completed && !ids.iter().any(|id| begun.contains(id));
     stated.into_iter().filter(|(_, ids)| is_missed(ids)).map(|(warning, _)| warning).collect()

@@ -14,12 +14,11 @@ use seedstorm_kernel::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::{Expect, Scenario, ScenarioError};
 use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::fault::{Fault, FaultEntry, StrikePoint, Target};
+use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::anchor::{Anchor, Route};
 
-use crate::cluster::Cluster;
-
 /// If a call has more sites than this in one directory or on one port, they become one. Such names are often random.
-const MOST_ALIKE: usize = 8;
+pub(crate) const MOST_ALIKE: usize = 8;
 /// How many plans are drawn to see which nodes restart.
 const SAMPLED_PLANS: u64 = 16;
 /// How many profiles are remembered.
@@ -43,16 +42,16 @@ pub(crate) struct GroupProfile {
     pub(crate) has_log: bool,
 }
 
-/// Those of all groups, by their names.
-pub(crate) type Profile = BTreeMap<String, GroupProfile>;
+/// Those of all groups, by their numbers.
+pub(crate) type Profile = BTreeMap<usize, GroupProfile>;
 
 type Outcome = Result<Arc<Profile>, ScenarioError>;
 
-/// The results so far, by their scenarios. Threads that need the same one wait for it.
-static PROFILES: Mutex<BTreeMap<String, Arc<OnceLock<Outcome>>>> = Mutex::new(BTreeMap::new());
+/// The results so far, by their services and scenarios. Threads that need the same one wait for it.
+static PROFILES: Mutex<BTreeMap<(usize, String), Arc<OnceLock<Outcome>>>> = Mutex::new(BTreeMap::new());
 
 /// The pattern for a site and those like it.
-fn widened(site: &str) -> String {
+pub(crate) fn widened(site: &str) -> String {
     match site.rfind('/') {
         Some(slash) => format!("{}*", &site[..=slash]),
         None => site.splitn(3, ' ').take(2).collect::<Vec<_>>().join(" "),
@@ -68,12 +67,12 @@ fn names_of_sites(route: &Route) -> Vec<Option<String>> {
     sites().map(|site| site.map(name)).collect()
 }
 
-fn summarise(route: &Route, cluster: &Cluster, (restart, restarted): (Time, &BTreeSet<NodeId>)) -> Profile {
+fn summarise(route: &Route, layout: &ClusterLayout, (restart, restarted): (Time, &BTreeSet<NodeId>)) -> Profile {
     let (names, mut recovering) = (names_of_sites(route), restarted.clone());
     let (mut profile, mut by_node) = (Profile::new(), BTreeMap::<(NodeId, &str), Site>::new());
     for visit in &route.visits {
         if matches!(route.anchor_of(visit), Anchor::NewLine) {
-            profile.entry(cluster.members[visit.node.index()].group.clone()).or_default().has_log = true;
+            profile.entry(layout.group_of(visit.node)).or_default().has_log = true;
         }
         let Some(name) = &names[visit.anchor as usize] else { continue };
         let site = by_node.entry((visit.node, name)).or_default();
@@ -87,7 +86,7 @@ fn summarise(route: &Route, cluster: &Cluster, (restart, restarted): (Time, &BTr
         }
     }
     for ((node, name), own) in by_node {
-        let group = profile.entry(cluster.members[node.index()].group.clone()).or_default();
+        let group = profile.entry(layout.group_of(node)).or_default();
         let site = group.sites.entry(name.to_owned()).or_default();
         *site = Site {
             count: site.count.max(own.count),
@@ -108,7 +107,7 @@ pub(crate) fn restarts(entry: &FaultEntry) -> bool {
 fn restarted_by(
     runner: &dyn Runner,
     scenario: &Scenario,
-    cluster: &Cluster,
+    layout: &ClusterLayout,
 ) -> Result<BTreeSet<NodeId>, ScenarioError> {
     let mut nodes = BTreeSet::new();
     for seed in 0..SAMPLED_PLANS {
@@ -119,13 +118,13 @@ fn restarted_by(
         }
     }
     let mut groups = BTreeSet::new();
-    nodes.retain(|node| groups.insert(&cluster.members[node.index()].group));
+    nodes.retain(|node| groups.insert(layout.group_of(*node)));
     Ok(nodes)
 }
 
 /// Runs a scenario without its faults. If they restart nodes, some of these are killed at the end.
-fn measure(runner: &dyn Runner, mut scenario: Scenario, cluster: &Cluster) -> Outcome {
-    let restarted = restarted_by(runner, &scenario, cluster)?;
+fn measure(runner: &dyn Runner, mut scenario: Scenario, layout: &ClusterLayout) -> Outcome {
+    let restarted = restarted_by(runner, &scenario, layout)?;
     scenario.faults = Faults::default();
     let (restart, boot) = (Time::ZERO + scenario.run_for, scenario.boot.map_or(Span::ZERO, |boot| boot.lasts));
     if !restarted.is_empty() {
@@ -144,11 +143,15 @@ fn measure(runner: &dyn Runner, mut scenario: Scenario, cluster: &Cluster) -> Ou
         let message = format!("{}; this happened in the run that finds call sites (see \"anchored\")", error.message);
         ScenarioError { message, ..error }
     })?;
-    Ok(Arc::new(summarise(&route, cluster, (restart, &restarted))))
+    Ok(Arc::new(summarise(&route, layout, (restart, &restarted))))
 }
 
-/// The profile of a scenario.
-pub(crate) fn profile_of(runner: &dyn Runner, scenario: &Scenario, cluster: &Cluster) -> Outcome {
+/// The profile of a scenario. `service` tells apart the protocols that have one name.
+pub(crate) fn profile_of(
+    (runner, service): (&dyn Runner, usize),
+    scenario: &Scenario,
+    layout: &ClusterLayout,
+) -> Outcome {
     let Faults { crash, kill, power, also, .. } = scenario.faults.clone();
     let faults = Faults { crash, kill, power, also, anchored: Some(Ratio::NEVER), ..Faults::default() };
     let calm =
@@ -158,11 +161,11 @@ pub(crate) fn profile_of(runner: &dyn Runner, scenario: &Scenario, cluster: &Clu
         if known.len() > KEPT {
             known.clear();
         }
-        Arc::clone(known.entry(json::to_string(&calm)).or_default())
+        Arc::clone(known.entry((service, json::to_string(&calm))).or_default())
     };
-    match cell.get_or_init(|| logs::read_during(None, || measure(runner, calm.clone(), cluster))) {
+    match cell.get_or_init(|| logs::read_during(None, || measure(runner, calm.clone(), layout))) {
         // Who reads the logs wants to see why it fails.
-        Err(_) if logs::reader().is_some() => measure(runner, calm, cluster),
+        Err(_) if logs::reader().is_some() => measure(runner, calm, layout),
         outcome => outcome.clone(),
     }
 }

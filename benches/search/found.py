@@ -1,0 +1,88 @@
+#!/usr/bin/env python3
+"""Searches for ten of the starred findings of "Found with seedstorm" with generic faults, and shrinks what it finds.
+
+    benches/search/found.py PROGRAM FOLDER [SOFTWARE/FAULT]...
+
+Each search has the programs, the workload and the length of the finding's scenario, but none of its faults. It ends at
+the first violation of that scenario's property, or after 10 processor minutes. FOLDER gets the shrunk scenarios: read
+them to see whether they show the same bug. examples/found/install.sh must have installed the software, and the
+examples must be built beside PROGRAM.
+"""
+
+import json
+import random
+import re
+import sys
+from pathlib import Path
+from typing import Any
+
+from run import timed
+
+ROOT = Path(__file__).resolve().parents[2]
+LIMIT, FIRST_ROUND, SHRINK_LIMIT = 600, 10, 120
+
+
+def starred() -> dict[str, str]:
+    """Returns the starred findings, each with the faults that its row has."""
+    rows = (ROOT / "docs/src/explanation/found.md").read_text()
+    return dict(re.findall(r"`show\.sh (\S+)` \| ([^|]+) \| [\d,]+ s\\\* \|", rows))
+
+
+def milliseconds(span: str) -> int:
+    return int(span[:-2]) if span.endswith("ms") else int(span[:-1]) * 1000
+
+
+def generic_faults(scenario: Any) -> dict[str, Any]:
+    """The same faults for all, with times in proportion to the length of the run."""
+    window = milliseconds(scenario["run_for"]) - milliseconds(scenario.get("boot", {}).get("lasts", "0s"))
+    often, rarely, short = f"{window // 2}ms", f"{window * 3 // 2}ms", ["1ms", f"{window // 10}ms"]
+    who = {"who": {"group": "server"}} if scenario["protocol"] == "program" else {}
+    return {
+        "crash": {"every": often, "down": short, **who},
+        "kill": {"every": often, "down": short, **who},
+        "pause": {"every": often, "lasts": short, **who},
+        "partition": {"every": often, "lasts": ["1ms", f"{window // 2}ms"]},
+        "sync_fail": {"every": rarely, "down": short, **who},
+        "disk_full": {"every": rarely, "lasts": short, **who},
+    }
+
+
+def search(program: str, name: str, folder: Path) -> str:
+    """Returns the cells of a finding's row: the time until it was found, and the faults that shrinking leaves."""
+    software, fault = name.split("/")
+    source = ROOT / f"examples/found/{name}.json"
+    if not source.exists():
+        source = ROOT / f"examples/{software.replace('-', '_')}/scenarios/{fault}.json"
+        program = str(Path(program).parent / f"examples/{software}-under-seedstorm")
+    scenario, path = json.loads(source.read_text()), folder / f"{fault}.json"
+    wanted = scenario.pop("expect")["violates"]
+    scenario.pop("max_seeds", None)
+    path.write_text(json.dumps({**scenario, "faults": generic_faults(scenario)}))
+    spent, first = 0.0, 0
+    while spent < LIMIT:
+        # Other bugs may be found first, so the search goes on in rounds of growing length.
+        length = round(min(max(FIRST_ROUND, spent), LIMIT - spent + 1))
+        options = f"--from {first} --for {length}s --jobs 1 --recheck-every 0 --no-shrink --no-reports --out {folder}"
+        results, seconds = timed(program, "gate", str(path), *options.split())
+        spent, first = spent + seconds, first + 1_000_000
+        for finding in results["scenarios"][0]["findings"]:
+            if finding["property"] == wanted:
+                options = f"--time {SHRINK_LIMIT}s --jobs 1 --force --out {folder}/{fault}.shrunk.json"
+                shrunk, _ = timed(program, "shrink", finding["kept"]["reproducer"], *options.split())
+                kinds = [next(iter(entry["kind"])) for entry in shrunk["scenario"]["faults"].get("timeline", [])]
+                return f"{spent:.0f} s | {', '.join(kinds) or 'none'}"
+    return "not found |"
+
+
+def main() -> None:
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    rows, folder = starred(), Path(sys.argv[2]).resolve()
+    folder.mkdir(exist_ok=True)
+    print("| finding | faults of its row | found within | faults after shrinking |\n|---|---|--:|---|")
+    for name in sys.argv[3:] or random.Random(40).sample(sorted(rows), 10):
+        print(f"| {name} | {rows[name]} | {search(sys.argv[1], name, folder)} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,154 @@
+//! The guided search of a campaign with a time limit: it runs branches beside the seeds, and collects what they find.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use serde::{Deserialize, Serialize};
+
+use super::finding::{self, Finding};
+use super::run::{Job, SeedResult};
+use crate::runner::RunOptions;
+use seedstorm_base::rng::{Ratio, Seed, Seeds};
+use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::scenario::{Expect, Scenario, ScenarioError};
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_search::branch::Branch;
+use seedstorm_search::frontier::Frontier;
+
+/// After how many branches the search adds the run of another seed, with other settings and other operations.
+const BRANCHES_OF_TRUNK: u64 = 200;
+
+/// What a guided search has done. What it has found is among the findings of its scenario.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GuidedResults {
+    /// Number of branches that were run.
+    pub branches: u64,
+    /// Number of different moments that they could start from.
+    pub moments: u64,
+    /// Number of further branches that ended without a verdict, and the reason of the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub abandoned: Option<(u64, String)>,
+}
+
+/// A guided search, which all threads of a campaign share.
+#[derive(Debug)]
+pub struct GuidedSearch(Mutex<State>);
+
+#[derive(Debug)]
+struct State {
+    frontier: Frontier,
+    /// The seed of the next trunk, and after how many branches it is due.
+    next_trunk: (Seed, u64),
+    started: u64,
+    results: GuidedResults,
+    findings: Vec<Finding>,
+    /// The branches that are or were the shortest of a finding, by their numbers.
+    failed: BTreeMap<u64, (Scenario, FaultPlan)>,
+}
+
+/// What came of a step of the search.
+pub(super) enum Step {
+    /// There is nothing to try now.
+    Idle,
+    /// A branch has ended. If it is the first to fail in its way, this is its finding.
+    Ran(Option<Box<Finding>>),
+}
+
+impl GuidedSearch {
+    /// A search whose trunks are the runs of the seeds from `first` on. There is none for nodes without anchors, or if
+    /// the scenario switches them off, expects a violation, or limits its seeds.
+    #[must_use]
+    pub fn of(job: &Job<'_>, first: Seed) -> Option<Self> {
+        let scenario = job.document.resolve(first).ok().filter(|_| job.runner.has_anchors())?;
+        let is_wanted = scenario.faults.anchored != Some(Ratio::NEVER) && scenario.expect == Expect::Holds;
+        let (results, findings, failed) = Default::default();
+        let state =
+            State { frontier: Frontier::new(first), next_trunk: (first, 0), started: 0, results, findings, failed };
+        (is_wanted && job.max_seeds().is_none()).then(|| Self(Mutex::new(state)))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// What it has done so far.
+    #[must_use]
+    pub fn results(&self) -> GuidedResults {
+        let state = self.state();
+        GuidedResults { moments: state.frontier.moments() as u64, ..state.results.clone() }
+    }
+
+    /// The scenario and the plan of a branch that a finding names as its shortest run.
+    #[must_use]
+    pub fn run_of(&self, branch: u64) -> Option<(Scenario, FaultPlan)> {
+        self.state().failed.get(&branch).cloned()
+    }
+
+    pub(super) fn findings(&self) -> Vec<Finding> {
+        self.state().findings.clone()
+    }
+
+    pub(super) fn has_found(&self) -> bool {
+        !self.state().findings.is_empty()
+    }
+
+    /// Runs one branch.
+    pub(super) fn step(&self, job: &Job<'_>, stop: &AtomicBool) -> Step {
+        let (number, next) = {
+            let mut state = self.state();
+            let (seed, due) = state.next_trunk;
+            let next = if state.started < due {
+                let Some(branch) = state.frontier.next_branch() else { return Step::Idle };
+                Ok(branch)
+            } else {
+                state.next_trunk = (Seed(seed.0.wrapping_add(1)), due + BRANCHES_OF_TRUNK);
+                Err(seed)
+            };
+            state.started += 1;
+            (state.started, next)
+        };
+        let run = || self.run(job, (number, next.or_else(|seed| trunk(job, seed))?), stop);
+        let why = match catch_panic(run) {
+            Ok(Ok(found)) => return Step::Ran(found),
+            Ok(Err(error)) => error.message,
+            Err(panic) => panic.evidence().to_string(),
+        };
+        self.state().results.abandoned.get_or_insert((0, why)).0 += 1;
+        Step::Ran(None)
+    }
+
+    fn run(
+        &self,
+        job: &Job<'_>,
+        (number, branch): (u64, Branch),
+        stop: &AtomicBool,
+    ) -> Result<Option<Box<Finding>>, ScenarioError> {
+        let scenario = branch.scenario();
+        let plan = job.runner.plan(&scenario, Seeds::derive(branch.seed()))?;
+        let options = RunOptions { stop: Some(stop), shared_until: branch.shared_until(), ..RunOptions::default() };
+        let (result, route) = job.runner.run_with_route(&scenario, plan.clone(), options)?;
+        if result.interrupted {
+            return Ok(None);
+        }
+        let found = Finding::of(&SeedResult::of(branch.seed(), &scenario.expect, &result.outcome));
+        let mut state = self.state();
+        state.results.branches += 1;
+        let Some(found) = found.map(|finding| finding.of_branch(number)) else {
+            state.frontier.add(branch, &result.outcome.plan.timeline, &route);
+            return Ok(None);
+        };
+        let known = state.findings.len();
+        finding::merge(&mut state.findings, vec![found.clone()]);
+        if state.findings.iter().any(|finding| finding.cheapest.branch == Some(number)) {
+            state.failed.insert(number, (scenario, plan));
+        }
+        Ok((state.findings.len() > known).then(|| Box::new(found)))
+    }
+}
+
+fn trunk(job: &Job<'_>, seed: Seed) -> Result<Branch, ScenarioError> {
+    let seeds = job.document.for_seed(seed).seeds(seed)?;
+    Branch::trunk(job.runner, (seed, seeds), job.prepare(seed)?.0)
+}

@@ -1,0 +1,109 @@
+//! Says at which system calls and log lines each kind of fault makes a difference.
+
+use seedstorm_base::rng::{RandomSource, Stream};
+use seedstorm_base::time::Span;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_model::fault::spec::StrikeSpec;
+use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, StrikePoint};
+use seedstorm_model::process::anchor::Anchor;
+
+/// Where a kind of fault makes a difference.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Aim {
+    /// After the program has changed a file or sent something.
+    Effects,
+    /// After it has changed a file, or sent or received something.
+    Progress,
+    /// After it has sent or received something.
+    Messages,
+    /// Before the calls that the fault lets fail or block.
+    Syncs,
+    Changes,
+    Writes,
+    Reads,
+    Descriptors,
+}
+
+impl Aim {
+    pub(crate) fn of(kind: FaultKind) -> Option<Self> {
+        use FaultKind as Kind;
+        Some(match kind {
+            Kind::Crash | Kind::Kill | Kind::Power | Kind::Terminate | Kind::KillChild => Self::Effects,
+            Kind::Pause | Kind::Preempt => Self::Progress,
+            Kind::Partition | Kind::Clog | Kind::Loss | Kind::Delay | Kind::Reset => Self::Messages,
+            Kind::SyncFail | Kind::DiskStall => Self::Syncs,
+            Kind::DiskFull | Kind::ReadOnly => Self::Changes,
+            Kind::ShortWrite => Self::Writes,
+            Kind::ReadError => Self::Reads,
+            Kind::TooManyFiles => Self::Descriptors,
+            _ => return None,
+        })
+    }
+
+    /// Whether a site is such a place. `is_read` says whether the program has the site of a read with this name.
+    pub(crate) fn fits(self, site: &str, changes_files: bool, is_read: impl Fn(&str) -> bool) -> bool {
+        let (call, subject) = site.split_once(' ').unwrap_or((site, ""));
+        match self {
+            Self::Effects => changes_files || call == "send",
+            Self::Progress => changes_files || call == "send" || call == "recv",
+            Self::Messages => call == "send" || call == "recv",
+            Self::Syncs => call == "fsync",
+            Self::Changes => changes_files && call != "fsync",
+            Self::Writes => call == "write" || call == "send",
+            Self::Reads => call == "read",
+            // Installed files have no other sites than `open`.
+            Self::Descriptors if call == "open" => changes_files || is_read(&format!("read {subject}")),
+            Self::Descriptors => call == "accept" || call == "connect",
+        }
+    }
+
+    /// Whether the fault follows its call.
+    pub(crate) fn is_after(self) -> bool {
+        matches!(self, Self::Effects | Self::Progress | Self::Messages)
+    }
+
+    pub(crate) fn anchor(self, site: &str) -> Anchor {
+        if self.is_after() { Anchor::Return(site.to_owned()) } else { Anchor::Call(site.to_owned()) }
+    }
+
+    /// In how many of eight cases it follows a new line of the log.
+    pub(crate) fn lines(self) -> u64 {
+        match self {
+            Self::Effects => 1,
+            Self::Progress => 2,
+            Self::Messages => 4,
+            _ => 0,
+        }
+    }
+}
+
+/// How long after a line its fault begins: at once, or from 100 microseconds to 50 milliseconds later.
+pub(crate) fn delay_after_line(rng: &mut Stream) -> Span {
+    if rng.below(2) == 0 { Span::ZERO } else { Span::us(100 << rng.below(10)) }
+}
+
+/// An anchor ends the turn at its exact place.
+pub(crate) fn strike_at_once(entry: &mut FaultEntry) {
+    if let Fault::Crash { strike, .. } | Fault::Kill { strike } | Fault::Pause { strike } = &mut entry.kind {
+        *strike = StrikePoint::Between;
+    }
+}
+
+/// Whether the scenario leaves it open where an entry begins.
+pub(crate) fn is_free(entry: &FaultEntry, Scenario { faults, .. }: &Scenario) -> bool {
+    // The entries of the first item under `also` have names such as `kill.1-3`.
+    let also = entry.id.split(['.', '-']).nth(1).filter(|_| entry.id.contains('.'));
+    let kinds =
+        also.and_then(|number| faults.also.get(number.parse::<usize>().ok()?.checked_sub(1)?)).unwrap_or(faults);
+    let stated = match entry.kind.kind() {
+        FaultKind::Crash => kinds.crash.as_ref().map(|spec| spec.strike),
+        FaultKind::Kill => kinds.kill.as_ref().map(|spec| spec.strike),
+        FaultKind::Pause => kinds.pause.as_ref().map(|spec| spec.strike),
+        _ => None,
+    };
+    Aim::of(entry.kind.kind()).is_some()
+        && stated != Some(StrikeSpec::Between)
+        && entry.after.is_none()
+        && !entry.who.is_late_bound()
+        && faults.timeline.iter().all(|given| given.sequence() != entry.sequence())
+}

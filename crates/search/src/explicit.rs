@@ -1,0 +1,50 @@
+//! Writes the plan of a run into its scenario.
+
+use seedstorm_base::json::to_value;
+use seedstorm_base::rng::Seeds;
+use seedstorm_base::time::Span;
+use seedstorm_kernel::scenario::{Expect, Scenario, shared_policy};
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::spec::{Faults, SeedOverrides};
+
+/// Returns a scenario that contains the whole plan, so that nothing is drawn any more.
+#[must_use]
+pub fn with_explicit_plan(scenario: &Scenario, plan: &FaultPlan) -> Scenario {
+    let mut scenario = scenario.clone();
+    let Seeds { plan: of_plan, network, node, workload } = plan.seeds;
+    scenario.faults = Faults {
+        budget: scenario.faults.budget,
+        timeline: plan.timeline.clone(),
+        messages: plan.messages.clone(),
+        draws: plan.draws.clone(),
+        waits: plan.waits.clone(),
+        omit: plan.omit.clone(),
+        points: plan.points.clone(),
+        noise: plan.noise,
+        reseeds: plan.reseeds.clone(),
+        seeds: SeedOverrides {
+            plan: Some(of_plan),
+            network: Some(network),
+            node: Some(node),
+            workload: Some(workload),
+        },
+        ..Faults::default()
+    };
+    // An expected violation enables its property, even an optional one. This scenario expects no violation, so it has
+    // to name the property.
+    if let Expect::Violates(property) = std::mem::take(&mut scenario.expect)
+        && !scenario.checks.contains(&property)
+    {
+        scenario.checks.push(property);
+    }
+    // A single run cannot show all facts that a campaign requires.
+    scenario.sometimes = Some(Vec::new());
+    let policy = shared_policy(&scenario.workload).map(|(policy, _)| policy).unwrap_or_default();
+    if policy.clients > 0 && policy.ops > 0 && policy.every.is_none() {
+        // Keep the time between operations when some of them are removed.
+        let each = (policy.ops / u64::from(policy.clients)).max(1);
+        let every = Span(scenario.run_for.0.saturating_sub(plan.start().0) / each);
+        scenario.workload.insert("every".to_owned(), to_value(&every));
+    }
+    scenario
+}

@@ -1,0 +1,215 @@
+//! Chooses the next branch of the guided search.
+//!
+//! Each kind of moment is tried with each kind of fault that makes a difference there. The pair that was tried least
+//! goes first, so a site that a run reaches once gets as many tries as one that it reaches all the time.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::sync::Arc;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::{AfterFact, FaultEntry, FaultKind};
+use seedstorm_model::process::anchor::{Anchor, Route};
+
+use crate::aim::{Aim, delay_after_line};
+use crate::branch::Branch;
+use crate::moments::{Moment, Sites};
+
+/// How many kinds of moments are remembered, and how many occurrences of each.
+const MOST_KINDS: usize = 20_000;
+const MOST_OCCURRENCES: usize = 4;
+/// How many choices in a row may be impossible before a new trunk is needed.
+const MOST_MISSES: usize = 100;
+
+/// What one try costs. Choices with a lower cost are tried more often.
+const GUIDANCE: u64 = 25;
+const PROGRESS: u64 = 200;
+const CALL: u64 = 400;
+const LINE: u64 = 800;
+
+/// A place in a run.
+#[derive(Clone, Debug)]
+struct Occurrence {
+    branch: Arc<Branch>,
+    node: NodeId,
+    /// The instant and the anchor of a line or a return, and those of the call before it. A mark has no anchor.
+    after: (Time, Option<AfterFact>),
+    before: Option<(Time, AfterFact)>,
+}
+
+/// Moments that are alike.
+#[derive(Debug, Default)]
+struct Known {
+    /// A sample of those with the fewest faults before them, and how many there were.
+    occurrences: Vec<Occurrence>,
+    count: u64,
+    /// The best guidance value.
+    value: Option<i64>,
+}
+
+/// What to try: a fault at a kind of moment, or other draws from there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Choice {
+    /// The cost of its tries so far, with a random part of the next one.
+    spent: u64,
+    cost: u64,
+    moment: u64,
+    fault: Option<FaultKind>,
+    /// The guidance value for which it was made. A better one replaces it.
+    value: Option<i64>,
+}
+
+/// The moments that the runs so far have reached, and what has been tried at them.
+#[derive(Debug)]
+pub struct Frontier {
+    sites: Sites,
+    known: BTreeMap<u64, Known>,
+    /// The hashes of the assertions and edges that were passed.
+    passed: BTreeSet<u64>,
+    choices: BinaryHeap<Reverse<Choice>>,
+    rng: Stream,
+}
+
+impl Frontier {
+    /// One without any run.
+    #[must_use]
+    pub fn new(seed: Seed) -> Self {
+        let (sites, known, passed, choices) = Default::default();
+        Self { sites, known, passed, choices, rng: RngKey::new(seed).fold_in_str("guided").stream() }
+    }
+
+    /// How many kinds of moments were reached.
+    #[must_use]
+    pub fn moments(&self) -> usize {
+        self.known.len()
+    }
+
+    /// Learns from a run that has passed. `executed` are the faults that have begun in it.
+    pub fn add(&mut self, mut branch: Branch, executed: &[FaultEntry], route: &Route) {
+        let began = |entry: &FaultEntry| executed.iter().find(|other| other.id == entry.id)?.at;
+        branch.faults.retain_mut(|(begins, entry)| began(entry).map(|at| *begins = at).is_some());
+        let branch = Arc::new(branch);
+        for moment in self.sites.moments(&branch, route) {
+            self.add_moment(&moment, &branch, route);
+        }
+        self.add_marks(&branch, route);
+    }
+
+    fn add_moment(&mut self, moment: &Moment, branch: &Arc<Branch>, route: &Route) {
+        let (visit, is_new) = (&route.visits[moment.visit], !self.known.contains_key(&moment.kind));
+        if is_new && self.known.len() >= MOST_KINDS {
+            return;
+        }
+        let known = self.known.entry(moment.kind).or_default();
+        let fewest = known.occurrences.first().map_or(usize::MAX, |first| first.faults_before());
+        let faults = branch.faults.iter().filter(|(begins, _)| *begins <= visit.at).count();
+        if faults > fewest {
+            return;
+        }
+        if faults < fewest {
+            *known = Known::default();
+        }
+        known.count += 1;
+        let place = if known.count <= MOST_OCCURRENCES as u64 { known.count - 1 } else { self.rng.below(known.count) };
+        if place < MOST_OCCURRENCES as u64 {
+            let locate = |index: usize| {
+                let (at, fact) = (route.visits[index].at, route.anchor_of(&route.visits[index]).to_string());
+                let (_, nth) = route.locate(index, Time::ZERO, |node| node == visit.node);
+                (at, AfterFact { fact, plus: Span::ZERO, nth })
+            };
+            let (at, after) = locate(moment.visit);
+            let before = moment.call.map(locate).filter(|(at, _)| *at > branch.window[0]);
+            let occurrence =
+                Occurrence { branch: Arc::clone(branch), node: visit.node, after: (at, Some(after)), before };
+            match known.occurrences.get_mut(place as usize) {
+                Some(old) => *old = occurrence,
+                None => known.occurrences.push(occurrence),
+            }
+        }
+        if is_new {
+            self.add_choices(moment, branch, route, faults as u64);
+        }
+    }
+
+    /// A moment that follows faults is tried less often than one of a trunk.
+    fn add_choices(&mut self, moment: &Moment, branch: &Branch, route: &Route, faults: u64) {
+        let visit = &route.visits[moment.visit];
+        let own = branch.trunk.faults.iter().filter(|entry| entry.watches(visit.node));
+        let is_read = |read: &str| route.anchors.iter().any(|it| matches!(it, Anchor::Return(site) if site == read));
+        for kind in own.map(|entry| entry.kind.kind()).collect::<BTreeSet<FaultKind>>() {
+            let cost = match (Aim::of(kind), route.anchor_of(visit)) {
+                (Some(aim), Anchor::Return(site)) if aim.fits(site, visit.changes_files, is_read) => CALL,
+                (Some(aim), Anchor::Line(_)) if aim.lines() > 0 => LINE,
+                _ => continue,
+            };
+            self.offer(Choice {
+                spent: 0,
+                cost: cost * (1 + faults),
+                moment: moment.kind,
+                fault: Some(kind),
+                value: None,
+            });
+        }
+    }
+
+    fn offer(&mut self, choice: Choice) {
+        self.choices.push(Reverse(Choice { spent: self.rng.below(choice.cost), ..choice }));
+    }
+
+    /// New assertions and edges of one instant are one moment. Of a guidance value, only the best one is.
+    fn add_marks(&mut self, branch: &Arc<Branch>, route: &Route) {
+        let mut last = None;
+        for mark in route.marks.iter().filter(|mark| branch.window[0] < mark.at && mark.at < branch.window[1]) {
+            let is_better = match (mark.value, self.known.get(&mark.subject)) {
+                (Some(_), Some(known)) => mark.value > known.value,
+                _ if self.known.len() >= MOST_KINDS => false,
+                (Some(_), None) => true,
+                (None, _) => self.passed.insert(mark.subject) && last.replace(mark.at) != Some(mark.at),
+            };
+            if is_better {
+                let occurrence =
+                    Occurrence { branch: Arc::clone(branch), node: NodeId(0), after: (mark.at, None), before: None };
+                self.known.insert(mark.subject, Known { occurrences: vec![occurrence], count: 1, value: mark.value });
+                let cost = if mark.value.is_some() { GUIDANCE } else { PROGRESS };
+                self.offer(Choice { spent: 0, cost, moment: mark.subject, fault: None, value: mark.value });
+            }
+        }
+    }
+
+    /// The next branch, unless there is nothing to try.
+    pub fn next_branch(&mut self) -> Option<Branch> {
+        let mut misses = 0;
+        while misses < MOST_MISSES {
+            let Reverse(choice) = self.choices.pop()?;
+            let known = &self.known[&choice.moment];
+            if known.value != choice.value {
+                continue;
+            }
+            self.choices.push(Reverse(Choice { spent: choice.spent + choice.cost, ..choice }));
+            let occurrence = &known.occurrences[self.rng.below(known.occurrences.len() as u64) as usize];
+            match occurrence.branch_with(choice.fault, &mut self.rng) {
+                Some(branch) => return Some(branch),
+                None => misses += 1,
+            }
+        }
+        None
+    }
+}
+
+impl Occurrence {
+    fn faults_before(&self) -> usize {
+        self.branch.faults.iter().filter(|(begins, _)| *begins <= self.after.0).count()
+    }
+
+    fn branch_with(&self, fault: Option<FaultKind>, rng: &mut Stream) -> Option<Branch> {
+        let Some(kind) = fault else { return Some(self.branch.redraw(self.after.0, rng)) };
+        let (at, mut after) =
+            if Aim::of(kind)?.is_after() { (self.after.0, self.after.1.clone()?) } else { self.before.clone()? };
+        if after.fact.starts_with("line ") {
+            after.plus = delay_after_line(rng);
+        }
+        self.branch.strike(kind, (at, self.node), after, rng)
+    }
+}

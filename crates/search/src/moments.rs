@@ -1,0 +1,83 @@
+//! Finds the moments in the route of a run from which the search may branch, and says which of them are alike.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::content_hash;
+use seedstorm_model::process::anchor::{Anchor, Route};
+
+use crate::branch::Branch;
+use crate::profile::{MOST_ALIKE, restarts, widened};
+
+/// A machine has made a call or logged a line.
+pub(crate) struct Moment {
+    /// The same for moments that are alike: on nodes of one group, at one site or line, after a change at the same
+    /// site, and both during a recovery or both not.
+    pub(crate) kind: u64,
+    /// The index of the visit of the line or the return, and of the call before that.
+    pub(crate) visit: usize,
+    pub(crate) call: Option<usize>,
+}
+
+/// What is known of a node at a point of the route.
+#[derive(Default)]
+struct NodeState<'r> {
+    /// The kind of site of its last change of a file.
+    last_change: u64,
+    /// How many of its restarts it has recovered from: it has accepted a connection or received something since.
+    recoveries: usize,
+    /// The last visit of each call.
+    calls: BTreeMap<&'r str, usize>,
+}
+
+/// The sites of all runs so far. Beyond a few in one directory or on one port, they count as one.
+#[derive(Debug, Default)]
+pub(crate) struct Sites(BTreeMap<String, BTreeSet<String>>);
+
+impl Sites {
+    fn kind_of(&mut self, anchor: &Anchor) -> u64 {
+        match anchor {
+            Anchor::Return(site) => {
+                let (pattern, hash) = (widened(site), content_hash(site));
+                let wide = content_hash(&pattern);
+                let alike = self.0.entry(pattern).or_default();
+                alike.extend((alike.len() < MOST_ALIKE).then(|| site.clone()));
+                if alike.contains(site) { hash } else { wide }
+            }
+            Anchor::Line(text) => content_hash(text),
+            Anchor::Call(_) | Anchor::NewLine => 0,
+        }
+    }
+
+    /// The moments of a branch after it has left its parent.
+    pub(crate) fn moments(&mut self, branch: &Branch, route: &Route) -> Vec<Moment> {
+        let kinds: Vec<u64> = route.anchors.iter().map(|anchor| self.kind_of(anchor)).collect();
+        let (mut nodes, mut moments) = (BTreeMap::<NodeId, NodeState<'_>>::new(), Vec::new());
+        for (index, visit) in route.visits.iter().enumerate().take_while(|(_, visit)| visit.at < branch.window[1]) {
+            let (node, site) = (nodes.entry(visit.node).or_default(), kinds[visit.anchor as usize]);
+            let began = branch.faults.iter().filter(|(begins, _)| *begins <= visit.at);
+            let restarted = began.filter(|(_, entry)| restarts(entry) && entry.watches(visit.node)).count();
+            let call = match route.anchor_of(visit) {
+                Anchor::Call(name) => {
+                    node.calls.insert(name, index);
+                    continue;
+                }
+                Anchor::NewLine => continue,
+                Anchor::Line(_) => None,
+                Anchor::Return(name) => {
+                    if name.starts_with("accept") || name.starts_with("recv") {
+                        node.recoveries = restarted;
+                    }
+                    node.calls.get(name.as_str()).copied()
+                }
+            };
+            let follows = if visit.changes_files { std::mem::replace(&mut node.last_change, site) } else { 0 };
+            let is_recovering = node.recoveries < restarted;
+            // What it has changed before it was stopped is any of its sites.
+            let follows = if is_recovering { 0 } else { follows };
+            let kind = content_hash(&(branch.trunk.layout.group_of(visit.node) as u64, site, follows, is_recovering));
+            moments.extend((visit.at > branch.window[0]).then_some(Moment { kind, visit: index, call }));
+        }
+        moments
+    }
+}
