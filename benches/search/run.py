@@ -96,8 +96,9 @@ def compare_searches(program: str, bugs: list[Bug], searches: list[str], tries: 
 def removals(program: str, reproducer: str, needed: set[str]) -> list[bool]:
     """Removes each fault that the bug does not need from a run, and returns whether the failure has gone."""
     run, hidden = json.loads(Path(reproducer).read_text()), []
-    timeline = run["plan"]["timeline"]
-    for entry in [entry for entry in timeline if entry["id"] not in needed]:
+    timeline, (whole, _) = run["plan"]["timeline"], timed(program, "replay", reproducer)
+    begun = {entry["id"] for entry in whole["outcome"]["plan"]["timeline"]}
+    for entry in [entry for entry in timeline if entry["id"] in begun - needed]:
         run["plan"]["timeline"] = [other for other in timeline if other is not entry]
         Path("removed.json").write_text(json.dumps(run))
         result, _ = timed(program, "replay", "removed.json")

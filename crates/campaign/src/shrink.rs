@@ -231,7 +231,12 @@ fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.drop_faults(tries.min(6));
     search.until(50);
     search.drop_points(tries.min(6));
+    search.merge_faults();
     search.drop_faults(tries);
+    if search.runner.has_anchors() && search.best.scenario.faults.timeline.len() > 1 {
+        // A fault may only have made a race more likely. That shows now, while there are many operations.
+        search.drop_faults(tries.saturating_mul(4));
+    }
     search.until(56);
     search.drop_waits();
     search.simplify_environment(tries);

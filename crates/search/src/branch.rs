@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RandomSource, Ratio, Seed, Seeds, Stream};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::runner::Runner;
@@ -20,6 +20,12 @@ const SAMPLED_PLANS: u64 = 64;
 const ENOUGH_FAULTS: usize = 200;
 /// At how many instants of a trunk snapshots are taken.
 const SNAPSHOTS: u64 = 16;
+/// How many faults follow the first one of a branch. One of these is drawn.
+const FURTHER_FAULTS: [usize; 4] = [1, 2, 4, 6];
+
+pub(crate) fn pick<'a, T>(items: &'a [T], rng: &mut Stream) -> Option<&'a T> {
+    items.get(rng.below(items.len().max(1) as u64) as usize)
+}
 
 /// The run of a seed without those of its faults that the search may place.
 #[derive(Debug)]
@@ -34,6 +40,15 @@ pub(crate) struct Trunk {
     pub(crate) window: [Time; 2],
     /// The time in which clients make some progress. The gaps between the faults of a branch are multiples of it.
     step: Span,
+}
+
+/// An anchor that some nodes reach soon: all the time, or in each recovery.
+#[derive(Clone, Debug)]
+pub(crate) struct NearAnchor {
+    pub(crate) kind: FaultKind,
+    pub(crate) nodes: NodeSet,
+    pub(crate) anchor: String,
+    pub(crate) is_in_recovery: bool,
 }
 
 /// A run of the search.
@@ -110,14 +125,14 @@ impl Branch {
     }
 
     /// A branch that goes on from an instant with other draws, and in half of the cases with faults soon after.
-    pub(crate) fn redraw(&self, at: Time, rng: &mut Stream) -> Self {
+    pub(crate) fn redraw(&self, at: Time, near: &[NearAnchor], rng: &mut Stream) -> Self {
         let mut branch = self.until(at);
         if !branch.faults.iter().any(|(_, entry)| restarts(entry)) {
             branch.shared_until = Some(at);
         }
         branch.reseeds.push(Reseed { at, seed: Seed(rng.below(1 << 32)) });
         if rng.below(2) == 0 {
-            branch.add_faults(None, rng);
+            branch.add_faults(None, near, rng);
         }
         branch.finish(rng)
     }
@@ -127,7 +142,7 @@ impl Branch {
         &self,
         kind: FaultKind,
         (at, node): (Time, NodeId),
-        after: AfterFact,
+        (after, near): (AfterFact, &[NearAnchor]),
         rng: &mut Stream,
     ) -> Option<Self> {
         let mut branch = self.until(at);
@@ -145,7 +160,7 @@ impl Branch {
         if rng.below(2) == 0 {
             branch.reseeds.push(Reseed { at, seed: Seed(rng.below(1 << 32)) });
         }
-        branch.add_faults(Some(node), rng);
+        branch.add_faults(Some(node), near, rng);
         Some(branch.finish(rng))
     }
 
@@ -154,7 +169,7 @@ impl Branch {
         let is_over = |(began, other): &(Time, FaultEntry)| other.lasts.is_some_and(|lasts| *began + lasts <= begins);
         let is_free = |it: &FaultEntry| self.faults.iter().all(|own| own.1.sequence() != it.sequence() || is_over(own));
         let fitting: Vec<&FaultEntry> = self.trunk.faults.iter().filter(|it| fits(it) && is_free(it)).collect();
-        let entry = *fitting.get(rng.below(fitting.len().max(1) as u64) as usize)?;
+        let entry = *pick(&fitting, rng)?;
         // The name decides what a power failure loses.
         let mut names = (1 + rng.below(99)..).map(|number| format!("{}-{number}", entry.sequence()));
         let id = names.find(|name| self.faults.iter().all(|(_, other)| other.id != *name))?;
@@ -166,18 +181,40 @@ impl Branch {
         self.faults.push((begins, entry));
     }
 
-    /// Adds up to two faults. Half of them restart the node, because the damage of an error often shows only then.
-    fn add_faults(&mut self, node: Option<NodeId>, rng: &mut Stream) {
-        for _ in 0..[0, 1, 1, 2][rng.below(4) as usize] {
-            let from = if rng.below(4) == 0 { self.window[0] } else { self.window[1] };
+    /// Adds some more faults. The first often restarts the node, because the damage of an error may show only then.
+    fn add_faults(&mut self, node: Option<NodeId>, near: &[NearAnchor], rng: &mut Stream) {
+        // Nobody knows when these begin, so only the simulator can keep later ones of their sequences apart.
+        let mut waiting: Vec<String> = Vec::new();
+        for number in 0..FURTHER_FAULTS[rng.below(FURTHER_FAULTS.len() as u64) as usize] {
+            let from = if rng.below(8) == 0 { self.window[0] } else { self.window[1] };
             let longest = self.trunk.step.0 << rng.below(3);
             let begins = from + Span(1 + rng.below(longest));
+            let is_timed = |it: &FaultEntry| waiting.iter().all(|sequence| sequence != it.sequence());
             let is_restart = |it: &FaultEntry| restarts(it) && node.is_none_or(|node| it.watches(node));
-            let restart = if rng.below(2) == 0 { self.draw_fault(begins, is_restart, rng) } else { None };
-            if let Some(entry) = restart.or_else(|| self.draw_fault(begins, |_| true, rng)) {
-                self.add(begins, entry);
+            let entry = match rng.below(4) {
+                0 | 1 if number == 0 => self.draw_fault(begins, is_restart, rng),
+                0 => None,
+                _ => self.draw_anchored(begins, near, rng),
+            };
+            if let Some(entry) = entry.or_else(|| self.draw_fault(begins, is_timed, rng)) {
+                waiting.extend(entry.after.as_ref().map(|_| entry.sequence().to_owned()));
+                self.add(entry.at.unwrap_or(begins), entry);
             }
         }
+    }
+
+    /// Draws a fault that waits for a near anchor: from this instant on, or while a node recovers from the last fault.
+    fn draw_anchored(&self, begins: Time, near: &[NearAnchor], rng: &mut Stream) -> Option<FaultEntry> {
+        let last = self.faults.last().filter(|(_, last)| restarts(last) && rng.below(3) == 0);
+        let is_target = |node: NodeId| last.is_none_or(|(_, last)| last.watches(node));
+        let is_near = |it: &&NearAnchor| it.is_in_recovery == last.is_some() && it.nodes.iter().any(is_target);
+        let anchor = *pick(&near.iter().filter(is_near).collect::<Vec<_>>(), rng)?;
+        let from = last.map_or(begins, |(began, last)| *began + last.lasts.unwrap_or_default());
+        let watches = |it: &FaultEntry| anchor.nodes.iter().any(|node| is_target(node) && it.watches(node));
+        let mut entry = self.draw_fault(from, |it| it.kind.kind() == anchor.kind && watches(it), rng)?;
+        entry.after = Some(AfterFact { fact: anchor.anchor.clone(), plus: Span::ZERO, nth: 1 });
+        strike_at_once(&mut entry);
+        Some(entry)
     }
 
     /// Decides how long clients go on after the last fault: mostly for a short time.

@@ -7,14 +7,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::sync::Arc;
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{AfterFact, FaultEntry, FaultKind};
 use seedstorm_model::process::anchor::{Anchor, Route};
 
 use crate::aim::{Aim, delay_after_line};
-use crate::branch::Branch;
+use crate::branch::{Branch, NearAnchor, pick};
 use crate::moments::{Moment, Sites};
 
 /// How many kinds of moments are remembered, and how many occurrences of each.
@@ -23,11 +23,16 @@ const MOST_OCCURRENCES: usize = 4;
 /// How many choices in a row may be impossible before a new trunk is needed.
 const MOST_MISSES: usize = 100;
 
-/// What one try costs. Choices with a lower cost are tried more often.
+/// A moment is frequent if a run has more of its kind.
+const RARE: u64 = 16;
+
+/// What one try costs. Choices with a lower cost are tried more often. Frequent moments also get the faults that follow
+/// the first one of a branch, and those of seeds.
 const GUIDANCE: u64 = 25;
 const PROGRESS: u64 = 200;
-const CALL: u64 = 400;
-const LINE: u64 = 800;
+const RARE_CALL: u64 = 200;
+const RARE_LINE: u64 = 600;
+const FREQUENT: u64 = 1_200;
 
 /// A place in a run.
 #[derive(Clone, Debug)]
@@ -68,6 +73,7 @@ pub struct Frontier {
     known: BTreeMap<u64, Known>,
     /// The hashes of the assertions and edges that were passed.
     passed: BTreeSet<u64>,
+    near: Vec<NearAnchor>,
     choices: BinaryHeap<Reverse<Choice>>,
     rng: Stream,
 }
@@ -76,8 +82,8 @@ impl Frontier {
     /// One without any run.
     #[must_use]
     pub fn new(seed: Seed) -> Self {
-        let (sites, known, passed, choices) = Default::default();
-        Self { sites, known, passed, choices, rng: RngKey::new(seed).fold_in_str("guided").stream() }
+        let (sites, known, passed, near, choices) = Default::default();
+        Self { sites, known, passed, near, choices, rng: RngKey::new(seed).fold_in_str("guided").stream() }
     }
 
     /// How many kinds of moments were reached.
@@ -91,22 +97,23 @@ impl Frontier {
         let began = |entry: &FaultEntry| executed.iter().find(|other| other.id == entry.id)?.at;
         branch.faults.retain_mut(|(begins, entry)| began(entry).map(|at| *begins = at).is_some());
         let branch = Arc::new(branch);
-        for moment in self.sites.moments(&branch, route) {
-            self.add_moment(&moment, &branch, route);
-        }
+        let mut new = self.sites.moments(&branch, route);
+        new.retain(|moment| self.add_moment(moment, &branch, route));
+        new.iter().for_each(|moment| self.add_choices(moment, &branch, route));
         self.add_marks(&branch, route);
     }
 
-    fn add_moment(&mut self, moment: &Moment, branch: &Arc<Branch>, route: &Route) {
+    /// Returns whether it is the first of its kind.
+    fn add_moment(&mut self, moment: &Moment, branch: &Arc<Branch>, route: &Route) -> bool {
         let (visit, is_new) = (&route.visits[moment.visit], !self.known.contains_key(&moment.kind));
         if is_new && self.known.len() >= MOST_KINDS {
-            return;
+            return false;
         }
         let known = self.known.entry(moment.kind).or_default();
         let fewest = known.occurrences.first().map_or(usize::MAX, |first| first.faults_before());
         let faults = branch.faults.iter().filter(|(begins, _)| *begins <= visit.at).count();
         if faults > fewest {
-            return;
+            return false;
         }
         if faults < fewest {
             *known = Known::default();
@@ -128,29 +135,36 @@ impl Frontier {
                 None => known.occurrences.push(occurrence),
             }
         }
-        if is_new {
-            self.add_choices(moment, branch, route, faults as u64);
-        }
+        is_new
     }
 
     /// A moment that follows faults is tried less often than one of a trunk.
-    fn add_choices(&mut self, moment: &Moment, branch: &Branch, route: &Route, faults: u64) {
-        let visit = &route.visits[moment.visit];
+    fn add_choices(&mut self, moment: &Moment, branch: &Branch, route: &Route) {
+        let (visit, known) = (&route.visits[moment.visit], &self.known[&moment.kind]);
+        let seen_on: NodeSet = known.occurrences.iter().map(|occurrence| occurrence.node).collect();
+        let (is_frequent, is_late) = (known.count > RARE, known.occurrences[0].faults_before() > 0);
         let own = branch.trunk.faults.iter().filter(|entry| entry.watches(visit.node));
         let is_read = |read: &str| route.anchors.iter().any(|it| matches!(it, Anchor::Return(site) if site == read));
         for kind in own.map(|entry| entry.kind.kind()).collect::<BTreeSet<FaultKind>>() {
-            let cost = match (Aim::of(kind), route.anchor_of(visit)) {
-                (Some(aim), Anchor::Return(site)) if aim.fits(site, visit.changes_files, is_read) => CALL,
-                (Some(aim), Anchor::Line(_)) if aim.lines() > 0 => LINE,
+            let (anchor, cost) = match (Aim::of(kind), route.anchor_of(visit)) {
+                (Some(aim), Anchor::Return(site)) if aim.fits(site, visit.changes_files, is_read) => {
+                    (aim.anchor(site), RARE_CALL)
+                }
+                (Some(aim), line @ Anchor::Line(_)) if aim.lines() > 0 => (line.clone(), RARE_LINE),
                 _ => continue,
             };
-            self.offer(Choice {
-                spent: 0,
-                cost: cost * (1 + faults),
-                moment: moment.kind,
-                fault: Some(kind),
-                value: None,
-            });
+            if is_frequent || moment.is_in_recovery {
+                let (layout, is_in_recovery) = (&branch.trunk.layout, moment.is_in_recovery);
+                // All nodes of a group recover alike, but they may have different roles afterwards.
+                let nodes = if is_in_recovery {
+                    layout.nodes().filter(|&node| layout.group_of(node) == layout.group_of(visit.node)).collect()
+                } else {
+                    seen_on.clone()
+                };
+                self.near.push(NearAnchor { kind, nodes, anchor: anchor.to_string(), is_in_recovery });
+            }
+            let cost = if is_frequent { FREQUENT } else { cost } * if is_late { 3 } else { 1 };
+            self.offer(Choice { spent: 0, cost, moment: moment.kind, fault: Some(kind), value: None });
         }
     }
 
@@ -188,8 +202,7 @@ impl Frontier {
                 continue;
             }
             self.choices.push(Reverse(Choice { spent: choice.spent + choice.cost, ..choice }));
-            let occurrence = &known.occurrences[self.rng.below(known.occurrences.len() as u64) as usize];
-            match occurrence.branch_with(choice.fault, &mut self.rng) {
+            match pick(&known.occurrences, &mut self.rng)?.branch_with(choice.fault, &self.near, &mut self.rng) {
                 Some(branch) => return Some(branch),
                 None => misses += 1,
             }
@@ -203,13 +216,13 @@ impl Occurrence {
         self.branch.faults.iter().filter(|(begins, _)| *begins <= self.after.0).count()
     }
 
-    fn branch_with(&self, fault: Option<FaultKind>, rng: &mut Stream) -> Option<Branch> {
-        let Some(kind) = fault else { return Some(self.branch.redraw(self.after.0, rng)) };
+    fn branch_with(&self, fault: Option<FaultKind>, near: &[NearAnchor], rng: &mut Stream) -> Option<Branch> {
+        let Some(kind) = fault else { return Some(self.branch.redraw(self.after.0, near, rng)) };
         let (at, mut after) =
             if Aim::of(kind)?.is_after() { (self.after.0, self.after.1.clone()?) } else { self.before.clone()? };
         if after.fact.starts_with("line ") {
             after.plus = delay_after_line(rng);
         }
-        self.branch.strike(kind, (at, self.node), after, rng)
+        self.branch.strike(kind, (at, self.node), (after, near), rng)
     }
 }

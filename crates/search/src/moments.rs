@@ -17,6 +17,7 @@ pub(crate) struct Moment {
     /// The index of the visit of the line or the return, and of the call before that.
     pub(crate) visit: usize,
     pub(crate) call: Option<usize>,
+    pub(crate) is_in_recovery: bool,
 }
 
 /// What is known of a node at a point of the route.
@@ -72,11 +73,16 @@ impl Sites {
                 }
             };
             let follows = if visit.changes_files { std::mem::replace(&mut node.last_change, site) } else { 0 };
-            let is_recovering = node.recoveries < restarted;
+            let is_in_recovery = node.recoveries < restarted;
             // What it has changed before it was stopped is any of its sites.
-            let follows = if is_recovering { 0 } else { follows };
-            let kind = content_hash(&(branch.trunk.layout.group_of(visit.node) as u64, site, follows, is_recovering));
-            moments.extend((visit.at > branch.window[0]).then_some(Moment { kind, visit: index, call }));
+            let follows = if is_in_recovery { 0 } else { follows };
+            let kind = content_hash(&(branch.trunk.layout.group_of(visit.node) as u64, site, follows, is_in_recovery));
+            moments.extend((visit.at > branch.window[0]).then_some(Moment {
+                kind,
+                visit: index,
+                call,
+                is_in_recovery,
+            }));
         }
         moments
     }

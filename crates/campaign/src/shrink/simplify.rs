@@ -137,7 +137,7 @@ impl Search<'_> {
             let every = policy.every.unwrap_or_default();
             for part in [16, 4, 2] {
                 let mut sooner = self.best.scenario.clone();
-                set_workload(&mut sooner, "every", Span(every.0 / part));
+                set_workload(&mut sooner, "every", Span((every.0 / part).max(policy.clients.into())));
                 if self.attempt(&sooner, tries).is_reproduced() {
                     break;
                 }
@@ -189,8 +189,10 @@ impl Search<'_> {
                 }
             },
             |scenario, unit| {
-                if let Some(every) = super::search::policy_of(scenario).every {
-                    set_workload(scenario, "every", Span(round_to(every.0, unit)).max(Span(1)));
+                let policy = super::search::policy_of(scenario);
+                if let Some(every) = policy.every {
+                    // Together, clients may ask once a nanosecond.
+                    set_workload(scenario, "every", Span(round_to(every.0, unit).max(policy.clients.max(1).into())));
                 }
             },
         ];

@@ -5,7 +5,7 @@
 
 use super::pool::{Finished, Trial};
 use super::search::{Search, Trials, with_fresh_seeds};
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Route, Visit};
@@ -14,6 +14,8 @@ use seedstorm_model::process::anchor::{Anchor, Route, Visit};
 const DRAWS: u32 = 6;
 /// How many faults are tried alone, and at how many occurrences of their anchors.
 const ISOLATED: usize = 4;
+/// How many times as long as the original such a run may be.
+const LONGER: u64 = 4;
 
 fn is_anchored(entry: &FaultEntry) -> bool {
     entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact))
@@ -54,20 +56,52 @@ fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<F
 
 impl Search<'_> {
     /// Tries the last faults that have begun at anchors, each alone and at the first occurrences of its anchor. The
-    /// others may only have led the program there, such as by a restart.
+    /// others may only have led the program there, such as by a restart. Without them that may take longer, so these
+    /// runs last until the clients have sent all operations.
     pub(super) fn isolate_anchored(&mut self) {
         let (timeline, start) = (self.best.scenario.faults.timeline.clone(), self.best.plan.start());
         let began = |entry: &FaultEntry| self.best.plan.timeline.iter().find(|other| other.id == entry.id)?.at;
         let anchored = timeline.iter().filter(|entry| is_anchored(entry) && timeline.len() > 1);
         let mut begun: Vec<(Time, &FaultEntry)> = anchored.filter_map(|entry| Some((began(entry)?, entry))).collect();
         begun.sort_by_key(|&(at, _)| at);
+        let (policy, limits) = (self.policy(), (self.longest, self.longest_faults));
+        let each = policy.ops.div_ceil(policy.clients.max(1).into());
+        let load = Span(policy.every.map_or(0, |every| every.0.saturating_mul(each)));
+        let run_for = Span(start.0.saturating_add(load.0)).min(Span(self.longest.0.saturating_mul(LONGER)));
+        let run_for = run_for.max(self.best.scenario.run_for);
+        (self.longest, self.longest_faults) =
+            (self.longest.max(Time::ZERO + run_for), limits.1.map(|it| it.max(run_for)));
         for (_, entry) in begun.into_iter().rev().take(ISOLATED) {
             for nth in 1..=ISOLATED as u64 {
                 let after = entry.after.clone().map(|after| AfterFact { nth, ..after });
-                let mut alone = self.best.scenario.clone();
+                let mut alone = Scenario { run_for, ..self.best.scenario.clone() };
                 alone.faults.timeline = vec![FaultEntry { at: Some(Time(start.0 + 1)), after, ..entry.clone() }];
                 if self.attempt(&alone, 1).is_reproduced() {
                     return self.cut_tail();
+                }
+            }
+        }
+        (self.longest, self.longest_faults) = limits;
+    }
+
+    /// Tries to let a fault begin in the place of the one before it, or at once at its own anchor. The earlier one may
+    /// only have kept the program in its window, as a pause does.
+    pub(super) fn merge_faults(&mut self) {
+        let timeline = self.best.scenario.faults.timeline.clone();
+        if !self.runner.has_anchors() || timeline.len() > ISOLATED {
+            return;
+        }
+        for (gone, kept) in timeline.iter().flat_map(|gone| timeline.iter().map(move |kept| (gone, kept))) {
+            let places = [gone, kept].into_iter().filter(|place| is_anchored(place) && gone.id != kept.id);
+            for place in places {
+                let after = place.after.clone().map(|after| AfterFact { plus: Span::ZERO, ..after });
+                let moved = FaultEntry { at: place.at, after, ..kept.clone() };
+                let mut merged = self.best.scenario.clone();
+                merged.faults.timeline.retain(|entry| entry.id != gone.id);
+                merged.faults.timeline.iter_mut().filter(|it| it.id == kept.id).for_each(|it| it.clone_from(&moved));
+                if moved != *kept && self.attempt(&merged, 2).is_reproduced() {
+                    self.cut_tail();
+                    return self.merge_faults();
                 }
             }
         }

@@ -297,8 +297,8 @@ fn report(
     let mut found = evaluate(args, (reproducer, comparison), run_result, notes);
     print_verdict(args, request, &found, console);
     let outcome = &run_result.outcome;
-    if let Some(note) = found.comparison.as_ref().filter(|it| !it.same_verdict).and(missed_anchors(reproducer, outcome))
-    {
+    let has_changed = found.comparison.as_ref().is_some_and(|it| !it.differences.is_empty() && !it.same_verdict);
+    if let Some(note) = missed_anchors(reproducer, outcome).filter(|_| has_changed) {
         console.print_note(&note);
         found.notes.push(note);
     }
