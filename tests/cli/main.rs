@@ -13,6 +13,7 @@ mod figures;
 mod first_steps;
 mod fuzz;
 mod gate;
+mod guided;
 mod history;
 mod input;
 mod inside;

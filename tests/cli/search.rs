@@ -25,7 +25,7 @@ pub(crate) fn compile(lab: &Sandbox, source: &Path) {
 }
 
 /// A sandbox with the store of the benchmark, and a short scenario for it.
-fn store(bug: &str, faults: &Value) -> Sandbox {
+pub(crate) fn store(bug: &str, faults: &Value) -> Sandbox {
     let (lab, folder) = (Sandbox::new(), Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/search"));
     compile(&lab, &folder.join("store.c"));
     let mut scenario: Value = serde_json::from_slice(&std::fs::read(folder.join("generic.json")).unwrap()).unwrap();
@@ -35,7 +35,7 @@ fn store(bug: &str, faults: &Value) -> Sandbox {
     lab
 }
 
-fn document(lab: &Sandbox, file: &str) -> Value {
+pub(crate) fn document(lab: &Sandbox, file: &str) -> Value {
     serde_json::from_slice(&std::fs::read(lab.path(file)).unwrap()).unwrap()
 }
 

@@ -1,6 +1,7 @@
 //! Small services under simulation.
 #![cfg(feature = "sim")]
 
+mod anchors;
 mod answers;
 mod clients;
 mod clocks;
