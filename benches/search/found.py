@@ -4,7 +4,7 @@
     benches/search/found.py PROGRAM FOLDER [SOFTWARE/FAULT]...
 
 Each search has the programs, the workload and the length of the finding's scenario, but none of its faults. It ends at
-the first violation of that scenario's property, or after 10 processor minutes. FOLDER gets the shrunk scenarios: read
+the first violation of that scenario's property, or after 10 minutes on one thread. FOLDER gets the shrunk scenarios: read
 them to see whether they show the same bug. examples/found/install.sh must have installed the software, and the
 examples must be built beside PROGRAM.
 """
@@ -12,14 +12,16 @@ examples must be built beside PROGRAM.
 import json
 import random
 import re
+import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
 from run import timed
 
 ROOT = Path(__file__).resolve().parents[2]
-LIMIT, FIRST_ROUND, SHRINK_LIMIT = 600, 10, 120
+LIMIT, SHRINK_LIMIT = 600, 60
 
 
 def starred() -> dict[str, str]:
@@ -47,6 +49,19 @@ def generic_faults(scenario: Any) -> dict[str, Any]:
     }
 
 
+def first_violation(program: str, scenario: Path, wanted: str) -> tuple[str | None, float]:
+    """Returns the reproducer of the first violation of this property, and the time until then. Others may come first."""
+    options = f"--for {LIMIT}s --jobs 1 --recheck-every 0 --no-shrink --no-reports --out {scenario.parent}"
+    command, began = [program, "gate", str(scenario), *options.split()], time.monotonic()
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as gate:
+        for line in gate.stderr or []:
+            found = re.match(rf"found: .*: (?:seed|branch) \d+: {wanted}: .* the reproducer is (\S+)$", line)
+            if found:
+                gate.kill()
+                return found[1], time.monotonic() - began
+    return None, LIMIT
+
+
 def search(program: str, name: str, folder: Path) -> str:
     """Returns the cells of a finding's row: the time until it was found, and the faults that shrinking leaves."""
     software, fault = name.split("/")
@@ -58,20 +73,13 @@ def search(program: str, name: str, folder: Path) -> str:
     wanted = scenario.pop("expect")["violates"]
     scenario.pop("max_seeds", None)
     path.write_text(json.dumps({**scenario, "faults": generic_faults(scenario)}))
-    spent, first = 0.0, 0
-    while spent < LIMIT:
-        # Other bugs may be found first, so the search goes on in rounds of growing length.
-        length = round(min(max(FIRST_ROUND, spent), LIMIT - spent + 1))
-        options = f"--from {first} --for {length}s --jobs 1 --recheck-every 0 --no-shrink --no-reports --out {folder}"
-        results, seconds = timed(program, "gate", str(path), *options.split())
-        spent, first = spent + seconds, first + 1_000_000
-        for finding in results["scenarios"][0]["findings"]:
-            if finding["property"] == wanted:
-                options = f"--time {SHRINK_LIMIT}s --jobs 1 --force --out {folder}/{fault}.shrunk.json"
-                shrunk, _ = timed(program, "shrink", finding["kept"]["reproducer"], *options.split())
-                kinds = [next(iter(entry["kind"])) for entry in shrunk["scenario"]["faults"].get("timeline", [])]
-                return f"{spent:.0f} s | {', '.join(kinds) or 'none'}"
-    return "not found |"
+    reproducer, seconds = first_violation(program, path, wanted)
+    if not reproducer:
+        return "not found |"
+    options = f"--time {SHRINK_LIMIT}s --jobs 1 --force --out {folder}/{fault}.shrunk.json"
+    shrunk, _ = timed(program, "shrink", reproducer, *options.split())
+    kinds = [next(iter(entry["kind"])) for entry in shrunk["scenario"]["faults"].get("timeline", [])]
+    return f"{seconds:.0f} s | {', '.join(kinds) or 'none'}"
 
 
 def main() -> None:
@@ -79,7 +87,7 @@ def main() -> None:
         sys.exit(__doc__)
     rows, folder = starred(), Path(sys.argv[2]).resolve()
     folder.mkdir(exist_ok=True)
-    print("| finding | faults of its row | found within | faults after shrinking |\n|---|---|--:|---|")
+    print("| finding | faults of its row | found after | faults after shrinking |\n|---|---|--:|---|")
     for name in sys.argv[3:] or random.Random(40).sample(sorted(rows), 10):
         print(f"| {name} | {rows[name]} | {search(sys.argv[1], name, folder)} |", flush=True)
 
