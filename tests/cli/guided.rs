@@ -46,6 +46,19 @@ fn a_branch_finds_a_window_that_seeds_miss_and_has_only_the_listed_faults() {
     }
 }
 
+#[test]
+fn a_short_branch_is_a_valid_scenario_with_the_whole_time_to_recover() {
+    let kill = json!({ "every": "1s", "down": "1ms", "who": 1 });
+    let lab = store("empty-log", &json!({ "kill": kill, "anchored": "1/1000000" }));
+    let mut scenario = document(&lab, "s.json");
+    scenario["run_for"] = json!("40s");
+    scenario["workload"]["every"] = json!("100ms");
+    scenario["workload"]["script"] = json!([{ "client": 0, "at": "39s", "op": "get k0" }]);
+    lab.write("s.json", &scenario.to_string());
+    let scenario = &replayed_branch(&lab, &gate(&lab, "--for 10min"))["scenario"];
+    assert!(scenario["run_for"] != "40s" && scenario["settle"] == "70s", "{scenario}");
+}
+
 /// Opens one of eight locks every 100 ms, and stops at its first mistake. All but the first have a chance of a tenth.
 const LOCKS: &str = r#"
 #include <dlfcn.h>

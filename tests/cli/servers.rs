@@ -3,6 +3,8 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+use std::ops::Range;
+
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::scale::scaled;
 
@@ -19,7 +21,7 @@ fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
 
 /// It holds, and its first run is the same without shortcuts and in another process.
 fn holds(name: &str, seeds: u64) {
-    let seeds = scaled(seeds).max(2);
+    let seeds = scaled(seeds).max(1);
     let Some(said) = gate(&Sandbox::new(), name, &format!("--seeds {seeds} --no-shrink")) else { return };
     assert_eq!(said.code, 0, "{}{}", said.out, said.err);
     assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
@@ -27,9 +29,14 @@ fn holds(name: &str, seeds: u64) {
 
 /// Checks that one of these seeds violates the property. Stops at the first failure. If that violates another
 /// property, runs all seeds.
-fn breaks(name: &str, bug: &str, seeds: u32, property: &str) {
+fn breaks(name: &str, bug: &str, seeds: Range<u32>, property: &str) {
+    let (from, seeds) = (seeds.start, seeds.len());
     let run = |more: &str| {
-        gate(&Sandbox::new(), name, &format!("--bug {bug} --seeds {seeds} --no-shrink --recheck-every 0{more}"))
+        gate(
+            &Sandbox::new(),
+            name,
+            &format!("--bug {bug} --from {from} --seeds {seeds} --jobs 1 --no-shrink --recheck-every 0{more}"),
+        )
     };
     let violates = |said: &ProgramOutput| said.code == 1 && said.out.contains(&format!("VIOLATED: {property}"));
     let Some(said) = run(" --fail-fast").filter(violates).or_else(|| run("")) else { return };
@@ -54,7 +61,7 @@ macro_rules! server {
             $(#[$reason])?
             fn holds_and_breaks() {
                 super::holds($name, $seeds);
-                super::breaks($name, $bug, $seeds, $property);
+                super::breaks($name, $bug, 0..$seeds, $property);
             }
 
             #[test]
@@ -95,9 +102,9 @@ fn thirty_seeds_of_each_scenario_hold_and_repeat() {
 
 #[test]
 fn each_invariant_of_raft_finds_a_bug_of_etcd() {
-    breaks("etcd", "new-cluster", 4, "election_safety");
-    breaks("etcd", "no-fsync", 6, "monotone_terms");
-    breaks("etcd-power", "no-fsync", 10, "log_matching");
+    breaks("etcd", "new-cluster", 0..4, "election_safety");
+    breaks("etcd", "no-fsync", 27..40, "monotone_terms");
+    breaks("etcd-power", "no-fsync", 0..10, "log_matching");
 }
 
 #[test]

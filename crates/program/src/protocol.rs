@@ -28,9 +28,6 @@ use crate::runner::{ProgramRunner, all_settings};
 use crate::served::AllServersServe;
 use crate::settings::Settings;
 
-/// What a healed cluster may take besides the time that segments wait until they are sent again.
-const RECOVERY: Span = Span::secs(30);
-
 /// Programs as they are installed, for seedstorm's commands.
 ///
 /// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
@@ -136,9 +133,8 @@ impl Protocol for AnyProgram {
             .then(|| candidates.clone())
     }
 
-    /// A connection that was cut may wait once more for as long as it has waited already.
     fn bound(_: &Config, healed: &HealedTiming) -> Span {
-        healed.run_for + RECOVERY
+        seedstorm_search::branch::recovery_bound(healed.run_for)
     }
 }
 

@@ -7,7 +7,7 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::{RandomSource, Ratio, Seed, Seeds, Stream};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::runner::Runner;
-use seedstorm_kernel::scenario::{Scenario, ScenarioError, shared_policy};
+use seedstorm_kernel::scenario::{Scenario, ScenarioError, parse_settings, shared_policy};
 use seedstorm_model::fault::{AfterFact, FaultEntry, FaultKind, Reseed};
 use seedstorm_model::process::ClusterLayout;
 
@@ -22,6 +22,13 @@ const ENOUGH_FAULTS: usize = 200;
 const SNAPSHOTS: u64 = 16;
 /// How many faults follow the first one of a branch. One of these is drawn.
 const FURTHER_FAULTS: [usize; 4] = [1, 2, 4, 6];
+
+/// How long programs and services may take to recover if their scenario does not say it. A connection that was cut may
+/// wait once more for as long as it has waited already.
+#[must_use]
+pub fn recovery_bound(run_for: Span) -> Span {
+    run_for + Span::secs(30)
+}
 
 pub(crate) fn pick<'a, T>(items: &'a [T], rng: &mut Stream) -> Option<&'a T> {
     items.get(rng.below(items.len().max(1) as u64) as usize)
@@ -84,7 +91,9 @@ impl Branch {
         }
         let mut plan = runner.plan(&drawn, seeds)?;
         plan.timeline.retain(|entry| !is_free(entry, &drawn));
-        let (scenario, window) = (with_explicit_plan(&drawn, &plan), [plan.start(), Time::ZERO + drawn.run_for]);
+        let (mut scenario, window) = (with_explicit_plan(&drawn, &plan), [plan.start(), Time::ZERO + drawn.run_for]);
+        // A branch that stops its faults early has as long to recover as a seed.
+        scenario.settle.get_or_insert(recovery_bound(drawn.run_for));
         let (length, policy) = (window[1].since(window[0]), shared_policy(&scenario.workload)?.0);
         let step = Span(policy.every.map_or(0, |every| every.0).clamp(length.0 / 200, length.0 / 20).max(1));
         let layout = scenario.nodes.layout(runner.groups())?;
@@ -113,6 +122,9 @@ impl Branch {
         faults.timeline.extend(self.faults.iter().map(|(_, entry)| entry.clone()));
         faults.timeline.retain(|entry| entry.at.is_none_or(|at| at < self.window[1]));
         faults.reseeds.clone_from(&self.reseeds);
+        if let Some(script) = scenario.workload.get_mut("script").and_then(|script| script.as_array_mut()) {
+            script.retain(|step| parse_settings(&step["at"], "").is_ok_and(|at: Time| at < self.window[1]));
+        }
         scenario.run_for = Span(self.window[1].0);
         scenario
     }
@@ -137,7 +149,7 @@ impl Branch {
         branch.finish(rng)
     }
 
-    /// A branch with a fault of this kind at an anchor that a node reaches at this instant, unless none can begin there.
+    /// A branch with a fault of this kind at an anchor that a node reaches at this instant, if one can begin there.
     pub(crate) fn strike(
         &self,
         kind: FaultKind,
@@ -217,10 +229,12 @@ impl Branch {
         Some(entry)
     }
 
-    /// Decides how long clients go on after the last fault: mostly for a short time.
+    /// Decides how long clients go on after the last fault: mostly for a short time, if the system is then checked
+    /// for recovery.
     fn finish(mut self, rng: &mut Stream) -> Self {
         let steps = [2, 2, 2, 4, 4, 4, 8, 32][rng.below(8) as usize];
-        self.window[1] = self.trunk.window[1].min(self.window[1] + self.trunk.step.times(steps));
+        let (end, is_checked) = (self.trunk.window[1], self.trunk.scenario.settle != Some(Span::ZERO));
+        self.window[1] = if is_checked { end.min(self.window[1] + self.trunk.step.times(steps)) } else { end };
         self
     }
 }

@@ -17,10 +17,16 @@ use crate::aim::{Aim, delay_after_line};
 use crate::branch::{Branch, NearAnchor, pick};
 use crate::moments::{Moment, Sites};
 
-/// How many kinds of moments are remembered, and how many occurrences of each.
-const MOST_KINDS: usize = 20_000;
+/// How many kinds of calls, of lines and of marks are remembered, and how many occurrences of each.
+const MOST_CALLS: u64 = 10_000;
+const MOST_LINES: u64 = 2_000;
+const MOST_MARKS: u64 = 10_000;
 const MOST_OCCURRENCES: usize = 4;
-/// How many choices in a row may be impossible before a new trunk is needed.
+/// How many earlier visits of one instant are counted to name an occurrence.
+const MOST_AT_ONCE: usize = 500;
+/// A try at a line or an assertion costs once more for each so many of them, so that they do not crowd out the calls.
+const CROWD: u64 = 50;
+/// How many choices in a row may be impossible before the search gives up for now.
 const MOST_MISSES: usize = 100;
 
 /// A moment is frequent if a run has more of its kind.
@@ -71,6 +77,10 @@ struct Choice {
 pub struct Frontier {
     sites: Sites,
     known: BTreeMap<u64, Known>,
+    /// How many of these are calls, lines and marks.
+    calls: u64,
+    lines: u64,
+    marks: u64,
     /// The hashes of the assertions and edges that were passed.
     passed: BTreeSet<u64>,
     near: Vec<NearAnchor>,
@@ -83,7 +93,17 @@ impl Frontier {
     #[must_use]
     pub fn new(seed: Seed) -> Self {
         let (sites, known, passed, near, choices) = Default::default();
-        Self { sites, known, passed, near, choices, rng: RngKey::new(seed).fold_in_str("guided").stream() }
+        Self {
+            sites,
+            known,
+            calls: 0,
+            lines: 0,
+            marks: 0,
+            passed,
+            near,
+            choices,
+            rng: RngKey::new(seed).fold_in_str("guided").stream(),
+        }
     }
 
     /// How many kinds of moments were reached.
@@ -99,16 +119,22 @@ impl Frontier {
         let branch = Arc::new(branch);
         let mut new = self.sites.moments(&branch, route);
         new.retain(|moment| self.add_moment(moment, &branch, route));
-        new.iter().for_each(|moment| self.add_choices(moment, &branch, route));
+        let returned =
+            route.anchors.iter().filter_map(|it| if let Anchor::Return(site) = it { Some(&**site) } else { None });
+        let returned: BTreeSet<&str> = returned.collect();
+        new.iter().for_each(|moment| self.add_choices(moment, &branch, (route, &returned)));
         self.add_marks(&branch, route);
     }
 
     /// Returns whether it is the first of its kind.
     fn add_moment(&mut self, moment: &Moment, branch: &Arc<Branch>, route: &Route) -> bool {
         let (visit, is_new) = (&route.visits[moment.visit], !self.known.contains_key(&moment.kind));
-        if is_new && self.known.len() >= MOST_KINDS {
+        let is_line = matches!(route.anchor_of(visit), Anchor::Line(_));
+        let (count, most) = if is_line { (&mut self.lines, MOST_LINES) } else { (&mut self.calls, MOST_CALLS) };
+        if is_new && *count == most {
             return false;
         }
+        *count += u64::from(is_new);
         let known = self.known.entry(moment.kind).or_default();
         let fewest = known.occurrences.first().map_or(usize::MAX, |first| first.faults_before());
         let faults = branch.faults.iter().filter(|(begins, _)| *begins <= visit.at).count();
@@ -121,13 +147,8 @@ impl Frontier {
         known.count += 1;
         let place = if known.count <= MOST_OCCURRENCES as u64 { known.count - 1 } else { self.rng.below(known.count) };
         if place < MOST_OCCURRENCES as u64 {
-            let locate = |index: usize| {
-                let (at, fact) = (route.visits[index].at, route.anchor_of(&route.visits[index]).to_string());
-                let (_, nth) = route.locate(index, Time::ZERO, |node| node == visit.node);
-                (at, AfterFact { fact, plus: Span::ZERO, nth })
-            };
-            let (at, after) = locate(moment.visit);
-            let before = moment.call.map(locate).filter(|(at, _)| *at > branch.window[0]);
+            let (at, after) = locate(route, moment.visit);
+            let before = moment.call.map(|call| locate(route, call)).filter(|(at, _)| *at > branch.window[0]);
             let occurrence =
                 Occurrence { branch: Arc::clone(branch), node: visit.node, after: (at, Some(after)), before };
             match known.occurrences.get_mut(place as usize) {
@@ -139,18 +160,20 @@ impl Frontier {
     }
 
     /// A moment that follows faults is tried less often than one of a trunk.
-    fn add_choices(&mut self, moment: &Moment, branch: &Branch, route: &Route) {
+    fn add_choices(&mut self, moment: &Moment, branch: &Branch, (route, returned): (&Route, &BTreeSet<&str>)) {
         let (visit, known) = (&route.visits[moment.visit], &self.known[&moment.kind]);
         let seen_on: NodeSet = known.occurrences.iter().map(|occurrence| occurrence.node).collect();
         let (is_frequent, is_late) = (known.count > RARE, known.occurrences[0].faults_before() > 0);
         let own = branch.trunk.faults.iter().filter(|entry| entry.watches(visit.node));
-        let is_read = |read: &str| route.anchors.iter().any(|it| matches!(it, Anchor::Return(site) if site == read));
+        let is_read = |read: &str| returned.contains(read);
         for kind in own.map(|entry| entry.kind.kind()).collect::<BTreeSet<FaultKind>>() {
             let (anchor, cost) = match (Aim::of(kind), route.anchor_of(visit)) {
                 (Some(aim), Anchor::Return(site)) if aim.fits(site, visit.changes_files, is_read) => {
                     (aim.anchor(site), RARE_CALL)
                 }
-                (Some(aim), line @ Anchor::Line(_)) if aim.lines() > 0 => (line.clone(), RARE_LINE),
+                (Some(aim), line @ Anchor::Line(_)) if aim.lines() > 0 => {
+                    (line.clone(), RARE_LINE * (1 + self.lines / CROWD))
+                }
                 _ => continue,
             };
             if is_frequent || moment.is_in_recovery {
@@ -178,15 +201,16 @@ impl Frontier {
         for mark in route.marks.iter().filter(|mark| branch.window[0] < mark.at && mark.at < branch.window[1]) {
             let is_better = match (mark.value, self.known.get(&mark.subject)) {
                 (Some(_), Some(known)) => mark.value > known.value,
-                _ if self.known.len() >= MOST_KINDS => false,
+                _ if self.marks == MOST_MARKS => false,
                 (Some(_), None) => true,
                 (None, _) => self.passed.insert(mark.subject) && last.replace(mark.at) != Some(mark.at),
             };
             if is_better {
                 let occurrence =
                     Occurrence { branch: Arc::clone(branch), node: NodeId(0), after: (mark.at, None), before: None };
-                self.known.insert(mark.subject, Known { occurrences: vec![occurrence], count: 1, value: mark.value });
-                let cost = if mark.value.is_some() { GUIDANCE } else { PROGRESS };
+                let known = Known { occurrences: vec![occurrence], count: 1, value: mark.value };
+                self.marks += u64::from(self.known.insert(mark.subject, known).is_none());
+                let cost = if mark.value.is_some() { GUIDANCE } else { PROGRESS * (1 + self.marks / CROWD) };
                 self.offer(Choice { spent: 0, cost, moment: mark.subject, fault: None, value: mark.value });
             }
         }
@@ -209,6 +233,15 @@ impl Frontier {
         }
         None
     }
+}
+
+/// The instant of a visit, and what a fault waits for from then on to begin there.
+fn locate(route: &Route, index: usize) -> (Time, AfterFact) {
+    let (visit, earlier) = (&route.visits[index], route.visits[..index].iter().rev().take(MOST_AT_ONCE));
+    let anchor = route.anchor_of(visit);
+    let at_once = earlier.take_while(|other| other.at == visit.at).filter(|other| other.node == visit.node);
+    let nth = 1 + at_once.filter(|other| anchor.matches(route.anchor_of(other))).count() as u64;
+    (visit.at, AfterFact { fact: anchor.to_string(), plus: Span::ZERO, nth })
 }
 
 impl Occurrence {

@@ -27,9 +27,6 @@ use crate::sim::process::{Run, ServiceAddress};
 use crate::sim::run_queue::RunQueue;
 use crate::sim::service::Service;
 
-/// What a healed cluster may take besides the time that segments wait until they are sent again.
-const RECOVERY: Span = Span::secs(30);
-
 /// How a checker runs in a simulated machine.
 #[cfg(feature = "programs")]
 const CONFINEMENT: Option<Confinement> = Some(seedstorm_program::run_confined);
@@ -120,9 +117,8 @@ impl Protocol for AnyService {
         config.layout.has_clients_and_majority(candidates).then(|| candidates.clone())
     }
 
-    /// A connection that was cut may wait once more for as long as it has waited already.
     fn bound(_: &Config, healed: &HealedTiming) -> Span {
-        healed.run_for + RECOVERY
+        seedstorm_search::branch::recovery_bound(healed.run_for)
     }
 }
 

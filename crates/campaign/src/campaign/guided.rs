@@ -42,6 +42,8 @@ struct State {
     /// The seed of the next trunk, and after how many branches it is due.
     next_trunk: (Seed, u64),
     started: u64,
+    /// How often in a row there was no branch to run.
+    idle: u64,
     results: GuidedResults,
     findings: Vec<Finding>,
     /// The branches that are or were the shortest of a finding, by their numbers.
@@ -56,6 +58,28 @@ pub(super) enum Step {
     Ran(Option<Box<Finding>>),
 }
 
+enum Next {
+    Trunk(Seed),
+    Branch(Branch),
+}
+
+impl State {
+    /// The next run with its number. As long as there is nothing to branch from, trunks become ever rarer.
+    fn next(&mut self) -> Option<(u64, Next)> {
+        let (seed, due) = self.next_trunk;
+        let branch = (self.started < due).then(|| self.frontier.next_branch()).flatten();
+        self.idle = if branch.is_some() { 0 } else { self.idle + 1 };
+        if branch.is_none() {
+            if self.started < due && (self.idle < 4 || !self.idle.is_power_of_two()) {
+                return None;
+            }
+            self.next_trunk = (Seed(seed.0.wrapping_add(1)), self.started + BRANCHES_OF_TRUNK);
+        }
+        self.started += 1;
+        Some((self.started, branch.map_or(Next::Trunk(seed), Next::Branch)))
+    }
+}
+
 impl GuidedSearch {
     /// A search whose trunks are the runs of the seeds from `first` on. There is none for nodes without anchors, or if
     /// the scenario switches them off, expects a violation, or limits its seeds.
@@ -64,8 +88,15 @@ impl GuidedSearch {
         let scenario = job.document.resolve(first).ok().filter(|_| job.runner.has_anchors())?;
         let is_wanted = scenario.faults.anchored != Some(Ratio::NEVER) && scenario.expect == Expect::Holds;
         let (results, findings, failed) = Default::default();
-        let state =
-            State { frontier: Frontier::new(first), next_trunk: (first, 0), started: 0, results, findings, failed };
+        let state = State {
+            frontier: Frontier::new(first),
+            next_trunk: (first, 0),
+            started: 0,
+            idle: 0,
+            results,
+            findings,
+            failed,
+        };
         (is_wanted && job.max_seeds().is_none()).then(|| Self(Mutex::new(state)))
     }
 
@@ -96,20 +127,11 @@ impl GuidedSearch {
 
     /// Runs one branch.
     pub(super) fn step(&self, job: &Job<'_>, stop: &AtomicBool) -> Step {
-        let (number, next) = {
-            let mut state = self.state();
-            let (seed, due) = state.next_trunk;
-            let next = if state.started < due {
-                let Some(branch) = state.frontier.next_branch() else { return Step::Idle };
-                Ok(branch)
-            } else {
-                state.next_trunk = (Seed(seed.0.wrapping_add(1)), due + BRANCHES_OF_TRUNK);
-                Err(seed)
-            };
-            state.started += 1;
-            (state.started, next)
+        let Some((number, next)) = self.state().next() else { return Step::Idle };
+        let run = || match next {
+            Next::Trunk(seed) => self.run(job, (number, trunk(job, seed)?), stop),
+            Next::Branch(branch) => self.run(job, (number, branch), stop),
         };
-        let run = || self.run(job, (number, next.or_else(|seed| trunk(job, seed))?), stop);
         let why = match catch_panic(run) {
             Ok(Ok(found)) => return Step::Ran(found),
             Ok(Err(error)) => error.message,

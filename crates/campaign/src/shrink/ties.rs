@@ -92,7 +92,10 @@ impl Search<'_> {
             return;
         }
         for (gone, kept) in timeline.iter().flat_map(|gone| timeline.iter().map(move |kept| (gone, kept))) {
-            let places = [gone, kept].into_iter().filter(|place| is_anchored(place) && gone.id != kept.id);
+            // The simulator keeps apart only those faults of a sequence that have anchors.
+            let may_overlap = |it: &FaultEntry| it.sequence() == kept.sequence() && !is_anchored(it);
+            let can_move = timeline.iter().all(|it| it.id == gone.id || it.id == kept.id || !may_overlap(it));
+            let places = [gone, kept].into_iter().filter(|place| can_move && is_anchored(place) && gone.id != kept.id);
             for place in places {
                 let after = place.after.clone().map(|after| AfterFact { plus: Span::ZERO, ..after });
                 let moved = FaultEntry { at: place.at, after, ..kept.clone() };

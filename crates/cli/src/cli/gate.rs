@@ -43,8 +43,8 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 /// Fails if a property is violated, if a run panics, or if two runs of one seed differ. Also fails if a pass is
 /// vacuous: a configured fault never took effect, a property was never evaluated or never had a verdict, one kind of
 /// operation never succeeded, or a required event never happened.
-/// The result of a seed does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its runs are
-/// explored, by the first shard.
+/// The result of a seed does not depend on the number of cores. A scenario with "explore" runs no seeds: all of its
+/// runs are explored, by the first shard.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Scenarios, Compose files or directories, or built-in ones such as raft and scenarios/raft (see `list scenarios`)
@@ -59,7 +59,7 @@ pub(super) struct Args {
     /// Start no more runs after this time, such as 5min, and report how many seeds were run
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
     time: Option<Duration>,
-    /// Run only seeds; otherwise programs and services that are limited by time alone spend half of it on a guided search
+    /// Run only seeds; by default, a gate of programs or services with only a time limit gives half of it to branches
     #[arg(long)]
     no_guided_search: bool,
     /// Stop a scenario at its first failing seed

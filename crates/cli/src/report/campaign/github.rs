@@ -105,7 +105,7 @@ pub fn summary(results: &Results) -> String {
                 .explored
                 .as_ref()
                 .map_or(scenario.tally.runs.to_string(), |model| format!("{} states", model.states)),
-            scenario.tally.failures() + scenario.tally.failed_branches()
+            super::text::failed_runs(scenario)
         );
     }
     for scenario in results.scenarios.iter().filter(|scenario| scenario.verdict() != CampaignVerdict::Holds) {

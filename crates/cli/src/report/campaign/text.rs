@@ -75,15 +75,11 @@ pub fn campaign_table(results: &Results, format: TextFormat) -> String {
                 word
             };
             let name = scenario_name(scenario)[folder.len()..].to_owned();
-            let failed = match tally.failed_branches() {
-                0 => count(tally.failures()),
-                branches => format!("{} + {}", count(tally.failures()), branch_count(branches)),
-            };
             let cells = match &scenario.explored {
                 Some(model) => {
                     [name, plural(model.states, "state"), count(tally.failures()), String::new(), String::new()]
                 }
-                None => [name, count(tally.runs), failed, count(tally.empty), per_cent(high)],
+                None => [name, count(tally.runs), failed_runs(scenario), count(tally.empty), per_cent(high)],
             };
             table.row(style, cells.into_iter().chain([word.to_owned()]).collect());
         }
@@ -189,6 +185,14 @@ fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
     if let Some(slowest) = tally.slowest {
         let after = short_duration(slowest.after);
         out.row("recovery", &format!("at most {after} after the faults stopped (seed {})", slowest.seed));
+    }
+}
+
+/// How many seeds have failed, and how many branches if any have.
+pub(super) fn failed_runs(ScenarioResults { tally, .. }: &ScenarioResults) -> String {
+    match tally.failed_branches() {
+        0 => count(tally.failures()),
+        branches => format!("{} + {}", count(tally.failures()), branch_count(branches)),
     }
 }
 
