@@ -3,10 +3,12 @@
 
     benches/search/found.py PROGRAM FOLDER [SOFTWARE/FAULT]...
 
-Each search has the programs, the workload and the length of the finding's scenario, but none of its faults. It ends at
-the first violation of that scenario's property, or after 10 minutes on one thread. FOLDER gets the shrunk scenarios: read
-them to see whether they show the same bug. examples/found/install.sh must have installed the software, and the
-examples must be built beside PROGRAM.
+Each search has the programs, the workload and the length of the finding's scenario, but none of its faults. It shrinks
+the first violation of that scenario's property. If that needs none of the kinds of fault that the finding's row has,
+it is another bug, and the search goes on without the kinds that it needs: for 10 minutes in all, on one thread. FOLDER
+gets the shrunk scenarios; read them to see whether they show the same bug.
+
+examples/found/install.sh must have installed the software, and the examples must be built beside PROGRAM.
 """
 
 import json
@@ -22,6 +24,8 @@ from run import timed
 
 ROOT = Path(__file__).resolve().parents[2]
 LIMIT, SHRINK_LIMIT = 600, 60
+# What the rows call each kind of fault.
+IN_ROWS = {"crash": "power failure", "sync_fail": "failed sync", "disk_full": "full disk"}
 
 
 def starred() -> dict[str, str]:
@@ -49,9 +53,9 @@ def generic_faults(scenario: Any) -> dict[str, Any]:
     }
 
 
-def first_violation(program: str, scenario: Path, wanted: str) -> tuple[str | None, float]:
+def first_violation(program: str, scenario: Path, wanted: str, limit: float) -> tuple[str | None, float]:
     """Returns the reproducer of the first violation of this property, and the time until then. Others may come first."""
-    options = f"--for {LIMIT}s --jobs 1 --recheck-every 0 --no-shrink --no-reports --out {scenario.parent}"
+    options = f"--for {round(limit) + 1}s --jobs 1 --recheck-every 0 --no-shrink --no-reports --out {scenario.parent}"
     command, began = [program, "gate", str(scenario), *options.split()], time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as gate:
         for line in gate.stderr or []:
@@ -59,10 +63,10 @@ def first_violation(program: str, scenario: Path, wanted: str) -> tuple[str | No
             if found:
                 gate.kill()
                 return found[1], time.monotonic() - began
-    return None, LIMIT
+    return None, limit
 
 
-def search(program: str, name: str, folder: Path) -> str:
+def search(program: str, name: str, row: str, folder: Path) -> str:
     """Returns the cells of a finding's row: the time until it was found, and the faults that shrinking leaves."""
     software, fault = name.split("/")
     source = ROOT / f"examples/found/{name}.json"
@@ -72,14 +76,21 @@ def search(program: str, name: str, folder: Path) -> str:
     scenario, path = json.loads(source.read_text()), folder / f"{fault}.json"
     wanted = scenario.pop("expect")["violates"]
     scenario.pop("max_seeds", None)
-    path.write_text(json.dumps({**scenario, "faults": generic_faults(scenario)}))
-    reproducer, seconds = first_violation(program, path, wanted)
-    if not reproducer:
-        return "not found |"
-    options = f"--time {SHRINK_LIMIT}s --jobs 1 --force --out {folder}/{fault}.shrunk.json"
-    shrunk, _ = timed(program, "shrink", reproducer, *options.split())
-    kinds = [next(iter(entry["kind"])) for entry in shrunk["scenario"]["faults"].get("timeline", [])]
-    return f"{seconds:.0f} s | {', '.join(kinds) or 'none'}"
+    faults, spent, others = generic_faults(scenario), 0.0, ""
+    while spent < LIMIT:
+        path.write_text(json.dumps({**scenario, "faults": faults}))
+        reproducer, seconds = first_violation(program, path, wanted, LIMIT - spent)
+        spent += seconds
+        if not reproducer:
+            break
+        options = f"--time {SHRINK_LIMIT}s --jobs 1 --force --out {folder}/{fault}.shrunk.json"
+        shrunk, _ = timed(program, "shrink", reproducer, *options.split())
+        kinds = [next(iter(entry["kind"])) for entry in shrunk["scenario"]["faults"].get("timeline", [])]
+        if not kinds or any(IN_ROWS.get(kind, kind) in row for kind in kinds):
+            return f"{spent:.0f} s{others} | {', '.join(kinds) or 'none'}"
+        faults = {kind: spec for kind, spec in faults.items() if kind not in kinds}
+        others += f", after another bug with {' and '.join(kinds)}"
+    return f"not found{others} |"
 
 
 def main() -> None:
@@ -89,7 +100,7 @@ def main() -> None:
     folder.mkdir(exist_ok=True)
     print("| finding | faults of its row | found after | faults after shrinking |\n|---|---|--:|---|")
     for name in sys.argv[3:] or random.Random(40).sample(sorted(rows), 10):
-        print(f"| {name} | {rows[name]} | {search(sys.argv[1], name, folder)} |", flush=True)
+        print(f"| {name} | {rows[name]} | {search(sys.argv[1], name, rows[name], folder)} |", flush=True)
 
 
 if __name__ == "__main__":

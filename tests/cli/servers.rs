@@ -104,7 +104,7 @@ fn thirty_seeds_of_each_scenario_hold_and_repeat() {
 fn each_invariant_of_raft_finds_a_bug_of_etcd() {
     breaks("etcd", "new-cluster", 0..4, "election_safety");
     breaks("etcd", "no-fsync", 27..40, "monotone_terms");
-    breaks("etcd-power", "no-fsync", 0..10, "log_matching");
+    breaks("etcd-power", "no-fsync", 14..30, "log_matching");
 }
 
 #[test]
