@@ -3,6 +3,8 @@
 //! Without one fault, everything after it happens at other times. A fault at a fixed instant then misses its window,
 //! and the removed one seems to be needed. A tied fault moves along with its window.
 
+use std::collections::BTreeMap;
+
 use super::pool::{Finished, Trial};
 use super::search::{Search, Trials, with_fresh_seeds};
 use seedstorm_base::time::{Span, Time};
@@ -16,6 +18,8 @@ const DRAWS: u32 = 6;
 const ISOLATED: usize = 4;
 /// How many times as long as the original such a run may be.
 const LONGER: u64 = 4;
+/// How many files of a directory may get a call only once before their names count as random.
+const MOST_NAMES: usize = 4;
 
 fn is_anchored(entry: &FaultEntry) -> bool {
     entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact))
@@ -30,8 +34,30 @@ fn is_telling(visit: &Visit, route: &Route) -> bool {
     }
 }
 
-/// An entry that waits for the last anchor before the instant at which it began.
-fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<FaultEntry> {
+/// The same route with patterns in place of what look like random names: several files of one directory, each of which
+/// gets a call only once. Under other draws, they would have other names.
+fn without_random_names(route: &Route) -> Route {
+    let mut counts = vec![0_usize; route.anchors.len()];
+    route.visits.iter().for_each(|visit| counts[visit.anchor as usize] += 1);
+    let pattern = |(anchor, &count): (&Anchor, &usize)| {
+        let widened = |site: &str| Some(format!("{}/*", site.rsplit_once('/').filter(|_| count == 1)?.0));
+        match anchor {
+            Anchor::Call(site) => widened(site).map(Anchor::Call),
+            Anchor::Return(site) => widened(site).map(Anchor::Return),
+            Anchor::Line(_) | Anchor::NewLine => None,
+        }
+    };
+    let patterns: Vec<Option<Anchor>> = route.anchors.iter().zip(&counts).map(pattern).collect();
+    let mut alike = BTreeMap::<&Anchor, usize>::new();
+    patterns.iter().flatten().for_each(|pattern| *alike.entry(pattern).or_default() += 1);
+    let named = |(own, pattern): (&Anchor, &Option<Anchor>)| {
+        pattern.as_ref().filter(|pattern| alike[pattern] > MOST_NAMES).unwrap_or(own).clone()
+    };
+    Route { anchors: route.anchors.iter().zip(&patterns).map(named).collect(), ..route.clone() }
+}
+
+/// An entry that waits for the last anchor before the instant at which it began. `named` has the anchors to write.
+fn tied(entry: &FaultEntry, began: Time, [route, named]: [&Route; 2], start: Time) -> Option<FaultEntry> {
     let anchor = entry.after.as_ref().map(|after| (Anchor::parse(&after.fact), after.nth));
     let reached = entry.after.as_ref().map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
     let own = match anchor {
@@ -49,8 +75,8 @@ fn tied(entry: &FaultEntry, began: Time, route: &Route, start: Time) -> Option<F
     };
     let fits = |visit: &Visit| entry.watches(visit.node) && is_meant(visit);
     let index = before.iter().rposition(fits).filter(|_| !is_last)?;
-    let (visit, (at, nth)) = (&before[index], route.locate(index, start, |node| entry.watches(node)));
-    let after = AfterFact { fact: route.anchor_of(visit).to_string(), plus: began.since(visit.at), nth };
+    let (visit, (at, nth)) = (&before[index], named.locate(index, start, |node| entry.watches(node)));
+    let after = AfterFact { fact: named.anchor_of(visit).to_string(), plus: began.since(visit.at), nth };
     Some(FaultEntry { at: Some(at), after: Some(after), ..entry.clone() })
 }
 
@@ -120,9 +146,9 @@ impl Search<'_> {
         let Some(Finished { outcome, route, .. }) = self.next_of(&mut trials) else { return };
         drop(trials);
         let began = |entry: &FaultEntry| outcome.plan.timeline.iter().find(|other| other.id == entry.id)?.at;
-        let timeline = candidate.faults.timeline.iter();
+        let (timeline, named) = (candidate.faults.timeline.iter(), without_random_names(&route));
         let all: Vec<FaultEntry> =
-            timeline.filter_map(|entry| tied(entry, began(entry)?, &route, outcome.plan.start())).collect();
+            timeline.filter_map(|entry| tied(entry, began(entry)?, [&route, &named], outcome.plan.start())).collect();
         for entry in &mut candidate.faults.timeline {
             if let Some(tied) = all.iter().find(|tied| tied.id == entry.id) {
                 entry.clone_from(tied);
@@ -164,5 +190,22 @@ impl Search<'_> {
                 self.attempt(&timed, 1);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::ids::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn only_many_names_that_occur_once_count_as_random() {
+        let sites = ["/t/a", "/t/b", "/t/c", "/t/d", "/t/e", "/d/once", "/t/log"];
+        let visit = |anchor: u32| Visit { at: Time::ZERO, node: NodeId(0), anchor, changes_files: true };
+        let anchors = sites.map(|path| Anchor::Return(format!("open {path}"))).into();
+        let route = Route { anchors, visits: (0..7).chain([6]).map(visit).collect(), ..Route::default() };
+        let named: Vec<String> = without_random_names(&route).anchors[4..].iter().map(Anchor::to_string).collect();
+        assert_eq!(named, ["return open /t/*", "return open /d/once", "return open /t/log"]);
     }
 }
