@@ -54,7 +54,7 @@ def generic_faults(scenario: Any) -> dict[str, Any]:
 
 
 def first_violation(program: str, scenario: Path, wanted: str, limit: float) -> tuple[str | None, float]:
-    """Returns the reproducer of the first violation of this property, and the time until then. Others may come first."""
+    """Returns the reproducer of the first violation of this property, and the time until then."""
     options = f"--for {round(limit) + 1}s --jobs 1 --recheck-every 0 --no-shrink --no-reports --out {scenario.parent}"
     command, began = [program, "gate", str(scenario), *options.split()], time.monotonic()
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as gate:

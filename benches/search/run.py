@@ -120,7 +120,8 @@ def shrink_all(program: str, bugs: list[Bug], search: str) -> None:
             hidden += own
             cells = [bug.name, before, after, bug.fewest_faults, f"{seconds:.1f} s", f"{sum(own)} of {len(own)}"]
             print(f"| {' | '.join(map(str, cells))} |", flush=True)
-    print(f"\n{sum(fewest)} of {len(fewest)} have the fewest faults; {sum(hidden)} of {len(hidden)} removals hide a bug\n")
+    print(f"\n{sum(fewest)} of {len(fewest)} have the fewest faults")
+    print(f"{sum(hidden)} of {len(hidden)} removals hide a bug\n")
 
 
 def check_correct(program: str) -> None:

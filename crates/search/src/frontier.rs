@@ -1,7 +1,7 @@
 //! Chooses the next branch of the guided search.
 //!
 //! Each kind of moment is tried with each kind of fault that makes a difference there. The pair that was tried least
-//! goes first, so a site that a run reaches once gets as many tries as one that it reaches all the time.
+//! goes first, and rare moments get more tries than frequent ones.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};

@@ -46,9 +46,10 @@ pub(crate) struct GroupProfile {
 pub(crate) type Profile = BTreeMap<usize, GroupProfile>;
 
 type Outcome = Result<Arc<Profile>, ScenarioError>;
+type Pending = Arc<OnceLock<Outcome>>;
 
 /// The results so far, by their services and scenarios. Threads that need the same one wait for it.
-static PROFILES: Mutex<BTreeMap<(usize, String), Arc<OnceLock<Outcome>>>> = Mutex::new(BTreeMap::new());
+static PROFILES: Mutex<BTreeMap<(usize, String), Pending>> = Mutex::new(BTreeMap::new());
 
 /// The pattern for a site and those like it.
 pub(crate) fn widened(site: &str) -> String {
