@@ -2,6 +2,7 @@
 //! calls it.
 
 pub mod campaign;
+pub mod chances;
 pub mod crash_points;
 pub mod formats;
 pub mod metrics;

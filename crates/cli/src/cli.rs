@@ -6,6 +6,7 @@
 
 mod browser;
 mod bugs;
+mod captures;
 mod check;
 mod checker;
 mod ci_output;
@@ -38,12 +39,14 @@ mod new;
 #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
 mod pack;
 mod progress;
+mod recording;
 mod replay;
 mod reproducer_file;
 mod run;
 mod run_output;
 mod run_page;
 mod run_request;
+mod saved_report;
 mod scenario_campaign;
 mod scenario_files;
 mod schema;
@@ -55,6 +58,7 @@ mod stop_timer;
 mod sweep;
 mod sweep_files;
 mod ticker;
+mod visit;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -144,8 +148,12 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
         Ok(exit) => exit,
         Err(error) => console.print_error(&error),
     };
-    let exit = console.finish(exit);
-    if cli.command.bisects() { exit.for_bisect() } else { exit.code() }
+    let (of_command, exit) = (console.exit_code_of_command, console.finish(exit));
+    of_command.filter(|_| exit == Exit::Holds).unwrap_or(if cli.command.bisects() {
+        exit.for_bisect()
+    } else {
+        exit.code()
+    })
 }
 
 /// Runs a command inside a test of a program, and returns its exit code and everything that it would have printed.

@@ -3,6 +3,8 @@
 #[doc(hidden)]
 pub mod activity;
 #[doc(hidden)]
+pub mod capture;
+#[doc(hidden)]
 pub mod logs;
 pub mod panics;
 pub mod runner;

@@ -8,6 +8,7 @@ mod any_sim;
 mod doubts;
 mod drive;
 mod find;
+pub mod inspection;
 mod lockstep;
 mod node_params;
 mod observe;
@@ -31,6 +32,7 @@ use crate::scenario::{Document, Environment, ProtocolSchema, Scenario, ScenarioE
 use crate::sim::{Outcome, REPETITION, Sim, Tracer};
 use find::with_known;
 pub use find::{absent_engine, runner_for, runner_named};
+use inspection::Inspection;
 pub use lockstep::FirstDifference;
 pub use observe::{NodeSnapshot, StateObserver};
 use seedstorm_base::ids::{NodeId, NodeNames};
@@ -280,6 +282,11 @@ pub trait Runner: Sync {
         false
     }
 
+    /// Whether its nodes talk over simulated sockets, so that a [capture](Inspection::capture) gets their packets.
+    fn has_sockets(&self) -> bool {
+        false
+    }
+
     /// As [`run`](Runner::run), and also returns the anchors that nodes have reached after
     /// [`shared_until`](RunOptions::shared_until), if they [have any](Runner::has_anchors).
     ///
@@ -330,6 +337,8 @@ pub struct RunOptions<'a> {
     pub plain: bool,
     /// Other runs on this thread have the same events up to this instant, so a snapshot there may spare them time.
     pub shared_until: Option<Time>,
+    /// What else to find out about the run.
+    pub inspection: Inspection,
 }
 
 /// The result of a run.

@@ -52,6 +52,7 @@ mod timers;
 mod trace;
 mod transit;
 mod turns;
+mod visit;
 mod waits;
 mod warnings;
 
@@ -185,6 +186,8 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     instant_guard: InstantGuard,
     service_rng_key: RngKey,
     tracer: Option<Tracer>,
+    /// The first event whose records the tracer gets in full.
+    details_from: u64,
     /// Nodes with new trace records since the last call of `touched`; `None` before the first call.
     touched: Option<NodeSet>,
     message_counter: Option<MessageCounter<P::Msg>>,
@@ -260,6 +263,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             },
             service_rng_key: service_rng_key(plan.seeds.node),
             tracer: None,
+            details_from: 0,
             touched: None,
             message_counter: None,
             watched_events: watched_events(&world.budget),

@@ -6,8 +6,10 @@ mod calls;
 mod change;
 mod damage;
 mod data;
+mod export;
 mod inode;
 mod journal;
+mod losses;
 mod names;
 mod page_cache;
 mod path_text;
@@ -21,12 +23,14 @@ mod tree;
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 
+use seedstorm_model::process::capture::{ExportedFile, UnsyncedChange};
 use seedstorm_model::process::os::{DiskClock, FileSystem};
 use seedstorm_model::process::{Damage, Durable, RandomSource};
 
 use crate::net::HeldPorts;
 pub use change::{Change, WHOLE_FILE};
 pub use data::{DISK, Data, LARGEST};
+pub use export::names_below;
 pub use inode::{
     BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, OWNER, Status, Times, UMASK, User, inode_of, inode_of_path,
     timespec,
@@ -63,13 +67,16 @@ pub struct Files {
 /// The folder whose files are only in memory, whatever is synced.
 pub const IN_MEMORY: &str = "/dev/shm";
 
-/// Number of bytes at the end of a file that are shown.
+/// Number of bytes at the end of a text file that are shown.
 const SHOWN_BYTES: usize = 400;
+/// How many files are listed, and how many of them with their text.
+const SHOWN_FILES: usize = 100;
+const SHOWN_TEXTS: usize = 30;
 
 impl Debug for Files {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut files = f.debug_map();
-        for (path, file) in &*self.seen.names {
+        for (place, (path, file)) in self.seen.names.iter().take(SHOWN_FILES).enumerate() {
             if let Some(FileKind::Symlink(target)) = self.seen.kind(*file) {
                 files.entry(&format_args!("{path}"), &format_args!("a link to {target}"));
             }
@@ -77,11 +84,16 @@ impl Debug for Files {
             let written = data.written();
             let end = String::from_utf8_lossy(&written[written.len().saturating_sub(SHOWN_BYTES)..]);
             let dots = if written.len() > SHOWN_BYTES { "…" } else { "" };
-            files.entry(&format_args!("{path}"), &format_args!("{} bytes: {dots}{end:?}", data.len()));
+            let is_text = !end.contains(|char: char| char.is_control() && !char.is_whitespace());
+            let content = if is_text && place < SHOWN_TEXTS { format!(": {dots}{end:?}") } else { String::new() };
+            files.entry(&format_args!("{path}"), &format_args!("{} bytes{content}", data.len()));
+        }
+        if let Some(more @ 1..) = self.seen.names.len().checked_sub(SHOWN_FILES) {
+            files.entry(&format_args!("not shown"), &format_args!("{more} more; --files exports all"));
         }
         let metadata = self.journal.changes().map(|change| format!("{change:?}"));
         let data = self.cache.files().map(|(file, dirty)| format!("{} pages of file {file}", dirty.pages.len()));
-        files.entry(&format_args!("not synced"), &metadata.chain(data).collect::<Vec<_>>()).finish()
+        files.entry(&format_args!("not synced"), &metadata.chain(data).take(SHOWN_FILES).collect::<Vec<_>>()).finish()
     }
 }
 
@@ -187,6 +199,14 @@ impl Durable for Files {
         durable.names.retain(|path| path == IN_MEMORY || !is_in(path, IN_MEMORY));
         durable.drop_nameless();
         *self = Self { seen: durable.clone(), durable, clock: self.clock, ..Self::default() };
+    }
+
+    fn describe_loss(&self, pending: &[&Change], keep: &mut dyn FnMut(u64) -> u64) -> Vec<UnsyncedChange> {
+        self.losses(pending, keep)
+    }
+
+    fn export(&self, directory: &str, each: &mut dyn FnMut(ExportedFile)) -> Result<(), String> {
+        self.seen.export(directory, each)
     }
 
     fn damage(&mut self, damage: Damage, rng: &mut dyn RandomSource) -> bool {

@@ -5,6 +5,8 @@
 //! randomness of its own: everything it does is a function of its inputs.
 
 pub mod anchor;
+pub mod capture;
+pub mod computer;
 mod damage;
 mod elide;
 mod embed;
@@ -21,6 +23,7 @@ use std::fmt::{self, Debug, Write};
 use std::hash::Hash;
 
 use crate::evidence::Evidence;
+use capture::{ExportedFile, UnsyncedChange};
 pub use damage::Damage;
 pub use elide::ElidedList;
 pub use embed::{Embed, WriteOf};
@@ -99,6 +102,20 @@ pub trait Durable: Default + Payload {
 
     /// This record, which [flushes](Durable::flushes) the cache, has failed.
     fn fail_flush(&mut self, _write: &Self::Write) {}
+
+    /// Describes what [`lose_cache`](Durable::lose_cache) would do with the same `keep`, once the `pending` records have
+    /// reached the cache. Those of them that flush it have not finished.
+    fn describe_loss(&self, _pending: &[&Self::Write], _keep: &mut dyn FnMut(u64) -> u64) -> Vec<UnsyncedChange> {
+        Vec::new()
+    }
+
+    /// Passes on the files in a directory, if this is a file system.
+    ///
+    /// # Errors
+    /// There is no such directory.
+    fn export(&self, _directory: &str, _each: &mut dyn FnMut(ExportedFile)) -> Result<(), String> {
+        Err("it has no files".to_owned())
+    }
 
     /// Damages this disk. Returns `false` if damage is not modelled; a scenario with disk damage is then rejected.
     fn damage(&mut self, _damage: Damage, _rng: &mut dyn RandomSource) -> bool {
@@ -221,7 +238,7 @@ pub trait Process: Sized + Debug + 'static {
 
     /// Whether the node simulates an operating system with sockets, for a disk with a
     /// [page cache](Durable::HAS_PAGE_CACHE). It then gets messages and timers while it is
-    /// [paused](os::Conditions::paused), and the next five functions are called.
+    /// [paused](os::Conditions::paused), and the functions up to `answer_for_absent` are called.
     const HAS_SOCKETS: bool = false;
 
     /// Whether it reports the [anchors](os::Conditions::watches) that its programs reach.
@@ -230,6 +247,29 @@ pub trait Process: Sized + Debug + 'static {
     /// Where a message stands in its connection, if it belongs to one.
     fn message_place(_msg: &Self::Msg) -> Option<os::MessagePlace> {
         None
+    }
+
+    /// A message as a packet, for reports.
+    fn packet(_msg: &Self::Msg) -> Option<capture::Packet> {
+        None
+    }
+
+    /// Its machine, if it runs Linux programs.
+    fn computer(&mut self) -> Option<&mut dyn computer::Computer> {
+        None
+    }
+
+    /// Passes on the files that a node with this disk has in a directory. `running` is the node, if it is up and has
+    /// the same files.
+    ///
+    /// # Errors
+    /// There is no such directory.
+    fn export(
+        (_config, _node, _running): (&Self::Config, NodeId, Option<&mut Self>),
+        (disk, directory): (&Self::Disk, &str),
+        each: &mut dyn FnMut(ExportedFile),
+    ) -> Result<(), String> {
+        disk.export(directory, each)
     }
 
     /// Applies a fault at once, without running any program. Returns whether it had an effect.

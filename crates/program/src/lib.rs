@@ -21,7 +21,7 @@
 //! | facts, from a log and from answers to questions | `fact`, `log`, `status` |
 //! | invariants on them | `check` |
 //! | which servers have served requests | `served` |
-//! | the report of a program that has exited | `exit` |
+//! | the report of a program that has exited or crashed | `exit`, `crashes` |
 //! | a checker in a simulated machine | `confined` |
 //! | the engine as a protocol of seedstorm | `protocol`, `runner` |
 
@@ -35,6 +35,7 @@ mod cluster;
 mod commands;
 mod confined;
 mod container;
+mod crashes;
 mod environment;
 mod event;
 mod exit;

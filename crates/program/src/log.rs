@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
-use seedstorm_kernel::logs;
+use seedstorm_kernel::{capture, logs};
 use seedstorm_model::process::anchor::Mark;
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::anchors::Anchors;
 
 use crate::fact::{Fact, Pattern};
@@ -80,9 +81,9 @@ impl Log {
     }
 
     fn read_line(&mut self, line: &[u8], (now, node): (Time, NodeId)) {
-        if let Some(read) = logs::reader() {
-            read(now, node, String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']));
-        }
+        let text = || String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']).to_owned();
+        logs::reader().into_iter().for_each(|read| read(now, node, &text()));
+        capture::report(|| NodeEvent::Line(text()));
         reports::in_output(line).into_iter().for_each(|report| self.report(report, now));
     }
 

@@ -11,13 +11,16 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::attempts::Attempts;
-use seedstorm_machine::files::{Files, Tree};
+use seedstorm_machine::files::{Files, Tree, is_in};
 use seedstorm_machine::net::{Segment, Sockets};
-use seedstorm_model::process::os::{MessagePlace, Strike};
+use seedstorm_model::process::capture::{ExportedFile, Packet};
+use seedstorm_model::process::computer::Computer;
+use seedstorm_model::process::os::{MessagePlace, Moves, Strike};
 use seedstorm_model::process::{ClusterLayout, DiskError, Io, MonotonicTime, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
+use seedstorm_supervisor::Machine;
 
 use crate::boot_cache::{CachedServer, Cause, Host, Shortcuts};
 use crate::client::{Clients, Manner};
@@ -32,6 +35,7 @@ use crate::server::{BootParams, Server};
 use crate::settings::Settings;
 use crate::talker::Talker;
 use crate::volumes::Volumes;
+use crate::world::NodeWorld;
 
 /// What all nodes of a run share.
 #[derive(Debug)]
@@ -125,6 +129,14 @@ impl Role {
 }
 
 impl Node {
+    fn running_server(&mut self) -> Option<&mut Server> {
+        match &mut self.role {
+            Role::Server(server) => Some(server.running()),
+            Role::ClientPrograms(machine, _) => Some(machine),
+            Role::Clients(_) | Role::Waiting => None,
+        }
+    }
+
     /// Lets a server's programs run, or the clients go on, and passes on what they have done.
     fn turn(&mut self, cause: Cause, io: &mut Io<'_, Self>) {
         match &mut self.role {
@@ -316,6 +328,34 @@ impl Process for Node {
 
     fn message_place(segment: &Segment) -> Option<MessagePlace> {
         segment.place()
+    }
+
+    fn packet(segment: &Segment) -> Option<Packet> {
+        segment.packet()
+    }
+
+    fn computer(&mut self) -> Option<&mut dyn Computer> {
+        self.running_server().map(|server| server as _)
+    }
+
+    fn export(
+        (config, node, running): (&Config, NodeId, Option<&mut Self>),
+        (disk, directory): (&Files, &str),
+        each: &mut dyn FnMut(ExportedFile),
+    ) -> Result<(), String> {
+        if let Some(server) = running.and_then(Self::running_server) {
+            return server.machine().export(directory, each);
+        }
+        if config.cluster.members[node.index()].is_client {
+            return disk.seen.export(directory, each);
+        }
+        let placement = &Placement { node, layout: &config.layout, moves: Moves::default() };
+        let command = config.settings.program(placement).map_err(|why| why.message)?.command;
+        if let Some(volume) = command.container.shared.iter().find(|volume| is_in(directory, &volume.target)) {
+            return Err(format!("{} is shared, and only the files of a running service include it", volume.target));
+        }
+        let world = NodeWorld::new((node, config.layout.len()), 0, disk.seen.clone());
+        Machine::idle(world, &command).map_err(|why| why.to_string())?.export(directory, each)
     }
 
     fn strike(&mut self, strike: &Strike) -> bool {

@@ -198,6 +198,10 @@ impl Runner for ProgramRunner {
         Ok(plan)
     }
 
+    fn has_sockets(&self) -> bool {
+        self.has_applications
+    }
+
     fn has_anchors(&self) -> bool {
         self.has_applications
     }
@@ -223,6 +227,8 @@ impl Runner for ProgramRunner {
         let run = |plan: FaultPlan, options: RunOptions<'_>| {
             // A server that is played back has no state to show, and prints nothing.
             let shows_nodes = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
+            let shows_nodes =
+                shows_nodes || options.inspection.capture.is_some() || options.inspection.visitor.is_some();
             let boot = plan.boot.map(|boot| boot.until);
             let later = plan.reseed.map(|reseed| reseed.at).or(options.shared_until).filter(|&at| Some(at) > boot);
             let forks = boot.into_iter().chain(later).filter(|_| !shows_nodes).map(|at| at.0).collect();

@@ -1,6 +1,8 @@
 //! A server: a machine with its program, as a part of a node.
 
+mod computer;
 mod orders;
+mod startup_checks;
 mod volumes;
 
 use std::fmt;
@@ -18,7 +20,7 @@ use seedstorm_model::process::os::{Condition, Conditions, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
-use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot};
+use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand};
 
 use crate::commands::Commands;
 use crate::environment;
@@ -139,6 +141,8 @@ struct ServerState {
     commands: Commands,
     /// Whether its program has exited, and only the orchestrator may start it again.
     is_stopped: bool,
+    /// The command that the user has started on a branch.
+    user_command: Option<UserCommand>,
 }
 
 /// A machine with its program.
@@ -193,6 +197,7 @@ impl Server {
                 orders: Vec::new(),
                 commands: Commands::default(),
                 is_stopped: false,
+                user_command: None,
             },
         }
     }
@@ -405,45 +410,12 @@ impl Server {
         reason(&self.printed()).map(|line| format!("{} logged: {}", self.machine.world.name, excerpt(line.trim())))
     }
 
-    /// Ends the run if the program listens elsewhere, because clients would get no answer.
-    fn check_port(&mut self, now: u64) {
-        let Some((by, port)) = self.state.listens_by.zip(self.state.program.port) else { return };
-        let ports: Vec<(u16, bool)> = self.sockets().listened().collect();
-        if ports.contains(&(port, true)) {
-            self.state.listens_by = None;
-        } else if now > by && ports.contains(&(port, false)) {
-            end_run(format!(
-                "the program listens on 127.0.0.1:{port}, which no client reaches: let it listen on {{address}} or 0.0.0.0"
-            ));
-        } else if now > by && !ports.is_empty() {
-            let ports = ports.iter().map(|(port, _)| port.to_string()).collect::<Vec<_>>().join(", ");
-            end_run(format!(
-                "clients ask port {port}, but the program listens on {ports}: change \"port\" or the command"
-            ));
-        }
-    }
-
-    /// Ends the run if the program has never begun, which is no fault of its own.
-    fn check_libraries(&self) {
-        // What the loader of glibc says.
-        const LACKS: &str = ": error while loading shared libraries: ";
-        let printed = self.state.ended.as_ref().map(|_| self.printed()).unwrap_or_default();
-        let line = printed.lines().last().filter(|_| !self.machine.world.has_image);
-        if let Some((program, why)) = line.and_then(|line| line.split_once(LACKS)) {
-            let library = why.split(':').next().unwrap_or_default();
-            end_run(format!(
-                "{program} needs the library {library}; install it, or name its folder under \"read_only\" and in \
-                 LD_LIBRARY_PATH"
-            ));
-        }
-    }
-
     /// Starts the program again, on the same machine.
     fn restart(&mut self, now: u64) {
         self.state.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
         self.state.inquiries = Inquiry::all(&self.state.program.questions, now);
         self.state.commands.kill(None, &mut self.machine);
-        self.state.is_stopped = false;
+        (self.state.is_stopped, self.state.user_command) = (false, None);
         // Children may have outlived it, with their sockets.
         self.machine.kill();
         let empty = NodeWorld::new((NodeId(0), 0), 0, Tree::default());

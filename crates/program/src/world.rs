@@ -7,7 +7,7 @@ use std::net::Ipv4Addr;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream, content_hash};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::{activity, logs};
+use seedstorm_kernel::{activity, capture, logs};
 use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, FileKind, INSTALLED_AT, Last, LostPage, OWNER, Tree, folder_of};
@@ -15,9 +15,11 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::anchor::Mark;
+use seedstorm_model::process::capture::{NodeEvent, SystemCall};
 use seedstorm_model::process::os::Conditions;
-use seedstorm_supervisor::{COMPUTE_LIMIT, Command, FileLock, Limits, Locked, World};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Command, FileLock, Inferior, Limits, Locked, World};
 
+use crate::crashes;
 use crate::log::{Log, Source};
 use crate::unsupported::{self, Unsupported};
 use crate::volumes::Replica;
@@ -363,6 +365,18 @@ impl World for NodeWorld {
             .into_iter()
             .for_each(|read| read(Time(now), me, &excerpt(&call, 0)));
         CALLS.with_borrow_mut(|calls| calls.iter_mut().for_each(|calls| calls.push((now, format!("{me} {call}")))));
+    }
+
+    fn is_captured(&self) -> bool {
+        capture::is_on()
+    }
+
+    fn capture_call(&mut self, call: SystemCall) {
+        capture::report(|| NodeEvent::Call(call));
+    }
+
+    fn capture_crash(&mut self, process: &Inferior, thread: u32, signal: (i32, Option<u64>)) {
+        capture::report(|| NodeEvent::FatalSignal(crashes::describe(process, thread, signal)));
     }
 
     fn count_work(&self, program: &str, call: Option<&'static str>, amount: u64) {

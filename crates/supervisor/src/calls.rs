@@ -2,10 +2,12 @@
 
 mod address_space;
 mod aio;
+mod capture;
 mod control;
 mod descriptors;
 mod directories;
 mod exec;
+mod export;
 mod fifo;
 mod file_data;
 mod files;

@@ -4,6 +4,11 @@ use seedstorm_machine::files::User;
 
 use crate::abi::Errno;
 
+/// The user who may read every file.
+pub(crate) fn superuser() -> User {
+    User { ids: [0; 2], groups: Vec::new(), overrides: true }
+}
+
 /// A capability, by its number.
 #[derive(Clone, Copy)]
 pub(crate) enum Capability {

@@ -11,7 +11,8 @@ use std::ptr;
 use crate::cpu::Cpu;
 use crate::cpu::sites::{CPUID, REPLACEMENT};
 use libc::{c_long, c_void, pid_t, user_regs_struct};
-pub(crate) use memory::{Mapping, host_vdso, in_memory, mapped_memfds, mappings, path_of, touched};
+pub use memory::Mapping;
+pub(crate) use memory::{host_vdso, in_memory, mapped_memfds, mappings, path_of, touched};
 pub(crate) use start::{Failure, LARGE_MAPPING, start};
 
 const GET_SIGNAL_MASK: libc::c_uint = 0x420a;
@@ -318,9 +319,18 @@ pub(crate) fn pending_signals(thread: pid_t) -> u64 {
 
 /// The signals that wait for this thread, and for any of its process.
 pub(crate) fn pending(thread: pid_t) -> [u64; 2] {
+    signal_masks(thread, ["SigPnd:", "ShdPnd:"]).map(|mask| mask & !(1 << (COMPUTES - 1)))
+}
+
+/// Whether the process of a thread neither handles a signal nor ignores it.
+pub(crate) fn has_default_action(thread: pid_t, signal: i32) -> bool {
+    signal_masks(thread, ["SigCgt:", "SigIgn:"]).iter().all(|mask| mask >> (signal - 1) & 1 == 0)
+}
+
+fn signal_masks(thread: pid_t, names: [&str; 2]) -> [u64; 2] {
     let status = std::fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();
     let mask = |name| u64::from_str_radix(status.lines().find_map(|line| line.strip_prefix(name))?.trim(), 16).ok();
-    ["SigPnd:", "ShdPnd:"].map(|name| mask(name).unwrap_or(0) & !(1 << (COMPUTES - 1)))
+    names.map(|name| mask(name).unwrap_or(0))
 }
 
 /// Reads as many bytes as there are, at most those of `into`.

@@ -26,6 +26,7 @@
 //! | the clocks and their vDSO | `clock`, `vdso` |
 //! | the syscall buffer, and the patches that lead to it | `syscall_buffer`, `syscall_patch` |
 //! | the shared memory that holds both | `pages` |
+//! | breakpoints, and a stopped process as a debugger sees it | `debug`, `inferior` |
 //! | ptrace and seccomp | `guest` |
 //! | forking a stopped process with its threads | `fork` |
 //! | pinning a run to one processor | `affinity` |
@@ -40,11 +41,13 @@ mod command;
 mod container;
 mod cpu;
 mod credentials;
+mod debug;
 mod elf;
 mod exit;
 mod fork;
 mod guest;
 mod host;
+mod inferior;
 mod machine;
 mod object;
 mod pages;
@@ -60,9 +63,12 @@ mod world;
 pub use command::{Command, StartError};
 pub use container::{Container, Mount, SharedVolume};
 pub use cpu::{Cpu, host_processor};
+pub use debug::{Debugger, Resume, StopReason};
 pub use exit::{Exit, signal_number};
+pub use guest::Mapping;
 pub use host::host_kernel;
-pub use machine::{Clocks, Helper, Machine, Session, Snapshot};
+pub use inferior::{Inferior, InferiorThread};
+pub use machine::{Clocks, Helper, Machine, Session, Snapshot, UserCommand};
 pub use root::listing;
 pub use table::{errno_number, reference_page, system_call_number};
 pub use world::{COMPUTE_LIMIT, FileLock, Limits, Locked, World};

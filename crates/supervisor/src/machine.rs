@@ -4,6 +4,7 @@
 //! another thread; the world's random numbers decide where. A turn of the machine ends when all threads are blocked.
 
 mod buffered;
+mod debugging;
 mod exec;
 mod limits;
 mod memory;
@@ -18,12 +19,14 @@ mod scheduler;
 mod snapshot;
 mod spin;
 mod thread;
+mod visitors;
 
 pub(crate) use process::{Alarm, Descriptor, INIT, Memory, Process, SIGNALS, Segment, Timer, View};
 pub use programs::{Helper, Session};
 pub(crate) use scheduler::Event;
 pub use snapshot::Snapshot;
 pub(crate) use thread::{Answer, Inherited, Next, Opening, POLLS_WITHOUT_DELAY, State, Thread, Wait};
+pub use visitors::UserCommand;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -35,6 +38,7 @@ use crate::clock::Clock;
 use crate::command::{Command, StartError};
 use crate::cpu::Cpu;
 use crate::credentials::Credentials;
+use crate::debug::Attachment;
 use crate::exit::Exit;
 use crate::object::{FileState, Kind, Object};
 use crate::pages::Pages;
@@ -88,6 +92,7 @@ pub struct Machine<W: World> {
     pub(crate) fingerprint: u64,
     /// Why the machine cannot go on.
     pub(crate) fatal: Option<String>,
+    attachment: Option<Attachment>,
     /// A snapshot has none: it has no processes of its own, and never runs.
     affinity: Option<Rc<Affinity>>,
 }
@@ -139,6 +144,7 @@ impl<W: World> Machine<W> {
             printed: 0,
             fingerprint: 0,
             fatal: None,
+            attachment: None,
             affinity: Some(affinity),
         })
     }
@@ -150,7 +156,7 @@ impl<W: World> Machine<W> {
     }
 
     /// Stops programs at each system call, also at those that could be answered inside them. That is slower, and gives
-    /// the same run. It must be said before the first turn.
+    /// the same run.
     pub fn stop_at_each_call(&mut self) {
         self.buffering.is_enabled = false;
     }

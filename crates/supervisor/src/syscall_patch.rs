@@ -75,6 +75,8 @@ pub(crate) struct Patches {
     entries: Vec<u64>,
     /// Where the longer jumps are, and the entries to which they lead.
     jumps: BTreeMap<u64, u64>,
+    /// The padding that each of these has replaced.
+    paddings: BTreeMap<u64, Vec<u8>>,
 }
 
 impl Patches {
@@ -113,11 +115,43 @@ impl Patches {
         }
         pages.write(ENTRIES + offset as usize, &entry_code(site));
         self.jumps.insert(gap.start, entry);
+        self.paddings.insert(gap.start, code[(gap.start - site) as usize..(gap.end - site) as usize].to_vec());
         let mut jump = [&[JUMP][..], &distance.to_le_bytes()].concat();
         jump.resize((gap.end - gap.start) as usize, BREAKS);
         guest::patch(thread, gap.start, &jump);
         guest::patch(thread, site, &[SHORT_JUMP, (gap.start - site - 2) as u8]);
         Some(())
+    }
+
+    /// The original code at each address that is patched in the process of this thread.
+    fn originals(&self, thread: pid_t) -> Vec<(u64, &[u8])> {
+        let of_site = |&site: &u64| {
+            let (mut short, mut long) = ([0; 2], [0; JUMP_LENGTH as usize]);
+            guest::read(thread, site, &mut short);
+            let gap = site + 2 + u64::from(short[1]);
+            guest::read(thread, gap, &mut long);
+            let distance = self.jumps.get(&gap)?.wrapping_sub(gap + JUMP_LENGTH) as i32;
+            let is_patched = short[0] == SHORT_JUMP && long[0] == JUMP && long[1..] == distance.to_le_bytes();
+            is_patched.then_some([(site, &CALLS_SYSTEM[..]), (gap, &self.paddings.get(&gap)?[..])])
+        };
+        self.entries.iter().filter_map(of_site).flatten().collect()
+    }
+
+    /// Undoes all patches in the process of a thread.
+    pub(crate) fn remove_from(&self, thread: pid_t) {
+        self.originals(thread).into_iter().for_each(|(at, code)| guest::patch(thread, at, code));
+    }
+
+    /// Undoes them in a copy of its memory from this address on.
+    pub(crate) fn hide(&self, thread: pid_t, start: u64, bytes: &mut [u8]) {
+        const REACH: u64 = 256;
+        let near = start.saturating_sub(REACH)..start.saturating_add(bytes.len() as u64);
+        if !self.entries.iter().any(|site| near.contains(site)) {
+            return;
+        }
+        for (address, &original) in self.originals(thread).into_iter().flat_map(|(at, code)| (at..).zip(code)) {
+            bytes.get_mut(address.wrapping_sub(start) as usize).into_iter().for_each(|byte| *byte = original);
+        }
     }
 
     /// Puts registers that stand before or behind the real call of an entry at its site. Returns whether they did.

@@ -7,6 +7,9 @@ use seedstorm_base::time::Span;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Tree, inode_of};
 use seedstorm_machine::net::Sockets;
+use seedstorm_model::process::capture::SystemCall;
+
+use crate::inferior::Inferior;
 
 /// The default of [`World::compute_limit`].
 pub const COMPUTE_LIMIT: Span = Span::secs(20);
@@ -158,6 +161,17 @@ pub trait World {
 
     /// A program has made a system call at this time, or has read or written data.
     fn record_call(&mut self, _now: u64, _call: String) {}
+
+    /// Whether [`capture_call`](World::capture_call) and [`capture_crash`](World::capture_crash) are of use.
+    fn is_captured(&self) -> bool {
+        false
+    }
+
+    /// A program has made a system call on a file of the disk, or one that has failed.
+    fn capture_call(&mut self, _call: SystemCall) {}
+
+    /// A thread is about to get a signal that kills its process. A bad memory access comes with its address.
+    fn capture_crash(&mut self, _process: &Inferior, _thread: u32, _signal: (i32, Option<u64>)) {}
 
     /// For progress reports: a program has made this system call, or has computed for as long as `amount` calls take.
     fn count_work(&self, _program: &str, _call: Option<&'static str>, _amount: u64) {}

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use seedstorm::operations::{Judged, Judgement};
+use seedstorm::process::capture::Packet;
 use seedstorm::process::os::{MessagePlace, Strike};
 use seedstorm::process::{
     ClusterLayout, DiskError, Io, MonotonicTime, NodeId, NodeStatus, OpId, Process, Voters, WriteId,
@@ -274,6 +275,10 @@ impl Process for Node {
 
     fn message_place(segment: &Segment) -> Option<MessagePlace> {
         segment.place()
+    }
+
+    fn packet(segment: &Segment) -> Option<Packet> {
+        segment.packet()
     }
 
     fn strike(&mut self, strike: &Strike) -> bool {

@@ -293,6 +293,10 @@ impl Runner for ServiceRunner {
         self.run_in_process(scenario, plan, options).map(|(result, _)| result)
     }
 
+    fn has_sockets(&self) -> bool {
+        true
+    }
+
     fn has_anchors(&self) -> bool {
         true
     }

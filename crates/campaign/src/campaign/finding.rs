@@ -76,7 +76,7 @@ impl FailingSeed {
 }
 
 /// The files that were saved for a finding.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Artifacts {
     /// The reproducer of the cheapest run.
@@ -89,6 +89,12 @@ pub struct Artifacts {
     /// The shrunk scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shrunk: Option<String>,
+    /// The report of the shrunk scenario's run, for programs and services.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shrunk_report: Option<String>,
+    /// The short story of that run, or else of the cheapest one, as lines of text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub story: Vec<String>,
     /// Why the run fails, in a sentence, or why it could not be shrunk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,

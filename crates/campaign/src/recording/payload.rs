@@ -221,7 +221,7 @@ impl<'a> Payload<'a> {
 
     /// Encodes the data as text: JSON, deflated, in base 64.
     fn packed(&self) -> io::Result<String> {
-        let mut deflate = DeflateEncoder::new(Vec::new(), Compression::new(7));
+        let mut deflate = DeflateEncoder::new(Vec::new(), Compression::new(3));
         // In one call: each call has a fixed cost, which many small pieces would add up.
         deflate.write_all(json::to_string(self).as_bytes())?;
         Ok(STANDARD.encode(deflate.finish()?))

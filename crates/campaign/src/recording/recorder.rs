@@ -9,7 +9,7 @@ use super::states::StateHistory;
 use crate::runner::NodeSnapshot;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::sim::{Record, RecordKind};
+use seedstorm_kernel::sim::Record;
 use seedstorm_model::process::NodeStatus;
 
 /// Maximum number of records that are kept.
@@ -18,8 +18,10 @@ const MAX_RECORDS: usize = 400_000;
 /// Maximum number of nodes that have a lane.
 const MAX_LANES: u32 = 100;
 
-/// Number of bytes of states that are formatted for a run, so that the page of a long run is written in seconds.
-const STATE_BYTES: u64 = 64 << 20;
+/// Number of bytes of states that are formatted for a run, and of events at its end that are recorded in full. Both
+/// bound the time that a page takes.
+const STATE_BYTES: u64 = 12 << 20;
+const DETAILED_EVENTS: u64 = 50_000;
 
 /// The role of a node, from a record on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,6 +49,8 @@ pub struct Recorder {
     exact_from: u64,
     /// Up to this size a state is recorded every turn before that event.
     bytes_per_turn: usize,
+    /// Whether the last record had no details.
+    is_skipping: bool,
 }
 
 impl Recorder {
@@ -70,13 +74,24 @@ impl Recorder {
             role_changes: BTreeMap::new(),
             states: BTreeMap::new(),
             exact_from: events.saturating_sub(EXACT),
-            bytes_per_turn: usize::try_from(STATE_BYTES / events.max(1)).unwrap_or(usize::MAX).max(1),
+            bytes_per_turn: usize::try_from(STATE_BYTES / events.clamp(1, DETAILED_EVENTS)).unwrap_or(usize::MAX),
+            is_skipping: false,
         }
+    }
+
+    /// The first event of a run with this many whose records a page needs in full.
+    #[must_use]
+    pub fn details_from(events: u64) -> u64 {
+        events.saturating_sub(DETAILED_EVENTS)
     }
 
     /// Records the next trace record, unless its node has no lane.
     pub fn observe(&mut self, record: &Record) {
         self.records_seen += 1;
+        self.is_skipping = record.on.is_empty() && record.detail.is_empty();
+        if self.is_skipping {
+            return (!self.records.is_empty()).then(|| self.drop_oldest(usize::MAX)).unwrap_or_default();
+        }
         if record.node().is_some_and(|node| !self.lanes.contains(node)) {
             return;
         }
@@ -98,26 +113,17 @@ impl Recorder {
         if changes.last().is_none_or(|last| last.is != is) {
             changes.push(RoleChange { after, at, is });
         }
+        if self.is_skipping {
+            return;
+        }
         let bytes_per_turn = (events < self.exact_from).then_some(self.bytes_per_turn);
         self.states.entry(node).or_default().record(after, snapshot, bytes_per_turn);
     }
 
     /// Drops the oldest records, and all states before the remaining ones.
     pub(super) fn drop_oldest(&mut self, oldest: usize) {
-        let may_last = |what: RecordKind| {
-            matches!(
-                what,
-                RecordKind::Fault
-                    | RecordKind::End
-                    | RecordKind::Flap
-                    | RecordKind::Crash
-                    | RecordKind::Boot
-                    | RecordKind::Refuse
-                    | RecordKind::Phase
-            )
-        };
         let oldest = oldest.min(self.records.len());
-        let lasting = self.records.drain(..oldest).filter(|(_, record)| may_last(record.what));
+        let lasting = self.records.drain(..oldest).filter(|(_, record)| record.what.is_lasting());
         self.lasting_records.extend(lasting);
         let first = self.records.front().map_or(self.records_seen, |(place, _)| *place);
         self.states.values_mut().for_each(|states| states.merge_before(first));

@@ -1,4 +1,4 @@
-//! The files that `gate` and `merge` write for CI: results of a shard, a JUnit report, and annotations for GitHub.
+//! The files that `gate` and `merge` write for CI: results of a shard, HTML and JUnit reports, and annotations.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::console::Console;
 use super::error::CliError;
 use super::run_output::check_overwrite;
-use crate::report::campaign::github;
+use crate::report::campaign::{github, page};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_campaign::campaign::Results;
@@ -20,6 +20,9 @@ pub(super) struct CiOutput {
     /// Write a JUnit report to this file
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
+    /// Write an HTML report to this file: findings with links, properties, assertions, faults and operations
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
     /// Overwrite existing files
     #[arg(long)]
     pub(super) force: bool,
@@ -29,10 +32,22 @@ pub(super) struct CiOutput {
 }
 
 impl CiOutput {
+    /// The given files, each with its option.
+    fn files(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+        let all = [("--results", &self.results), ("--junit", &self.junit), ("--report", &self.report)];
+        all.into_iter().filter_map(|(option, path)| Some((option, path.as_deref()?)))
+    }
+
     /// Checks before the first run that the files can be written.
     pub(super) fn check(&self) -> Result<(), CliError> {
-        for (option, path) in [("--results", &self.results), ("--junit", &self.junit)] {
-            let Some(path) = path else { continue };
+        for (option, path) in self.files() {
+            if let Some((first, _)) =
+                self.files().find(|(_, other)| *other == path).filter(|(first, _)| *first != option)
+            {
+                return Err(CliError::input(format!(
+                    "{first} and {option} name the same file; choose two different files"
+                )));
+            }
             let folder = parent_directory(path);
             if !folder.is_dir() {
                 return Err(CliError::input(format!("{option}: directory {} does not exist", folder.display())));
@@ -42,17 +57,12 @@ impl CiOutput {
         if self.junit.is_some() && cfg!(not(feature = "junit")) {
             return Err(CliError::needs_feature("--junit", "junit"));
         }
-        if self.results.is_some() && self.results == self.junit {
-            return Err(CliError::input("--results and --junit name the same file; choose two different files"));
-        }
         Ok(())
     }
 
     /// Rejects these options for sweeps, which write other files.
     pub(super) fn refuse_for_sweeps(&self) -> Result<(), CliError> {
-        let given =
-            [("--results", &self.results), ("--junit", &self.junit)].into_iter().find(|(_, file)| file.is_some());
-        given.map_or(Ok(()), |(option, _)| {
+        self.files().next().map_or(Ok(()), |(option, _)| {
             Err(CliError::input(format!("{option} is only for campaigns; the results of a sweep go to --out")))
         })
     }
@@ -68,6 +78,10 @@ impl CiOutput {
             let xml = junit(results).map_err(|error| CliError::input(format!("{}: {error}", path.display())))?;
             write_atomically(path, xml).map_err(|error| CliError::unwritable(path, &error))
         });
+        let shown = self.report.as_ref().map_or(Ok(()), |path| {
+            let html = page::html(results, &|file| link(parent_directory(path), Path::new(file)));
+            write_atomically(path, html).map_err(|error| CliError::unwritable(path, &error))
+        });
         if std::env::var_os("GITHUB_ACTIONS").is_some_and(|on| on == "true") {
             let annotations = github::annotations_with(results, &in_repository);
             // GitHub reads annotations from both streams.
@@ -80,8 +94,22 @@ impl CiOutput {
         if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
             append(&path, &github::summary(results), console);
         }
-        saved.and(reported)
+        saved.and(reported).and(shown)
     }
+}
+
+/// The relative address of a file for a page in this directory.
+fn link(directory: &Path, file: &Path) -> String {
+    let [directory, file] =
+        [directory, file].map(|path| path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_default());
+    let common = directory.iter().zip(&file).take_while(|(own, other)| own == other).count();
+    let encoded = |byte: &u8| match byte {
+        b'.' | b'-' | b'_' => char::from(*byte).to_string(),
+        _ if byte.is_ascii_alphanumeric() => char::from(*byte).to_string(),
+        _ => format!("%{byte:02X}"),
+    };
+    let down = file.iter().skip(common).map(|name| name.as_encoded_bytes().iter().map(encoded).collect::<String>());
+    directory.iter().skip(common).map(|_| "..".to_owned()).chain(down).collect::<Vec<_>>().join("/")
 }
 
 /// The path of a file from the root of its repository, where GitHub looks for it, whatever directory a step works in.

@@ -26,11 +26,13 @@ pub(super) struct Console {
     failed: Option<io::Error>,
     /// Receives everything instead of both streams.
     captured: Option<RefCell<String>>,
+    /// The exit code of the command of `--exec`, with which the program then exits too.
+    pub(super) exit_code_of_command: Option<u8>,
 }
 
 impl Console {
     pub(super) fn new(json: bool) -> Self {
-        Self { json, text_on_stderr: false, failed: None, captured: None }
+        Self { json, text_on_stderr: false, failed: None, captured: None, exit_code_of_command: None }
     }
 
     pub(super) fn json() -> Self {

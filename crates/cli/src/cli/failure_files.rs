@@ -11,13 +11,13 @@ use super::exit::Exit;
 use super::file_systems;
 use super::gate::wall_time;
 use super::reproducer_file::{FAILURES, file_name, reproducer_of};
-use super::run_page::{self, ReplayCommands};
+use super::run_page::{Extras, ReplayCommands};
 use super::run_request::RunRequest;
+use super::saved_report::SavedReport;
 use super::shell::{command, quote};
-use super::shrink::{default_output, with_ending};
+use super::shrink::default_output;
 use crate::report::files::{save_if_new, unused_path};
 use crate::report::run::setup::{RunSetup, drawn_settings};
-use crate::report::run::verdict::run_verdict;
 use crate::report::terminal::plural;
 use seedstorm_base::atomic_file::{temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
@@ -38,7 +38,7 @@ pub(super) struct FailureArgs {
     /// Do not shrink failures
     #[arg(long)]
     no_shrink: bool,
-    /// Do not write an HTML page for each reproducer
+    /// Do not write an HTML report or print a story for each finding
     #[arg(long)]
     no_reports: bool,
     /// Time for shrinking all findings of a scenario, such as 30s [default: 2min for unmodified binaries, otherwise a
@@ -176,10 +176,13 @@ impl FailureArgs {
         // The page of a run that exceeded its event budget is very large, and shows no more than the text report.
         if !self.no_reports && !outcome.is_endless() {
             let commands = ReplayCommands { replay: &artifacts.replay, before: None };
-            artifacts.report = match report(job, (reproducer, outcome), path, &commands, control.0) {
+            let Reproducer { scenario, plan, seed, .. } = reproducer;
+            let (source, open) = (job.document.file().unwrap_or_default(), drawn_settings(job.document.value()));
+            let run = RunSetup { runner: job.runner, scenario, plan, seed: *seed, source, open: &open };
+            match SavedReport::of((&run, outcome), (path, &commands), Extras::default(), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => return Ok((artifacts, Duration::ZERO)),
-                page => Some(page?),
-            };
+                report => (artifacts.report, artifacts.story) = report.map(|it| (Some(it.path), it.story))?,
+            }
         }
         let started = Instant::now();
         if !self.no_shrink {
@@ -187,7 +190,15 @@ impl FailureArgs {
             let time = time.map(|time| time.saturating_sub(started.elapsed()));
             (artifacts.shrunk, artifacts.why) = shrink_failure(job, reproducer, path, time, control)?;
         }
-        Ok((artifacts, started.elapsed()))
+        let took = started.elapsed();
+        if let Some(shrunk) = artifacts.shrunk.as_ref().filter(|_| !self.no_reports && job.runner.has_sockets()) {
+            let why = artifacts.why.as_deref().unwrap_or_default();
+            match SavedReport::of_shrunk(job.runner, (Path::new(shrunk), why), (0, control.2), control.0) {
+                Err(error) if error.exit == Exit::Interrupted => {}
+                report => (artifacts.shrunk_report, artifacts.story) = report.map(|it| (Some(it.path), it.story))?,
+            }
+        }
+        Ok((artifacts, took))
     }
 }
 
@@ -195,7 +206,7 @@ impl Saved {
     fn artifacts(&self) -> Artifacts {
         let reproducer = self.path.display().to_string();
         let replay = command(&format!("replay {}", quote(&reproducer)));
-        Artifacts { reproducer, replay, report: None, shrunk: None, why: None, file_systems: None }
+        Artifacts { reproducer, replay, ..Artifacts::default() }
     }
 }
 
@@ -207,33 +218,6 @@ fn panicked_at_start(seed: Seed, panic: &CaughtPanic) -> CliError {
 fn scenario_name(file: &str) -> String {
     let stem = Path::new(file).file_stem().map(|stem| stem.to_string_lossy().into_owned());
     stem.unwrap_or_else(|| "scenario".to_owned())
-}
-
-/// Writes the page of a run next to its reproducer. Returns its path.
-fn report(
-    job: &Job<'_>,
-    (reproducer, outcome): (&Reproducer, &Outcome),
-    path: &Path,
-    commands: &ReplayCommands<'_>,
-    stop: &AtomicBool,
-) -> Result<String, CliError> {
-    let source = job.document.file().unwrap_or_default();
-    let open = drawn_settings(job.document.value());
-    let run = RunSetup {
-        runner: job.runner,
-        scenario: &reproducer.scenario,
-        plan: &reproducer.plan,
-        seed: reproducer.seed,
-        source,
-        open: &open,
-    };
-    let verdict = run_verdict(&reproducer.scenario.expect, outcome);
-    let rerun = |options: RunOptions<'_>| {
-        let result = job.runner.run(run.scenario, run.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
-        if result.interrupted { Err(CliError::new(Exit::Interrupted, "interrupted")) } else { Ok(result) }
-    };
-    let page = run_page::page(&run, outcome, &verdict, commands, rerun)?;
-    Ok(save_text(&with_ending(path, ".report.html"), &page)?.display().to_string())
 }
 
 /// Writes a text to this place, or beside it if another text is there. Returns its path.

@@ -43,9 +43,20 @@ fn install_handlers() {
     for signal in [SIGHUP, SIGINT, SIGTERM].into_iter().filter(|signal| taken >> (signal - 1) & 1 == 0) {
         // The flag is set last: only the next signal finds it set.
         let _ = register_conditional_shutdown(signal, code, &IS_UNPOLLED)
-            .and_then(|_| register_conditional_shutdown(signal, code, &STOP))
-            .and_then(|_| register(signal, &STOP));
+            .and_then(|_| Ok([register_conditional_shutdown(signal, code, &STOP)?, register(signal, &STOP)?]))
+            .map(|handlers| (signal == SIGINT).then(|| CTRL_C.set(handlers)));
     }
+}
+
+/// The handlers of Ctrl-C for a command that looks at the flag.
+#[cfg(target_os = "linux")]
+static CTRL_C: std::sync::OnceLock<[signal_hook::SigId; 2]> = std::sync::OnceLock::new();
+
+/// Ignores Ctrl-C from now on, because it is meant for a child process.
+#[cfg(target_os = "linux")]
+pub(super) fn leave_ctrl_c_to_child() {
+    IS_UNPOLLED.store(false, Ordering::Relaxed);
+    CTRL_C.get().into_iter().flatten().for_each(|&handler| _ = signal_hook::low_level::unregister(handler));
 }
 
 /// The signals that are ignored or have a handler. Signal 1 is the lowest bit.

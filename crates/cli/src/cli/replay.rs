@@ -10,14 +10,16 @@ use super::console::Console;
 use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
 use super::nearby::NearbyArgs;
+use super::recording::Recording;
 use super::reproducer_file::{INSTALLED, create_reproducer};
 use super::run_output::RunOutput;
-use super::run_page::{self, ReplayCommands};
+use super::run_page::ReplayCommands;
 use super::run_request::RunRequest;
 use super::shell::{command, quote};
+use super::visit::VisitArgs;
+use crate::report::TextFormat;
 use crate::report::files::save_without_overwriting;
 use crate::report::run::changes::Changes;
-use crate::report::run::excerpt::{self, Excerpt};
 use crate::report::run::json::RunDocument;
 use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
@@ -26,10 +28,8 @@ use crate::report::run::{brief, nodes, summary};
 use seedstorm_campaign::formats::find_project;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
-use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
-use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::{
     Document, Expect, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
@@ -37,7 +37,6 @@ use seedstorm_kernel::scenario::{
 use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::fault::draw;
-use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::anchor::Anchor;
 
 /// Replay a reproducer and verify that the run is identical
@@ -52,10 +51,10 @@ pub(super) struct Args {
     #[arg(value_name = "REPRODUCER")]
     file: PathBuf,
     /// Stop at this virtual time, such as 4.31s
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", conflicts_with_all = ["at", "action"])]
     until: Option<Time>,
     /// Show the state of this node, such as n3 or db, at that time, or at the end; can be repeated
-    #[arg(long = "node", value_name = "NODE")]
+    #[arg(long = "node", value_name = "NODE", conflicts_with = "action")]
     nodes: Vec<String>,
     /// Ignore fields and settings that this program does not know, as is done for files of other versions, and with
     /// --bisect
@@ -65,25 +64,32 @@ pub(super) struct Args {
     nearby: NearbyArgs,
     #[command(flatten)]
     pub(super) output: RunOutput,
+    #[command(flatten)]
+    visit: VisitArgs,
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     if !args.ignore_unknown && !args.output.bisect {
         refuse_unknown(&args.file, runners)?;
     }
-    let (reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
+    let (reproducer, runner, notes) = load_to_run(&args.file, runners, console)?;
+    let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
+    if args.visit.is_requested() {
+        let violation = || Ok(reproducer.verdict.as_ref().map(|failure| failure.at));
+        return args.visit.execute(request, (&violation, reproducer.digest), &args.output, console);
+    }
     let changes = Changes::since(&reproducer, runner);
-    let nodes = find_nodes(&args.nodes, &reproducer, runner)?;
-    let traces = args.output.open(None)?;
+    let nodes = args.nodes.iter().map(|word| request.find_node("--node", word)).collect::<Result<_, _>>()?;
+    let (traces, captures) = (args.output.open(None)?, args.output.captures(runner)?);
     let options = RunOptions {
         until: args.until,
         nodes,
         tracer: traces.tracer(),
         traffic: true,
         history: args.output.wants_history(),
+        inspection: captures.inspection(),
         ..RunOptions::default()
     };
-    let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
     let run_result =
         args.output.record(traces, request.names(), || request.run_timed(options, console)).map_err(|mut error| {
             if !changes.likely.is_empty() && error.exit != Exit::Interrupted {
@@ -91,27 +97,39 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             }
             error
         })?;
+    captures.finish(console)?;
     if let Some(until) = args.until.filter(|&until| run_result.outcome.ended_at < until) {
         console.print_note(&format!("the run ends at {}, before {until}", run_result.outcome.ended_at));
     }
-    let mut comparison = ReplayDiff::after(&changes, &reproducer, &run_result.outcome);
-    let is_lost = reproducer.verdict.is_some() && !has_same_verdict(&reproducer, &run_result.outcome);
+    compare(args, request, (&reproducer, &changes), (&run_result, notes), console)
+}
+
+/// Compares a run with its reproducer, and reports it. If a change has made the violation go, a nearby run may have it.
+fn compare(
+    args: &Args,
+    request: RunRequest<'_>,
+    (reproducer, changes): (&Reproducer, &Changes),
+    (run_result, mut notes): (&RunResult, Vec<String>),
+    console: &mut Console,
+) -> Result<Exit, CliError> {
+    let mut comparison = ReplayDiff::after(changes, reproducer, &run_result.outcome);
+    let is_lost = reproducer.verdict.is_some() && !has_same_verdict(reproducer, &run_result.outcome);
     if is_lost && !comparison.changes.is_empty() && args.until.is_none() && !args.output.bisect {
         console.print_note(&format!("the violation is gone, and {}; trying nearby runs", comparison.changes[0]));
-        let (runs, found) = args.nearby.search(request, &reproducer)?;
+        let (runs, found) = args.nearby.search(request, reproducer)?;
         comparison.nearby_runs = Some(runs).filter(|&runs| runs > 0);
         if let Some((plan, found)) = found {
             let request = RunRequest { plan: &plan, ..request };
-            let saved = save_nearby(&args.file, &request, &reproducer, &found.outcome);
+            let saved = save_nearby(&args.file, &request, reproducer, &found.outcome);
             notes.push(saved.clone());
-            let diff = ReplayDiff::after(&changes, &reproducer, &found.outcome);
+            let diff = ReplayDiff::after(changes, reproducer, &found.outcome);
             let comparison = ReplayDiff { nearby_runs: Some(runs), ..diff };
-            let exit = report(args, &request, (&reproducer, comparison), &found, notes, console);
+            let exit = report(args, &request, (reproducer, comparison), &found, notes, console);
             console.print_note(&saved);
             return exit;
         }
     }
-    report(args, &request, (&reproducer, comparison), &run_result, notes, console)
+    report(args, &request, (reproducer, comparison), run_result, notes, console)
 }
 
 /// Writes the reproducer of a nearby run beside the old one. Returns a note that says where, or why not.
@@ -256,24 +274,6 @@ fn locate_error(path: &Path, error: ScenarioError) -> ScenarioError {
     }
 }
 
-/// The nodes with these names or numbers, such as `db`, `n3` or `3`.
-fn find_nodes(words: &[String], reproducer: &Reproducer, runner: &dyn Runner) -> Result<Vec<NodeId>, CliError> {
-    let layout: ClusterLayout = reproducer.scenario.nodes.layout(runner.groups())?;
-    let names = runner.node_names(&reproducer.scenario).0;
-    let find = |word: &String| {
-        let named = (0..).zip(&names).find(|(_, name)| *name == word).map(|(number, _)| number);
-        match named.or(word.strip_prefix('n').unwrap_or(word).parse().ok()).map(NodeId) {
-            Some(node) if node.0 < layout.len() => Ok(node),
-            Some(node) => {
-                Err(format!("there is no node {node}; nodes are {} to {}", NodeId(0), NodeId(layout.len() - 1)))
-            }
-            None if names.is_empty() => Err(format!("{word:?} is not a node: expected its number, such as 3 or n3")),
-            None => Err(unknown_name(&format!("there is no node {word:?}"), word, names.iter().map(String::as_str))),
-        }
-    };
-    words.iter().map(|word| find(word).map_err(|why| CliError::input(format!("--node: {why}")))).collect()
-}
-
 /// The result of a replay.
 struct ReplayResult<'a> {
     reproducer: &'a Reproducer,
@@ -281,7 +281,7 @@ struct ReplayResult<'a> {
     verdict: RunVerdict,
     /// `None` if the run was stopped before its end.
     comparison: Option<ReplayDiff>,
-    excerpt: Excerpt,
+    recording: Option<Recording>,
     notes: Vec<String>,
     exit: Exit,
 }
@@ -304,19 +304,19 @@ fn report(
     }
     // A run that exceeded its event budget has no excerpt, and would take long to trace.
     if outcome.violation.is_some() && !outcome.is_endless() {
-        found.excerpt = request.rerun_for_excerpt(outcome)?.ok_or_else(|| request.nondeterminism())?;
+        found.recording = Some(request.rerun_to_record(outcome)?.ok_or_else(|| request.nondeterminism())?);
     }
     let source = args.file.display().to_string();
     let run = run_setup(request, reproducer, &source);
     let replay = command(&format!("replay {}", quote(&source)));
     let commands = ReplayCommands { replay: &replay, before: None };
     let rerun = |options: RunOptions<'_>| request.run(RunOptions { until: args.until, ..options });
-    let page = || run_page::page(&run, &run_result.outcome, &found.verdict, &commands, rerun);
+    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, found.recording.as_ref()), rerun);
     args.output.save_page(&run, page, console)?;
     if console.is_json() {
         print_json(args, request, &found, console);
     } else {
-        print_details(&found, &request.names(), console);
+        print_details(args, request, &found, console);
     }
     Ok(found.exit)
 }
@@ -340,7 +340,7 @@ fn evaluate<'a>(
         _ => Exit::from(&verdict),
     };
     notes.extend(summary::notes(outcome));
-    ReplayResult { reproducer, run_result, verdict, comparison, excerpt: Excerpt::default(), notes, exit }
+    ReplayResult { reproducer, run_result, verdict, comparison, recording: None, notes, exit }
 }
 
 /// A note about the anchors at which no fault has begun, which a changed program may no longer have.
@@ -363,20 +363,28 @@ fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>
     let outcome = &run_result.outcome;
     let format = console.format();
     console.print(&replay_diff::heading(&args.file.display().to_string(), reproducer, format));
-    if args.output.is_brief(outcome) {
-        console.print(&brief::text(&run_setup(request, reproducer, ""), outcome, format));
-    } else {
-        console.print(&summary::text(request.runner, request.scenario, outcome, format));
+    // A violation and its story come first.
+    if outcome.violation.is_none() {
+        console.print(&summary_text(args, request, found, format));
     }
-    console.print(&nodes::named_text(&run_result.nodes, outcome.ended_at, &request.names(), format));
     console.print(&verdict::text_in((request.runner, request.scenario), verdict, outcome, format));
 }
 
-fn print_details(found: &ReplayResult<'_>, names: &NodeNames, console: &mut Console) {
-    let ReplayResult { reproducer, run_result, comparison, excerpt, .. } = found;
+fn summary_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, format: TextFormat) -> String {
+    let RunResult { outcome, nodes, .. } = found.run_result;
+    let summary = match args.output.is_brief() {
+        true => brief::text(&run_setup(request, found.reproducer, ""), outcome, format),
+        false => summary::text(request.runner, request.scenario, outcome, format),
+    };
+    summary + &nodes::named_text(nodes, outcome.ended_at, &request.names(), format)
+}
+
+fn print_details(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
+    let ReplayResult { reproducer, run_result, comparison, recording, .. } = found;
     let (outcome, format) = (&run_result.outcome, console.format());
-    if let Some(violation) = &outcome.violation {
-        console.print(&excerpt::named_text(excerpt, violation, names, format));
+    recording.iter().for_each(|it| console.print(&args.output.story(it, outcome, &request.names(), format)));
+    if outcome.violation.is_some() {
+        console.print(&summary_text(args, request, found, format));
     }
     if let Some(comparison) = comparison {
         console.print(&replay_diff::text(comparison, reproducer, outcome, format));
@@ -393,7 +401,7 @@ fn print_json(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, c
     let source = args.file.display().to_string();
     let run = run_setup(request, found.reproducer, &source);
     let mut document = RunDocument::new(&run, &found.verdict, found.exit.code(), &found.run_result.outcome);
-    document.story = &found.excerpt.lines;
+    document.story = found.recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
     document.nodes = &found.run_result.nodes;
     document.notes = &found.notes;
     document.comparison = found.comparison.as_ref();

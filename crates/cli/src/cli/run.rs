@@ -8,14 +8,15 @@ use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::fault_level::FaultLevelArgs;
+use super::recording::Recording;
 use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use super::run_output::RunOutput;
-use super::run_page::{self, ReplayCommands};
+use super::run_page::ReplayCommands;
 use super::run_request::RunRequest;
 use super::scenario_files::{check_is_scenario, load_or_read, note_origin, note_roles};
 use super::shell::{command, quote};
+use super::visit::VisitArgs;
 use crate::report::files::REPRODUCER_SUFFIX;
-use crate::report::run::excerpt::{self, Excerpt};
 use crate::report::run::json::RunDocument;
 use crate::report::run::setup::{self, RunSetup, drawn_settings};
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
@@ -44,6 +45,8 @@ pub(super) struct Args {
     faults: FaultLevelArgs,
     #[command(flatten)]
     pub(super) options: Options,
+    #[command(flatten)]
+    visit: VisitArgs,
 }
 
 /// Which run of a scenario to make, and what to write.
@@ -93,6 +96,12 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         words += &format!(" --bug {}", quote(bug));
     }
     words.extend(args.faults.level.iter().map(|level| format!(" --faults {level}")));
+    if args.visit.is_requested() {
+        let prepared = prepare(runner, &document, &args.options, words)?;
+        let first =
+            || Ok(prepared.request().run(RunOptions::default())?.outcome.violation.map(|violation| violation.at));
+        return args.visit.execute(prepared.request(), (&first, None), &args.options.output, console);
+    }
     run((runner, &document), words, &args.options, None, console)
 }
 
@@ -110,9 +119,12 @@ pub(super) fn run(
     let traces = args.output.open(args.reproducer_args.file())?;
     console.print(&setup::heading(&prepared.run_setup(), console.format()));
     let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
-    let options = RunOptions { tracer, traffic: true, history, ..RunOptions::default() };
+    let captures = args.output.captures(runner)?;
+    let options =
+        RunOptions { tracer, traffic: true, history, inspection: captures.inspection(), ..RunOptions::default() };
     let result =
         args.output.record(traces, prepared.request().names(), || prepared.request().run_timed(options, console))?;
+    captures.finish(console)?;
     report(args, &prepared, &result, console)
 }
 
@@ -174,12 +186,12 @@ impl Prepared<'_> {
         outcome.plan.clone().waiting_as_in(if has_programs { &self.plan.timeline } else { &[] })
     }
 
-    /// Runs again to verify the digest. Returns the excerpt and the plan that reproduces the run: the plan with the
+    /// Runs again to verify the digest. Returns its recording and the plan that reproduces the run: the plan with the
     /// times and targets fixed as they were in the run, or the drawn plan if fixing them changes the run.
-    fn verify(&self, outcome: &Outcome) -> Result<(Excerpt, FaultPlan), CliError> {
+    fn verify(&self, outcome: &Outcome) -> Result<(Recording, FaultPlan), CliError> {
         for plan in [&self.executed(outcome), &self.plan] {
-            if let Some(excerpt) = (RunRequest { plan, ..self.request() }).rerun_for_excerpt(outcome)? {
-                return Ok((excerpt, plan.clone()));
+            if let Some(recording) = (RunRequest { plan, ..self.request() }).rerun_to_record(outcome)? {
+                return Ok((recording, plan.clone()));
             }
         }
         Err(self.request().nondeterminism())
@@ -187,16 +199,16 @@ impl Prepared<'_> {
 
     fn page(
         &self,
-        outcome: &Outcome,
-        verdict: &RunVerdict,
-        saved: Option<&SavedReproducer>,
+        output: &RunOutput,
+        (outcome, verdict): (&Outcome, &RunVerdict),
+        (recording, saved): (Option<&Recording>, Option<&SavedReproducer>),
     ) -> Result<String, CliError> {
         let file = format!("{}-{}{REPRODUCER_SUFFIX}", self.scenario.protocol, self.seed);
         let before = command(&format!("{} --seed {} --keep --out {file}", self.command, self.seed));
         let replay = saved.map_or_else(|| command(&format!("replay {file}")), |saved| saved.replay.clone());
         let commands = ReplayCommands { replay: &replay, before: saved.is_none().then_some(before.as_str()) };
         let rerun = |options: RunOptions<'_>| self.request().run(options);
-        run_page::page(&self.run_setup(), outcome, verdict, &commands, rerun)
+        output.page((&self.run_setup(), outcome, verdict), (&commands, recording), rerun)
     }
 }
 
@@ -208,20 +220,18 @@ fn save_and_verify(
     outcome: &Outcome,
     notes: &mut Vec<String>,
     console: &mut Console,
-) -> Result<(Excerpt, Option<SavedReproducer>), CliError> {
+) -> Result<(Option<Recording>, Option<SavedReproducer>), CliError> {
     let reproducer =
         create_reproducer(prepared.runner, prepared.seed, &prepared.scenario, &prepared.executed(outcome), outcome);
     let saved = args.reproducer_args.write(&reproducer, notes, console)?;
-    let (excerpt, plan) = prepared.verify(outcome).inspect_err(|_| {
+    let (recording, plan) = prepared.verify(outcome).inspect_err(|_| {
         saved.iter().for_each(|saved| console.print_note(&format!("{} is written, but not verified", saved.path)));
     })?;
     if let Some(path) = saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|_| plan != reproducer.plan) {
         Reproducer { plan, ..reproducer }.save(path).map_err(|error| CliError::unwritable(path, &error))?;
     }
-    if let Some(violation) = &outcome.violation {
-        console.print(&excerpt::named_text(&excerpt, violation, &prepared.request().names(), console.format()));
-    }
-    Ok((excerpt, saved))
+    console.print(&args.output.story(&recording, outcome, &prepared.request().names(), console.format()));
+    Ok((Some(recording), saved))
 }
 
 fn report(
@@ -235,21 +245,25 @@ fn report(
     let verdict = run_verdict(&scenario.expect, outcome);
     let exit = Exit::from(&verdict);
     let format = console.format();
-    if args.output.is_brief(outcome) {
-        console.print(&brief::text(&prepared.run_setup(), outcome, format));
-    } else {
-        console.print(&setup::configuration(&prepared.run_setup(), format));
-        console.print(&summary::text(*runner, scenario, outcome, format));
-    }
+    let details = match args.output.is_brief() {
+        true => brief::text(&prepared.run_setup(), outcome, format),
+        false => {
+            setup::configuration(&prepared.run_setup(), format) + &summary::text(*runner, scenario, outcome, format)
+        }
+    };
+    // A violation and its story come first.
+    let [before, after] = if outcome.violation.is_none() { [&*details, ""] } else { ["", &details] };
+    console.print(before);
     console.print(&verdict::text_in((*runner, scenario), &verdict, outcome, format));
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
-    let (excerpt, saved) = if args.reproducer_args.should_write(outcome) {
+    let (recording, saved) = if args.reproducer_args.should_write(outcome) {
         save_and_verify(args, prepared, outcome, &mut notes, console)?
     } else {
-        (Excerpt::default(), None)
+        (None, None)
     };
-    let page = || prepared.page(outcome, &verdict, saved.as_ref());
+    console.print(after);
+    let page = || prepared.page(&args.output, (outcome, &verdict), (recording.as_ref(), saved.as_ref()));
     args.output.save_page(&prepared.run_setup(), page, console)?;
     if let Some(saved) = &saved {
         console.print(&saved.text(format));
@@ -258,7 +272,7 @@ fn report(
     }
     if console.is_json() {
         let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);
-        document.story = &excerpt.lines;
+        document.story = recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
         document.notes = &notes;
         (document.reproducer, document.replay) = saved.map(|saved| (saved.path, saved.replay)).unzip();
         console.print_json(&document);

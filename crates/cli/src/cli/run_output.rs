@@ -6,31 +6,47 @@ use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 use super::browser;
+use super::captures::Captures;
 use super::console::Console;
 use super::error::CliError;
 use super::failure_files::save_text;
+use super::interrupt;
+use super::recording::Recording;
 use super::reproducer_file::FAILURES;
+use super::run_page::{self, Extras, ReplayCommands};
+use super::scenario_campaign::all_cores;
+use super::spinner::Spinner;
+use crate::report::TextFormat;
 use crate::report::files::{self, JsonLines, TraceFormat, TraceWriter};
 use crate::report::perfetto::Perfetto;
+use crate::report::run::excerpt;
 use crate::report::run::setup::RunSetup;
+use crate::report::run::verdict::RunVerdict;
 use crate::report::shiviz::ShiViz;
 use crate::report::terminal::visible;
 use seedstorm_base::atomic_file::{parent_directory, write_atomically};
 use seedstorm_base::ids::NodeNames;
-use seedstorm_campaign::runner::RunResult;
+use seedstorm_campaign::chances::FailedRun;
+use seedstorm_campaign::runner::{RunOptions, RunResult, Runner};
 use seedstorm_history::{Event, Format, Kind, Value};
 use seedstorm_kernel::logs::{self, Reader};
 use seedstorm_kernel::sim::{Outcome, Tracer};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct RunOutput {
-    /// Write an HTML page about the run to this file: a space-time diagram, and the state of each node at any time
+    /// Write an HTML report of the run to this file, with a diagram and a log
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
-    /// Open that page in a browser; without --report, it is written to the directory "failures"
+    /// Open that report in a browser; without --report, it is written to the directory "failures"
     #[arg(long)]
     pub(super) open: bool,
-    /// Show all settings and figures, also of a run in which everything holds
+    /// Draw the chance of failure over time in that report, from this many further runs
+    #[arg(long, value_name = "RUNS", num_args = 0..=1, require_equals = true, default_missing_value = "64", value_parser = clap::value_parser!(u64).range(3..=100_000))]
+    chances: Option<u64>,
+    /// Show TCP segments, timers and the states of nodes instead of requests, for programs and services
+    #[arg(long)]
+    segments: bool,
+    /// Show all settings and figures
     #[arg(long, short)]
     verbose: bool,
     /// Write every event to this file as JSON, one per line; "-" writes to standard output
@@ -46,6 +62,12 @@ pub(super) struct RunOutput {
     /// FILE.jsonl
     #[arg(long, value_name = "FILE")]
     history: Option<PathBuf>,
+    /// Write all packets of programs and services to this file, for Wireshark
+    #[arg(long, value_name = "FILE.pcap")]
+    pcap: Option<PathBuf>,
+    /// Write the core of the last process that crashes by a signal to this file
+    #[arg(long, value_name = "FILE")]
+    core: Option<PathBuf>,
     /// Print the logs of installed programs to standard error, each line with its time and node
     #[arg(long)]
     pub(super) logs: bool,
@@ -96,6 +118,8 @@ impl RunOutput {
             ("--history", self.history.as_deref()),
             ("--shiviz", self.shiviz.as_deref()),
             ("--perfetto", self.perfetto.as_deref()),
+            ("--pcap", self.pcap.as_deref()),
+            ("--core", self.core.as_deref()),
             ("--report", self.report.as_deref()),
         ];
         [("--trace", trace)].into_iter().chain(others).filter_map(|(option, path)| Some((option, path?)))
@@ -129,6 +153,9 @@ impl RunOutput {
                 "--trace - and --json cannot both use standard output; write the trace to a file",
             ));
         }
+        if self.chances.is_some() && self.report.is_none() && !self.open {
+            return Err(CliError::input("--chances draws a curve in the report; add --report FILE.html or --open"));
+        }
         let mut named: Vec<(&str, &Path)> = other.map(|other| ("--out", other)).into_iter().collect();
         for (option, path) in self.files() {
             if option == "--history" && files::history_format(path).is_none() {
@@ -154,9 +181,55 @@ impl RunOutput {
         self.history.is_some()
     }
 
-    /// Whether one screen says enough about this run.
-    pub(super) fn is_brief(&self, outcome: &Outcome) -> bool {
-        !self.verbose && outcome.violation.is_none()
+    /// The first option that asks for an output of the run.
+    pub(super) fn first_given(&self) -> Option<&'static str> {
+        let flags = [
+            ("--trace", self.trace.is_some()),
+            ("--open", self.open),
+            ("--json", self.json),
+            ("--bisect", self.bisect),
+        ];
+        self.files().map(|(option, _)| option).chain(flags.into_iter().filter(|it| it.1).map(|it| it.0)).next()
+    }
+
+    pub(super) fn captures(&self, runner: &dyn Runner) -> Result<Captures, CliError> {
+        Captures::new([self.pcap.as_deref(), self.core.as_deref()], runner)
+    }
+
+    /// Whether a few lines say enough about the run.
+    pub(super) fn is_brief(&self) -> bool {
+        !self.verbose
+    }
+
+    /// What has led to the violation, if there is one.
+    pub(super) fn story(
+        &self,
+        recording: &Recording,
+        outcome: &Outcome,
+        names: &NodeNames,
+        format: TextFormat,
+    ) -> String {
+        match outcome.violation.as_ref().filter(|_| self.segments) {
+            Some(violation) => excerpt::named_text(&recording.excerpt, violation, names, format),
+            None => recording.text(outcome, names, format),
+        }
+    }
+
+    /// The HTML report of a run. `rerun` runs it again.
+    pub(super) fn page(
+        &self,
+        (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
+        (commands, recording): (&ReplayCommands<'_>, Option<&Recording>),
+        rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
+    ) -> Result<String, CliError> {
+        let failed = FailedRun { runner: run.runner, scenario: run.scenario, plan: run.plan, outcome };
+        let measure = |runs| {
+            let _spinner = Spinner::start("measuring the chance of failure");
+            failed.chances(runs, all_cores(), interrupt::stop_flag())
+        };
+        let chances = self.chances.map(measure).unwrap_or_default();
+        let extras = Extras { recording, chances: &chances, why: "", has_segments: self.segments };
+        run_page::page((run, outcome, verdict), commands, extras, rerun)
     }
 
     /// Writes the HTML page and opens it, as far as that is requested.

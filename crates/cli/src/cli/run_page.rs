@@ -4,11 +4,15 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use super::error::CliError;
-use super::run_request::nondeterminism_error;
-use crate::report::run::excerpt::ExcerptRecorder;
+use super::recording::Recording;
+use super::run_request::{RunRequest, nondeterminism_error};
+use crate::report::run::account_page::{AccountPage, LONG};
+use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
 use crate::report::run::page::{Page, Recorder};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::RunVerdict;
+use seedstorm_account::Story;
+use seedstorm_campaign::chances::{Chance, FailedRun};
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
 
@@ -20,42 +24,77 @@ pub(super) struct ReplayCommands<'a> {
     pub(super) before: Option<&'a str>,
 }
 
-/// The page of the run that had this outcome. `rerun` runs it again to record the page.
+/// What a page has besides the run itself.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Extras<'a> {
+    /// The recording of the run, if there is one already.
+    pub(super) recording: Option<&'a Recording>,
+    pub(super) chances: &'a [Chance],
+    /// What shrinking has found out, if this is the run of its result.
+    pub(super) why: &'a str,
+    /// Whether programs and services get the page of state machines.
+    pub(super) has_segments: bool,
+}
+
+/// The page of the run that had this outcome. `rerun` runs it again, once at most.
 pub(super) fn page(
-    run: &RunSetup<'_>,
-    outcome: &Outcome,
-    verdict: &RunVerdict,
+    (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
     commands: &ReplayCommands<'_>,
+    extras: Extras<'_>,
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
-    let layout = run.scenario.nodes.layout(run.runner.groups())?;
+    let (RunSetup { runner, scenario, plan, .. }, Extras { recording, chances, why, has_segments }) = (*run, extras);
+    let (layout, excerpt) = (scenario.nodes.layout(runner.groups())?, Excerpt::default());
+    let (replay, save_command) = (commands.replay, commands.before);
+    let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command };
+    if has_segments || !runner.has_sockets() {
+        return page_of_events(page, extras, rerun);
+    }
+    let own = match recording.filter(|it| it.account.is_some()) {
+        Some(_) => None,
+        None => Recording::of(&RunRequest { runner, scenario, plan }, outcome, rerun)?,
+    };
+    let account = own.as_ref().or(recording).and_then(|it| it.account.as_ref()).ok_or_else(nondeterminism_error)?;
+    let failed = FailedRun { runner, scenario, plan, outcome };
+    let story = outcome.violation.as_ref().map(|it| Story::of(account, it, failed.decisive_fault(chances), LONG));
+    Ok(AccountPage { account, story: story.as_ref(), chances, why }.html(&page))
+}
+
+/// The page that has each message, timer and state.
+fn page_of_events(
+    page: Page<'_>,
+    Extras { recording, chances, .. }: Extras<'_>,
+    rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
+) -> Result<String, CliError> {
+    let Page { run, layout, outcome, .. } = page;
     let violation = outcome.violation.as_ref();
     let involved = violation.map_or(&[][..], |violation| &violation.evidence.nodes);
     let recorder = Rc::new(RefCell::new(Recorder::new(involved, layout.len(), outcome.events)));
-    let excerpt = Rc::new(RefCell::new(ExcerptRecorder::new(violation, run.runner.sometimes(), &run.plan.timeline)));
-    let (page_trace, excerpt_trace, node_states) = (Rc::clone(&recorder), Rc::clone(&excerpt), Rc::clone(&recorder));
+    // An excerpt needs the details of the whole trace.
+    let excerpt = violation.filter(|_| recording.is_none());
+    let excerpt = excerpt
+        .map(|it| Rc::new(RefCell::new(ExcerptRecorder::new(Some(it), run.runner.sometimes(), &run.plan.timeline))));
+    let (page_trace, excerpt_trace, node_states) = (Rc::clone(&recorder), excerpt.clone(), Rc::clone(&recorder));
     let names = run.names();
     let tracer: Tracer = Box::new(move |record| {
         let is_own = matches!(record.what, RecordKind::Fault | RecordKind::Idle | RecordKind::Phase);
-        let named = is_own.then(|| Record { detail: names.replace_in(&record.detail), ..record.clone() });
+        let named =
+            if is_own { Some(Record { detail: names.replace_in(&record.detail), ..record.clone() }) } else { None };
         page_trace.borrow_mut().observe(named.as_ref().unwrap_or(record));
-        excerpt_trace.borrow_mut().observe(record);
+        if let Some(excerpt) = &excerpt_trace {
+            excerpt.borrow_mut().observe(record);
+        }
     });
     let observer: StateObserver = Box::new(move |node| node_states.borrow_mut().observe_node(node));
-    let result =
-        rerun(RunOptions { tracer: Some(tracer), observer: Some(observer), traffic: true, ..RunOptions::default() })?;
+    let mut options =
+        RunOptions { tracer: Some(tracer), observer: Some(observer), traffic: true, ..RunOptions::default() };
+    options.inspection.settings.details_from =
+        if excerpt.is_none() { Recorder::details_from(outcome.events) } else { 0 };
+    let result = rerun(options)?;
     if result.outcome.digest != outcome.digest {
         return Err(nondeterminism_error());
     }
-    let excerpt = excerpt.borrow().excerpt();
-    let page = Page {
-        run,
-        layout: &layout,
-        outcome: &result.outcome,
-        verdict,
-        excerpt: &excerpt,
-        replay: commands.replay,
-        save_command: commands.before,
-    };
-    Ok(page.html(&mut recorder.borrow_mut()))
+    let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
+    let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
+    Ok(page.html_with_chances(&mut recorder.borrow_mut(), chances))
 }

@@ -1,7 +1,5 @@
 //! Runs that can be interrupted, and that show a spinner while they last.
 
-use std::cell::RefCell;
-use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -9,14 +7,15 @@ use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::interrupt;
+use super::recording::Recording;
 use super::spinner::Spinner;
-use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
 use crate::report::terminal::count;
-use seedstorm_base::ids::NodeNames;
+use seedstorm_base::ids::{NodeId, NodeNames};
+use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_kernel::sim::Outcome;
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::fault::FaultPlan;
 
@@ -37,6 +36,19 @@ pub(super) struct RunRequest<'a> {
 impl RunRequest<'_> {
     pub(super) fn names(&self) -> NodeNames {
         self.runner.node_names(self.scenario)
+    }
+
+    /// The node with this name or number, such as `db`, `n3` or `3`. An error names the option.
+    pub(super) fn find_node(&self, option: &str, word: &str) -> Result<NodeId, CliError> {
+        let (nodes, names) = (self.scenario.nodes.layout(self.runner.groups())?.len(), self.names().0);
+        let named = (0..).zip(&names).find(|(_, name)| *name == word).map(|(number, _)| number);
+        let why = match named.or(word.strip_prefix('n').unwrap_or(word).parse().ok()).map(NodeId) {
+            Some(node) if node.0 < nodes => return Ok(node),
+            Some(node) => format!("there is no node {node}; nodes are {} to {}", NodeId(0), NodeId(nodes - 1)),
+            None if names.is_empty() => format!("{word:?} is not a node: expected its number, such as 3 or n3"),
+            None => unknown_name(&format!("there is no node {word:?}"), word, names.iter().map(String::as_str)),
+        };
+        Err(CliError::input(format!("{option}: {why}")))
     }
 
     /// Runs it. An interrupt is an error.
@@ -83,19 +95,9 @@ impl RunRequest<'_> {
         (difference.happened[0] != difference.happened[1] && !stop.load(Ordering::Relaxed)).then_some(difference)
     }
 
-    /// Runs it again to select the trace records that lead to the violation in `outcome`. Returns `None` if the digest
-    /// differs.
-    pub(super) fn rerun_for_excerpt(&self, outcome: &Outcome) -> Result<Option<Excerpt>, CliError> {
-        let recorder = Rc::new(RefCell::new(ExcerptRecorder::new(
-            outcome.violation.as_ref(),
-            self.runner.sometimes(),
-            &self.plan.timeline,
-        )));
-        let traced = Rc::clone(&recorder);
-        let tracer: Tracer = Box::new(move |record| traced.borrow_mut().observe(record));
-        let result = self.run(RunOptions { tracer: Some(tracer), ..RunOptions::default() })?;
-        let excerpt = recorder.borrow().excerpt();
-        Ok((result.outcome.digest == outcome.digest).then_some(excerpt))
+    /// Runs it again to record what leads to the violation in `outcome`. Returns `None` if the digest differs.
+    pub(super) fn rerun_to_record(&self, outcome: &Outcome) -> Result<Option<Recording>, CliError> {
+        Recording::of(self, outcome, |options| self.run(options))
     }
 }
 

@@ -13,21 +13,24 @@ use super::exit::Exit;
 use super::interrupt;
 use super::replay;
 use super::run_output::check_overwrite;
+use super::saved_report::SavedReport;
 use super::scenario_campaign::all_cores;
 use super::shell::{command, quote};
 use super::spinner::Spinner;
 use super::stop_timer::StopTimer;
 use crate::report;
 use crate::report::files::{REPRODUCER_SUFFIX, is_same_file};
-use crate::report::terminal::{TextStyle, plural};
+use crate::report::run::chance_chart;
+use crate::report::terminal::{TextReport, TextStyle, plural};
 use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
+use seedstorm_campaign::chances::Chance;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare, runner_for};
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario};
 use seedstorm_kernel::scenario::{Document, FORMAT, Reproducer};
-use seedstorm_kernel::sim::Failure;
+use seedstorm_kernel::sim::{Failure, FailureKind};
 
 /// Find the smallest scenario that still reproduces a failure
 ///
@@ -52,6 +55,13 @@ pub(super) struct Args {
     /// File for the scenario [default: NAME.shrunk.json, in the directory of the reproducer]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
+    /// Runs for the chance of failure over time in the report; 0 leaves that curve out [default: a quarter of the runs
+    /// of the search, from 12 to 512]
+    #[arg(long, value_name = "RUNS", value_parser = clap::value_parser!(u64).range(..=100_000))]
+    chances: Option<u64>,
+    /// Do not write an HTML report beside the scenario
+    #[arg(long, conflicts_with = "chances")]
+    no_report: bool,
     /// Overwrite an existing file
     #[arg(long)]
     force: bool,
@@ -71,6 +81,12 @@ struct ShrinkDocument<'a> {
     file: String,
     /// The command that runs it.
     run: &'a str,
+    /// The HTML report of its run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    report: Option<&'a str>,
+    /// The chance of failure over time.
+    #[serde(skip_serializing_if = "<[Chance]>::is_empty")]
+    chances: &'a [Chance],
     #[serde(flatten)]
     shrunk: &'a ShrunkScenario,
     notes: &'a [String],
@@ -98,6 +114,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if shrunk.runs < budget.runs {
         verify_output(runner, &out, &shrunk, budget.deadline)?;
     }
+    let report = args.write_report((runner, &out), &shrunk, (budget.deadline, jobs), console)?;
     let exit = if shrunk.is_certified { Exit::Holds } else { Exit::Unknown };
     let file = out.display().to_string();
     let run = command(&format!("run {}", quote(&file)));
@@ -109,17 +126,38 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             exit_code: exit.code(),
             file,
             run: &run,
+            report: report.as_ref().map(|report| &*report.path),
+            chances: report.as_ref().map_or(&[], |report| &report.chances),
             shrunk: &shrunk,
             notes: &notes,
         });
         return Ok(exit);
     }
-    let format = console.format();
-    console.print(&report::campaign::shrink::named_text(&shrunk, &runner.node_names(&shrunk.scenario), format));
-    let label = |label: &str| format.paint(TextStyle::Aside, &format!("{label:<11}"));
-    let command = format.paint(TextStyle::Heading, &run);
-    console.print(&format!("\n  {}{file}\n  {}{command}\n", label("scenario"), label("run it:")));
+    print_result((runner, &shrunk), (&file, &run), report.as_ref(), console);
     Ok(exit)
+}
+
+fn print_result(
+    (runner, shrunk): (&dyn Runner, &ShrunkScenario),
+    (file, run): (&str, &str),
+    report: Option<&SavedReport>,
+    console: &mut Console,
+) {
+    let format = console.format();
+    console.print(&report::campaign::shrink::named_text(shrunk, &runner.node_names(&shrunk.scenario), format));
+    let mut out = TextReport::new(format);
+    if let Some(report) = report {
+        out.row(
+            "chance",
+            &if report.chances.is_empty() { String::new() } else { chance_chart::summary(&report.chances) },
+        );
+        out.raw_lines(&report.story);
+    }
+    console.print(&out.into_text());
+    let label = |label: &str| format.paint(TextStyle::Aside, &format!("{label:<11}"));
+    let report = report.map(|report| format!("  {}{}\n", label("report"), report.path)).unwrap_or_default();
+    let command = format.paint(TextStyle::Heading, run);
+    console.print(&format!("\n  {}{file}\n{report}  {}{command}\n", label("scenario"), label("run it:")));
 }
 
 fn parse_runs(text: &str) -> Result<u64, String> {
@@ -131,6 +169,29 @@ fn parse_runs(text: &str) -> Result<u64, String> {
 }
 
 impl Args {
+    /// Writes the report of the shrunk scenario in this file, unless the deadline or an interrupt comes first.
+    fn write_report(
+        &self,
+        (runner, file): (&dyn Runner, &Path),
+        shrunk: &ShrunkScenario,
+        (deadline, jobs): (Option<Instant>, NonZeroUsize),
+        console: &Console,
+    ) -> Result<Option<SavedReport>, CliError> {
+        if self.no_report || shrunk.failure.kind == FailureKind::Endless {
+            return Ok(None);
+        }
+        let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
+        let (runs, spinner) =
+            (self.chances.unwrap_or((shrunk.runs / 4).clamp(12, 512)), Spinner::start("writing the report"));
+        let report = SavedReport::of_shrunk(runner, (file, &shrunk.why), (runs, jobs), timer.flag());
+        drop(spinner);
+        if report.as_ref().is_err_and(|error| error.exit == Exit::Interrupted) {
+            console.print_note("there was no time for the report; `run` writes one with --report");
+            return Ok(None);
+        }
+        report.map(Some)
+    }
+
     /// Checks before the search that the scenario can be written.
     fn check(&self, out: &Path) -> Result<(), CliError> {
         if self.time == Some(Span::ZERO) {

@@ -8,5 +8,6 @@ pub mod github;
 pub mod junit;
 pub mod kill_matrix;
 mod kill_matrix_chart;
+pub(crate) mod page;
 pub mod shrink;
 pub mod text;

@@ -1,6 +1,9 @@
-//! Escaping of text for HTML.
+//! What all HTML reports share: escaping, templates and colours.
 
 use std::fmt::{self, Display, Write};
+
+/// The colours and the basic styles of the reports of runs and of gates.
+pub(crate) const THEME: &str = include_str!("theme.css");
 
 /// Displays a value with the special characters of HTML escaped. Control characters except line breaks and tabs become
 /// U+FFFD.
@@ -22,6 +25,19 @@ impl<T: Display> Display for Escaped<T> {
         }
         Ok(())
     }
+}
+
+/// Fills in the `{{parts}}` of a template. Their content is not searched for further parts.
+pub(crate) fn filled(template: &str, parts: &[(&str, String)]) -> String {
+    let mut page = String::new();
+    let mut rest = template;
+    while let Some((before, behind)) = rest.split_once("{{") {
+        let (name, after) = behind.split_once("}}").unwrap_or((behind, ""));
+        page.push_str(before);
+        page.extend(parts.iter().filter(|(known, _)| *known == name).map(|(_, text)| text.as_str()));
+        rest = after;
+    }
+    page + rest
 }
 
 #[cfg(test)]

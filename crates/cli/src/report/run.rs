@@ -1,6 +1,8 @@
 //! Reports of a single run: its configuration, its results, its verdict, and the HTML page.
 
+pub(crate) mod account_page;
 pub(crate) mod brief;
+pub(crate) mod chance_chart;
 pub mod changes;
 pub mod excerpt;
 pub mod json;
@@ -10,5 +12,6 @@ pub mod page;
 pub mod replay_diff;
 pub(crate) mod services;
 pub mod setup;
+pub(crate) mod story;
 pub mod summary;
 pub mod verdict;

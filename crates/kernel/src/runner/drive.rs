@@ -3,8 +3,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::any_sim::AnySim;
+use super::inspection::{Inspection, InspectionSettings, StopPoint};
 use super::{RunOptions, RunResult, observe};
 use crate::activity;
+use crate::capture::{self, Session};
 use crate::panics::{self, CaughtPanic, catch_panic};
 use crate::scenario::ScenarioError;
 use seedstorm_base::time::Time;
@@ -23,15 +25,28 @@ pub(super) fn run_to_end(mut sim: Box<dyn AnySim>, options: RunOptions<'_>) -> R
         stop,
         plain: _,
         shared_until: _,
+        inspection: Inspection { capture, visitor, settings },
     } = options;
+    let InspectionSettings { stop_at, export, core_file, details_from } = settings;
     let sim = &mut *sim;
-    sim.observe(tracer, traffic, fates);
-    let drive = || match observer {
-        Some(watcher) => observe::run_observed(sim, until, stop, watcher),
-        None => run_until_stopped(sim, until, stop),
+    sim.observe((tracer, details_from), traffic, fates);
+    let awaited_line = if let Some(StopPoint::Line(text)) = &stop_at { Some(text.clone()) } else { None };
+    let session = Session { capture, core_file, awaited_line };
+    let drive = || {
+        let is_interrupted = match (observer, &stop_at) {
+            (Some(watcher), _) => observe::run_observed(sim, until, stop, watcher),
+            (None, Some(point)) => run_to_point(sim, point, until.unwrap_or(Time::MAX))?,
+            (None, None) => run_until_stopped(sim, until, stop),
+        };
+        if !is_interrupted {
+            export.iter().for_each(|export| sim.export(export));
+            visitor.into_iter().for_each(|visit| visit(sim.stopped()));
+        }
+        Some(is_interrupted)
     };
-    let drive = || activity::cancellable(stop, || activity::watched(drive));
-    let driven = if print_panics { panics::catch_and_print_panic(drive) } else { catch_panic(drive) };
+    let drive = || activity::cancellable(stop, || activity::watched(drive)).unwrap_or_default();
+    let driven =
+        session.during(|| if print_panics { panics::catch_and_print_panic(drive) } else { catch_panic(drive) });
     let interrupted = match unless_panicked(sim, driven) {
         Err(_) if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) => true,
         ended => ended?,
@@ -51,6 +66,22 @@ pub(super) fn unless_panicked(sim: &mut dyn AnySim, result: Result<bool, CaughtP
             Ok(false)
         }
     })
+}
+
+/// Runs up to a point. Returns `None` if the run ends or reaches `until` before, and otherwise `Some(false)`.
+fn run_to_point(sim: &mut dyn AnySim, point: &StopPoint, until: Time) -> Option<bool> {
+    loop {
+        activity::check_cancelled();
+        activity::reach(sim.now());
+        let is_there = match point {
+            StopPoint::Fault(id) => sim.is_before_fault(id),
+            StopPoint::Line(_) => !capture::awaits_line(),
+        };
+        if is_there {
+            return Some(false);
+        }
+        sim.advance(1, until).then_some(())?;
+    }
 }
 
 /// Runs to the end or to `until`. Returns whether `stop` ended the run earlier.

@@ -70,7 +70,7 @@ fn trace_difference(
     for (sim, trace) in twins.iter_mut().zip(&traces) {
         let trace = Rc::clone(trace);
         let tracer: Tracer = Box::new(move |record| trace.borrow_mut().push(record.clone()));
-        sim.observe(Some(tracer), false, false);
+        sim.observe((Some(tracer), 0), false, false);
     }
     loop {
         let continues = step_both(&mut twins)?;

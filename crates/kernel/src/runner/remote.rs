@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicBool;
 
 use serde::{Deserialize, Serialize};
 
+use super::inspection::{Capture, Inspection, InspectionSettings};
 use super::{NodeDump, NodeSnapshot, RunOptions, RunResult, Runner, StateObserver};
 use crate::scenario::{Scenario, ScenarioError};
 use crate::sim::{Course, Outcome, Record, Tracer, Verbatim};
@@ -22,6 +23,7 @@ use seedstorm_history as history;
 use seedstorm_history::{Event, Format};
 use seedstorm_model::fault::{FaultPlan, MessageOverride};
 use seedstorm_model::process::NodeStatus;
+use seedstorm_model::process::capture::Captured;
 use seedstorm_model::property::Evidence;
 
 /// A run that another process is asked for. Of what receives its records and states, it says only whether there is any.
@@ -38,6 +40,8 @@ pub struct RunRequest {
     fates: bool,
     history: bool,
     print_panics: bool,
+    capture: bool,
+    settings: InspectionSettings,
 }
 
 /// One message of the answer. The last one is [`RunMessage::Done`] or [`RunMessage::Invalid`].
@@ -47,6 +51,8 @@ pub enum RunMessage {
     Record(Record),
     /// The state of a node.
     State(NodeState),
+    /// What a node has done.
+    Captured(Captured),
     /// The result.
     Done(Box<Done>),
     /// The scenario is invalid: the path of the setting, and what is wrong.
@@ -92,10 +98,25 @@ impl RunRequest {
             stop: _,
             plain: _,
             shared_until: _,
+            ref inspection,
         } = options;
         let (scenario, nodes) = (json::to_string(scenario), nodes.clone());
         let (tracer, observer) = (tracer.is_some(), observer.is_some());
-        Self { scenario, plan, until, nodes, tracer, observer, traffic, fates, history, print_panics }
+        let (capture, settings) = (inspection.capture.is_some(), inspection.settings.clone());
+        Self {
+            scenario,
+            plan,
+            until,
+            nodes,
+            tracer,
+            observer,
+            traffic,
+            fates,
+            history,
+            print_panics,
+            capture,
+            settings,
+        }
     }
 
     /// The seed for what happens in the process of the run, but not on its nodes.
@@ -118,7 +139,20 @@ impl RunRequest {
 
     /// Runs it, and sends the answer message by message.
     pub fn serve(self, runner: &dyn Runner, stop: &AtomicBool, send: impl FnMut(&RunMessage) + 'static) {
-        let Self { scenario, plan, until, nodes, tracer, observer, traffic, fates, history, print_panics } = self;
+        let Self {
+            scenario,
+            plan,
+            until,
+            nodes,
+            tracer,
+            observer,
+            traffic,
+            fates,
+            history,
+            print_panics,
+            capture,
+            settings,
+        } = self;
         let send = Rc::new(RefCell::new(send));
         let (records, states) = (Rc::clone(&send), Rc::clone(&send));
         let tracer = tracer
@@ -126,7 +160,10 @@ impl RunRequest {
         let observer = observer.then(|| -> StateObserver {
             Box::new(move |snapshot| states.borrow_mut()(&RunMessage::State(NodeState::of(snapshot))))
         });
-        let stop = Some(stop);
+        let events = Rc::clone(&send);
+        let capture =
+            capture.then(|| -> Capture { Box::new(move |it| events.borrow_mut()(&RunMessage::Captured(it))) });
+        let (stop, inspection) = (Some(stop), Inspection { capture, visitor: None, settings });
         let options = RunOptions {
             until,
             nodes,
@@ -137,6 +174,7 @@ impl RunRequest {
             history,
             print_panics,
             stop,
+            inspection,
             ..RunOptions::default()
         };
         let last = match runner.run(&read_scenario(&scenario), plan, options) {
@@ -166,6 +204,11 @@ impl RunMessage {
             Self::State(state) => {
                 if let Some(observer) = &mut options.observer {
                     state.show(observer);
+                }
+            }
+            Self::Captured(captured) => {
+                if let Some(capture) = &mut options.inspection.capture {
+                    capture(captured);
                 }
             }
             Self::Done(done) => return Ok(Some(done.result())),

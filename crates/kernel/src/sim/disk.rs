@@ -5,10 +5,13 @@ use super::event::Event;
 use super::node::{Status, Sync, Unsynced, Work};
 use super::trace::RecordKind;
 use super::turns::Flow;
+use super::visit::summary_of;
+use crate::capture;
 use seedstorm_base::ids::{Endpoint, NodeId};
 use seedstorm_base::rng::{RandomSource, RngKey, content_hash, scale};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{self, Fault};
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::os::DiskClock;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Damage, DiskError, Durable, Process, WriteId};
@@ -262,17 +265,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let last_messages = if crash.machine.is_none() { self.kill_process(node) } else { Vec::new() };
         self.stop_node(node);
         self.advance_disk(node);
+        let changes = crash.machine.map(|machine| self.describe_loss(node, machine));
         let slot = &mut self.nodes.0[node.index()];
         slot.status = Status::Down;
         let mut kept = (0, 0);
         if let Some((unsynced, key)) = crash.machine {
             kept = apply_surviving_writes::<P>(slot, unsynced, key);
-            let mut rng = key.fold_in_str("cache").stream();
-            slot.disk.lose_cache(unsynced == fault::Unsynced::Independent, &mut |changes| match unsynced {
-                fault::Unsynced::None => 0,
-                fault::Unsynced::All | fault::Unsynced::Only(_) => changes,
-                fault::Unsynced::Prefix | fault::Unsynced::Independent => rng.below(changes + 1),
-            });
+            slot.disk.lose_cache(unsynced == fault::Unsynced::Independent, &mut survivors(unsynced, key));
         }
         if crash.wiped {
             slot.disk = P::Disk::default();
@@ -290,9 +289,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.network.reset_links(node);
         self.log.record_event(self.now, RecordKind::Crash, node.0.into(), u64::from(crash.machine.is_some()), kept.0);
         self.trace(RecordKind::Crash, Endpoint::Node(node), None, || match kept {
+            _ if P::Disk::HAS_PAGE_CACHE => summary_of(changes.as_deref().unwrap_or_default()),
             (_, 0) => String::new(),
             (kept, total) => format!("{kept} of {total} unsynced records survive"),
         });
+        if let Some(changes) = changes.filter(|_| P::Disk::HAS_PAGE_CACHE && !crash.wiped) {
+            capture::report_at(self.now, node, NodeEvent::PowerFailure(changes));
+        }
         if P::OUTLIVED_BY_MACHINE {
             self.leave_messages(node, last_messages);
         }
@@ -362,6 +365,16 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             }
         }
         self.boot(node);
+    }
+}
+
+/// Decides how many of some changes in the page cache survive a machine crash.
+pub(super) fn survivors(unsynced: fault::Unsynced, key: RngKey) -> impl FnMut(u64) -> u64 {
+    let mut rng = key.fold_in_str("cache").stream();
+    move |changes| match unsynced {
+        fault::Unsynced::None => 0,
+        fault::Unsynced::All | fault::Unsynced::Only(_) => changes,
+        fault::Unsynced::Prefix | fault::Unsynced::Independent => rng.below(changes + 1),
     }
 }
 

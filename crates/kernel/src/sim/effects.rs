@@ -55,6 +55,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.log.record_event(self.now, RecordKind::Deliver, node.0.into(), node.0.into(), content_hash(&msg));
         self.counters.to_self += 1;
         self.trace(RecordKind::Deliver, Endpoint::Node(node), Some(Endpoint::Node(node)), || message_text::<P>(&msg));
+        [true, false].into_iter().for_each(|is_sent| self.capture_message([node, node], is_sent, &msg));
         self.call_handler(node, Input::Message { from: node, msg });
         Flow::Next
     }

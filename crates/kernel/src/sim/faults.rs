@@ -247,7 +247,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn record_hits(&mut self, node: NodeId) {
         for name in std::mem::take(&mut self.outbox.points.hits) {
             self.log.record(self.now, RecordKind::Point, node.0.into(), content_hash(&name), 0);
-            self.trace(RecordKind::Point, Endpoint::Node(node), None, || name);
+            self.trace(RecordKind::Point, Endpoint::Node(node), None, || name.clone());
         }
     }
 
@@ -261,7 +261,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn trace_entry(&mut self, what: RecordKind, node: Option<NodeId>, entry: u32, about: &str) {
         if self.tracer.is_some() {
-            self.trace_record(what, node.map(Endpoint::Node), None, with_id(self.entry(entry), about), None);
+            let detail = with_id(self.entry(entry), about);
+            self.trace_record(what, node.map(Endpoint::Node), None, &|| detail.clone(), None);
         }
     }
 

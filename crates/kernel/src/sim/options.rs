@@ -15,6 +15,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.tracer = Some(tracer);
     }
 
+    pub(crate) fn trace_details_from(&mut self, event: u64) {
+        self.details_from = event;
+    }
+
     /// Returns the nodes with trace records since the last call, so that an observer can skip all others. Nodes are
     /// recorded from the first call on, and only while a tracer is set.
     pub fn touched(&mut self) -> NodeSet {

@@ -221,7 +221,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if self.tracer.is_some() {
             let core = self.phase_state.core.as_ref().filter(|_| phase == Phase::Liveness);
             let suffix = core.map_or_else(String::new, |core| format!(" {core}"));
-            self.trace_record(RecordKind::Phase, None, None, format!("{phase:?}{suffix}").to_lowercase(), None);
+            self.trace_record(RecordKind::Phase, None, None, &|| format!("{phase:?}{suffix}").to_lowercase(), None);
         }
         self.world_event(&WorldEvent::Phase(phase));
     }

@@ -132,6 +132,14 @@ pub enum RecordKind {
     Point,
 }
 
+impl RecordKind {
+    /// Whether its effect may last: it is a fault, a crash, a boot or a change of phase.
+    #[must_use]
+    pub fn is_lasting(self) -> bool {
+        matches!(self, Self::Fault | Self::End | Self::Flap | Self::Crash | Self::Boot | Self::Refuse | Self::Phase)
+    }
+}
+
 /// A text whose `Debug` output is the text itself, for [`kind_of`].
 pub struct Verbatim<'a>(pub &'a str);
 
@@ -255,10 +263,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         what: RecordKind,
         on: Endpoint,
         peer: Option<Endpoint>,
-        detail: impl FnOnce() -> String,
+        detail: impl Fn() -> String,
     ) {
         if self.tracer.is_some() {
-            self.trace_record(what, Some(on), peer, detail(), None);
+            self.trace_record(what, Some(on), peer, &detail, None);
         }
     }
 
@@ -269,11 +277,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         what: RecordKind,
         [on, peer]: [Endpoint; 2],
         number: impl FnOnce(&Queue<Event<P>>) -> Option<u64>,
-        detail: impl FnOnce() -> String,
+        detail: impl Fn() -> String,
     ) {
         if self.tracer.is_some() {
             let number = number(&self.queue);
-            self.trace_record(what, Some(on), Some(peer), detail(), number);
+            self.trace_record(what, Some(on), Some(peer), &detail, number);
         }
     }
 
@@ -283,22 +291,31 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         what: RecordKind,
         on: Option<Endpoint>,
         peer: Option<Endpoint>,
-        detail: String,
+        detail: &dyn Fn() -> String,
         message: Option<u64>,
     ) {
-        let record = Record { at: self.now, what, on: String::new(), peer: String::new(), detail, message };
-        emit(record, [on, peer], &mut self.tracer, &mut self.touched);
+        let record =
+            Record { at: self.now, what, on: String::new(), peer: String::new(), detail: String::new(), message };
+        let detail = Some(detail).filter(|_| self.log.events >= self.details_from || what.is_lasting());
+        emit((record, detail), [on, peer], &mut self.tracer, &mut self.touched);
     }
 }
 
-/// Names the two ends of a record, and gives it to the tracer.
-fn emit(record: Record, [on, peer]: [Option<Endpoint>; 2], tracer: &mut Option<Tracer>, touched: &mut Option<NodeSet>) {
+/// Gives a record to the tracer. Without a detail, its two ends are not named either.
+fn emit(
+    (record, detail): (Record, Option<&dyn Fn() -> String>),
+    [on, peer]: [Option<Endpoint>; 2],
+    tracer: &mut Option<Tracer>,
+    touched: &mut Option<NodeSet>,
+) {
     let name = |end: Option<Endpoint>| end.map_or_else(String::new, |end| end.to_string());
     if let (Some(touched), Some(Endpoint::Node(node))) = (touched, on) {
         touched.insert(node);
     }
-    if let Some(tracer) = tracer {
-        tracer(&Record { on: name(on), peer: name(peer), ..record });
+    match (tracer, detail) {
+        (Some(tracer), Some(detail)) => tracer(&Record { on: name(on), peer: name(peer), detail: detail(), ..record }),
+        (Some(tracer), None) => tracer(&record),
+        (None, _) => {}
     }
 }
 

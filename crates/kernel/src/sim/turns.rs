@@ -39,6 +39,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.counters.delivered += 1;
         let ends = [Endpoint::Node(to), Endpoint::Node(from)];
         self.trace_message(RecordKind::Deliver, ends, |_| Some(order), || message_text::<P>(&msg));
+        self.capture_message([to, from], false, &msg);
         if P::NOTICES_RECONNECTS {
             self.reconnect_if_broken(to, from);
         }
@@ -204,7 +205,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let Some(state) = &mut slot.state else { return };
         let io = Io::new(node, clocks, &self.layout, config, &mut self.outbox).with_full_disk(disk_is_full);
         let io = if P::Disk::HAS_PAGE_CACHE { io.with_machine(&self.conditions, &slot.disk) } else { io };
+        Self::capture_turn(self.now, Some(node));
         turn::turn(state, input, io);
+        Self::capture_turn(self.now, None);
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);
         }
@@ -245,7 +248,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let disk_is_full = has_full_disk(slot);
         let io = Io::new(node, clocks, &self.layout, config, &mut self.outbox).with_full_disk(disk_is_full);
         let io = if P::Disk::HAS_PAGE_CACHE { io.with_machine(&self.conditions, &slot.disk) } else { io };
+        Self::capture_turn(self.now, Some(node));
         let state = slot.state.insert(turn::boot(&slot.disk, io));
+        Self::capture_turn(self.now, None);
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);
         }

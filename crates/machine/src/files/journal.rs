@@ -95,6 +95,10 @@ fn subjects(change: &Change, seen: &Tree) -> Vec<Subject> {
 }
 
 impl Journal {
+    pub(super) fn entries(&self) -> &[Entry] {
+        &self.entries
+    }
+
     pub(super) fn changes(&self) -> impl Iterator<Item = &Change> {
         self.entries.iter().map(|entry| &entry.change)
     }

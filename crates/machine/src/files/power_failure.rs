@@ -44,7 +44,8 @@ struct Length {
 }
 
 impl Files {
-    pub(super) fn keep_some(&mut self, keep: Keep<'_>) {
+    /// Returns the numbers of the changes of metadata that are lost.
+    pub(super) fn keep_some(&mut self, keep: Keep<'_>) -> BTreeSet<u64> {
         let committed = self.journal.committed;
         let mut entries = self.journal.take_all(self.sequence);
         let (kept, lost) = if self.is(FileSystem::Posix) {
@@ -54,6 +55,7 @@ impl Files {
             (entries, lost)
         };
         self.commit(kept);
+        let numbers = lost.iter().map(|entry| entry.sequence).collect();
         // Writes after a change of length that is lost have gone to other blocks.
         let mut limits: BTreeMap<FileId, (u64, u64)> = BTreeMap::new();
         for Entry { sequence, change, .. } in lost {
@@ -76,6 +78,7 @@ impl Files {
             let length = self.draw_length(file, &pages, committed, keep);
             self.keep_pages(file, dirty, (&pages, length), keep);
         }
+        numbers
     }
 
     /// `committed` is the latest change before the last commit of the journal.

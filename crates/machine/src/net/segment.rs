@@ -5,6 +5,7 @@ use std::num::NonZeroU64;
 use std::rc::Rc;
 
 use seedstorm_base::rng::content_hash;
+use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_model::process::os::MessagePlace;
 
 use super::address::Way;
@@ -177,6 +178,27 @@ impl Segment {
         };
         let key = content_hash(&(kind, link.connection, link.is_back, number));
         Some(MessagePlace { key, has_data: matches!(self, Self::Data { .. }) })
+    }
+
+    /// It as a packet, for reports. ICMP errors about datagrams are left out.
+    #[must_use]
+    pub fn packet(&self) -> Option<Packet> {
+        let (content, acknowledges) = match self {
+            Self::Open { ports, .. } => (PacketContent::Open(*ports), 0),
+            Self::Data { number, progress, bytes, .. } if !bytes.0.is_empty() => {
+                (PacketContent::Data(*number, Rc::clone(&bytes.0)), progress.next)
+            }
+            Self::Data { progress, .. } | Self::Read { progress, .. } => {
+                (PacketContent::Acknowledgement, progress.next)
+            }
+            Self::End { number, progress, .. } => (PacketContent::End(*number), progress.next),
+            Self::Reset { .. } => (PacketContent::Reset, 0),
+            Self::HostUnreachable { .. } => (PacketContent::HostUnreachable, 0),
+            Self::Datagram { ports, bytes, .. } => (PacketContent::Datagram(*ports, Rc::clone(&bytes.0)), 0),
+            Self::Unreachable { .. } => return None,
+        };
+        let (connection, is_from_server) = self.link().map_or((0, false), |link| (link.connection, link.is_back));
+        Some(Packet { connection, is_from_server, acknowledges, content })
     }
 
     /// The direction that it belongs to, unless it concerns a datagram.

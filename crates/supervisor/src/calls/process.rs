@@ -4,6 +4,8 @@ use libc::pid_t;
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Ptr, checked};
+use crate::debug::StopReason;
+use crate::exit::Exit;
 use crate::guest::{self, Stop};
 use crate::machine::{Answer, Machine, Next, State, Wait};
 use crate::object::Kind;
@@ -151,6 +153,7 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn exit_group(&mut self, thread: usize, code: i32) -> CallResult {
+        self.tell_debugger(self.threads[thread].process, Some(thread), StopReason::Exiting(code & 0xff));
         guest::go(self.threads[thread].real, 0);
         self.end_process(self.threads[thread].process, (code & 0xff) << 8);
         Ok(Answer::End)
@@ -193,6 +196,7 @@ impl<W: World> Machine<W> {
             while !matches!(guest::wait(leader), Stop::Gone(_)) {}
         }
         self.processes[process].ended = Some(status);
+        self.tell_debugger(process, None, StopReason::Ended(Exit::of_status(status)));
         self.processes[process].timers.clear();
         for (_, descriptor) in std::mem::take(&mut self.processes[process].descriptors) {
             self.release(descriptor.object);

@@ -46,14 +46,17 @@ pub(crate) fn touched(content: &File) -> impl Iterator<Item = Range<u64>> {
 
 /// A part of the memory of a process.
 #[derive(Clone, Debug)]
-pub(crate) struct Mapping {
-    pub(crate) addresses: Range<u64>,
+pub struct Mapping {
+    /// Where it is.
+    pub addresses: Range<u64>,
     /// As `r-xp`: the last letter tells private from shared.
-    pub(crate) rights: String,
+    pub rights: String,
     /// Where in its file it begins.
-    pub(crate) offset: u64,
-    pub(crate) inode: u64,
-    pub(crate) path: String,
+    pub offset: u64,
+    /// The inode of its file, or 0.
+    pub inode: u64,
+    /// The path of its file, or a name such as `[stack]`.
+    pub path: String,
 }
 
 impl Mapping {

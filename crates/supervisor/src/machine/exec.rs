@@ -58,6 +58,7 @@ impl<W: World> Machine<W> {
         if let Ok(stack_pointer) = self.write_stack(thread, &stack) {
             self.replace_vdso(thread, stack.value(libc::AT_SYSINFO_EHDR), stack_pointer);
         }
+        self.show_new_program(thread);
     }
 
     fn read_stack(&self, thread: usize) -> Result<InitialStack, Errno> {

@@ -6,7 +6,7 @@
 use super::scheduler::{Preemption, Stage};
 use super::{Machine, Next, State};
 use crate::abi::SECOND;
-use crate::guest::{self, Stop};
+use crate::guest::Stop;
 use crate::pages::Pages;
 use crate::world::World;
 
@@ -103,7 +103,7 @@ impl<W: World> Machine<W> {
         while *left > 0 || signal != 0 || Pages::contain(address) {
             (*left, steps) = (left.saturating_sub(1), steps + 1);
             loop {
-                let registers = match guest::step_instruction(real, self.cpu, std::mem::take(&mut signal)) {
+                let registers = match self.executor(index).step(real, std::mem::take(&mut signal)) {
                     Stop::Signal(libc::SIGTRAP) => self.buffering.patches.settle(real),
                     stop => return (Some(stop), steps),
                 };

@@ -7,6 +7,7 @@ use libc::pid_t;
 use super::{Descriptor, INIT, Inherited, Machine, Process};
 use crate::abi::Fd;
 use crate::command::{Command, StartError};
+use crate::debug::StopReason;
 use crate::exit::Exit;
 use crate::guest;
 use crate::object::{Channel, Identity, Kind, Parcel};
@@ -212,6 +213,7 @@ impl<W: World> Machine<W> {
     fn kill_those(&mut self, is_meant: impl Fn(&Process) -> bool) {
         for process in 0..self.processes.len() {
             if self.processes[process].ended.is_none() && is_meant(&self.processes[process]) {
+                self.tell_debugger(process, None, StopReason::Killed);
                 guest::kill(self.processes[process].real);
                 self.end_process(process, libc::SIGKILL);
             }

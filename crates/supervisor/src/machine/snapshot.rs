@@ -115,6 +115,7 @@ impl<W: World + Clone> Machine<W> {
             root: self.root.clone(),
             segments: self.segments.clone(),
             fatal: None,
+            attachment: None,
             affinity: None,
             ..*self
         })

@@ -116,7 +116,7 @@ pub(crate) struct Thread {
     /// Whether it has blocked since its last return was reported.
     pub(super) has_blocked: bool,
     /// Whether its system call has changed a file.
-    pub(super) has_changed_files: bool,
+    pub(crate) has_changed_files: bool,
     /// From when on a fault may interrupt its calls again.
     pub(super) interruptible_from: u64,
     pub(crate) inherited: Inherited,

@@ -326,12 +326,16 @@ pub(super) fn add_artifacts(out: &mut TextReport, artifacts: &Artifacts) {
     if let Some(shrunk) = &artifacts.shrunk {
         out.row("shrunk", shrunk);
     }
+    if let Some(report) = &artifacts.shrunk_report {
+        out.row("its report", report);
+    }
     if let Some(why) = &artifacts.why {
         out.row("why", why);
     }
     if let Some(file_systems) = &artifacts.file_systems {
         out.row("disk", file_systems);
     }
+    out.raw_lines(&artifacts.story);
 }
 
 fn verdict_word(verdict: CampaignVerdict) -> (TextStyle, &'static str) {
@@ -348,7 +352,7 @@ fn verdict_word(verdict: CampaignVerdict) -> (TextStyle, &'static str) {
 }
 
 /// Returns the verdict on one scenario with its confidence, and its style.
-fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
+pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String) {
     let tally = &scenario.tally;
     let (style, word) = verdict_word(scenario.verdict());
     let style = if style == TextStyle::Plain { TextStyle::Good } else { style };
@@ -433,7 +437,7 @@ fn per_cent(rate: f64) -> String {
     format!("{rate:.places$}%")
 }
 
-fn campaign_verdict(results: &Results) -> (TextStyle, String) {
+pub(super) fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     let (style, word) = verdict_word(results.verdict());
     let (style, word) = match results.verdict() {
         CampaignVerdict::Holds if results.interrupted => (TextStyle::Warning, "INTERRUPTED"),

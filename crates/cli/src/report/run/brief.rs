@@ -1,4 +1,4 @@
-//! A run without a violation, on one screen.
+//! A run in a few lines.
 
 use super::setup::{RunSetup, layout_text};
 use super::summary;
@@ -21,9 +21,11 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     run.add_single_members(&mut out);
     summary::add_operations(&mut out, &outcome.clients);
     super::losses::add(&mut out, outcome);
-    summary::add_messages(&mut out, &outcome.counters);
-    summary::add_figures(&mut out, outcome);
-    add_invariants(&mut out, outcome);
+    if outcome.violation.is_none() {
+        summary::add_messages(&mut out, &outcome.counters);
+        summary::add_figures(&mut out, outcome);
+        add_invariants(&mut out, outcome);
+    }
     crate::report::assertions::add_results(&mut out, &outcome.assertions);
     summary::add_ending(&mut out, runner, scenario, outcome);
     out.row_in(TextStyle::Aside, "more", "--verbose shows all settings and figures, --open a diagram");

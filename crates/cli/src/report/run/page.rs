@@ -9,13 +9,15 @@
 
 use std::fmt::{self, Write};
 
+use super::chance_chart;
 use super::excerpt::{Excerpt, ExcerptLine, with_names};
 use super::setup::{self, RunSetup};
 use super::summary;
 use super::verdict::{self, RunVerdict};
-use crate::report::html::Escaped;
+use crate::report::html::{Escaped, THEME, filled};
 use crate::report::phrases;
 use crate::report::terminal::TextFormat;
+use seedstorm_campaign::chances::Chance;
 use seedstorm_campaign::recording::RecordedRun;
 #[doc(inline)]
 pub use seedstorm_campaign::recording::Recorder;
@@ -24,7 +26,7 @@ use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::Violation;
 
 /// Maximum size of a page, in bytes.
-const MAX_PAGE_BYTES: usize = 10 << 20;
+pub(super) const MAX_PAGE_BYTES: usize = 10 << 20;
 
 /// The content of a page.
 #[derive(Clone, Copy, Debug)]
@@ -49,26 +51,38 @@ impl Page<'_> {
     /// Returns the HTML file. The oldest records are dropped if it would be too large.
     #[must_use]
     pub fn html(&self, recorder: &mut Recorder) -> String {
-        let Self { layout, outcome, replay, run, .. } = *self;
-        let recorded = RecordedRun { layout, outcome, leader: run.runner.leader(), replay };
-        recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed))
+        self.html_with_chances(recorder, &[])
     }
 
-    fn filled(&self, packed: &str) -> String {
+    pub(crate) fn html_with_chances(&self, recorder: &mut Recorder, chances: &[Chance]) -> String {
+        let Self { layout, outcome, replay, run, .. } = *self;
+        let recorded = RecordedRun { layout, outcome, leader: run.runner.leader(), replay };
+        recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed, chances))
+    }
+
+    /// The parts that the report of programs has too.
+    pub(super) fn common_parts(&self, chances: &[Chance]) -> Vec<(&'static str, String)> {
         let before = |command: &str| format!("Write the reproducer first: <code>{}</code>", Escaped(command));
-        let parts: [(&str, String); 11] = [
+        vec![
             ("title", Escaped(self.title()).to_string()),
-            ("style", include_str!("page/page.css").to_owned()),
             ("source", Escaped(self.source()).to_string()),
             ("headline", self.headline()),
             ("evidence", write_to_string(|page| self.write_evidence(page))),
-            ("excerpt", write_to_string(|page| self.write_excerpt(page))),
+            ("chances", chance_chart::section(chances, self.outcome)),
             ("before", self.save_command.map(before).unwrap_or_default()),
             ("text_report", Escaped(self.text_report()).to_string()),
+        ]
+    }
+
+    fn filled(&self, packed: &str, chances: &[Chance]) -> String {
+        let mut parts = self.common_parts(chances);
+        parts.extend([
+            ("style", [THEME, include_str!("page/page.css"), chance_chart::STYLE].concat()),
+            ("excerpt", write_to_string(|page| self.write_excerpt(page))),
             ("names", Escaped(serde_json::Value::from(self.run.names().0)).to_string()),
             ("run", packed.to_owned()),
             ("script", SCRIPT.concat()),
-        ];
+        ]);
         filled(include_str!("page/page.html"), &parts)
     }
 
@@ -127,7 +141,7 @@ impl Page<'_> {
         writeln!(page, "</table>")
     }
 
-    /// Returns the text report, as `run` prints it.
+    /// Returns the text report, as `run --verbose` prints it.
     fn text_report(&self) -> String {
         let format = TextFormat { width: 100, ..TextFormat::PLAIN };
         let RunSetup { runner, scenario, .. } = self.run;
@@ -153,17 +167,4 @@ fn write_to_string(write: impl FnOnce(&mut String) -> fmt::Result) -> String {
     // Writing to a string does not fail.
     let _ = write(&mut text);
     text
-}
-
-/// Fills in the `{{parts}}` of a template. Their content is not searched for further parts.
-fn filled(template: &str, parts: &[(&str, String)]) -> String {
-    let mut page = String::new();
-    let mut rest = template;
-    while let Some((before, behind)) = rest.split_once("{{") {
-        let (name, after) = behind.split_once("}}").unwrap_or((behind, ""));
-        page.push_str(before);
-        page.extend(parts.iter().filter(|(known, _)| *known == name).map(|(_, text)| text.as_str()));
-        rest = after;
-    }
-    page + rest
 }

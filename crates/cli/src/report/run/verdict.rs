@@ -108,7 +108,8 @@ fn text_with(
     let (style, line) = headline(absences, verdict, outcome);
     out.line(style, &line);
     if let Some(violation) = &outcome.violation {
-        add_evidence(&mut out, property_description(runner, &violation.property), violation, names);
+        let most = if runner.has_sockets() { LONGEST_VALUE } else { usize::MAX };
+        add_evidence(&mut out, property_description(runner, &violation.property), (violation, most), names);
     }
     out.into_text()
 }
@@ -213,7 +214,7 @@ pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> E
     evidence
 }
 
-fn add_evidence(out: &mut TextReport, description: &str, violation: &Violation, names: &NodeNames) {
+fn add_evidence(out: &mut TextReport, description: &str, (violation, most): (&Violation, usize), names: &NodeNames) {
     let evidence = with_names(&violation.evidence, names);
     out.row("property says", description);
     out.row_in(TextStyle::Bad, "violation", &evidence.kind);
@@ -222,6 +223,16 @@ fn add_evidence(out: &mut TextReport, description: &str, violation: &Violation, 
     let nodes = if few { nodes.join(" ") } else { phrases::node_set(&evidence.nodes.iter().copied().collect()) };
     out.row("nodes", &names.replace_in(&nodes));
     for (name, value) in &evidence.values {
-        out.row(name, value);
+        out.row(name, &without_middle(value, most));
     }
+}
+
+/// How many characters of a value are printed before a story. `--json` and the HTML report have all.
+const LONGEST_VALUE: usize = 500;
+
+fn without_middle(text: &str, most: usize) -> String {
+    let Some(omitted @ 1..) = text.chars().count().checked_sub(most) else { return text.to_owned() };
+    let (start, end): (String, String) =
+        (text.chars().take(most / 4).collect(), text.chars().skip(most / 4 + omitted).collect());
+    format!("{start} [{} more characters] {end}", count(omitted as u64))
 }

@@ -155,7 +155,7 @@ impl Faults {
     }
 
     /// Drops the entries that wait for a fact.
-    pub(super) fn stop_waiting(&mut self) {
+    pub(in crate::sim) fn stop_waiting(&mut self) {
         self.awaiting = Awaiting::default();
     }
 

@@ -1,0 +1,283 @@
+//! Follows the packets of all connections, and makes entries of their requests.
+//!
+//! Bytes are decoded when they are first sent, so that a request is known even if it never arrives. A message has
+//! arrived once its last segment and all before it have.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::process::capture::{Packet, PacketContent};
+
+use crate::entry::{Ending, Entry, Exchange, Kind, Response};
+use crate::text::{LONGEST, clipped};
+use crate::timeline::{EntryId, Timeline};
+use crate::wire::{Conversation, Message, Side, Status};
+
+/// How many connections are followed. Beyond that, the one that was opened first and has ended is forgotten.
+const MOST_ENDED: usize = 10_000;
+
+/// A client that closes its side within this time of a request only says that it sends no more.
+const HALF_CLOSE: Span = Span::us(100);
+
+/// One direction of a connection.
+#[derive(Default)]
+struct Direction {
+    /// The number of segments that were sent, and that of those which have arrived without a gap.
+    sent: u32,
+    arrived: u32,
+    early: BTreeSet<u32>,
+    /// The number of its FIN.
+    end: Option<u32>,
+    /// The entries whose messages are under way, each with its last segment.
+    under_way: VecDeque<(u32, EntryId)>,
+}
+
+struct Connection {
+    /// The client and the server, and their ports.
+    nodes: [NodeId; 2],
+    ports: [u16; 2],
+    conversation: Conversation,
+    directions: [Direction; 2],
+    /// The entry of the connection itself, unless it has had requests and is still decoded.
+    summary: Option<EntryId>,
+    /// The requests whose responses have not arrived, by their numbers.
+    open: BTreeMap<u64, EntryId>,
+    is_accepted: bool,
+    has_ended: bool,
+}
+
+fn exchange_of(timeline: &mut Timeline, id: EntryId) -> Option<&mut Exchange> {
+    timeline.get(id)?.exchange.as_deref_mut()
+}
+
+fn new_entry(
+    kind: Kind,
+    (at, [from, peer]): (Time, [NodeId; 2]),
+    (protocol, port): (&'static str, u16),
+    text: String,
+) -> Entry {
+    let (arrived, response, bytes, ending, is_one_way) = Default::default();
+    let exchange = Exchange { peer, port, protocol, arrived, response, bytes, ending, is_one_way };
+    Entry { exchange: Some(Box::new(exchange)), ..Entry::new(kind, (at, Some(from)), text) }
+}
+
+impl Connection {
+    fn add_summary(&mut self, at: Time, timeline: &mut Timeline) -> EntryId {
+        let mut entry = new_entry(Kind::Connection, (at, self.nodes), ("TCP", self.ports[1]), String::new());
+        entry.exchange.iter_mut().for_each(|exchange| exchange.arrived = self.is_accepted.then_some(at));
+        entry.text = format!("connect to port {}", self.ports[1]);
+        *self.summary.insert(timeline.add(entry))
+    }
+
+    fn send_data(&mut self, (at, side): (Time, Side), (number, bytes): (u32, &[u8]), timeline: &mut Timeline) {
+        let protocol = self.conversation.protocol();
+        let messages = self.conversation.push(side, bytes);
+        let protocol = if self.conversation.is_opaque() { protocol } else { self.conversation.protocol() };
+        let is_decoded = !messages.is_empty();
+        messages.into_iter().for_each(|message| self.add((at, number), (message, protocol), timeline));
+        if is_decoded {
+            self.summary.take().into_iter().for_each(|id| timeline.remove(id));
+        } else if self.conversation.is_opaque() && self.summary.is_none() {
+            self.add_summary(at, timeline);
+        }
+        let Some(entry) = self.summary.and_then(|id| timeline.get(id)) else { return };
+        let Some(exchange) = &mut entry.exchange else { return };
+        if exchange.bytes == [0; 2] || exchange.protocol != self.conversation.protocol() {
+            exchange.protocol = self.conversation.protocol();
+            entry.text = format!("{} connection to port {}", exchange.protocol, exchange.port);
+        }
+        exchange.bytes[side as usize] += bytes.len() as u64;
+    }
+
+    /// Adds a message that ends in the segment with this number.
+    fn add(
+        &mut self,
+        (at, number): (Time, u32),
+        (message, protocol): (Message, &'static str),
+        timeline: &mut Timeline,
+    ) {
+        let ([client, server], service) = (self.nodes, (protocol, self.ports[1]));
+        let (side, id) = match message {
+            Message::Request(request, text) => {
+                let new = || timeline.add(new_entry(Kind::Request, (at, [client, server]), service, String::new()));
+                let id = *self.open.entry(request).or_insert_with(new);
+                timeline.get(id).into_iter().for_each(|entry| entry.text = clipped(text.clone(), LONGEST));
+                exchange_of(timeline, id).into_iter().for_each(|exchange| exchange.arrived = None);
+                (Side::Client, id)
+            }
+            Message::Response(request, status, text) => {
+                let Some(&id) = self.open.get(&request) else { return };
+                let (is_complete, is_error) = (status != Status::Partial, status == Status::Error);
+                let response =
+                    Response { sent: at, arrived: None, text: clipped(text, LONGEST), is_complete, is_error };
+                exchange_of(timeline, id).into_iter().for_each(|exchange| exchange.response = Some(response.clone()));
+                is_complete.then(|| self.open.remove(&request));
+                (Side::Server, id)
+            }
+            Message::Push(text) => {
+                let mut entry = new_entry(Kind::Request, (at, [server, client]), service, clipped(text, LONGEST));
+                entry.exchange.iter_mut().for_each(|exchange| exchange.is_one_way = true);
+                (Side::Server, timeline.add(entry))
+            }
+        };
+        let under_way = &mut self.directions[side as usize].under_way;
+        // Only the last part of a message counts.
+        if under_way.back().is_some_and(|&(_, last)| last == id) {
+            under_way.pop_back();
+        }
+        under_way.push_back((number, id));
+    }
+
+    fn send(&mut self, (at, side): (Time, Side), content: &PacketContent, timeline: &mut Timeline) {
+        let direction = &mut self.directions[side as usize];
+        match *content {
+            PacketContent::Data(number, ref bytes) if number == direction.sent => {
+                direction.sent += 1;
+                self.send_data((at, side), (number, bytes), timeline);
+            }
+            PacketContent::End(number) if direction.end.is_none() => {
+                direction.end = Some(number);
+                if side == Side::Client {
+                    return self.end(at, Ending::ClosedByClient, timeline);
+                }
+                let protocol = self.conversation.protocol();
+                self.conversation
+                    .close()
+                    .into_iter()
+                    .for_each(|message| self.add((at, number), (message, protocol), timeline));
+            }
+            PacketContent::Reset if side == Side::Client => self.end(at, Ending::ClosedByClient, timeline),
+            _ => {}
+        }
+    }
+
+    /// `side` has sent the packet.
+    fn receive(&mut self, (at, side): (Time, Side), content: &PacketContent, timeline: &mut Timeline) {
+        let ending = match (side, content) {
+            (Side::Server, PacketContent::Reset) => {
+                Some(if self.is_accepted { Ending::Reset } else { Ending::Refused })
+            }
+            (Side::Server, PacketContent::HostUnreachable) => Some(Ending::Unreachable),
+            _ => None,
+        };
+        if let Some(ending) = ending {
+            return self.end(at, ending, timeline);
+        }
+        if side == Side::Server && !std::mem::replace(&mut self.is_accepted, true) {
+            self.summary.and_then(|id| exchange_of(timeline, id)).into_iter().for_each(|it| it.arrived = Some(at));
+        }
+        let (PacketContent::Data(number, _) | PacketContent::End(number)) = *content else { return };
+        let direction = &mut self.directions[side as usize];
+        direction.early.extend(Some(number).filter(|&number| number >= direction.arrived));
+        while direction.early.remove(&direction.arrived) {
+            direction.arrived += 1;
+        }
+        while let Some(&(_, id)) = direction.under_way.front().filter(|(last, _)| *last < direction.arrived) {
+            direction.under_way.pop_front();
+            match exchange_of(timeline, id) {
+                Some(Exchange { response: Some(response), .. }) if side == Side::Server => response.arrived = Some(at),
+                Some(exchange) => exchange.arrived = Some(at),
+                None => {}
+            }
+        }
+        if side == Side::Server && direction.end.is_some_and(|end| end < direction.arrived) {
+            self.end(at, Ending::ClosedByServer, timeline);
+        }
+    }
+
+    /// The connection has ended for the client.
+    fn end(&mut self, at: Time, ending: Ending, timeline: &mut Timeline) {
+        let answering = self.directions[1].under_way.iter().map(|(_, id)| id);
+        for &id in self.open.values().chain(answering).chain(&self.summary) {
+            let Some(entry) = timeline.get(id) else { continue };
+            let is_half_close =
+                ending == Ending::ClosedByClient && entry.kind == Kind::Request && at.since(entry.at) < HALF_CLOSE;
+            entry
+                .exchange
+                .iter_mut()
+                .filter(|_| !is_half_close)
+                .for_each(|it| _ = it.ending.get_or_insert((at, ending)));
+        }
+        self.has_ended = true;
+    }
+}
+
+/// All connections of a run.
+#[derive(Default)]
+pub(crate) struct Connections {
+    all: BTreeMap<u64, Connection>,
+    ended: VecDeque<u64>,
+    /// The entry of the datagrams from one node to a port of another.
+    datagrams: BTreeMap<([NodeId; 2], u16), EntryId>,
+}
+
+impl Connections {
+    /// A packet leaves the first node for the second, or arrives there.
+    pub(crate) fn observe(
+        &mut self,
+        (at, nodes): (Time, [NodeId; 2]),
+        (packet, is_sent): (&Packet, bool),
+        timeline: &mut Timeline,
+    ) {
+        let side = if packet.is_from_server { Side::Server } else { Side::Client };
+        match packet.content {
+            PacketContent::Datagram(ports, ref bytes) if is_sent => {
+                self.count_datagram((at, nodes), ports, bytes.len(), timeline)
+            }
+            PacketContent::Open(ports) if is_sent => self.open((at, nodes), (packet.connection, ports), timeline),
+            ref content => {
+                let Some(connection) = self.all.get_mut(&packet.connection) else { return };
+                let had_ended = connection.has_ended;
+                (if is_sent { Connection::send } else { Connection::receive })(
+                    connection,
+                    (at, side),
+                    content,
+                    timeline,
+                );
+                self.ended.extend((connection.has_ended && !had_ended).then_some(packet.connection));
+            }
+        }
+        if let Some(oldest) = (self.ended.len() > MOST_ENDED).then(|| self.ended.pop_front()).flatten()
+            && self.all.get(&oldest).is_some_and(|connection| connection.has_ended)
+        {
+            self.all.remove(&oldest);
+        }
+    }
+
+    fn open(&mut self, (at, nodes): (Time, [NodeId; 2]), (id, ports): (u64, [u16; 2]), timeline: &mut Timeline) {
+        // It may be sent again.
+        if self.all.get(&id).is_some_and(|known| (known.nodes, known.ports) == (nodes, ports) && !known.has_ended) {
+            return;
+        }
+        let (conversation, directions, summary, open, is_accepted, has_ended) = Default::default();
+        let mut connection =
+            Connection { nodes, ports, conversation, directions, summary, open, is_accepted, has_ended };
+        connection.add_summary(at, timeline);
+        self.all.insert(id, connection);
+    }
+
+    fn count_datagram(
+        &mut self,
+        (at, nodes): (Time, [NodeId; 2]),
+        ports: [u16; 2],
+        bytes: usize,
+        timeline: &mut Timeline,
+    ) {
+        // The higher port is usually a random one.
+        let port = ports[0].min(ports[1]);
+        let new = || {
+            timeline.add(new_entry(
+                Kind::Connection,
+                (at, nodes),
+                ("UDP", port),
+                format!("UDP datagrams on port {port}"),
+            ))
+        };
+        let id = *self.datagrams.entry((nodes, port)).or_insert_with(new);
+        if let Some(exchange) = exchange_of(timeline, id) {
+            (exchange.is_one_way, exchange.arrived) = (true, Some(at));
+            exchange.bytes[0] += bytes as u64;
+        }
+    }
+}

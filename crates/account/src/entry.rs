@@ -1,0 +1,214 @@
+//! The entries of an account.
+
+use seedstorm_base::digits::count;
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::process::capture::UnsyncedChange;
+use serde::Serialize;
+
+/// All that is known about a run.
+#[derive(Clone, Debug, Default)]
+pub struct Account {
+    /// The entries, by the time at which they began.
+    pub entries: Vec<Entry>,
+    /// How many early entries were dropped, because there were too many of their kind.
+    pub omitted: u64,
+}
+
+/// What an entry is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kind {
+    /// A request with its response.
+    Request,
+    /// A connection whose bytes were not decoded, or that has failed.
+    Connection,
+    /// A line of a log.
+    Log,
+    /// A system call on a file, or one that a fault has failed.
+    Call,
+    /// An operation of one of the scenario's clients.
+    Operation,
+    /// A fact that a node has reported.
+    Fact,
+    /// A fault.
+    Fault,
+    /// A node or its program starts or ends.
+    Lifecycle,
+}
+
+impl Kind {
+    /// All kinds, by their numbers.
+    pub const ALL: [Self; 8] = [
+        Self::Request,
+        Self::Connection,
+        Self::Log,
+        Self::Call,
+        Self::Operation,
+        Self::Fact,
+        Self::Fault,
+        Self::Lifecycle,
+    ];
+}
+
+/// Something that has happened.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// What it is.
+    pub kind: Kind,
+    /// When it began.
+    pub at: Time,
+    /// When it ended, if it took time and has ended.
+    pub until: Option<Time>,
+    /// Where it happened. Of a request, this is the sender.
+    pub node: Option<NodeId>,
+    /// What happened, in words.
+    pub text: String,
+    /// What came of it, in words.
+    pub outcome: String,
+    /// Whether it has failed, or reports an error.
+    pub is_bad: bool,
+    /// Whether it had begun and not finished when its node or the run ended.
+    pub is_unfinished: bool,
+    /// Further lines, such as a backtrace.
+    pub details: Vec<String>,
+    /// More about a request or a connection.
+    pub exchange: Option<Box<Exchange>>,
+    /// More about a fault.
+    pub impact: Option<Box<Impact>>,
+}
+
+/// What a fault has struck.
+#[derive(Clone, Debug, Default)]
+pub struct Impact {
+    /// The id of its entry in the plan.
+    pub id: String,
+    /// The nodes.
+    pub nodes: NodeSet,
+    /// The links, each from some nodes to others.
+    pub links: Vec<[NodeSet; 2]>,
+    /// Whether the nodes are down while it lasts.
+    pub stops_nodes: bool,
+    /// For each power failure: the node, and what was not synced there.
+    pub unsynced: Vec<(NodeId, Vec<UnsyncedChange>)>,
+}
+
+/// A request or a connection.
+#[derive(Clone, Debug)]
+pub struct Exchange {
+    /// The receiver.
+    pub peer: NodeId,
+    /// The server's port.
+    pub port: u16,
+    /// Such as `HTTP` or `TLS`.
+    pub protocol: &'static str,
+    /// When all of the request had reached the receiver's machine.
+    pub arrived: Option<Time>,
+    /// The response, as far as it was sent.
+    pub response: Option<Response>,
+    /// Of a connection: the bytes from the client, and those from the server.
+    pub(crate) bytes: [u64; 2],
+    /// How the connection ended for the client, if it did so before a response.
+    pub(crate) ending: Option<(Time, Ending)>,
+    /// Whether no response is expected.
+    pub(crate) is_one_way: bool,
+}
+
+/// The response to a request.
+#[derive(Clone, Debug)]
+pub struct Response {
+    /// When the last of it was sent.
+    pub sent: Time,
+    /// When all of that had reached the client's machine.
+    pub arrived: Option<Time>,
+    pub(crate) text: String,
+    pub(crate) is_complete: bool,
+    pub(crate) is_error: bool,
+}
+
+/// How a connection has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    Refused,
+    Unreachable,
+    Reset,
+    ClosedByServer,
+    ClosedByClient,
+}
+
+impl Ending {
+    fn text(self) -> &'static str {
+        match self {
+            Self::Refused => "connection refused",
+            Self::Unreachable => "no route to host",
+            Self::Reset => "the connection was reset",
+            Self::ClosedByServer => "the server closed the connection",
+            Self::ClosedByClient => "the client closed the connection",
+        }
+    }
+}
+
+/// A duration with at most three digits.
+pub(crate) fn rounded(span: Span) -> Span {
+    let unit = 10_u64.pow(span.0.max(1).ilog10().saturating_sub(2));
+    Span((span.0 + unit / 2) / unit * unit)
+}
+
+impl Entry {
+    pub(crate) fn new(kind: Kind, (at, node): (Time, Option<NodeId>), text: String) -> Self {
+        let (until, outcome, is_bad, is_unfinished, details, exchange, impact) = Default::default();
+        Self { kind, at, until, node, text, outcome, is_bad, is_unfinished, details, exchange, impact }
+    }
+
+    /// The receiver, if it is a request or a connection.
+    #[must_use]
+    pub fn peer(&self) -> Option<NodeId> {
+        self.exchange.as_ref().map(|exchange| exchange.peer)
+    }
+
+    /// Says what came of a request or a connection, once the run is over.
+    pub(crate) fn conclude(&mut self) {
+        let Some(exchange) = &mut self.exchange else { return };
+        (self.outcome, self.is_bad) =
+            if self.kind == Kind::Request { exchange.of_request() } else { exchange.of_connection() };
+        let answered = exchange.response.as_ref().filter(|it| it.is_complete).and_then(|it| it.arrived);
+        self.until =
+            answered.or(exchange.ending.map(|(at, _)| at)).or(exchange.arrived.filter(|_| exchange.is_one_way));
+        self.is_unfinished = self.until.is_none();
+        // A response may be long, and is in the outcome now.
+        exchange.response.iter_mut().for_each(|response| response.text = String::new());
+    }
+}
+
+impl Exchange {
+    fn of_request(&self) -> (String, bool) {
+        let why = self.ending.map(|(_, ending)| format!(": {}", ending.text())).unwrap_or_default();
+        match &self.response {
+            None if self.arrived.is_none() => (format!("never arrived{why}"), self.ending.is_some()),
+            None if self.is_one_way => (String::new(), false),
+            None => (format!("no answer{why}"), self.ending.is_some()),
+            Some(Response { text, is_complete: false, .. }) => {
+                (format!("incomplete answer {text}{why}"), self.ending.is_some())
+            }
+            Some(Response { text, arrived: None, .. }) => {
+                (format!("answer never arrived ({text}){why}"), self.ending.is_some())
+            }
+            Some(Response { text, .. }) if self.ending.is_some() => {
+                (format!("answer came too late ({text}){why}"), true)
+            }
+            Some(Response { text, is_error, .. }) => (text.clone(), *is_error),
+        }
+    }
+
+    fn of_connection(&self) -> (String, bool) {
+        let [sent, received] = self.bytes.map(count);
+        let counts = format!("{sent} bytes sent, {received} received");
+        match self.ending.map(|(_, ending)| ending) {
+            _ if self.is_one_way => (format!("{sent} bytes sent"), false),
+            Some(ending @ (Ending::Refused | Ending::Unreachable)) => (ending.text().to_owned(), true),
+            ending if self.arrived.is_none() => ("no answer".to_owned(), ending.is_some()),
+            Some(Ending::Reset) => (format!("{counts}, then reset"), true),
+            _ => (counts, false),
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Says in words what a fault does, and where in a program it begins.
+
+use seedstorm_base::ids::{NodeNames, NodeSet};
+use seedstorm_base::time::Span;
+use seedstorm_model::fault::{AfterFact, Fault, FaultEntry};
+use seedstorm_model::process::anchor::Anchor;
+
+use crate::entry::rounded;
+
+fn listed(nodes: &NodeSet, names: &NodeNames) -> String {
+    const SHOWN: usize = 6;
+    let more = if nodes.len() > SHOWN { format!(" and {} more", nodes.len() - SHOWN) } else { String::new() };
+    nodes.iter().take(SHOWN).map(|node| names.of(node)).collect::<Vec<_>>().join(", ") + &more
+}
+
+/// The links of a fault, of which those in both directions count once.
+fn links_in_words(links: &[[NodeSet; 2]], names: &NodeNames) -> String {
+    let is_mutual = |[from, to]: &[NodeSet; 2]| links.iter().position(|[a, b]| (a, b) == (to, from));
+    let describe = |(place, link): (usize, &[NodeSet; 2])| {
+        let [from, to] = [&link[0], &link[1]].map(|nodes| listed(nodes, names));
+        match is_mutual(link) {
+            Some(other) => (other >= place).then(|| format!("between {from} and {to}")),
+            None => Some(format!("from {from} to {to}")),
+        }
+    };
+    let all: Vec<String> = links.iter().enumerate().filter_map(describe).take(4).collect();
+    if all.is_empty() { "on all links".to_owned() } else { all.join("; ") }
+}
+
+/// What the fault does, and whether its nodes are down afterwards.
+fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
+    let text = match fault {
+        Fault::Crash { .. } | Fault::Power { .. } => return (format!("power failure of {who}"), true),
+        Fault::Kill { .. } => return (format!("SIGKILL to {who}"), true),
+        Fault::Wipe {} => return (format!("power failure of {who}, which loses its whole disk"), true),
+        Fault::Damage { .. } => return (format!("power failure of {who}, which damages its disk"), true),
+        Fault::Terminate { .. } => return (format!("SIGTERM to {who}"), true),
+        Fault::Upgrade { .. } | Fault::GracefulUpgrade { .. } => return (format!("upgrade of {who}"), true),
+        Fault::NewAddress {} => return (format!("restart of {who} at a new address"), true),
+        Fault::Pause { .. } => format!("pause of {who}"),
+        Fault::Preempt { .. } => format!("a thread of {who} is preempted"),
+        Fault::KillChild {} => format!("SIGKILL to a child process of {who}"),
+        Fault::Slow { by } => format!("{who} takes {} longer for each event", rounded(*by)),
+        Fault::Partition { .. } => format!("partition {links}"),
+        Fault::Clog { .. } => format!("packets are held back {links}"),
+        Fault::Delay { .. } => format!("packets are delayed {links}"),
+        Fault::Loss { .. } => format!("packets are lost {links}"),
+        Fault::Duplicate { .. } => format!("packets are duplicated {links}"),
+        Fault::Reset { silent, .. } => {
+            format!("connections {} {links}", if *silent { "go silent" } else { "are reset" })
+        }
+        Fault::SyncFail {} => format!("an fsync of {who} fails with EIO"),
+        Fault::DiskFull { .. } => format!("the disk of {who} is full"),
+        Fault::DiskStall {} => format!("the disk of {who} finishes no fsync"),
+        Fault::ReadError {} => format!("reads of {who} fail with EIO"),
+        Fault::ReadOnly {} => format!("the disk of {who} is read-only"),
+        Fault::TooManyFiles {} => format!("{who} has too many open files"),
+        Fault::ShortWrite {} => format!("writes of {who} are short"),
+        Fault::Interrupt {} => format!("calls of {who} fail with EINTR"),
+        Fault::Dns { .. } => format!("name lookups of {who} go wrong"),
+        Fault::Drift { ppm } => format!("the clock of {who} drifts by {ppm} ppm"),
+        Fault::Jump { by, back } => {
+            format!("the clock of {who} jumps {} by {}", if *back { "back" } else { "forward" }, rounded(*by))
+        }
+        Fault::Start {} => format!("first start of {who}"),
+        Fault::Retire {} => format!("{who} stops for good"),
+    };
+    (text, false)
+}
+
+fn place(AfterFact { fact, plus, .. }: &AfterFact) -> Option<String> {
+    let after = if *plus < Span::us(1) { "right after".to_owned() } else { format!("{} after", rounded(*plus)) };
+    Some(match Anchor::parse(fact).ok()?? {
+        Anchor::Call(site) if *plus == Span::ZERO => format!("right before its call `{site}`"),
+        Anchor::Call(site) => format!("{after} its call `{site}` began"),
+        Anchor::Return(site) => format!("{after} its call `{site}`"),
+        Anchor::Line(text) => format!("{after} it logged `{text}`"),
+        Anchor::NewLine => format!("{after} a new kind of log line"),
+    })
+}
+
+/// Describes a fault that has struck these nodes or links after waiting for this. Also returns whether the nodes are down
+/// afterwards.
+pub(crate) fn describe(
+    entry: &FaultEntry,
+    (nodes, links): (&NodeSet, &[[NodeSet; 2]]),
+    after: Option<&AfterFact>,
+    names: &NodeNames,
+) -> (String, bool) {
+    let (mut text, stops_nodes) = effect(&entry.kind, &listed(nodes, names), &links_in_words(links, names));
+    let lasts = entry.lasts.filter(|&lasts| lasts > Span::ZERO && !matches!(entry.kind, Fault::SyncFail {}));
+    text.extend(lasts.map(|lasts| format!("{} for {}", if stops_nodes { ", down" } else { "" }, rounded(lasts))));
+    text.extend(after.and_then(place).map(|place| format!(", {place}")));
+    (text, stops_nodes)
+}

@@ -1,0 +1,187 @@
+//! Makes an account of the trace and the capture of a run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::ids::{NodeId, NodeNames};
+use seedstorm_base::time::Time;
+use seedstorm_kernel::sim::{Record, RecordKind};
+use seedstorm_model::fault::{FaultPlan, Target};
+use seedstorm_model::process::capture::{CallResult, Captured, NodeEvent, SystemCall};
+
+use crate::connections::Connections;
+use crate::entry::{Account, Entry, Impact, Kind};
+use crate::faults;
+use crate::text::{LONGEST, clipped};
+use crate::timeline::{EntryId, Timeline};
+
+/// How many characters of a log line are kept.
+const LONGEST_LINE: usize = 1_000;
+
+/// Words that mark a log line as the report of an error.
+const ERROR_WORDS: [&str; 9] =
+    ["error:", "Error", "ERROR", "Exception", "panic", "PANIC", "fatal", "FATAL", "Traceback"];
+
+/// The facts by which machines talk to the orchestrator of an application.
+const INTERNAL_FACTS: [&str; 7] =
+    ["CommandEnded(", "Assertion(", "UsesSdk", "SetupComplete", "StopFaults(", "Measured(", "VolumeChanged"];
+
+/// Gets all trace records and all captured events of one run.
+#[derive(Default)]
+pub struct Recorder {
+    timeline: Timeline,
+    connections: Connections,
+    /// The entry of each fault, by its id, and that of the latest fault on each node.
+    faults: BTreeMap<String, EntryId>,
+    last_fault: BTreeMap<NodeId, EntryId>,
+    /// The operations and the calls that have not finished.
+    operations: BTreeMap<String, EntryId>,
+    calls: BTreeMap<(NodeId, u32), EntryId>,
+    /// The paths that each node has used on its disk.
+    paths: BTreeSet<(NodeId, String)>,
+}
+
+impl Recorder {
+    /// Records the next trace record.
+    pub fn observe(&mut self, record: &Record) {
+        let (place, (id, rest)) = ((record.at, record.node()), record.subject());
+        let lifecycle = |text: &str, is_bad| Entry {
+            is_bad,
+            ..Entry::new(Kind::Lifecycle, place, clipped(text.to_owned(), LONGEST_LINE))
+        };
+        let entry = match record.what {
+            RecordKind::Fault => return self.begin_fault(id, place),
+            RecordKind::End => return self.finish(self.faults.get(id).copied(), record.at, ""),
+            RecordKind::Return => {
+                let (operation, answer) =
+                    (self.operations.remove(id), rest.rsplit_once(" after ").map_or(rest, |it| it.0));
+                return self.finish(operation, record.at, answer);
+            }
+            RecordKind::Invoke if !self.operations.contains_key(id) => {
+                let entry = Entry::new(Kind::Operation, place, clipped(record.detail.clone(), LONGEST));
+                self.operations.insert(id.to_owned(), self.timeline.add(Entry { is_unfinished: true, ..entry }));
+                return;
+            }
+            RecordKind::Boot if record.at > Time::ZERO => lifecycle("starts again", false),
+            RecordKind::Crash => {
+                for (_, &id) in self.calls.iter().filter(|((node, _), _)| Some(*node) == place.1) {
+                    self.timeline.get(id).into_iter().for_each(|call| call.until = Some(record.at));
+                }
+                self.calls.retain(|(node, _), _| Some(*node) != place.1);
+                lifecycle("is down", false)
+            }
+            RecordKind::Refuse => lifecycle(&record.detail, true),
+            RecordKind::Point => lifecycle(&format!("hits the fault point {:?}", record.detail), false),
+            RecordKind::Phase if record.detail.starts_with("liveness") => lifecycle("all faults stop", false),
+            RecordKind::Fact if INTERNAL_FACTS.iter().any(|name| record.detail.starts_with(name)) => return,
+            RecordKind::Fact => match record.detail.strip_prefix("Exited(").and_then(|rest| rest.split(',').next()) {
+                Some(code) if code.starts_with('"') => {
+                    lifecycle(&format!("is ended by {}", code.trim_matches('"')), true)
+                }
+                Some(code) => lifecycle(&format!("exits with code {code}"), code != "0"),
+                None => Entry::new(Kind::Fact, place, clipped(record.detail.clone(), LONGEST)),
+            },
+            _ => return,
+        };
+        self.timeline.add(entry);
+    }
+
+    fn begin_fault(&mut self, id: &str, (at, node): (Time, Option<NodeId>)) {
+        let new = || {
+            let impact = Some(Box::new(Impact { id: id.to_owned(), ..Impact::default() }));
+            self.timeline.add(Entry { impact, ..Entry::new(Kind::Fault, (at, node), String::new()) })
+        };
+        let entry = *self.faults.entry(id.to_owned()).or_insert_with(new);
+        if let Some((node, impact)) = node.zip(self.timeline.get(entry).and_then(|entry| entry.impact.as_mut())) {
+            impact.nodes.insert(node);
+            self.last_fault.insert(node, entry);
+        }
+    }
+
+    fn finish(&mut self, id: Option<EntryId>, at: Time, outcome: &str) {
+        if let Some(entry) = id.and_then(|id| self.timeline.get(id)) {
+            (entry.until, entry.outcome, entry.is_unfinished) = (Some(at), outcome.to_owned(), false);
+            entry.is_bad |= entry.kind == Kind::Operation && !outcome.starts_with("Ok");
+        }
+    }
+
+    /// Records the next captured event.
+    pub fn capture(&mut self, Captured { at, node, event }: Captured) {
+        match event {
+            NodeEvent::Sent(to, packet) => {
+                self.connections.observe((at, [node, to]), (&packet, true), &mut self.timeline)
+            }
+            NodeEvent::Received(from, packet) => {
+                self.connections.observe((at, [from, node]), (&packet, false), &mut self.timeline)
+            }
+            NodeEvent::Line(line) if !line.trim().is_empty() => {
+                let is_bad = ERROR_WORDS.iter().any(|word| line.contains(word));
+                self.timeline
+                    .add(Entry { is_bad, ..Entry::new(Kind::Log, (at, Some(node)), clipped(line, LONGEST_LINE)) });
+            }
+            NodeEvent::Call(call) => self.add_call((at, node), call),
+            NodeEvent::PowerFailure(changes) => {
+                let fault = self.last_fault.get(&node).and_then(|&id| self.timeline.get(id)?.impact.as_mut());
+                fault.into_iter().for_each(|impact| impact.unsynced.push((node, changes.clone())));
+            }
+            NodeEvent::FatalSignal(crash) => {
+                let details = crash.backtrace.iter().enumerate().map(|(n, frame)| format!("#{n} {frame}")).collect();
+                self.timeline.add(Entry {
+                    is_bad: true,
+                    details,
+                    ..Entry::new(Kind::Lifecycle, (at, Some(node)), crash.summary)
+                });
+            }
+            NodeEvent::Line(_) | NodeEvent::File(_) | NodeEvent::Exported(_) => {}
+        }
+    }
+
+    fn add_call(&mut self, (at, node): (Time, NodeId), call: SystemCall) {
+        let SystemCall { thread, caller, name, subject, arguments, result } = call;
+        let words = [&name, &subject, &arguments].into_iter().filter(|word| !word.is_empty());
+        let text = words.map(String::as_str).collect::<Vec<_>>().join(" ");
+        let text = if caller.is_empty() { text } else { format!("{caller}: {text}") };
+        let is_missing = matches!(&result, CallResult::Failed(error) if error == "ENOENT");
+        // Programs look for many files that were never there.
+        if is_missing && !self.paths.contains(&(node, subject.clone())) {
+            return;
+        }
+        let renamed =
+            arguments.strip_prefix("to ").filter(|_| name == "rename").map(|to| match subject.rsplit_once('/') {
+                Some((directory, _)) if !to.starts_with('/') => format!("{directory}/{to}"),
+                _ => to.to_owned(),
+            });
+        self.paths.extend([subject].into_iter().chain(renamed).map(|path| (node, path)));
+        let waiting = self.calls.remove(&(node, thread));
+        let id = waiting.unwrap_or_else(|| self.timeline.add(Entry::new(Kind::Call, (at, Some(node)), text)));
+        let Some(entry) = self.timeline.get(id) else { return };
+        (entry.is_unfinished, entry.is_bad) = (result == CallResult::Waiting, matches!(result, CallResult::Failed(_)));
+        (entry.until, entry.outcome) = match result {
+            CallResult::Done => (Some(at), String::new()),
+            CallResult::Failed(error) => (Some(at), error),
+            CallResult::Waiting => {
+                self.calls.insert((node, thread), id);
+                (None, "never returned".to_owned())
+            }
+        };
+    }
+
+    /// The account of a run that was given the first plan, and has carried it out as the second one.
+    #[must_use]
+    pub fn finish_run(mut self, [given, executed]: [&FaultPlan; 2], names: &NodeNames) -> Account {
+        let anchors: BTreeMap<&str, _> =
+            given.timeline.iter().filter_map(|it| Some((&*it.id, it.after.as_ref()?))).collect();
+        for fault in &executed.timeline {
+            let Some(entry) = self.faults.get(&fault.id).and_then(|&id| self.timeline.get(id)) else { continue };
+            let Some(impact) = &mut entry.impact else { continue };
+            impact.links =
+                fault.kind.links().iter().flat_map(|it| &it.cut).map(|it| [it.from.clone(), it.to.clone()]).collect();
+            if let (true, Target::Nodes(nodes)) = (impact.nodes.is_empty() && impact.links.is_empty(), &fault.who) {
+                impact.nodes.clone_from(nodes);
+            }
+            let after = anchors.get(&*fault.id).copied();
+            (entry.text, impact.stops_nodes) = faults::describe(fault, (&impact.nodes, &impact.links), after, names);
+            entry.until = entry.until.or(fault.lasts.map(|lasts| entry.at + lasts));
+        }
+        self.timeline.finish()
+    }
+}

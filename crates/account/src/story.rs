@@ -1,0 +1,274 @@
+//! Selects the few entries of an account that explain a violation.
+//!
+//! The story is built around faults. Each has a rank for the entries near it: what it interrupted, what its nodes did
+//! just before, what failed because of it, and how they went on. Entries that mention what the evidence is about rank
+//! high too. The story has the entries with the best ranks, in the order of time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::process::anchor::without_numbers;
+use seedstorm_model::process::capture::Survival;
+use seedstorm_model::property::Violation;
+
+use crate::entry::{Account, Entry, Impact, Kind};
+use crate::subject;
+
+/// How many faults a story tells of.
+const MOST_FAULTS: usize = 4;
+/// How many entries are looked at on either side of a fault.
+const REACH: usize = 3_000;
+/// For how long after its end a fault is blamed for failures.
+const AFTERMATH: Span = Span::secs(3);
+/// The starts of requests that only set up a session.
+const SETUP: [&str; 9] =
+    ["connect ", "BEGIN", "CLIENT ", "HELLO", "AUTH", "PING", "ping", "SET NAMES", "SET AUTOCOMMIT"];
+
+/// What led to a violation.
+#[derive(Clone, Debug, Default)]
+pub struct Story {
+    /// The faults that it tells of, in the order of time.
+    pub faults: Vec<FaultStory>,
+    /// How many faults had taken effect by the violation.
+    pub all_faults: usize,
+    /// The index in the account of the fault that most likely caused the violation.
+    pub decisive: Option<usize>,
+    /// Its entries, in the order of time.
+    pub lines: Vec<StoryLine>,
+}
+
+/// A fault in a story.
+#[derive(Clone, Debug)]
+pub struct FaultStory {
+    /// Its index in the account.
+    pub index: usize,
+    /// The indices of the requests and the calls that it has interrupted.
+    pub interrupted: Vec<usize>,
+}
+
+/// An entry in a story.
+#[derive(Clone, Copy, Debug)]
+pub struct StoryLine {
+    /// Its index in the account.
+    pub index: usize,
+    /// How many later failures like it are left out.
+    pub repeats: usize,
+}
+
+/// The same for entries that differ only in their numbers.
+fn shape(entry: &Entry) -> (Option<NodeId>, Option<NodeId>, String) {
+    let start: String = entry.text.chars().take(60).collect();
+    (entry.node, entry.peer(), without_numbers(&start) + if entry.is_bad { "!" } else { "" })
+}
+
+/// Whether an entry is worth a line although nothing is wrong with it.
+fn is_telling(entry: &Entry) -> bool {
+    match entry.kind {
+        Kind::Fault | Kind::Operation => false,
+        // These are the frames of a stack.
+        Kind::Log => {
+            !entry.text.starts_with([' ', '\t'])
+                && !entry.text.starts_with("Traceback")
+                && entry.text.contains(char::is_alphanumeric)
+        }
+        _ if entry.is_bad => true,
+        Kind::Request => !SETUP.iter().any(|start| entry.text.starts_with(start)),
+        Kind::Connection => entry.exchange.as_ref().is_some_and(|exchange| exchange.bytes != [0; 2]),
+        Kind::Call | Kind::Fact | Kind::Lifecycle => true,
+    }
+}
+
+impl Impact {
+    /// Whether an entry is on one of its nodes or links.
+    fn concerns(&self, entry: &Entry) -> bool {
+        let crosses = |(from, to): (NodeId, NodeId)| {
+            self.links.iter().any(|[a, b]| a.contains(from) && b.contains(to) || a.contains(to) && b.contains(from))
+        };
+        entry.node.into_iter().chain(entry.peer()).any(|node| self.nodes.contains(node))
+            || entry.node.zip(entry.peer()).is_some_and(crosses)
+    }
+
+    fn has_lost_data(&self) -> bool {
+        self.unsynced.iter().flat_map(|(_, changes)| changes).any(|change| change.survival != Survival::Kept)
+    }
+}
+
+/// The best rank of each entry so far. Lower ranks are better.
+struct Selection<'a> {
+    /// Those up to the violation.
+    entries: &'a [Entry],
+    ranks: BTreeMap<usize, usize>,
+    repeats: BTreeMap<usize, usize>,
+}
+
+impl Selection<'_> {
+    fn add(&mut self, index: usize, rank: usize) {
+        self.ranks.entry(index).and_modify(|best| *best = rank.min(*best)).or_insert(rank);
+    }
+
+    /// Adds the first telling entries among these, with ranks that get worse. No shape counts more than twice.
+    fn add_first(&mut self, indices: impl Iterator<Item = usize>, rank: usize, is_meant: impl Fn(&Entry) -> bool) {
+        let (entries, mut seen) = (self.entries, BTreeMap::<_, usize>::new());
+        let mut is_new = |entry: &Entry| *seen.entry(shape(entry)).and_modify(|times| *times += 1).or_insert(1) <= 2;
+        let found = indices
+            .take(REACH)
+            .filter(|&it| is_telling(&entries[it]) && is_meant(&entries[it]) && is_new(&entries[it]));
+        found.take(24).enumerate().for_each(|(place, index)| self.add(index, rank + place));
+    }
+
+    /// The requests and the calls that were under way when the fault with this index began, or that it has delayed.
+    fn interrupted_by(&self, index: usize, impact: &Impact) -> Vec<usize> {
+        let (fault, entries) = (&self.entries[index], self.entries);
+        let is_open = |entry: &Entry| {
+            matches!(entry.kind, Kind::Request | Kind::Call)
+                && entry.until.is_none_or(|until| until > fault.at || until == fault.at && entry.is_unfinished)
+        };
+        let is_affected =
+            |entry: &Entry| entry.is_bad || entry.is_unfinished || !impact.stops_nodes && entry.until >= fault.until;
+        // An earlier fault may have left a request without an end.
+        let is_down =
+            |entry: &Entry| entry.kind == Kind::Lifecycle && entry.text == "is down" && impact.concerns(entry);
+        let before = (0..index).rev().take(REACH).take_while(|&it| !is_down(&entries[it]));
+        let mut found: Vec<usize> = before
+            .filter(|&it| impact.concerns(&entries[it]) && is_open(&entries[it]) && is_affected(&entries[it]))
+            .take(4)
+            .collect();
+        found.reverse();
+        found
+    }
+
+    /// The first failure of each shape from a fault until a while after its end, each with the number of others like it.
+    fn failures_after(&self, index: usize) -> Vec<(usize, usize)> {
+        let (end, mut first) =
+            (self.entries[index].until.map_or(Time::MAX, |until| until + AFTERMATH), BTreeMap::new());
+        let later =
+            self.entries.iter().enumerate().skip(index).take(10 * REACH).take_while(|(_, entry)| entry.at <= end);
+        for (index, entry) in later.filter(|(_, entry)| entry.is_bad && is_telling(entry)) {
+            first.entry(shape(entry)).and_modify(|(_, repeats)| *repeats += 1).or_insert((index, 0));
+        }
+        first.into_values().collect::<BTreeSet<_>>().into_iter().take(12).collect()
+    }
+
+    /// Adds why the sender of a request has sent it: what that had been asked, and what it did just before.
+    fn add_cause_of(&mut self, index: usize, rank: usize) {
+        let (request, entries) = (&self.entries[index], self.entries);
+        let is_asked = |entry: &Entry| {
+            entry.kind == Kind::Request
+                && entry.peer() == request.node
+                && entry.until.is_none_or(|until| until >= request.at)
+        };
+        let asked = (0..index).rev().take(REACH).find(|&it| is_asked(&entries[it]));
+        asked.into_iter().for_each(|asked| self.add(asked, rank));
+        let since = asked.unwrap_or(0);
+        self.add_first((since..index).rev(), rank + if asked.is_some() { 0 } else { 4 }, |entry| {
+            entry.node == request.node && entry.kind != Kind::Log
+        });
+    }
+
+    fn add_fault(&mut self, index: usize, impact: &Impact, rank: usize) -> FaultStory {
+        let (entries, concerns) = (self.entries, |entry: &Entry| impact.concerns(entry));
+        let (interrupted, failures) = (self.interrupted_by(index, impact), self.failures_after(index));
+        self.add(index, 0);
+        interrupted.iter().for_each(|&it| self.add(it, rank + 1));
+        self.add_first((0..index).rev(), rank + 1, concerns);
+        for (place, &(failure, repeats)) in failures.iter().enumerate() {
+            self.add(failure, rank + 1 + place);
+            self.repeats.insert(failure, repeats);
+        }
+        let failed = interrupted
+            .iter()
+            .chain(failures.iter().map(|(it, _)| it))
+            .filter(|&&it| entries[it].exchange.is_some() && concerns(&entries[it]));
+        failed.take(3).for_each(|&request| self.add_cause_of(request, rank + 2));
+        let goes_on =
+            |entry: &Entry| concerns(entry) && !(entry.is_bad && entry.exchange.is_some()) && entry.text != "is down";
+        let end = entries.partition_point(|entry| entries[index].until.is_none_or(|until| entry.at < until)).max(index);
+        self.add_first(end..entries.len(), rank + 1, goes_on);
+        self.add_first(index..end, rank + 2, goes_on);
+        FaultStory { index, interrupted }
+    }
+}
+
+/// How far the nearest of these entries is from the time of a fault.
+fn distance(fault: &Entry, mentions: &[usize], entries: &[Entry]) -> Span {
+    let apart = |entry: &Entry| {
+        let (end, fault_ends) = (entry.until.unwrap_or(entry.at), fault.until.unwrap_or(Time::MAX));
+        if entry.at > fault_ends { entry.at.since(fault_ends) } else { Span(fault.at.0.saturating_sub(end.0)) }
+    };
+    mentions.iter().map(|&index| apart(&entries[index])).min().unwrap_or(Span(u64::MAX))
+}
+
+impl Story {
+    /// The story of a violation, in about `length` entries and some more for each fault. `suspect` is the id of the
+    /// decisive fault, if that is known.
+    #[must_use]
+    pub fn of(account: &Account, violation: &Violation, suspect: Option<&str>, length: usize) -> Self {
+        let entries = &account.entries[..account.entries.partition_point(|entry| entry.at <= violation.at)];
+        let mut selection = Selection { entries, ranks: BTreeMap::new(), repeats: BTreeMap::new() };
+        let mentions = subject::mentions(&violation.evidence, entries);
+        let mut faults: Vec<(usize, &Impact)> =
+            entries.iter().enumerate().filter_map(|(index, entry)| Some((index, entry.impact.as_deref()?))).collect();
+        let all_faults = faults.len();
+        faults.drain(..all_faults.saturating_sub(200));
+        faults.sort_by_cached_key(|&(index, impact)| {
+            let is_near = mentions.values().any(|all| distance(&entries[index], all, entries) < Span::ms(20));
+            let has_harmed =
+                impact.has_lost_data() || selection.interrupted_by(index, impact).iter().any(|&it| entries[it].is_bad);
+            std::cmp::Reverse((Some(&*impact.id) == suspect, is_near, has_harmed || impact.stops_nodes, index))
+        });
+        faults.truncate(MOST_FAULTS);
+        let decisive = faults.first().map(|&(index, _)| index);
+        let mut told: Vec<FaultStory> = faults
+            .iter()
+            .enumerate()
+            .map(|(place, &(index, impact))| selection.add_fault(index, impact, place))
+            .collect();
+        told.sort_by_key(|fault| fault.index);
+        selection.add_subject(mentions, violation, &told);
+        selection.add_ending(violation);
+        let mut best: Vec<(usize, usize)> = selection.ranks.iter().map(|(&index, &rank)| (rank, index)).collect();
+        best.sort_unstable();
+        let chosen: BTreeSet<usize> =
+            best.iter().take(length + length / 3 * told.len()).map(|&(_, index)| index).collect();
+        let line = |index: usize| StoryLine { index, repeats: selection.repeats.get(&index).copied().unwrap_or(0) };
+        Self { faults: told, all_faults, decisive, lines: chosen.into_iter().map(line).collect() }
+    }
+}
+
+impl Selection<'_> {
+    /// Adds the operation that the evidence names, and the mentions of the words that are nearest to a fault.
+    fn add_subject(&mut self, mentions: BTreeMap<&str, Vec<usize>>, violation: &Violation, faults: &[FaultStory]) {
+        let (entries, operation) =
+            (self.entries, violation.evidence.values.iter().find(|(name, _)| name == "operation"));
+        let mut words: Vec<(&str, Vec<usize>)> = mentions.into_iter().collect();
+        words.sort_by_cached_key(|(word, all)| {
+            let nearest = faults.iter().map(|fault| distance(&entries[fault.index], all, entries)).min();
+            (operation.is_none_or(|(_, id)| id != word), nearest, all.first().copied())
+        });
+        for (place, (_, all)) in words.iter().take(2 + usize::from(operation.is_some())).enumerate() {
+            // An operation says the same as its requests.
+            let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
+            let shown = all.iter().filter(|&&index| !has_request || entries[index].kind != Kind::Operation);
+            shown.enumerate().for_each(|(nth, &index)| {
+                self.add(index, 1 + 2 * place.saturating_sub(usize::from(operation.is_some())) + nth / 3)
+            });
+        }
+    }
+
+    /// Adds crashes by signals, and what happened last.
+    fn add_ending(&mut self, violation: &Violation) {
+        let (entries, nodes) = (self.entries, &violation.evidence.nodes);
+        let crashes = (0..entries.len()).rev().filter(|&index| !entries[index].details.is_empty());
+        for index in crashes.take(2) {
+            self.add(index, 0);
+            self.add_first((0..index).rev(), 1, |entry| [entry.node, entry.peer()].contains(&entries[index].node));
+        }
+        let is_named = |entry: &Entry| {
+            nodes.is_empty() || entry.node.into_iter().chain(entry.peer()).any(|node| nodes.contains(&node))
+        };
+        // The evidence has the last output.
+        let is_new = |entry: &Entry| is_named(entry) && (entry.kind != Kind::Log || entry.at < violation.at);
+        self.add_first((0..entries.len()).rev(), 3, is_new);
+    }
+}

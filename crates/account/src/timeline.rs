@@ -1,0 +1,47 @@
+//! Keeps the entries of a run while it goes on. Memory is bounded, however long the run is.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::entry::{Account, Entry, Kind};
+
+/// How many entries of each kind are kept. Beyond that, the oldest are dropped.
+const MOST_OF_A_KIND: usize = 150_000;
+
+/// Identifies an entry. Later ones have higher numbers.
+pub(crate) type EntryId = u64;
+
+#[derive(Debug, Default)]
+pub(crate) struct Timeline {
+    entries: BTreeMap<EntryId, Entry>,
+    by_kind: [VecDeque<EntryId>; Kind::ALL.len()],
+    next: EntryId,
+    omitted: u64,
+}
+
+impl Timeline {
+    pub(crate) fn add(&mut self, entry: Entry) -> EntryId {
+        let (id, of_kind) = (self.next, &mut self.by_kind[entry.kind as usize]);
+        of_kind.push_back(id);
+        if of_kind.len() > MOST_OF_A_KIND {
+            self.omitted += u64::from(of_kind.pop_front().and_then(|oldest| self.entries.remove(&oldest)).is_some());
+        }
+        self.entries.insert(id, entry);
+        self.next += 1;
+        id
+    }
+
+    /// The entry, unless it has been dropped.
+    pub(crate) fn get(&mut self, id: EntryId) -> Option<&mut Entry> {
+        self.entries.get_mut(&id)
+    }
+
+    pub(crate) fn remove(&mut self, id: EntryId) {
+        self.entries.remove(&id);
+    }
+
+    pub(crate) fn finish(self) -> Account {
+        let mut entries: Vec<Entry> = self.entries.into_values().collect();
+        entries.iter_mut().for_each(Entry::conclude);
+        Account { entries, omitted: self.omitted }
+    }
+}

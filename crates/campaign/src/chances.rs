@@ -1,0 +1,123 @@
+//! Measures how the chance of a failure grows during a run.
+//!
+//! A branch is the same as the run up to an instant. From there on it has other random draws, and no further fault
+//! begins. The share of branches that still fail shows when the failure became inevitable.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::thread;
+
+use serde::Serialize;
+
+use crate::runner::{RunOptions, Runner};
+use seedstorm_base::rng::Seed;
+use seedstorm_base::time::Time;
+use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::fault::{FaultPlan, Reseed};
+
+/// How many branches an instant gets at least before there are more instants, and how many instants there are at most.
+const LEAST_BRANCHES: u64 = 4;
+const MOST_INSTANTS: u64 = 32;
+
+/// How many of the branches from an instant have failed like the run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Chance {
+    /// The instant.
+    pub at: Time,
+    /// The number of branches.
+    pub runs: u64,
+    /// How many of them have violated the same property.
+    pub failed: u64,
+}
+
+impl Chance {
+    /// The share of failures, in thousandths.
+    #[must_use]
+    pub fn per_mille(&self) -> u64 {
+        self.failed * 1000 / self.runs.max(1)
+    }
+}
+
+/// The run that branches leave.
+#[derive(Clone, Copy)]
+pub struct FailedRun<'a> {
+    /// Its protocol.
+    pub runner: &'a dyn Runner,
+    /// Its scenario.
+    pub scenario: &'a Scenario,
+    /// The plan that it was given.
+    pub plan: &'a FaultPlan,
+    /// Its outcome.
+    pub outcome: &'a Outcome,
+}
+
+impl FailedRun<'_> {
+    /// When each fault began.
+    fn onsets(&self) -> BTreeMap<&str, Time> {
+        self.outcome.plan.timeline.iter().filter_map(|entry| Some((&*entry.id, entry.at?))).collect()
+    }
+
+    /// Just before the violation, on both sides of the last faults, and evenly spread instants, as many as allowed.
+    fn instants(&self, violation: Time, most: u64) -> Vec<Time> {
+        let onsets: BTreeSet<u64> = self.onsets().into_values().filter(|&at| at <= violation).map(|at| at.0).collect();
+        let last = violation.0.saturating_sub(1);
+        let (start, mut instants) = (self.plan.start().0.min(last), BTreeSet::from([last]));
+        let faults = onsets.iter().rev().take((most as usize - 1).max(2) / 2);
+        instants.extend(faults.flat_map(|&at| [at.saturating_sub(1), at]));
+        let left = most.saturating_sub(instants.len() as u64);
+        instants.extend((0..left).map(|step| start + (last - start) / left * step));
+        instants.into_iter().map(Time).collect()
+    }
+
+    /// Whether a branch fails; `None` if it gives no result.
+    fn branch(&self, at: Time, seed: Seed, stop: &AtomicBool) -> Option<bool> {
+        let (onsets, mut plan) = (self.onsets(), self.plan.clone());
+        plan.timeline.retain(|entry| onsets.get(&*entry.id).is_some_and(|&began| began <= at));
+        plan.reseeds.extend(plan.reseed.replace(Reseed { at, seed }));
+        let run = || self.runner.run(self.scenario, plan, RunOptions { stop: Some(stop), ..RunOptions::default() });
+        let result = catch_panic(run).ok()?.ok().filter(|result| !result.interrupted)?;
+        let property = |outcome: &Outcome| outcome.violation.as_ref().map(|violation| violation.property.clone());
+        Some(property(&result.outcome) == property(self.outcome))
+    }
+
+    /// Runs about this many branches, or fewer if `stop` is set before. The result does not depend on `jobs`.
+    #[must_use]
+    pub fn chances(&self, runs: u64, jobs: NonZeroUsize, stop: &AtomicBool) -> Vec<Chance> {
+        let Some(violation) = &self.outcome.violation else { return Vec::new() };
+        let instants = self.instants(violation.at, (runs / LEAST_BRANCHES).clamp(3, MOST_INSTANTS));
+        let (count, next) = (instants.len() as u64, AtomicU64::new(0));
+        let work = || {
+            let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+            let due =
+                numbers.take_while(|&number| number < (runs / count).max(1) * count && !stop.load(Ordering::Relaxed));
+            let run = |number: u64| {
+                let place = (number % count) as usize;
+                Some((place, self.branch(instants[place], Seed(number / count), stop)?))
+            };
+            due.filter_map(run).collect::<Vec<_>>()
+        };
+        let mut chances: Vec<Chance> = instants.iter().map(|&at| Chance { at, runs: 0, failed: 0 }).collect();
+        thread::scope(|scope| {
+            let workers: Vec<_> = (0..jobs.get()).map(|_| scope.spawn(work)).collect();
+            for (place, has_failed) in workers.into_iter().flat_map(|worker| worker.join().unwrap_or_default()) {
+                chances[place].runs += 1;
+                chances[place].failed += u64::from(has_failed);
+            }
+        });
+        chances.retain(|chance| chance.runs > 0);
+        chances
+    }
+
+    /// The id of the fault at which the chance rises most, if it rises by a quarter or more.
+    #[must_use]
+    pub fn decisive_fault(&self, chances: &[Chance]) -> Option<&str> {
+        let rise = |at: Time| {
+            let pair = chances.windows(2).find(|pair| pair[1].at == at && pair[0].at.0 + 1 == at.0)?;
+            pair[1].per_mille().checked_sub(pair[0].per_mille()).filter(|&rise| rise >= 250)
+        };
+        self.onsets().into_iter().filter_map(|(id, at)| Some((rise(at)?, at, id))).max().map(|(.., id)| id)
+    }
+}

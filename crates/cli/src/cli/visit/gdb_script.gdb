@@ -1,0 +1,39 @@
+# Going to another instant repeats the run, which may take long.
+set remotetimeout 86400
+set breakpoint pending on
+set can-use-hw-watchpoints 0
+set print thread-events off
+
+define goto
+  dont-repeat
+  if $_thread == 0
+    with confirm off -- target remote ADDRESS
+  end
+  monitor goto $arg0
+  disconnect
+  with confirm off -- target remote ADDRESS
+end
+document goto
+Go to an instant of the run, also to an earlier one.
+Usage: goto 2.5s | goto kill-3 | goto "line:some text" | goto violation
+end
+
+define processes
+  monitor processes
+end
+document processes
+List the processes that the service had when gdb attached.
+end
+
+define process
+  dont-repeat
+  monitor process $arg0
+  disconnect
+  with confirm off -- target remote ADDRESS
+end
+document process
+Debug another process of the service.
+Usage: process ID
+end
+
+target remote ADDRESS

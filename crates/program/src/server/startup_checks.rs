@@ -1,0 +1,38 @@
+//! Ends a run whose program has not started as its scenario means it to.
+
+use super::{Server, end_run};
+
+impl Server {
+    /// Ends the run if the program listens elsewhere, because clients would get no answer.
+    pub(super) fn check_port(&mut self, now: u64) {
+        let Some((by, port)) = self.state.listens_by.zip(self.state.program.port) else { return };
+        let ports: Vec<(u16, bool)> = self.sockets().listened().collect();
+        if ports.contains(&(port, true)) {
+            self.state.listens_by = None;
+        } else if now > by && ports.contains(&(port, false)) {
+            end_run(format!(
+                "the program listens on 127.0.0.1:{port}, which no client reaches: let it listen on {{address}} or 0.0.0.0"
+            ));
+        } else if now > by && !ports.is_empty() {
+            let ports = ports.iter().map(|(port, _)| port.to_string()).collect::<Vec<_>>().join(", ");
+            end_run(format!(
+                "clients ask port {port}, but the program listens on {ports}: change \"port\" or the command"
+            ));
+        }
+    }
+
+    /// Ends the run if the program has never begun, which is no fault of its own.
+    pub(super) fn check_libraries(&self) {
+        // What the loader of glibc says.
+        const LACKS: &str = ": error while loading shared libraries: ";
+        let printed = self.state.ended.as_ref().map(|_| self.printed()).unwrap_or_default();
+        let line = printed.lines().last().filter(|_| !self.machine.world.has_image);
+        if let Some((program, why)) = line.and_then(|line| line.split_once(LACKS)) {
+            let library = why.split(':').next().unwrap_or_default();
+            end_run(format!(
+                "{program} needs the library {library}; install it, or name its folder under \"read_only\" and in \
+                 LD_LIBRARY_PATH"
+            ));
+        }
+    }
+}
