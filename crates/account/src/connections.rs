@@ -14,16 +14,15 @@ use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
 use crate::wire::{Conversation, Message, Side, Status};
 
-/// How many connections are followed. Beyond that, the one that was opened first and has ended is forgotten.
+/// How many connections that have ended are still followed, since a response may come late.
 const MOST_ENDED: usize = 10_000;
 
 /// A client that closes its side within this time of a request only says that it sends no more.
 const HALF_CLOSE: Span = Span::us(100);
 
 /// One direction of a connection.
-#[derive(Default)]
 struct Direction {
-    /// The number of segments that were sent, and that of those which have arrived without a gap.
+    /// The number of the next new segment, and that of the first which has not arrived.
     sent: u32,
     arrived: u32,
     early: BTreeSet<u32>,
@@ -31,6 +30,13 @@ struct Direction {
     end: Option<u32>,
     /// The entries whose messages are under way, each with its last segment.
     under_way: VecDeque<(u32, EntryId)>,
+}
+
+impl Default for Direction {
+    /// The handshake has the number 0.
+    fn default() -> Self {
+        Self { sent: 1, arrived: 1, early: BTreeSet::new(), end: None, under_way: VecDeque::new() }
+    }
 }
 
 struct Connection {

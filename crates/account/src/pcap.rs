@@ -79,15 +79,16 @@ impl<W: Write> Pcap<W> {
     fn segments(&mut self, packet: &Packet) -> Option<Vec<Vec<u8>>> {
         if let PacketContent::Open(ports) = packet.content {
             self.connections
-                .insert(packet.connection, Connection { ports, starts: [vec![1], vec![1]], is_accepted: false });
+                .insert(packet.connection, Connection { ports, starts: [vec![0, 1], vec![0, 1]], is_accepted: false });
         }
         let (connection, side) = (self.connections.get_mut(&packet.connection)?, usize::from(packet.is_from_server));
         let (other, ports) = (&connection.starts[1 - side], [connection.ports[side], connection.ports[1 - side]]);
         let acknowledged = *other.get(packet.acknowledges as usize).or(other.last())?;
         let segment = |flags: u8, sequence: u32, data: &[u8]| {
             let numbers = [sequence, if flags & ACK == 0 { 0 } else { acknowledged }].map(u32::to_be_bytes);
-            // A SYN has the option that scales the window.
-            let (length, options) = if flags & SYN == 0 { (5 << 4, &[][..]) } else { (6 << 4, &[1, 3, 3, 10][..]) };
+            // A SYN has the options for the largest segment and for the scale of the window.
+            let (length, options) =
+                if flags & SYN == 0 { (5 << 4, &[][..]) } else { (7 << 4, &[2, 4, 0xff, 0xd7, 1, 3, 3, 10][..]) };
             [
                 &ports.map(u16::to_be_bytes).concat()[..],
                 &numbers.concat(),

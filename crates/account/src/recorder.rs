@@ -25,6 +25,16 @@ const ERROR_WORDS: [&str; 9] =
 const INTERNAL_FACTS: [&str; 7] =
     ["CommandEnded(", "Assertion(", "UsesSdk", "SetupComplete", "StopFaults(", "Measured(", "VolumeChanged"];
 
+/// Reads or writes that follow each other, and that one entry stands for.
+struct Transfers {
+    entry: EntryId,
+    /// The thread, the call and the path.
+    key: (u32, String, String),
+    calls: u64,
+    /// The length of the text about the first.
+    length: usize,
+}
+
 /// Gets all trace records and all captured events of one run.
 #[derive(Default)]
 pub struct Recorder {
@@ -36,6 +46,7 @@ pub struct Recorder {
     /// The operations and the calls that have not finished.
     operations: BTreeMap<String, EntryId>,
     calls: BTreeMap<(NodeId, u32), EntryId>,
+    transfers: Option<Transfers>,
     /// The paths that each node has used on its disk.
     paths: BTreeSet<(NodeId, String)>,
 }
@@ -64,7 +75,10 @@ impl Recorder {
             RecordKind::Boot if record.at > Time::ZERO => lifecycle("starts again", false),
             RecordKind::Crash => {
                 for (_, &id) in self.calls.iter().filter(|((node, _), _)| Some(*node) == place.1) {
-                    self.timeline.get(id).into_iter().for_each(|call| call.until = Some(record.at));
+                    self.timeline
+                        .get(id)
+                        .into_iter()
+                        .for_each(|call| (call.until, call.outcome) = (Some(record.at), "never returned".to_owned()));
                 }
                 self.calls.retain(|(node, _), _| Some(*node) != place.1);
                 lifecycle("is down", false)
@@ -78,7 +92,7 @@ impl Recorder {
                     lifecycle(&format!("is ended by {}", code.trim_matches('"')), true)
                 }
                 Some(code) => lifecycle(&format!("exits with code {code}"), code != "0"),
-                None => Entry::new(Kind::Fact, place, clipped(record.detail.clone(), LONGEST)),
+                None => Entry::new(Kind::Fact, place, clipped(format!("reports {}", record.detail), LONGEST)),
             },
             _ => return,
         };
@@ -135,8 +149,39 @@ impl Recorder {
         }
     }
 
+    /// Adds a read or a write to the latest entry, if that is one of the same file in the same turn.
+    fn join_transfer(
+        &mut self,
+        (at, node): (Time, NodeId),
+        transfer: Option<&(u32, String, String)>,
+        arguments: &str,
+    ) -> bool {
+        let Some(Transfers { entry: id, calls, length, .. }) =
+            self.transfers.as_mut().filter(|last| Some(&last.key) == transfer && self.timeline.is_latest(last.entry))
+        else {
+            return false;
+        };
+        let Some(entry) = self.timeline.get(*id).filter(|entry| (entry.at, entry.node) == (at, Some(node))) else {
+            return false;
+        };
+        *length = if *calls == 1 { entry.text.len() } else { *length };
+        entry.text.truncate(*length);
+        entry.text += &if *calls == 1 {
+            format!(", then {arguments}")
+        } else {
+            format!(", then {calls} more, the last of {arguments}")
+        };
+        *calls += 1;
+        true
+    }
+
     fn add_call(&mut self, (at, node): (Time, NodeId), call: SystemCall) {
         let SystemCall { thread, caller, name, subject, arguments, result } = call;
+        let transfer = (["read", "write"].contains(&&*name) && result == CallResult::Done)
+            .then(|| (thread, name.clone(), subject.clone()));
+        if self.join_transfer((at, node), transfer.as_ref(), &arguments) {
+            return;
+        }
         let words = [&name, &subject, &arguments].into_iter().filter(|word| !word.is_empty());
         let text = words.map(String::as_str).collect::<Vec<_>>().join(" ");
         let text = if caller.is_empty() { text } else { format!("{caller}: {text}") };
@@ -153,6 +198,7 @@ impl Recorder {
         self.paths.extend([subject].into_iter().chain(renamed).map(|path| (node, path)));
         let waiting = self.calls.remove(&(node, thread));
         let id = waiting.unwrap_or_else(|| self.timeline.add(Entry::new(Kind::Call, (at, Some(node)), text)));
+        self.transfers = transfer.map(|key| Transfers { entry: id, key, calls: 1, length: 0 });
         let Some(entry) = self.timeline.get(id) else { return };
         (entry.is_unfinished, entry.is_bad) = (result == CallResult::Waiting, matches!(result, CallResult::Failed(_)));
         (entry.until, entry.outcome) = match result {
@@ -160,7 +206,7 @@ impl Recorder {
             CallResult::Failed(error) => (Some(at), error),
             CallResult::Waiting => {
                 self.calls.insert((node, thread), id);
-                (None, "never returned".to_owned())
+                (None, String::new())
             }
         };
     }

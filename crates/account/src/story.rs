@@ -211,13 +211,17 @@ impl Story {
             entries.iter().enumerate().filter_map(|(index, entry)| Some((index, entry.impact.as_deref()?))).collect();
         let all_faults = faults.len();
         faults.drain(..all_faults.saturating_sub(200));
-        faults.sort_by_cached_key(|&(index, impact)| {
+        let suspicion = |&(index, impact): &(usize, &Impact)| {
             let is_near = mentions.values().any(|all| distance(&entries[index], all, entries) < Span::ms(20));
             let has_harmed =
                 impact.has_lost_data() || selection.interrupted_by(index, impact).iter().any(|&it| entries[it].is_bad);
-            std::cmp::Reverse((Some(&*impact.id) == suspect, is_near, has_harmed || impact.stops_nodes, index))
-        });
+            [Some(&*impact.id) == suspect, is_near, has_harmed || impact.stops_nodes]
+        };
+        faults.sort_by_cached_key(|fault| std::cmp::Reverse((suspicion(fault), fault.0)));
         faults.truncate(MOST_FAULTS);
+        if all_faults > MOST_FAULTS && suspicion(&faults[0]) != [false; 3] {
+            faults.retain(|fault| suspicion(fault) != [false; 3]);
+        }
         let decisive = faults.first().map(|&(index, _)| index);
         let mut told: Vec<FaultStory> = faults
             .iter()

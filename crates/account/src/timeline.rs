@@ -35,6 +35,10 @@ impl Timeline {
         self.entries.get_mut(&id)
     }
 
+    pub(crate) fn is_latest(&self, id: EntryId) -> bool {
+        id + 1 == self.next
+    }
+
     pub(crate) fn remove(&mut self, id: EntryId) {
         self.entries.remove(&id);
     }

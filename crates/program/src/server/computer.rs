@@ -8,7 +8,7 @@ use super::Server;
 use crate::settings::Settings;
 
 /// The interactive shells that are tried. There is no terminal, so they get neither job control nor line editing.
-const SHELLS: [&[&str]; 2] = [&["bash", "--noediting", "+m", "-i"], &["sh", "+m", "-i"]];
+const SHELLS: [&[&str]; 2] = [&["sh", "+m", "-i"], &["bash", "--noediting", "+m", "-i"]];
 
 impl Server {
     /// A command with the user, the environment and the working directory of the server's own.
@@ -27,7 +27,7 @@ impl Computer for Server {
         }
         let command = if words.is_empty() {
             let shell = SHELLS.iter().map(|words| self.command_like_own(words)).find(|shell| shell.find().is_ok());
-            shell.ok_or("it has neither bash nor sh; name a command after --")?
+            shell.ok_or("it has neither sh nor bash; name a command after --")?
         } else {
             self.command_like_own(words)
         };

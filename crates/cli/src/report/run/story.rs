@@ -8,7 +8,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
 
 /// About how many entries a story has in the terminal, without those for each fault.
-pub(crate) const SHORT: usize = 14;
+pub(crate) const SHORT: usize = 16;
 
 /// How many unsynced changes of a node and how many frames of a stack the terminal shows.
 const SHOWN_CHANGES: usize = 6;
