@@ -2,8 +2,10 @@
 """Measures how soon a gate finds each of the bugs of four small servers, and how far `shrink` reduces them.
 
     benches/search/run.py PROGRAM [find] [shrink] [correct] [--tries N] [--only BUG]... [--search NAME]...
+    benches/search/run.py PROGRAM stories --to DIRECTORY
 
 Times are processor seconds of seedstorm and its programs, on one thread. It needs a C compiler.
+`stories` writes what `run` prints about each shrunk failure, and its report, without the name of the bug.
 """
 
 import argparse
@@ -13,6 +15,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import zlib
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -112,7 +115,7 @@ def shrink_all(program: str, bugs: list[Bug], search: str) -> None:
     for bug in bugs:
         reproducer, _ = find(program, bug, search, 0)
         if reproducer:
-            options = f"--time {SHRINK_LIMIT}s --jobs 1 --out {bug.name}.json --force"
+            options = f"--time {SHRINK_LIMIT}s --jobs 1 --out {bug.name}.json --force --no-report"
             result, seconds = timed(program, "shrink", reproducer, *options.split())
             before, after = result["before"]["faults"], result["after"]["faults"]
             own = removals(program, reproducer, {entry["id"] for entry in result["scenario"]["faults"]["timeline"]})
@@ -122,6 +125,19 @@ def shrink_all(program: str, bugs: list[Bug], search: str) -> None:
             print(f"| {' | '.join(map(str, cells))} |", flush=True)
     print(f"\n{sum(fewest)} of {len(fewest)} have the fewest faults")
     print(f"{sum(hidden)} of {len(hidden)} removals hide a bug\n")
+
+
+def write_stories(program: str, bugs: list[Bug], directory: Path) -> None:
+    directory.mkdir(parents=True, exist_ok=True)
+    for bug in bugs:
+        reproducer = next(filter(None, (find(program, bug, "guided", attempt)[0] for attempt in range(5))))
+        name = f"case-{zlib.crc32(bug.name.encode()):08x}"
+        timed(program, "shrink", reproducer, *f"--time {SHRINK_LIMIT}s --out {name}.json --force".split())
+        said = subprocess.run([program, "run", f"{name}.json"], capture_output=True, text=True)
+        page = Path(f"{name}.report.html").read_text()
+        for ending, text in (("txt", said.stdout), ("html", page)):
+            (directory / f"{name}.{ending}").write_text(text.replace(bug.name, "hidden"))
+        print(name, bug.name, flush=True)
 
 
 def check_correct(program: str) -> None:
@@ -143,6 +159,7 @@ def main() -> None:
     parser.add_argument("--tries", type=int, default=3, help="searches for each bug, from different seeds")
     parser.add_argument("--only", action="append", choices=[bug.name for bug in BUGS], metavar="BUG")
     parser.add_argument("--search", action="append", choices=SEARCHES, help="only these; what the last finds is shrunk")
+    parser.add_argument("--to", type=lambda path: Path(str(path)).resolve(), default="stories", metavar="DIRECTORY")
     args = parser.parse_args()
     bugs = [bug for bug in BUGS if not args.only or bug.name in args.only]
     searches = args.search or list(SEARCHES)
@@ -154,6 +171,8 @@ def main() -> None:
             compare_searches(args.program, bugs, searches, args.tries)
         if "shrink" in args.parts:
             shrink_all(args.program, bugs, searches[-1])
+        if "stories" in args.parts:
+            write_stories(args.program, bugs, args.to)
         if "correct" in args.parts:
             check_correct(args.program)
 

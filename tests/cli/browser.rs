@@ -1,5 +1,6 @@
 //! Tests of HTML pages in a real browser. Without a browser, they print a note and are skipped.
 
+mod account;
 mod diagram;
 mod driver;
 mod history;

@@ -9,8 +9,10 @@ mod images;
 mod init;
 mod input;
 mod services;
+pub(crate) mod stories;
 mod templates;
 mod tests;
+mod visits;
 mod volumes;
 
 use std::fs;

@@ -22,8 +22,9 @@ const REACH: usize = 3_000;
 /// For how long after its end a fault is blamed for failures.
 const AFTERMATH: Span = Span::secs(3);
 /// The starts of requests that only set up a session.
-const SETUP: [&str; 9] =
-    ["connect ", "BEGIN", "CLIENT ", "HELLO", "AUTH", "PING", "ping", "SET NAMES", "SET AUTOCOMMIT"];
+const SETUP: [&str; 8] = ["connect ", "BEGIN", "HELLO", "AUTH", "PING", "ping", "SET NAMES", "SET AUTOCOMMIT"];
+/// Parts of the paths of files that tools keep for their own speed.
+const CACHES: [&str; 4] = ["/__pycache__/", "_cache/", "/.cache/", "/hsperfdata_"];
 
 /// What led to a violation.
 #[derive(Clone, Debug, Default)]
@@ -72,6 +73,9 @@ fn is_telling(entry: &Entry) -> bool {
                 && !entry.text.starts_with("Traceback")
                 && entry.text.contains(char::is_alphanumeric)
         }
+        Kind::Call if CACHES.iter().any(|name| entry.text.contains(name)) => false,
+        // Clients of Redis try commands that older servers do not have.
+        Kind::Request if entry.text.starts_with("CLIENT ") => false,
         _ if entry.is_bad => true,
         Kind::Request => !SETUP.iter().any(|start| entry.text.starts_with(start)),
         Kind::Connection => entry.exchange.as_ref().is_some_and(|exchange| exchange.bytes != [0; 2]),
@@ -96,7 +100,7 @@ impl Impact {
 
 /// The best rank of each entry so far. Lower ranks are better.
 struct Selection<'a> {
-    /// Those up to the violation.
+    /// Those up to the violation, or up to the operations that have revealed it.
     entries: &'a [Entry],
     ranks: BTreeMap<usize, usize>,
     repeats: BTreeMap<usize, usize>,
@@ -204,7 +208,9 @@ impl Story {
     /// decisive fault, if that is known.
     #[must_use]
     pub fn of(account: &Account, violation: &Violation, suspect: Option<&str>, length: usize) -> Self {
-        let entries = &account.entries[..account.entries.partition_point(|entry| entry.at <= violation.at)];
+        let witnesses = subject::witnesses(violation, &account.entries);
+        let end = witnesses.iter().filter_map(|&index| account.entries[index].until).fold(violation.at, Time::max);
+        let entries = &account.entries[..account.entries.partition_point(|entry| entry.at <= end)];
         let mut selection = Selection { entries, ranks: BTreeMap::new(), repeats: BTreeMap::new() };
         let mentions = subject::mentions(&violation.evidence, entries);
         let mut faults: Vec<(usize, &Impact)> =
@@ -231,6 +237,7 @@ impl Story {
         told.sort_by_key(|fault| fault.index);
         selection.add_subject(mentions, violation, &told);
         selection.add_ending(violation);
+        witnesses.into_iter().for_each(|index| selection.add_operation(index));
         let mut best: Vec<(usize, usize)> = selection.ranks.iter().map(|(&index, &rank)| (rank, index)).collect();
         best.sort_unstable();
         let chosen: BTreeSet<usize> =
@@ -258,6 +265,18 @@ impl Selection<'_> {
                 self.add(index, 1 + 2 * place.saturating_sub(usize::from(operation.is_some())) + nth / 3)
             });
         }
+    }
+
+    /// Adds an operation, and the request whose response has ended it.
+    fn add_operation(&mut self, index: usize) {
+        let (operation, entries) = (&self.entries[index], self.entries);
+        let is_within = |entry: &Entry| entry.until.is_some() && entry.until == operation.until;
+        let later = (index..entries.len()).take_while(|&it| Some(entries[it].at) <= operation.until);
+        self.add(index, 1);
+        later
+            .filter(|&it| entries[it].kind == Kind::Request && is_within(&entries[it]))
+            .take(1)
+            .for_each(|it| self.add(it, 1));
     }
 
     /// Adds crashes by signals, and what happened last.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_model::property::Evidence;
+use seedstorm_model::property::{Evidence, Violation};
 
 use crate::entry::{Entry, Kind};
 
@@ -43,5 +43,24 @@ pub(crate) fn mentions<'a>(evidence: &'a Evidence, entries: &[Entry]) -> BTreeMa
         }
     }
     found.retain(|_, all| (1..=MOST_MENTIONS).contains(&all.len()));
+    found
+}
+
+/// The operations that reveal a lost write: the next successful ones with its key, up to the first read.
+///
+/// The checker of linearizability names the write, so the fault that has lost it may come after the violation.
+pub(crate) fn witnesses(violation: &Violation, entries: &[Entry]) -> Vec<usize> {
+    let value = |wanted: &str| violation.evidence.values.iter().find(|(name, _)| name == wanted).map(|it| &it.1);
+    let Some(key) = value("key").filter(|_| value("asked").is_some_and(|asked| !asked.starts_with("Get"))) else {
+        return Vec::new();
+    };
+    let reveals = |entry: &Entry| {
+        entry.kind == Kind::Operation
+            && entry.at >= violation.at
+            && entry.outcome.starts_with("Ok")
+            && identifiers(&entry.text).any(|word| word == key)
+    };
+    let mut found: Vec<usize> = (0..entries.len()).filter(|&index| reveals(&entries[index])).take(3).collect();
+    found.truncate(found.iter().position(|&index| entries[index].text.contains(" Get(")).map_or(3, |read| read + 1));
     found
 }

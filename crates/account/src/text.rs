@@ -12,14 +12,14 @@ pub(crate) fn clipped(mut text: String, most: usize) -> String {
     text
 }
 
-/// The start of some bytes on one line. Binary data is reduced to the words in it.
+/// The start of some bytes on one line. Binary data is reduced to the ASCII words in it.
 pub(crate) fn readable(bytes: &[u8]) -> String {
     let start = &bytes[..bytes.len().min(4 * LONGEST)];
     let text = String::from_utf8_lossy(start);
     let is_binary = |char: char| char == '\u{fffd}' || char.is_control() && !char.is_whitespace();
     // The last character may be cut in two.
     let words: Vec<&str> = if text.trim_end_matches('\u{fffd}').contains(is_binary) {
-        text.split(|char: char| is_binary(char) || char.is_control()).filter(|word| word.trim().len() >= 3).collect()
+        text.split(|char: char| !char.is_ascii() || char.is_control()).filter(|word| word.trim().len() >= 3).collect()
     } else {
         text.split_whitespace().collect()
     };

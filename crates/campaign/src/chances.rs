@@ -60,13 +60,16 @@ impl FailedRun<'_> {
         self.outcome.plan.timeline.iter().filter_map(|entry| Some((&*entry.id, entry.at?))).collect()
     }
 
-    /// Just before the violation, on both sides of the last faults, and evenly spread instants, as many as allowed.
+    /// Just before the violation, on both sides of the faults that are nearest to it, and evenly spread instants.
+    ///
+    /// A violation that is found after the run may have its cause in a later fault, as when that loses a write.
     fn instants(&self, violation: Time, most: u64) -> Vec<Time> {
-        let onsets: BTreeSet<u64> = self.onsets().into_values().filter(|&at| at <= violation).map(|at| at.0).collect();
-        let last = violation.0.saturating_sub(1);
-        let (start, mut instants) = (self.plan.start().0.min(last), BTreeSet::from([last]));
-        let faults = onsets.iter().rev().take((most as usize - 1).max(2) / 2);
-        instants.extend(faults.flat_map(|&at| [at.saturating_sub(1), at]));
+        let mut onsets: Vec<u64> = self.onsets().into_values().map(|at| at.0).collect();
+        onsets.sort_by_key(|&at| (at.abs_diff(violation.0), at));
+        onsets.truncate((most as usize - 1).max(2) / 2);
+        let last = onsets.iter().copied().fold(violation.0.saturating_sub(1), u64::max);
+        let (start, mut instants) = (self.plan.start().0.min(last), BTreeSet::from([violation.0.saturating_sub(1)]));
+        instants.extend(onsets.into_iter().flat_map(|at| [at.saturating_sub(1), at]));
         let left = most.saturating_sub(instants.len() as u64);
         instants.extend((0..left).map(|step| start + (last - start) / left * step));
         instants.into_iter().map(Time).collect()

@@ -9,7 +9,7 @@ use tonic::transport::{Endpoint, Server};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
-use super::lab::facts;
+use super::lab::{facts, requests};
 
 #[derive(Debug)]
 #[expect(dead_code, reason = "read through `Debug`")]
@@ -52,4 +52,13 @@ fn grpc_calls_succeed_and_repeat() {
         assert!(served > 100, "{served} of {}", first.len());
         assert_eq!(first, facts(health, faults, seed));
     }
+}
+
+#[test]
+fn grpc_calls_are_decoded_with_their_methods() {
+    let cut =
+        r#""faults": { "timeline": [{ "id": "p", "at": "5s", "lasts": "1s", "who": 1, "kind": { "pause": {} } }] }"#;
+    let all = requests(health, cut);
+    let served = all.iter().filter(|it| *it == "gRPC /grpc.health.v1.Health/Check => OK").count();
+    assert!(served > 300 && served < all.len(), "{served} of {all:?}");
 }

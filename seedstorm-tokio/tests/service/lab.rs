@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use seedstorm_account::{Kind, Recorder};
 use seedstorm_tokio::Service;
 use seedstorm_tokio::seedstorm::rng::Seed;
 use seedstorm_tokio::seedstorm::runner::{FirstDifference, RunOptions, RunResult, prepare};
@@ -38,6 +39,16 @@ pub(crate) fn facts(service: fn() -> Service, more: &str, seed: u64) -> Vec<Stri
     let result = run(service, more, seed, RunOptions { tracer: Some(tracer), ..RunOptions::default() });
     assert_eq!(result.outcome.failure(), None);
     facts.take()
+}
+
+/// The requests of a run, each with its outcome.
+pub(crate) fn requests(service: fn() -> Service, more: &str) -> Vec<String> {
+    let (recorder, mut options) = (Rc::new(RefCell::new(Recorder::default())), RunOptions::default());
+    let shared = Rc::clone(&recorder);
+    options.inspection.capture = Some(Box::new(move |event| shared.borrow_mut().capture(event)));
+    let plan = run(service, more, 0, options).outcome.plan;
+    let entries = recorder.take().finish_run([&plan, &plan], &Default::default()).entries;
+    entries.iter().filter(|it| it.kind == Kind::Request).map(|it| format!("{} => {}", it.text, it.outcome)).collect()
 }
 
 /// How a run failed.

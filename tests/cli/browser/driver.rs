@@ -114,6 +114,13 @@ impl Browser {
         self.wait(&format!("return innerWidth === {width}"));
     }
 
+    /// Makes the user prefer `light` or `dark` pages.
+    pub(crate) fn emulate_scheme(&self, scheme: &str) {
+        let params = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
+        self.post("/goog/cdp/execute", &json!({ "cmd": "Emulation.setEmulatedMedia", "params": params }));
+        self.wait(&format!("return matchMedia('(prefers-color-scheme: {scheme})').matches"));
+    }
+
     /// Runs a script and returns its result.
     pub(crate) fn script(&self, script: &str) -> Value {
         self.post("/execute/sync", &json!({ "script": script, "args": [] }))

@@ -38,17 +38,27 @@ fn string<'a>(input: &mut &'a [u8]) -> &'a [u8] {
     text
 }
 
-/// A counted list of values, as far as it is there. `is_binary` says which of them are in the binary format.
-fn values(mut input: &[u8], is_binary: impl Fn(usize) -> bool) -> Vec<String> {
+/// A value in the text format or in the binary one. Short values that are no text are taken for integers.
+fn value(bytes: &[u8]) -> String {
+    let is_text = str::from_utf8(bytes).is_ok_and(|text| !text.contains(|it: char| it.is_control() && it != '\n'));
+    match (bytes.len(), bytes.first()) {
+        (1 | 2 | 4, _) | (8, Some(0 | 0xff)) if !is_text || bytes == b"\n" => {
+            let unused = 64 - 8 * bytes.len();
+            ((big_endian(bytes) as i64) << unused >> unused).to_string()
+        }
+        (..=16, _) if !is_text => bytes.iter().fold("\\x".to_owned(), |text, byte| text + &format!("{byte:02x}")),
+        _ => readable(bytes),
+    }
+}
+
+/// A counted list of values, as far as it is there.
+fn values(mut input: &[u8]) -> Vec<String> {
     let count = input.split_off(..2).map_or(0, big_endian);
-    let value = |place: usize| match input.split_off(..4)? {
+    let next = |_| match input.split_off(..4)? {
         [0xff, ..] => Some("NULL".to_owned()),
-        length => Some(match input.split_off(..big_endian(length).min(input.len()))? {
-            number @ ([0, ..] | [_]) if is_binary(place) && number.len() <= 8 => big_endian(number).to_string(),
-            text => readable(text),
-        }),
+        length => input.split_off(..big_endian(length).min(input.len())).map(value),
     };
-    (0..count.min(100)).map_while(value).collect()
+    (0..count.min(100)).map_while(next).collect()
 }
 
 impl Postgres {
@@ -69,8 +79,7 @@ impl Postgres {
     fn read_bind(&mut self, mut body: &[u8]) {
         let (_portal, name) = (string(&mut body), string(&mut body));
         let count = body.split_off(..2).map_or(0, big_endian);
-        let formats = body.split_off(..2 * count).unwrap_or_default();
-        let values = values(body, |place| formats.get(if count == 1 { 1 } else { 2 * place + 1 }) == Some(&1));
+        let values = values(body.get(2 * count..).unwrap_or_default());
         append(&mut self.request, "; ", self.statements.get(name).map_or("a prepared statement", String::as_str));
         append(&mut self.request, " with ", &values.join(", "));
     }
@@ -108,7 +117,7 @@ impl Postgres {
     fn read_server(&mut self, kind: u8, mut body: &[u8], found: &mut Vec<Message>) {
         match kind {
             b'D' if self.rows.0 < SHOWN_ROWS => {
-                append(&mut self.rows.1, " ", &format!("({})", values(body, |_| true).join(", ")));
+                append(&mut self.rows.1, " ", &format!("({})", values(body).join(", ")));
                 self.rows.0 += 1;
             }
             b'C' => {

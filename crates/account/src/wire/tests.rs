@@ -49,7 +49,7 @@ fn of_grpc() -> Turns {
 }
 
 fn of_postgres() -> Turns {
-    let bind = postgres(b'B', b"\0s\0\0\x01\0\x01\0\x01\0\0\0\x04\0\0\0\x07\0\0");
+    let bind = postgres(b'B', b"\0s\0\0\x01\0\x01\0\x02\0\0\0\x04\0\0\0\x07\0\0\0\x02\xfe\x0c\0\0");
     vec![
         (Client, b"\0\0\0\x08\x04\xd2\x16\x2f".to_vec()),
         (Server, b"N".to_vec()),
@@ -96,7 +96,11 @@ fn all() -> [(Turns, &'static str, &'static [&'static str]); 5] {
         (
             of_postgres(),
             "PostgreSQL",
-            &["connect as ann to shop: ready", "SELECT $1 with 7: SELECT 1: (7)", "COMMIT: !FATAL 57P01: shutdown"],
+            &[
+                "connect as ann to shop: ready",
+                "SELECT $1 with 7, -500: SELECT 1: (7)",
+                "COMMIT: !FATAL 57P01: shutdown",
+            ],
         ),
         (of_mysql(), "MySQL", &["connect as ann: OK", "SELECT id: 2 rows: (7) (NULL)", "DROP: !ERROR 1064: syntax"]),
         (of_redis(), "Redis", &["AUTH: OK", "GET k: 1 (nil) v", "ECHO: !LOADING wait"]),

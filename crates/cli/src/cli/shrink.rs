@@ -97,8 +97,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let (reproducer, runner, notes) = replay::load_to_run(&args.file, runners, console)?;
     let out = args.out.clone().unwrap_or_else(|| default_output(&args.file));
     args.check(&out)?;
+    let after = |nanos: u64| start.checked_add(Duration::from_nanos(nanos));
+    let (deadline, for_report) = (args.time.and_then(|time| after(time.0)), u64::from(!args.no_report));
     let budget = ShrinkBudget {
-        deadline: args.time.and_then(|time| start.checked_add(Duration::from_nanos(time.0))),
+        // The report gets the last tenth of the time.
+        deadline: args.time.and_then(|time| after(time.0 - time.0 / 10 * for_report)),
         runs: args.budget,
         events: u64::MAX,
         ..ShrinkBudget::default()
@@ -112,9 +115,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
     write_atomically(&out, shrink::text(&shrunk.scenario)).map_err(|error| CliError::unwritable(&out, &error))?;
     if shrunk.runs < budget.runs {
-        verify_output(runner, &out, &shrunk, budget.deadline)?;
+        verify_output(runner, &out, &shrunk, deadline)?;
     }
-    let report = args.write_report((runner, &out), &shrunk, (budget.deadline, jobs), console)?;
+    let report = args.write_report((runner, &out), &shrunk, (deadline, jobs), console)?;
     let exit = if shrunk.is_certified { Exit::Holds } else { Exit::Unknown };
     let file = out.display().to_string();
     let run = command(&format!("run {}", quote(&file)));

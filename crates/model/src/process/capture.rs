@@ -53,7 +53,7 @@ pub struct Packet {
     pub content: PacketContent,
 }
 
-/// What a packet carries. The segments of each direction are numbered from 0.
+/// What a packet carries. The segments of each direction are numbered from 1, after the handshake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PacketContent {
     /// A SYN, with the source port and the destination port.

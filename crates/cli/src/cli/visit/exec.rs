@@ -81,7 +81,11 @@ fn converse(
     let (mut input, mut last_input, mut looks_at) = (Input::default(), began, began + UNASKED);
     while !interrupt::stop_flag().load(Ordering::Relaxed) {
         let now = run.now();
-        let gone = || CliError::input(format!("--exec: {name} went down at {now}, before the command ended"));
+        let gone = || {
+            CliError::input(format!(
+                "--exec: {name} went down at {now}, before the command ended; choose an earlier instant with --at"
+            ))
+        };
         let progress = run.computer(node).ok_or_else(gone)?.poll_command();
         if pass_on(&progress.output, io::stdout()).and(pass_on(&progress.errors, io::stderr())).is_err() {
             // As if SIGPIPE had killed it.

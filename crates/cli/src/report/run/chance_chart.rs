@@ -90,7 +90,7 @@ pub(super) fn section(chances: &[Chance], outcome: &Outcome) -> String {
     format!(
         "<section id=\"chances\"><h2>Chance of failure over time</h2>\n<div class=\"plot\"><svg height=\"{}\" role=\"img\" aria-label=\"The share of \
          failing branches by the time at which they begin\">{svg}</svg></div>\n<p class=\"dim\">A branch goes on from an instant with other \
-         random draws and without further faults. Of {runs} from {}, {}.</p></section>\n",
+         random draws and without further faults. {runs} branches were run from {}: {}.</p></section>\n",
         BOTTOM + 24,
         plural(chances.len() as u64, "instant"),
         summary(chances)

@@ -10,7 +10,7 @@ const quoted = (word) => (/^[\w.:@%+=\/-]+$/.test(word) ? word : `'${word.replac
 function commands(n) {
   const node = account.nodes_of(n).at(account.fault_at.has(n) ? 0 : -1);
   if (node === undefined) return "";
-  const [start, name] = [`${account.replay} --at ${quoted(account.fault_at.get(n)?.id ?? format_instant(account.at[n]))}`, quoted(account.names[node])];
+  const [start, name] = [`${account.replay} --at ${quoted(account.fault_at.get(n)?.id ?? `${(account.at[n] / 1e9).toFixed(9)}s`)}`, quoted(account.names[node])];
   const actions = [...(account.has_programs ? [`--exec ${name}`, `--gdb ${name}`] : []), `--files ${name} --to files`];
   return actions.map((action) => `${start} ${action}`).join("\n");
 }

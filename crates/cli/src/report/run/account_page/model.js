@@ -3,8 +3,8 @@
 const by_id = (id) => document.getElementById(id);
 const count = (n) => n.toLocaleString("en");
 
-/** Formats an instant as the command line reads it. It is rounded up, so that what happened then is included. */
-const format_instant = (ns) => `${(Math.ceil(ns / 1e3) / 1e6).toFixed(6)}s`;
+/** Formats an instant in whole microseconds. */
+const format_instant = (ns) => `${(Math.floor(ns / 1e3) / 1e6).toFixed(6)}s`;
 
 function format_span(ns) {
   const [unit, scale] = [["s", 1e9], ["ms", 1e6], ["us", 1e3]].find(([, scale]) => ns >= scale) ?? ["ns", 1];

@@ -1,0 +1,133 @@
+//! The story of a failure: what a crash has lost, requests, and backtraces.
+
+use std::process::Command;
+
+use super::{assert_has, expect, is_installed, project};
+use crate::lab::Sandbox;
+use crate::programs::compile;
+
+/// A line that would do harm in a terminal or in a page.
+pub(crate) const HOSTILE: &str = "</script><img src=x onerror=alert(1)>";
+
+/// A kill interrupts the second of three orders. The test then says that it is lost.
+pub(crate) fn shop() -> Option<Sandbox> {
+    let compose = "x-seedstorm:
+  faults: {timeline: [{id: cut, after: {fact: line storing, nth: 2}, lasts: 100ms, who: shop, kind: {kill: {}}}]}
+services:
+  shop: {command: sh shop.sh}
+  test: {command: sh test.sh, depends_on: [shop]}";
+    let server = "exec busybox nc -ll -p 80 -e sh answer.sh";
+    let answer = format!(
+        r#"read -r method path version; while read -r line && [ ${{#line}} -gt 1 ]; do :; done
+printf 'storing %s {HOSTILE}\033[2J\n' $path >&2; sleep 0.01
+printf 'HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n'"#
+    );
+    let test = r#"for n in 71 72 73; do sleep 0.3; curl -sf -X POST shop/$n || lost=$n; done
+[ -z "$lost" ] || { echo "order $lost is lost"; exit 1; }"#;
+    (is_installed("/usr/bin/curl") && is_installed("/bin/busybox"))
+        .then(|| project(compose, &[("shop.sh", server), ("answer.sh", &answer), ("test.sh", test)]))
+}
+
+/// A program with two threads. It is paused in round 12, and has a segmentation fault in round 17.
+pub(crate) fn counter() -> Option<Sandbox> {
+    let compose = "x-seedstorm:
+  faults: {timeline: [{id: nap, after: {fact: line round, nth: 12}, lasts: 20ms, who: app, kind: {pause: {}}}]}
+services:
+  app: {command: ./counter 17}";
+    let lab = project(compose, &[]);
+    compile(&lab, "counter", include_str!("counter.c"), &["-g", "-pthread"]).then_some(lab)
+}
+
+/// A service that has the file `/var/lib/data`, runs this command, and then has a power failure. After that, it fails.
+pub(super) fn store(command: &str) -> Sandbox {
+    let compose = "x-seedstorm:
+  faults: {timeline: [{id: off, after: {fact: line saved}, lasts: 10ms, who: db, kind: {crash: {}}}]}
+services:
+  db: {command: sh db.sh}";
+    let script = format!(
+        "cd /var/lib; [ ! -e data ] || exit 1; echo first > data; sync; sleep 1.5; {command}; echo saved; sleep 999"
+    );
+    project(compose, &[("db.sh", &script)])
+}
+
+#[test]
+fn a_file_that_was_not_synced_and_a_directory_that_was_not_synced_have_different_stories() {
+    let stories = |command: &str| {
+        let lab = store(command);
+        (0..6).map(|seed| expect(&lab, 1, &format!("run compose.yaml --seed {seed}")).unwrapped()).collect::<String>()
+    };
+    let (file, directory) = (stories("echo second > new; sync ."), stories("echo second > new; sync new; mv new data"));
+    assert_has(&file, &["lost write of 7 bytes", "(an fsync of /var/lib/new would have saved it)"]);
+    assert_has(
+        &directory,
+        &[
+            "lost rename /var/lib/new to /var/lib/data (an fsync of the directory /var/lib would have saved it)",
+            "kept rename /var/lib/new to /var/lib/data",
+        ],
+    );
+    assert!(!file.contains("of the directory") && !directory.contains("lost write"), "{file}\n{directory}");
+    assert_has(&expect(&store("echo second > new; sync"), 1, "run compose.yaml").out, &["lost nothing"]);
+}
+
+#[test]
+fn the_verdict_comes_first_and_then_the_fault_with_the_request_that_it_interrupted() {
+    let Some(lab) = shop() else { return };
+    let said = expect(&lab, 1, "run compose.yaml");
+    assert_has(
+        &said.out.lines().take(14).collect::<Vec<_>>().join("\n"),
+        &[
+            "VIOLATED: test: sh test.sh",
+            "order 72 is lost",
+            "SIGKILL to shop",
+            "interrupted test -> shop: POST /72 => no answer",
+        ],
+    );
+    assert_has(&said.out, &["test -> shop: POST /71 => 201 Created", "shop: logs: storing /72", "shop: starts again"]);
+    assert!(said.out.contains(r"\u{1b}[2J") && !said.out.contains('\x1b'), "{}", said.out);
+}
+
+#[test]
+fn recording_changes_no_digest_and_wireshark_reads_the_packets() {
+    let Some(lab) = shop() else { return };
+    let digest = |options: &str| {
+        expect(&lab, 1, &format!("run compose.yaml --json{options}")).json()["outcome"]["digest"].clone()
+    };
+    let plain = digest("");
+    assert!(plain.is_string() && plain == digest(" --pcap all.pcap --core core --report run.html"), "{plain}");
+    if is_installed("/usr/bin/tcpdump") {
+        let read = Command::new("tcpdump").args(["-nvv", "-r"]).arg(lab.path("all.pcap")).output().unwrap();
+        let text = String::from_utf8(read.stdout).unwrap();
+        assert_has(&text, &["POST /71 HTTP/1.1", "HTTP/1.1 201 Created", "Flags [S.]", "(correct)"]);
+        assert!(!text.contains("incorrect") && !text.contains("bad cksum"), "{text}");
+    }
+}
+
+#[test]
+fn a_crash_by_a_signal_has_a_backtrace_and_a_core() {
+    let Some(lab) = counter() else { return };
+    let said = expect(&lab, 1, "run compose.yaml --core core");
+    assert_has(&said.out, &["crashed with SIGSEGV at address 0x0 #0 store at source.c:10 #1 count at source.c:18"]);
+    if is_installed("/usr/bin/gdb") {
+        let mut gdb = Command::new("gdb");
+        gdb.args(["-nx", "-batch", "-ex", "bt", "-ex", "print total", "counter", "core"]).current_dir(lab.path(""));
+        let text = String::from_utf8(gdb.output().unwrap().stdout).unwrap();
+        assert_has(&text, &["signal SIGSEGV", "store (place=0x0, value=17)", "$1 = 16"]);
+    }
+    assert!(Command::new("strip").arg(lab.path("counter")).status().unwrap().success());
+    assert_has(&expect(&lab, 1, "run compose.yaml").out, &["#0 counter+0x"]);
+}
+
+#[test]
+fn the_chance_of_failure_jumps_at_the_fault_that_is_needed() {
+    let lab = store("echo second > new");
+    let reproducer = expect(&lab, 1, "run compose.yaml").row("reproducer").to_owned();
+    let shrunk = |jobs: u32| {
+        expect(&lab, 0, &format!("shrink {reproducer} --chances 16 --jobs {jobs} --out s.json --force --json")).json()
+    };
+    let result = shrunk(1);
+    let failed: Vec<u64> =
+        result["chances"].as_array().unwrap().iter().map(|it| it["failed"].as_u64().unwrap()).collect();
+    assert!(failed.is_sorted() && failed[0] == 0 && failed.last() == Some(&4), "{failed:?}");
+    assert_eq!(result["chances"], shrunk(2)["chances"]);
+    assert_has(&lab.read("s.report.html"), &["Chance of failure over time", "and 0 of 4 that begin just before"]);
+}

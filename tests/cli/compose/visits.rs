@@ -1,0 +1,134 @@
+//! Commands, exports of files and gdb at an instant of a run.
+
+use std::fs;
+use std::io::Write;
+use std::process::Stdio;
+
+use super::stories::{counter, store};
+use super::{assert_has, expect, is_installed};
+use crate::lab::{ProgramOutput, Sandbox};
+
+const SWAP: &str = "echo second > new; sync new; mv new data";
+
+/// Runs seedstorm with these options, and with these words after `--`.
+fn visit(lab: &Sandbox, options: &str, words: &[&str]) -> ProgramOutput {
+    lab.run(&options.split(' ').chain(["--"]).chain(words.iter().copied()).collect::<Vec<_>>())
+}
+
+#[test]
+fn a_command_sees_the_service_at_a_time_a_fault_or_a_line() {
+    let lab = store(SWAP);
+    for (instant, content) in [("1s", "first\n"), ("off", "second\n"), ("line:saved", "second\n")] {
+        let said = visit(&lab, &format!("run compose.yaml --at {instant} --exec db"), &["cat", "/var/lib/data"]);
+        assert_eq!((said.code, &*said.out), (0, content), "{instant}: {}", said.err);
+    }
+}
+
+#[test]
+fn a_shell_reads_its_input_and_leaves_the_recorded_run_as_it_is() {
+    let lab = store(SWAP);
+    let reproducer = expect(&lab, 1, "run compose.yaml").row("reproducer").to_owned();
+    let mut command = lab.command(&["replay", &reproducer, "--at", "1s", "--exec", "db"]);
+    let mut shell = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    shell.stdin.take().unwrap().write_all(b"cd /var/lib\nls\nrm data\nls\nexit 7\n").unwrap();
+    let said = ProgramOutput::of(&shell.wait_with_output().unwrap());
+    assert_eq!((said.code, said.out.matches("data").count()), (7, 1), "{}{}", said.out, said.err);
+    assert_has(&expect(&lab, 1, &format!("replay {reproducer}")).out, &["Replayed exactly"]);
+}
+
+#[test]
+fn files_are_exported_as_they_are_seen_or_as_they_are_durable() {
+    let lab = store(&format!("ln -s /etc/passwd out; ln -s data in; {SWAP}"));
+    expect(&lab, 0, "run compose.yaml --at off --files db:/var/lib --to seen");
+    assert_eq!(
+        [lab.read("seen/data"), lab.read("seen/in"), lab.read("seen/out")],
+        ["second\n", "second\n", "/etc/passwd\n"]
+    );
+    assert!(lab.path("seen/in").is_symlink() && !lab.path("seen/out").is_symlink());
+    expect(&lab, 0, "run compose.yaml --at off --files db:/var/lib --to durable --power-failure");
+    assert_eq!([lab.read("durable/data"), lab.read("durable/new")], ["first\n", "second\n"]);
+    // The service is down then.
+    expect(&lab, 0, "run compose.yaml --at 1.51s --files db --to all");
+    assert!(fs::read_to_string(lab.path("all/var/lib/data")).is_ok());
+}
+
+#[test]
+fn bad_instants_services_and_commands_have_clear_messages() {
+    let lab = store(SWAP);
+    let before = lab.files();
+    for (options, code, message) in [
+        ("--at 99s --exec db -- true", 2, "--at: the run ends at 1.5"),
+        ("--at of --exec db -- true", 2, "did you mean \"off\"?"),
+        ("--at line:never --exec db -- true", 2, "before any program logs \"never\""),
+        ("--at 1s --exec bd -- true", 2, "there is no node \"bd\""),
+        ("--at 1.51s --exec db -- true", 2, "at 1.51s, db is down; choose another instant"),
+        ("--at 1s --exec db -- absent", 2, "absent is not installed"),
+        ("--at 1s --exec db --timeout 200ms -- sleep 5", 6, "has not ended after 200ms of virtual time"),
+        ("--at 1s --files db:/absent --to x", 2, "it has no directory /absent"),
+        ("--at 1s --files db:/var/../.. --to x", 2, "must be an absolute path without \"..\""),
+        ("--at 1s --files db --to db.sh", 2, "db.sh already exists"),
+        ("--at 1s --gdb db --listen 192.0.2.1:1234", 2, "must be a port of the loopback interface"),
+        ("--at 1s --gdb db --process absent", 2, "has no process \"absent\"; it has 1 (sh db.sh)"),
+    ] {
+        assert_has(&expect(&lab, code, &format!("run compose.yaml {options}")).err, &[message]);
+    }
+    assert_eq!(lab.files(), before);
+    assert_has(
+        &expect(&lab, 2, "run raft/default --at 1s --exec n0").err,
+        &["the nodes of raft are no Linux programs"],
+    );
+}
+
+/// Debugs the counter from its pause on, and returns what gdb and seedstorm print.
+fn debug(commands: &[&str]) -> Option<String> {
+    let lab = counter().filter(|_| is_installed("/usr/bin/gdb"))?;
+    let reproducer = expect(&lab, 1, "run compose.yaml").row("reproducer").to_owned();
+    let words: Vec<&str> = ["-nx", "-batch"].into_iter().chain(commands.iter().flat_map(|&it| ["-ex", it])).collect();
+    let said = visit(&lab, &format!("replay {reproducer} --at nap --gdb app"), &words);
+    assert_eq!(said.code, 1, "{}{}", said.out, said.err);
+    assert_has(&said.err, &["the run is identical to the recorded one"]);
+    Some(said.out + &said.err)
+}
+
+#[test]
+fn gdb_steps_goes_back_and_continues_to_the_same_failure() {
+    let Some(text) = debug(&[
+        "info threads",
+        "print total",
+        "break store",
+        "continue",
+        "next",
+        "print total",
+        "print total = 0",
+        "delete",
+        "goto 150ms",
+        "print total",
+        "continue",
+        "backtrace",
+        "continue",
+    ]) else {
+        return;
+    };
+    assert_has(
+        &text,
+        &[
+            "Thread 1.101",
+            "$1 = 11",
+            "Breakpoint 1, store (",
+            "value=12)",
+            "$2 = 12",
+            "Cannot access memory",
+            "$3 = 1 ",
+        ],
+    );
+    assert_has(
+        &text,
+        &["received signal SIGSEGV", "store (place=0x0, value=17)", "in count (", "VIOLATED: clean_boot"],
+    );
+}
+
+#[test]
+fn gdb_sees_the_original_code_of_a_patched_call_site() {
+    let Some(text) = debug(&["print/x first_byte", "x/1i &site"]) else { return };
+    assert_has(&text, &["$1 = 0xeb", "<site>: syscall"]);
+}
