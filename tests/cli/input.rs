@@ -175,7 +175,7 @@ fn invalid_options() {
 
       tip: a similar argument exists: '--seed'
 
-    Usage: seedstorm run --seed <SEED> <SCENARIO>
+    Usage: seedstorm run --seed <SEED> <SCENARIO> [WORDS]...
 
     For more information, try '--help'.
     "#);

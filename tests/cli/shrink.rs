@@ -45,7 +45,7 @@ fn the_result_can_be_printed_as_json() {
     assert_eq!(document["failure"]["property"], "leader_completeness");
     assert_eq!(document["is_certified"], true);
     assert!(document["needed"].as_array().is_some_and(|needed| !needed.is_empty()));
-    assert_eq!(lab.files(), ["failures", "scenario.json", "x.reproducer.json", "y.json"]);
+    assert_eq!(lab.files(), ["failures", "scenario.json", "x.reproducer.json", "y.json", "y.report.html"]);
 }
 
 #[test]

@@ -13,10 +13,8 @@ use seedstorm_model::process::capture::Survival;
 use seedstorm_model::property::Violation;
 
 use crate::entry::{Account, Entry, Impact, Kind};
-use crate::subject;
+use crate::subject::{self, MOST_FAULTS};
 
-/// How many faults a story tells of.
-const MOST_FAULTS: usize = 4;
 /// How many entries are looked at on either side of a fault.
 const REACH: usize = 3_000;
 /// For how long after its end a fault is blamed for failures.

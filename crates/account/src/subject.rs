@@ -6,6 +6,9 @@ use seedstorm_model::property::{Evidence, Violation};
 
 use crate::entry::{Entry, Kind};
 
+/// How many faults a story tells of.
+pub(crate) const MOST_FAULTS: usize = 4;
+
 /// A word that more entries have says nothing.
 const MOST_MENTIONS: usize = 24;
 
@@ -48,7 +51,8 @@ pub(crate) fn mentions<'a>(evidence: &'a Evidence, entries: &[Entry]) -> BTreeMa
 
 /// The operations that reveal a lost write: the next successful ones with its key, up to the first read.
 ///
-/// The checker of linearizability names the write, so the fault that has lost it may come after the violation.
+/// The checker of linearizability names the write, so the fault that has lost it may come after the violation. If a run
+/// has so few faults that its story tells of all, the first such operation after the last fault counts too.
 pub(crate) fn witnesses(violation: &Violation, entries: &[Entry]) -> Vec<usize> {
     let value = |wanted: &str| violation.evidence.values.iter().find(|(name, _)| name == wanted).map(|it| &it.1);
     let Some(key) = value("key").filter(|_| value("asked").is_some_and(|asked| !asked.starts_with("Get"))) else {
@@ -62,5 +66,8 @@ pub(crate) fn witnesses(violation: &Violation, entries: &[Entry]) -> Vec<usize> 
     };
     let mut found: Vec<usize> = (0..entries.len()).filter(|&index| reveals(&entries[index])).take(3).collect();
     found.truncate(found.iter().position(|&index| entries[index].text.contains(" Get(")).map_or(3, |read| read + 1));
+    let faults: Vec<usize> = (0..entries.len()).filter(|&index| entries[index].kind == Kind::Fault).collect();
+    let last = faults.last().filter(|&&last| faults.len() <= MOST_FAULTS && found.iter().all(|&index| index < last));
+    found.extend(last.and_then(|&last| (last..entries.len()).find(|&index| reveals(&entries[index]))));
     found
 }

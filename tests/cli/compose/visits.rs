@@ -57,6 +57,7 @@ fn bad_instants_services_and_commands_have_clear_messages() {
     let lab = store(SWAP);
     let before = lab.files();
     for (options, code, message) in [
+        ("other.yaml", 2, "unexpected argument \"other.yaml\""),
         ("--at 99s --exec db -- true", 2, "--at: the run ends at 1.5"),
         ("--at of --exec db -- true", 2, "did you mean \"off\"?"),
         ("--at line:never --exec db -- true", 2, "before any program logs \"never\""),
@@ -73,6 +74,7 @@ fn bad_instants_services_and_commands_have_clear_messages() {
         assert_has(&expect(&lab, code, &format!("run compose.yaml {options}")).err, &[message]);
     }
     assert_eq!(lab.files(), before);
+    expect(&lab, 1, "run -- compose.yaml");
     assert_has(
         &expect(&lab, 2, "run raft/default --at 1s --exec n0").err,
         &["the nodes of raft are no Linux programs"],

@@ -57,14 +57,14 @@ pub(super) struct VisitArgs {
     /// Start no gdb, and wait for one on this port of the loopback interface or on the Unix socket with this path
     #[arg(long, value_name = "PORT|PATH", requires = "gdb", conflicts_with = "words")]
     listen: Option<String>,
-    /// The command for --exec, or the arguments for gdb
-    #[arg(last = true, value_name = "WORDS", conflicts_with = "files", requires = "action")]
+    /// After --: the command for --exec, or the arguments for gdb
+    #[arg(value_name = "WORDS", conflicts_with = "files")]
     words: Vec<String>,
 }
 
 impl VisitArgs {
     pub(super) fn is_requested(&self) -> bool {
-        self.exec.is_some() || self.files.is_some() || self.gdb.is_some()
+        self.exec.is_some() || self.files.is_some() || self.gdb.is_some() || !self.words.is_empty()
     }
 
     /// `digest` is that of the recorded run, if there is one.
@@ -78,7 +78,10 @@ impl VisitArgs {
     ) -> Result<Exit, CliError> {
         let all = [("--exec", &self.exec), ("--files", &self.files), ("--gdb", &self.gdb)];
         let Some((option, target)) = all.into_iter().find_map(|(option, it)| Some((option, it.as_deref()?))) else {
-            return Ok(Exit::Holds);
+            let word = self.words.first().map_or("", String::as_str);
+            return Err(CliError::input(format!(
+                "unexpected argument {word:?}; name one file, or add --exec or --gdb"
+            )));
         };
         if let Some(other) = output.first_given() {
             return Err(CliError::input(format!("{option} and {other} cannot be combined; use two commands")));

@@ -4,14 +4,19 @@ set breakpoint pending on
 set can-use-hw-watchpoints 0
 set print thread-events off
 
+# gdb would print a line for each file that it looks for.
+define seedstorm-connect
+  with confirm off -- pipe target remote ADDRESS | sed '/^Reading .* from remote target/d'
+end
+
 define goto
   dont-repeat
   if $_thread == 0
-    with confirm off -- target remote ADDRESS
+    seedstorm-connect
   end
   monitor goto $arg0
   disconnect
-  with confirm off -- target remote ADDRESS
+  seedstorm-connect
 end
 document goto
 Go to an instant of the run, also to an earlier one.
@@ -29,11 +34,11 @@ define process
   dont-repeat
   monitor process $arg0
   disconnect
-  with confirm off -- target remote ADDRESS
+  seedstorm-connect
 end
 document process
 Debug another process of the service.
 Usage: process ID
 end
 
-target remote ADDRESS
+seedstorm-connect

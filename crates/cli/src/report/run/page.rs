@@ -108,9 +108,10 @@ impl Page<'_> {
         let names = self.run.names();
         let evidence = verdict::with_names(evidence, &names);
         let nodes = names.replace_in(&phrases::node_set(&evidence.nodes.iter().copied().collect()));
+        let nodes = nodes.trim_matches(['{', '}']);
         let description = verdict::property_description(self.run.runner, property);
         let known = [("property", property.as_str()), ("property says", description), ("violation", &evidence.kind)];
-        let known = known.into_iter().chain((!evidence.nodes.is_empty()).then_some(("nodes", nodes.as_str())));
+        let known = known.into_iter().chain((!evidence.nodes.is_empty()).then_some(("nodes", nodes)));
         let values = evidence.values.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         writeln!(page, "<dl id=\"evidence\">")?;
         for (name, value) in known.filter(|(_, value)| !value.is_empty()).chain(values) {

@@ -65,7 +65,8 @@ impl Telling<'_> {
             (1, 1) => "The fault".to_owned(),
             (shown, all) if shown == all => format!("The {all} faults"),
             (shown, all) => format!(
-                "The {shown} most suspicious of {} faults; `shrink` finds those that are needed",
+                "The {}most suspicious of {} faults; `shrink` finds those that are needed",
+                if shown == 1 { String::new() } else { format!("{shown} ") },
                 count(all as u64)
             ),
         }
