@@ -73,17 +73,18 @@ macro_rules! server {
     };
 }
 
-server!(zookeeper: "zookeeper", "no-sync", 4, "clean_boot");
-server!(sentinel: "sentinel", "no-wait", 6);
+server!(#[ignore = "slow; `.ci/run all` runs it"] zookeeper: "zookeeper", "no-sync", 4, "clean_boot");
+server!(#[ignore = "slow; `.ci/run all` runs it"] sentinel: "sentinel", "no-wait", 6);
 server!(postgres: "postgres", "async-commit", 8);
-server!(postgres_standby: "postgres-standby", "async-standby", 6);
+server!(#[ignore = "slow; `.ci/run all` runs it"] postgres_standby: "postgres-standby", "async-standby", 6);
 server!(#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"] nats: "nats", "default-sync", 10);
 server!(mariadb: "mariadb", "lazy-flush", 6);
 server!(flask: "flask", "no-sync", 6);
 server!(express: "express", "no-sync", 8);
-server!(jetty: "jetty", "no-sync", 6);
+server!(#[ignore = "slow; `.ci/run all` runs it"] jetty: "jetty", "no-sync", 6);
 
 #[test]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn programs_with_tls_repeat() {
     ["redis-tls", "etcd-tls", "zookeeper-tls"].into_iter().for_each(|name| holds(name, 2));
 }

@@ -49,6 +49,11 @@ struct Connection {
     summary: Option<EntryId>,
     /// The requests whose responses have not arrived, by their numbers.
     open: BTreeMap<u64, EntryId>,
+    /// The highest number of a request so far.
+    last_request: Option<u64>,
+    /// The requests whose responses have arrived after the client's FIN, each with the time of that. The client has
+    /// read them, unless it answers with a reset.
+    late: Vec<(EntryId, Time)>,
     is_accepted: bool,
     has_ended: bool,
 }
@@ -105,7 +110,12 @@ impl Connection {
     ) {
         let ([client, server], service) = (self.nodes, (protocol, self.ports[1]));
         let (side, id) = match message {
+            // A server may answer before the request is complete.
+            Message::Request(request, _) if Some(request) <= self.last_request && !self.open.contains_key(&request) => {
+                return;
+            }
             Message::Request(request, text) => {
+                self.last_request = self.last_request.max(Some(request));
                 let new = || timeline.add(new_entry(Kind::Request, (at, [client, server]), service, String::new()));
                 let id = *self.open.entry(request).or_insert_with(new);
                 timeline.get(id).into_iter().for_each(|entry| entry.text = clipped(text.clone(), LONGEST));
@@ -153,7 +163,14 @@ impl Connection {
                     .into_iter()
                     .for_each(|message| self.add((at, number), (message, protocol), timeline));
             }
-            PacketContent::Reset if side == Side::Client => self.end(at, Ending::ClosedByClient, timeline),
+            PacketContent::Reset if side == Side::Client => {
+                for (id, closed) in self.late.drain(..) {
+                    exchange_of(timeline, id)
+                        .into_iter()
+                        .for_each(|it| it.ending = Some((closed, Ending::ClosedByClient)));
+                }
+                self.end(at, Ending::ClosedByClient, timeline);
+            }
             _ => {}
         }
     }
@@ -174,7 +191,7 @@ impl Connection {
             self.summary.and_then(|id| exchange_of(timeline, id)).into_iter().for_each(|it| it.arrived = Some(at));
         }
         let (PacketContent::Data(number, _) | PacketContent::End(number)) = *content else { return };
-        let direction = &mut self.directions[side as usize];
+        let (has_fin, direction) = (self.directions[0].end.is_some(), &mut self.directions[side as usize]);
         direction.early.extend(Some(number).filter(|&number| number >= direction.arrived));
         while direction.early.remove(&direction.arrived) {
             direction.arrived += 1;
@@ -182,7 +199,11 @@ impl Connection {
         while let Some(&(_, id)) = direction.under_way.front().filter(|(last, _)| *last < direction.arrived) {
             direction.under_way.pop_front();
             match exchange_of(timeline, id) {
-                Some(Exchange { response: Some(response), .. }) if side == Side::Server => response.arrived = Some(at),
+                Some(Exchange { response: Some(response), ending, .. }) if side == Side::Server => {
+                    response.arrived = Some(at);
+                    let is_half_close = |&mut (_, how): &mut (Time, Ending)| has_fin && how == Ending::ClosedByClient;
+                    self.late.extend(ending.take_if(is_half_close).map(|(closed, _)| (id, closed)));
+                }
                 Some(exchange) => exchange.arrived = Some(at),
                 None => {}
             }
@@ -256,9 +277,19 @@ impl Connections {
         if self.all.get(&id).is_some_and(|known| (known.nodes, known.ports) == (nodes, ports) && !known.has_ended) {
             return;
         }
-        let (conversation, directions, summary, open, is_accepted, has_ended) = Default::default();
-        let mut connection =
-            Connection { nodes, ports, conversation, directions, summary, open, is_accepted, has_ended };
+        let (conversation, directions, summary, open, last_request, late, is_accepted, has_ended) = Default::default();
+        let mut connection = Connection {
+            nodes,
+            ports,
+            conversation,
+            directions,
+            summary,
+            open,
+            last_request,
+            late,
+            is_accepted,
+            has_ended,
+        };
         connection.add_summary(at, timeline);
         self.all.insert(id, connection);
     }
@@ -285,5 +316,47 @@ impl Connections {
             (exchange.is_one_way, exchange.arrived) = (true, Some(at));
             exchange.bytes[0] += bytes as u64;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The requests of one connection whose packets are a millisecond apart, and arrive at once.
+    fn requests(packets: Vec<(Side, PacketContent)>) -> Vec<String> {
+        let (mut connections, mut timeline) = (Connections::default(), Timeline::default());
+        let opening = [(Side::Client, PacketContent::Open([9, 80])), (Side::Server, PacketContent::Acknowledgement)];
+        for (at, (side, content)) in (0..).step_by(1_000_000).zip(opening.into_iter().chain(packets)) {
+            let packet = Packet { connection: 1, is_from_server: side == Side::Server, acknowledges: 0, content };
+            for is_sent in [true, false] {
+                connections.observe((Time(at), [NodeId(0), NodeId(1)]), (&packet, is_sent), &mut timeline);
+            }
+        }
+        timeline.finish().entries.iter().map(|entry| format!("{} => {}", entry.text, entry.outcome)).collect()
+    }
+
+    fn data(side: Side, number: u32, text: &str) -> (Side, PacketContent) {
+        (side, PacketContent::Data(number, text.as_bytes().into()))
+    }
+
+    const ANSWER: &str = "HTTP/1.1 204 Done\r\n\r\n";
+
+    #[test]
+    fn an_answer_after_a_fin_is_too_late_only_if_the_client_resets() {
+        let request = data(Side::Client, 1, "GET / HTTP/1.1\r\n\r\n");
+        let mut packets = vec![request, (Side::Client, PacketContent::End(2)), data(Side::Server, 1, ANSWER)];
+        assert_eq!(requests(packets.clone()), ["GET / => 204 Done"]);
+        packets.push((Side::Client, PacketContent::Reset));
+        assert_eq!(requests(packets), ["GET / => answer came too late (204 Done): the client closed the connection"]);
+    }
+
+    #[test]
+    fn a_request_that_is_answered_early_counts_once() {
+        let start = data(Side::Client, 1, "PUT / HTTP/1.1\r\nContent-Length: 4\r\n\r\nab");
+        assert_eq!(
+            requests(vec![start, data(Side::Server, 1, ANSWER), data(Side::Client, 2, "cd")]),
+            ["PUT / ab => 204 Done"]
+        );
     }
 }

@@ -19,6 +19,10 @@ use crate::subject::{self, MOST_FAULTS};
 const REACH: usize = 3_000;
 /// For how long after its end a fault is blamed for failures.
 const AFTERMATH: Span = Span::secs(3);
+/// For how long before the violation a stack in the log belongs to it.
+const DYING: Span = Span::ms(20);
+/// Parts of the frames of runtimes and their libraries.
+const RUNTIMES: [&str; 5] = ["/src/runtime/", "node:internal", "java.base/", "/lib/python", "/rustc/"];
 /// The starts of requests that only set up a session.
 const SETUP: [&str; 8] = ["connect ", "BEGIN", "HELLO", "AUTH", "PING", "ping", "SET NAMES", "SET AUTOCOMMIT"];
 /// Parts of the paths of files that tools keep for their own speed.
@@ -79,6 +83,16 @@ fn is_telling(entry: &Entry) -> bool {
         Kind::Connection => entry.exchange.as_ref().is_some_and(|exchange| exchange.bytes != [0; 2]),
         Kind::Call | Kind::Fact | Kind::Lifecycle => true,
     }
+}
+
+/// Whether an entry is a line of a stack that names a line of the program's own source.
+fn is_frame(entry: &Entry) -> bool {
+    let has_line =
+        |mark: &str| entry.text.split(mark).skip(1).any(|rest| rest.starts_with(|it: char| it.is_ascii_digit()));
+    entry.kind == Kind::Log
+        && entry.text.starts_with([' ', '\t'])
+        && (has_line(":") || has_line("\", line "))
+        && !RUNTIMES.iter().any(|name| entry.text.contains(name))
 }
 
 impl Impact {
@@ -290,6 +304,18 @@ impl Selection<'_> {
         };
         // The evidence has the last output.
         let is_new = |entry: &Entry| is_named(entry) && (entry.kind != Kind::Log || entry.at < violation.at);
-        self.add_first((0..entries.len()).rev(), 3, is_new);
+        // The last calls matter for a program that has ended, and not for a test.
+        let has_calls = violation.property == "clean_boot" || entries.iter().all(|entry| entry.kind != Kind::Request);
+        self.add_first((0..entries.len()).rev(), 3, |entry| is_new(entry) && (has_calls || entry.kind != Kind::Call));
+        let last = (0..entries.len())
+            .rev()
+            .take_while(|&index| violation.at.since(entries[index].at.min(violation.at)) < DYING);
+        let mut frames: Vec<usize> =
+            last.filter(|&index| is_named(&entries[index]) && is_frame(&entries[index])).collect();
+        // Python prints the innermost frame last, and others print it first.
+        if frames.first().is_some_and(|&index| !entries[index].text.contains("File \"")) {
+            frames.reverse();
+        }
+        frames.into_iter().take(2).for_each(|index| self.add(index, 1));
     }
 }

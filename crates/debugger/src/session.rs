@@ -9,6 +9,7 @@ use gdbstub::common::{Signal, Tid};
 use gdbstub::conn::Connection;
 use gdbstub::stub::state_machine::GdbStubStateMachine;
 use gdbstub::stub::{GdbStub, MultiThreadStopReason};
+use gdbstub::target::ext::breakpoints::WatchKind;
 use seedstorm_model::process::computer::DebuggerLink;
 use seedstorm_supervisor::{Debugger, Exit, Inferior, Resume, StopReason};
 
@@ -52,24 +53,23 @@ type Stub = GdbStubStateMachine<'static, Process, Output>;
 /// One connection of gdb to one process.
 pub struct Session {
     link: SharedLink,
-    others: Vec<(u32, String)>,
     /// `None` before the first stop.
     state: Option<(Stub, Process)>,
 }
 
 impl Session {
-    /// `processes` are all that the machine has.
+    /// A session that begins at the first stop.
     #[must_use]
-    pub fn new(link: Box<dyn DebuggerLink>, processes: Vec<(u32, String)>) -> Self {
-        Self { link: Rc::new(RefCell::new(link)), others: processes, state: None }
+    pub fn new(link: Box<dyn DebuggerLink>) -> Self {
+        Self { link: Rc::new(RefCell::new(link)), state: None }
     }
 
     fn begin(&mut self, inferior: &Inferior) -> Option<(Stub, Process)> {
-        let (link, others) = (Rc::clone(&self.link), std::mem::take(&mut self.others));
+        let link = Rc::clone(&self.link);
         let stub =
             GdbStub::builder(Output(Rc::clone(&link), Vec::new())).packet_buffer_size(PACKET_BYTES).build().ok()?;
         let mut process =
-            Process { inferior: inferior.clone(), resume: Resume::default(), link, others, files: BTreeMap::new() };
+            Process { inferior: inferior.clone(), resume: Resume::default(), link, files: BTreeMap::new() };
         Some((stub.run_state_machine(&mut process).ok()?, process))
     }
 
@@ -84,6 +84,10 @@ impl Session {
             StopReason::Attached | StopReason::Stepped => stopped(Signal::SIGTRAP),
             StopReason::Interrupted => stopped(Signal::SIGINT),
             StopReason::Breakpoint => MultiThreadStopReason::SwBreak(tid),
+            StopReason::Watched(used) => {
+                let kind = if used.has_reads { WatchKind::ReadWrite } else { WatchKind::Write };
+                MultiThreadStopReason::Watch { tid, kind, addr: used.address }
+            }
             StopReason::Signal(number) => stopped(signal_of(number)),
             StopReason::Executed => {
                 noted(&format!("has executed {}; `process {}` attaches to that", process.executable(), process.id()))

@@ -7,13 +7,14 @@ use std::rc::Rc;
 
 use gdbstub::common::{Pid, Signal, Tid};
 use gdbstub::target::ext::base::{BaseOps, multithread as threads};
+use gdbstub::target::ext::breakpoints::WatchKind;
 use gdbstub::target::ext::host_io::{self, HostIoErrno, HostIoError, HostIoOpenFlags, HostIoOpenMode, HostIoResult};
 use gdbstub::target::ext::{auxv, breakpoints, exec_file, monitor_cmd, thread_extra_info};
 use gdbstub::target::{Target, TargetError, TargetResult};
 use gdbstub_arch::x86::X86_64_SSE;
 use gdbstub_arch::x86::reg::{X86_64CoreRegs, X86SegmentRegs};
 use seedstorm_model::process::computer::DebuggerLink;
-use seedstorm_supervisor::{Inferior, InferiorThread, Resume};
+use seedstorm_supervisor::{Inferior, InferiorThread, Resume, Watchpoint};
 
 pub(crate) type SharedLink = Rc<RefCell<Box<dyn DebuggerLink>>>;
 
@@ -22,8 +23,6 @@ pub(crate) struct Process {
     pub(crate) inferior: Inferior,
     pub(crate) resume: Resume,
     pub(crate) link: SharedLink,
-    /// All processes of its machine, as they were when the session began.
-    pub(crate) others: Vec<(u32, String)>,
     /// The content of the files that gdb has opened.
     pub(crate) files: BTreeMap<u32, Vec<u8>>,
 }
@@ -173,7 +172,23 @@ impl thread_extra_info::ThreadExtraInfo for Process {
 }
 
 impl breakpoints::Breakpoints for Process {
-    supports! { support_sw_breakpoint: breakpoints::SwBreakpointOps<'_, Self>, }
+    supports! { support_sw_breakpoint: breakpoints::SwBreakpointOps<'_, Self>, support_hw_watchpoint: breakpoints::HwWatchpointOps<'_, Self>, }
+}
+
+/// The processor cannot watch only reads, so gdb watches all accesses for `rwatch`.
+impl breakpoints::HwWatchpoint for Process {
+    fn add_hw_watchpoint(&mut self, address: u64, length: u64, kind: WatchKind) -> TargetResult<bool, Self> {
+        let all = &mut self.resume.watchpoints;
+        all.push(Watchpoint { address, length, has_reads: kind != WatchKind::Write });
+        let fits = kind != WatchKind::Read && Watchpoint::fit(all);
+        all.truncate(all.len() - usize::from(!fits));
+        Ok(fits)
+    }
+
+    fn remove_hw_watchpoint(&mut self, address: u64, length: u64, kind: WatchKind) -> TargetResult<bool, Self> {
+        self.resume.watchpoints.retain(|it| *it != Watchpoint { address, length, has_reads: kind != WatchKind::Write });
+        Ok(true)
+    }
 }
 
 impl breakpoints::SwBreakpoint for Process {
@@ -195,7 +210,7 @@ impl monitor_cmd::MonitorCmd for Process {
         command: &[u8],
         mut out: monitor_cmd::ConsoleOutput<'_>,
     ) -> Result<(), Infallible> {
-        let answer = self.link.borrow_mut().monitor(&String::from_utf8_lossy(command), &self.others);
+        let answer = self.link.borrow_mut().monitor(&String::from_utf8_lossy(command), &self.inferior.all_processes());
         out.write_raw(answer.as_bytes());
         Ok(())
     }

@@ -267,7 +267,9 @@ impl Server {
             wakes_at = self.run(now, Clocks { wall, boot: UPTIME + now });
             std::mem::swap(points, &mut self.machine.world.points);
             self.state.commands.poll(&mut self.machine);
-            self.state.ended = self.machine.ended().filter(|_| !self.state.program.is_idle);
+            // The machine stays up for a command of the user.
+            self.state.ended =
+                self.machine.ended().filter(|_| !self.state.program.is_idle && self.state.user_command.is_none());
             if self.state.ended.is_some() {
                 let world = &mut self.machine.world;
                 world.log.close_lines((Time(now), world.sockets.me()));

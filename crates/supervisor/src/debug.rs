@@ -10,11 +10,14 @@ use libc::pid_t;
 use crate::abi::u32_at;
 use crate::cpu::Cpu;
 use crate::exit::Exit;
-use crate::guest::{self, Stop};
+use crate::guest::{self, Stop, Watchpoint};
 use crate::inferior::Inferior;
 
 const BREAKPOINT: u8 = 0xcc;
 const TRAPPED: Stop = Stop::Signal(libc::SIGTRAP);
+
+/// After this many steps or breakpoints without a system call, a thread may be waiting for another one.
+const MOST_STOPS: u32 = 2_000;
 
 /// Decides how a process goes on after each of its stops.
 pub trait Debugger {
@@ -34,6 +37,8 @@ pub enum StopReason {
     Interrupted,
     /// A thread has reached a breakpoint.
     Breakpoint,
+    /// A thread has used this memory.
+    Watched(Watchpoint),
     /// A thread has executed one instruction.
     Stepped,
     /// A thread is about to get this signal.
@@ -55,6 +60,8 @@ pub enum StopReason {
 pub struct Resume {
     /// The addresses at which it stops.
     pub breakpoints: BTreeSet<u64>,
+    /// The memory whose use stops it.
+    pub watchpoints: Vec<Watchpoint>,
     /// The thread that stops after its next instruction.
     pub step: Option<u32>,
     /// Whether only that thread may stop. The others still run whenever the schedule says so.
@@ -99,6 +106,7 @@ impl Attachment {
         self.resume = resume.unwrap_or_default();
         self.has_executed |= reason == StopReason::Executed;
         self.resume.breakpoints.retain(|_| !self.has_executed);
+        self.resume.watchpoints.retain(|_| !self.has_executed);
         let stepped = threads.iter().find(|it| Some(it.id) == self.resume.step);
         self.step = stepped.map(|it| (it.real, self.inferior.registers(it).rip, 0));
     }
@@ -133,7 +141,21 @@ impl Attachment {
         self.step.is_some_and(|(thread, ..)| thread == real) || self.resume.breakpoints.contains(&rip)
     }
 
-    /// Lets a thread run with all breakpoints in place. Returns `None` if it has reached one.
+    /// Lets a thread execute one instruction, and reports whether that uses watched memory.
+    fn step(&mut self, (real, cpu): (pid_t, Cpu), signal: i32) -> Stop {
+        let (stop, used) =
+            guest::watching(real, &self.resume.watchpoints, || guest::step_instruction(real, cpu, signal));
+        self.report_use(real, used);
+        stop
+    }
+
+    fn report_use(&mut self, real: pid_t, used: Option<Watchpoint>) {
+        if let Some(used) = used.filter(|_| self.may_stop(real)) {
+            self.report(Some(real), StopReason::Watched(used));
+        }
+    }
+
+    /// Lets a thread run with all breakpoints and watchpoints in place. Returns `None` if it has reached one.
     fn run_freely(&mut self, (process, real): (pid_t, pid_t), signal: i32, patience: i64) -> Option<Stop> {
         let byte_at = |address: u64| {
             let mut byte = [0];
@@ -142,10 +164,15 @@ impl Attachment {
         let inserted: Vec<(u64, u8)> =
             self.resume.breakpoints.iter().filter_map(|&at| Some((at, byte_at(at)?))).collect();
         inserted.iter().for_each(|&(at, _)| guest::patch(real, at, &[BREAKPOINT]));
-        let stop = guest::run((process, real), signal, patience);
+        let (stop, used) =
+            guest::watching(real, &self.resume.watchpoints, || guest::run((process, real), signal, patience));
         let left = inserted.iter().filter(|&&(at, _)| byte_at(at) == Some(BREAKPOINT));
         left.for_each(|&(at, byte)| guest::patch(real, at, &[byte]));
         self.reported.take_if(|(thread, _)| *thread == real);
+        if stop == TRAPPED && used.is_some() {
+            self.report_use(real, used);
+            return None;
+        }
         let mut registers = guest::registers(real);
         registers.rip = registers.rip.wrapping_sub(1);
         if stop != TRAPPED || !inserted.iter().any(|&(at, _)| at == registers.rip) {
@@ -165,8 +192,9 @@ pub(crate) struct Executor<'a> {
 impl Executor<'_> {
     /// As [`guest::step_instruction`].
     pub(crate) fn step(&mut self, thread: pid_t, signal: i32) -> Stop {
-        self.attachment.iter_mut().for_each(|attachment| _ = attachment.before_instruction(thread));
-        guest::step_instruction(thread, self.cpu, signal)
+        let Some(attachment) = &mut self.attachment else { return guest::step_instruction(thread, self.cpu, signal) };
+        attachment.before_instruction(thread);
+        attachment.step((thread, self.cpu), signal)
     }
 
     /// As [`guest::run`].
@@ -175,13 +203,13 @@ impl Executor<'_> {
         const CODE: usize = 8;
         const TRAP_FLAG: u64 = 0x100;
         let Some(attachment) = &mut self.attachment else { return guest::run((process, thread), signal, patience) };
-        loop {
+        for _ in 0..MOST_STOPS {
             let signal = std::mem::take(&mut signal);
             if !attachment.before_instruction(thread) {
                 let Some(stop) = attachment.run_freely((process, thread), signal, patience) else { continue };
                 return stop;
             }
-            match guest::step_instruction(thread, self.cpu, signal) {
+            match attachment.step((thread, self.cpu), signal) {
                 Stop::Call => {
                     // `syscall` copies the flags.
                     let registers = guest::registers(thread);
@@ -202,5 +230,6 @@ impl Executor<'_> {
                 stop => return stop,
             }
         }
+        Stop::Signal(guest::COMPUTES)
     }
 }

@@ -3,6 +3,7 @@
 
 mod memory;
 mod start;
+mod watchpoints;
 
 use std::cell::Cell;
 use std::io::Error;
@@ -14,6 +15,8 @@ use libc::{c_long, c_void, pid_t, user_regs_struct};
 pub use memory::Mapping;
 pub(crate) use memory::{host_vdso, in_memory, mapped_memfds, mappings, path_of, touched};
 pub(crate) use start::{Failure, LARGE_MAPPING, start};
+pub use watchpoints::Watchpoint;
+pub(crate) use watchpoints::watching;
 
 const GET_SIGNAL_MASK: libc::c_uint = 0x420a;
 /// The set of registers for vectors and floating point.

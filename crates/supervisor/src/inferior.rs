@@ -20,6 +20,25 @@ use crate::syscall_patch::Patches;
 pub struct Inferior {
     pub(crate) program: Rc<LoadedProgram>,
     pub(crate) threads: Vec<InferiorThread>,
+    /// All running processes of its machine.
+    pub(crate) processes: Vec<RunningProcess>,
+}
+
+/// A process with the place of its command line.
+#[derive(Clone)]
+pub(crate) struct RunningProcess {
+    pub(crate) id: u32,
+    pub(crate) real: pid_t,
+    pub(crate) arguments: Range<u64>,
+}
+
+impl RunningProcess {
+    /// Its id, and the start of its command line.
+    pub(crate) fn describe(&self) -> (u32, String) {
+        let mut words = vec![0; self.arguments.end.saturating_sub(self.arguments.start).min(200) as usize];
+        guest::read(self.real, self.arguments.start, &mut words);
+        (self.id, String::from_utf8_lossy(&words).replace('\0', " ").trim().to_owned())
+    }
 }
 
 /// What stays the same until a process executes another program.
@@ -83,6 +102,12 @@ impl Inferior {
     #[must_use]
     pub fn threads(&self) -> &[InferiorThread] {
         &self.threads
+    }
+
+    /// The id and the command line of each running process of its machine, the oldest first.
+    #[must_use]
+    pub fn all_processes(&self) -> Vec<(u32, String)> {
+        self.processes.iter().map(RunningProcess::describe).collect()
     }
 
     /// The general registers of a thread. One that is in a patched system call is shown at the original instruction.

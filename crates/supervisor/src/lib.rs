@@ -65,7 +65,7 @@ pub use container::{Container, Mount, SharedVolume};
 pub use cpu::{Cpu, host_processor};
 pub use debug::{Debugger, Resume, StopReason};
 pub use exit::{Exit, signal_number};
-pub use guest::Mapping;
+pub use guest::{Mapping, Watchpoint};
 pub use host::host_kernel;
 pub use inferior::{Inferior, InferiorThread};
 pub use machine::{Clocks, Helper, Machine, Session, Snapshot, UserCommand};

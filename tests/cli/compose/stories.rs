@@ -66,6 +66,7 @@ fn a_file_that_was_not_synced_and_a_directory_that_was_not_synced_have_different
         ],
     );
     assert!(!file.contains("of the directory") && !directory.contains("lost write"), "{file}\n{directory}");
+    assert_has(&stories("chmod 600 data"), &["lost set the mode of /var/lib/data to 600"]);
     assert_has(&expect(&store("echo second > new; sync"), 1, "run compose.yaml").out, &["lost nothing"]);
 }
 

@@ -37,6 +37,22 @@ fn a_shell_reads_its_input_and_leaves_the_recorded_run_as_it_is() {
 }
 
 #[test]
+fn a_machine_stays_up_for_a_command_while_its_program_crashes() {
+    let Some(lab) = counter() else { return };
+    let said = visit(&lab, "run compose.yaml --exec app", &["sh", "-c", "sleep 1; echo still here"]);
+    assert_eq!((said.code, &*said.out), (0, "still here\n"), "{}", said.err);
+    assert_has(&said.err, &["the program of app crashed with SIGSEGV"]);
+}
+
+#[test]
+fn a_visit_says_if_the_program_has_changed() {
+    let lab = store(SWAP);
+    let reproducer = expect(&lab, 1, "run compose.yaml").row("reproducer").to_owned();
+    lab.write("db.sh", "sleep 99");
+    assert_has(&expect(&lab, 0, &format!("replay {reproducer} --at 1s --exec db -- true")).err, &["./db.sh differs"]);
+}
+
+#[test]
 fn files_are_exported_as_they_are_seen_or_as_they_are_durable() {
     let lab = store(&format!("ln -s /etc/passwd out; ln -s data in; {SWAP}"));
     expect(&lab, 0, "run compose.yaml --at off --files db:/var/lib --to seen");
@@ -133,4 +149,13 @@ fn gdb_steps_goes_back_and_continues_to_the_same_failure() {
 fn gdb_sees_the_original_code_of_a_patched_call_site() {
     let Some(text) = debug(&["print/x first_byte", "x/1i &site"]) else { return };
     assert_has(&text, &["$1 = 0xeb", "<site>: syscall"]);
+}
+
+#[test]
+fn gdb_watches_the_writes_of_another_thread_and_survives_a_wrong_process() {
+    let Some(text) = debug(&["process 7", "processes", "watch total", "continue", "continue"]) else { return };
+    assert_has(
+        &text,
+        &["has no process \"7\"", "1 ./counter 17", "Old value = 11 New value = 12", "Old value = 12 New value = 13"],
+    );
 }

@@ -1,5 +1,7 @@
 //! Redis' protocols RESP2 and RESP3.
 
+use std::collections::BTreeMap;
+
 use super::{Decoder, LOOKED_AT, Message, Opaque, Side, Status, TCP, frame};
 use crate::text::{append, readable};
 
@@ -24,14 +26,19 @@ pub(super) struct Redis {
     asked: u64,
     answered: u64,
     is_subscriber: bool,
+    /// The name and the first channel of each open request that subscribes or unsubscribes, by its number.
+    subscriptions: BTreeMap<u64, String>,
 }
 
 impl Redis {
     fn ask(&mut self, text: String, found: &mut Vec<Message>) -> Result<(), Opaque> {
         let command = text.split(' ').next().unwrap_or_default().to_ascii_uppercase();
         let has_password = command == "AUTH" || command == "HELLO" && text.to_ascii_uppercase().contains(" AUTH ");
-        self.is_subscriber |= command.ends_with("SUBSCRIBE");
-        if STREAMING.contains(&command.as_str()) {
+        if command.ends_with("SUBSCRIBE") {
+            self.is_subscriber = true;
+            self.subscriptions.insert(self.asked, text.split(' ').take(2).collect::<Vec<_>>().join(" ").to_lowercase());
+        }
+        if STREAMING.contains(&command.as_str()) || text.to_ascii_uppercase().starts_with("CLIENT REPLY") {
             return Err(TCP);
         }
         found.push(Message::Request(self.asked, if has_password { command } else { text }));
@@ -41,9 +48,16 @@ impl Redis {
 
     fn answer(&mut self, Value { kind, text, .. }: Value, found: &mut Vec<Message>) {
         let is_message = (self.is_subscriber || kind == b'>') && PUSHED.iter().any(|start| text.starts_with(start));
-        if self.answered == self.asked || is_message || kind == b'>' && !text.contains("subscribe") {
+        // There is one confirmation for each channel, and only the first one is the response.
+        let confirms = self.is_subscriber
+            && matches!(kind, b'*' | b'>')
+            && text.split(' ').next().is_some_and(|word| word.ends_with("subscribe"));
+        let is_awaited =
+            self.subscriptions.get(&self.answered).is_some_and(|start| text.to_lowercase().starts_with(start));
+        if self.answered == self.asked || is_message || (confirms || kind == b'>') && !is_awaited {
             return found.push(Message::Push(text));
         }
+        self.subscriptions.remove(&self.answered);
         let status = if matches!(kind, b'-' | b'!') { Status::Error } else { Status::Success };
         found.push(Message::Response(self.answered, status, if text.is_empty() { "(empty)".to_owned() } else { text }));
         self.answered += 1;

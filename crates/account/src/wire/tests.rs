@@ -168,6 +168,20 @@ fn truncated_damaged_and_random_streams_do_not_panic() {
 }
 
 #[test]
+fn a_subscription_has_one_response_for_all_its_channels() {
+    let array = |words: &&str| {
+        let items: String = words.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+        format!("*{}\r\n{items}", words.split(' ').count()).into_bytes()
+    };
+    let answers = ["subscribe a 1", "subscribe b 2", "message a hi", "unsubscribe a 1", "unsubscribe b 0", "v"];
+    let turns = vec![
+        (Client, ["SUBSCRIBE a b", "UNSUBSCRIBE", "GET k"].iter().flat_map(array).collect()),
+        (Server, answers.iter().flat_map(array).collect()),
+    ];
+    assert_eq!(decoded(&turns, || 99).1, ["SUBSCRIBE a b: subscribe a 1", "UNSUBSCRIBE: unsubscribe a 1", "GET k: v"]);
+}
+
+#[test]
 fn tls_and_unknown_protocols_count_as_bytes() {
     let tls = vec![(Client, b"\0\0\0\x08\x04\xd2\x16\x2f".to_vec()), (Server, b"S".to_vec())];
     for (turns, name) in [

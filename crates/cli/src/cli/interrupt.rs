@@ -5,7 +5,7 @@
 #[cfg(target_os = "linux")]
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError, mpsc};
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -57,6 +57,20 @@ static CTRL_C: std::sync::OnceLock<[signal_hook::SigId; 2]> = std::sync::OnceLoc
 pub(super) fn leave_ctrl_c_to_child() {
     IS_UNPOLLED.store(false, Ordering::Relaxed);
     CTRL_C.get().into_iter().flatten().for_each(|&handler| _ = signal_hook::low_level::unregister(handler));
+}
+
+/// From now on, Ctrl-C only sets the flag that is returned. If that is still set at the next one, the program ends.
+pub(super) fn redirect_ctrl_c() -> Arc<AtomicBool> {
+    let flag = Arc::new(AtomicBool::new(false));
+    #[cfg(target_os = "linux")]
+    if CTRL_C.get().is_some() {
+        use signal_hook::consts::SIGINT;
+        use signal_hook::flag::{register, register_conditional_shutdown};
+        leave_ctrl_c_to_child();
+        let _ = register_conditional_shutdown(SIGINT, Exit::Interrupted.code().into(), Arc::clone(&flag))
+            .and_then(|_| register(SIGINT, Arc::clone(&flag)));
+    }
+    flag
 }
 
 /// The signals that are ignored or have a handler. Signal 1 is the lowest bit.

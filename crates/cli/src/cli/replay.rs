@@ -74,11 +74,15 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     let (reproducer, runner, notes) = load_to_run(&args.file, runners, console)?;
     let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
+    let changes = Changes::since(&reproducer, runner);
     if args.visit.is_requested() {
+        if !changes.likely.is_empty() {
+            console
+                .print_note(&format!("this may be another run than the recorded one: {}", changes.likely.join("; ")));
+        }
         let violation = || Ok(reproducer.verdict.as_ref().map(|failure| failure.at));
         return args.visit.execute(request, (&violation, reproducer.digest), &args.output, console);
     }
-    let changes = Changes::since(&reproducer, runner);
     let nodes = args.nodes.iter().map(|word| request.find_node("--node", word)).collect::<Result<_, _>>()?;
     let (traces, captures) = (args.output.open(None)?, args.output.captures(runner)?);
     let options = RunOptions {

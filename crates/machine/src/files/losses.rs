@@ -38,7 +38,8 @@ fn bytes_at(tree: &Tree, file: FileId, piece: &Piece) -> Vec<u8> {
 
 impl Comparison<'_> {
     fn path_of(&self, file: FileId) -> Option<&str> {
-        self.before.seen.names_of(file).next().filter(|path| !is_in(path, IN_MEMORY))
+        let trees = [&self.before.seen, self.after];
+        trees.into_iter().find_map(|tree| tree.names_of(file).next()).filter(|path| !is_in(path, IN_MEMORY))
     }
 
     /// The sync of a file or a directory, and whether it had begun.
@@ -54,6 +55,9 @@ impl Comparison<'_> {
     }
 
     fn of_metadata(&self, change: &Change, survival: Survival) -> Option<UnsyncedChange> {
+        let setting = |file: FileId, what: &str, value: &str| {
+            self.path_of(file).map(|path| (format!("set the {what} of {path}{value}"), path, false))
+        };
         let (change, path, is_name) = match change {
             // A whiteout hides an installed file.
             Change::Create { path, .. } if path.starts_with("//") => {
@@ -64,10 +68,13 @@ impl Comparison<'_> {
             Change::Link { path, .. } => (format!("link {path}"), &**path, true),
             Change::Remove { path, .. } => (format!("remove {path}"), &**path, true),
             Change::Rename { from, to, .. } => (format!("rename {from} to {to}"), &**to, true),
-            Change::SetLength { file, length, .. } => {
-                let path = self.path_of(*file)?;
-                (format!("set the length of {path} to {}", count(*length)), path, false)
+            Change::SetLength { file, length, .. } => setting(*file, "length", &format!(" to {}", count(*length)))?,
+            Change::SetMode { file, mode, .. } => setting(*file, "mode", &format!(" to {:o}", mode & 0o7777))?,
+            Change::SetOwner { file, owner: [user, group], .. } => {
+                setting(*file, "owner", &format!(" to {user}:{group}"))?
             }
+            Change::SetTimes { file, .. } => setting(*file, "times", "")?,
+            Change::SetAttribute { file, name, .. } => setting(*file, &format!("attribute {name}"), "")?,
             _ => return None,
         };
         let (sync, was_syncing) = self.sync_of(if is_name { folder_of(path) } else { path }, is_name);

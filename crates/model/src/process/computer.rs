@@ -13,6 +13,9 @@ pub trait Computer {
     /// Adds to the standard input of the command. No bytes close it.
     fn send_input(&mut self, bytes: &[u8]);
 
+    /// Sends `SIGINT` to the command and to its descendants.
+    fn interrupt_command(&mut self);
+
     /// What the command has done since the last call.
     fn poll_command(&mut self) -> CommandProgress;
 
@@ -38,6 +41,8 @@ pub struct CommandProgress {
     pub awaits_input: bool,
     /// Its exit code as a shell reports it, once it has ended.
     pub exit_code: Option<u8>,
+    /// How the node's own program has ended meanwhile, such as `exited with code 1`.
+    pub program_end: Option<String>,
 }
 
 /// The connection to a debugger that speaks GDB's remote protocol. Dropping it ends the session.

@@ -39,6 +39,10 @@ impl Computer for Server {
         self.state.user_command.into_iter().for_each(|command| self.machine.feed(command, bytes));
     }
 
+    fn interrupt_command(&mut self) {
+        self.state.user_command.into_iter().for_each(|command| self.machine.interrupt_user_command(command));
+    }
+
     fn poll_command(&mut self) -> CommandProgress {
         const KILLED: Exit = Exit::Signal(libc::SIGKILL);
         let Some(command) = self.state.user_command else {
@@ -50,6 +54,7 @@ impl Computer for Server {
             errors,
             awaits_input: self.machine.awaits_input(command),
             exit_code: exit.map(code_of),
+            program_end: self.machine.ended().filter(|_| !self.state.program.is_idle).map(|exit| exit.to_string()),
         }
     }
 
@@ -58,8 +63,7 @@ impl Computer for Server {
     }
 
     fn attach(&mut self, process: u32, link: Box<dyn DebuggerLink>) {
-        let session = Session::new(link, self.processes());
-        self.machine.attach(process, Box::new(session));
+        self.machine.attach(process, Box::new(Session::new(link)));
     }
 
     fn interrupt(&mut self, is_end_of_run: bool) {

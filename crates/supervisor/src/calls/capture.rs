@@ -63,6 +63,14 @@ impl<W: World> Machine<W> {
             return;
         }
         let failed = |error| CallResult::Failed(table::errno_name(error).unwrap_or("an error").to_owned());
+        // Sites have one name for several calls.
+        let (name, subject) = match table::row(self.threads[thread].call_number()).map(|row| row.number) {
+            Some(Sysno::sync) => ("sync", ""),
+            Some(Sysno::syncfs) => ("syncfs", ""),
+            Some(Sysno::fdatasync) => ("fdatasync", subject),
+            Some(Sysno::symlink | Sysno::symlinkat) => ("symlink", subject),
+            _ => (name, subject),
+        };
         let call = SystemCall {
             thread: self.threads[thread].id,
             caller: self.caller_name(thread),

@@ -3,25 +3,26 @@
 use std::rc::Rc;
 
 use super::{Machine, Next, State};
-use crate::abi::{Ptr, u32_at, u64_at};
+use crate::abi::{u32_at, u64_at};
 use crate::debug::{Attachment, Debugger, Executor, StopReason};
 use crate::exit::Exit;
 use crate::guest::{self, SignalInfo};
-use crate::inferior::{Inferior, InferiorThread, LoadedProgram};
+use crate::inferior::{Inferior, InferiorThread, LoadedProgram, RunningProcess};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
     /// The id and the command line of each running process, the oldest first.
     #[must_use]
     pub fn running_processes(&self) -> Vec<(u32, String)> {
-        let running = self.processes.iter().filter_map(|process| Some((process, *process.threads.first()?)));
-        let describe = |(process, thread): (&super::Process, usize)| {
-            let length = process.strings[1].saturating_sub(process.strings[0]).min(200) as usize;
-            let words = self.load(thread, Ptr(process.strings[0]), length).unwrap_or_default();
-            let line = String::from_utf8_lossy(&words).replace('\0', " ").trim().to_owned();
-            (process.id, if line.is_empty() { process.name().to_owned() } else { line })
+        self.running().iter().map(RunningProcess::describe).collect()
+    }
+
+    fn running(&self) -> Vec<RunningProcess> {
+        let view = |process: &super::Process| {
+            let real = self.threads[*process.threads.first()?].real;
+            Some(RunningProcess { id: process.id, real, arguments: process.strings[0]..process.strings[1] })
         };
-        running.map(describe).collect()
+        self.processes.iter().filter_map(view).collect()
     }
 
     /// Attaches a debugger to the running process with this id, which stops at once.
@@ -67,15 +68,15 @@ impl<W: World> Machine<W> {
             files: self.world.files().clone(),
             patches: self.buffering.patches.clone(),
         };
-        Inferior { program: Rc::new(program), threads: self.threads_of(index, running) }
+        Inferior { program: Rc::new(program), threads: self.threads_of(index, running), processes: self.running() }
     }
 
-    /// The debugger of a process, if it has one, with the threads as they are now.
+    /// The debugger of a process, if it has one, with the threads and the processes as they are now.
     fn attached_to(&mut self, process: usize, running: Option<usize>) -> Option<&mut Attachment> {
         self.attachment.as_ref().filter(|it| it.process == process && it.is_active())?;
-        let threads = self.threads_of(process, running);
+        let now = (self.threads_of(process, running), self.running());
         let attachment = self.attachment.as_mut()?;
-        attachment.inferior.threads = threads;
+        (attachment.inferior.threads, attachment.inferior.processes) = now;
         Some(attachment)
     }
 

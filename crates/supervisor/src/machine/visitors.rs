@@ -46,6 +46,15 @@ impl<W: World> Machine<W> {
         }
     }
 
+    /// Sends `SIGINT` to it and to its descendants.
+    pub fn interrupt_user_command(&mut self, command: UserCommand) {
+        for process in 0..self.processes.len() {
+            if self.processes[process].origin == command.process && self.processes[process].ended.is_none() {
+                self.send_signal(0, (process, None), libc::SIGINT);
+            }
+        }
+    }
+
     /// What it has written to its standard output and error since the last call, and how it has ended, if it has.
     pub fn poll_user_command(&mut self, command: UserCommand) -> ([Vec<u8>; 2], Option<Exit>) {
         let written = command.outputs.map(|output| match &mut self.objects[output].kind {

@@ -1,7 +1,8 @@
 //! `--exec`: runs a command on a service, on a branch of the run. Virtual time stands still while it waits for input.
 
 use std::io::{self, IsTerminal, Read, Write};
-use std::sync::atomic::Ordering;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
@@ -12,13 +13,16 @@ use crate::cli::exit::Exit;
 use crate::cli::interrupt;
 use crate::report::terminal::visible;
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::time::Span;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_campaign::runner::inspection::StoppedRun;
+use seedstorm_model::process::computer::Computer;
 
 /// After this much virtual time, a command gets the input that is there, although it does not seem to wait for any.
 const UNASKED: Span = Span::secs(1);
 /// How long a look for input waits.
 const LOOK: Duration = Duration::from_millis(50);
+/// A command that keeps the processor busy may take twice its timeout in real time, and at least this long.
+const LEAST_REAL_TIME: Duration = Duration::from_secs(60);
 
 /// The standard input, which is read only once the command may want it.
 #[derive(Default)]
@@ -63,54 +67,107 @@ fn pass_on(bytes: &[u8], mut to: impl Write + IsTerminal) -> io::Result<()> {
     to.flush()
 }
 
-/// Runs a command until it ends, and returns its exit code.
-fn converse(
+/// A command that runs on a node.
+struct Visit<'a> {
+    run: &'a mut dyn StoppedRun,
+    node: NodeId,
+    name: &'a str,
+    timeout: Span,
+    /// Is set by Ctrl-C if a person types into a shell. That has no time limit.
+    ctrl_c: Option<Arc<AtomicBool>>,
+    /// The virtual time of the last input, when the next look for input is due, and the real time of the steps since.
+    last_input: Time,
+    looks_at: Time,
+    computed: Duration,
+}
+
+impl Visit<'_> {
+    fn computer(&mut self) -> Result<&mut dyn Computer, CliError> {
+        let (name, now) = (self.name, self.run.now());
+        let gone = || CliError::input(format!("--exec: {name} went down at {now}, before the command ended"));
+        self.run.computer(self.node).ok_or_else(gone)
+    }
+
+    /// Lets the command notice new input or a signal.
+    fn wake(&mut self) {
+        let now = self.run.now();
+        (self.last_input, self.looks_at, self.computed) = (now, now + UNASKED.min(self.timeout), Duration::ZERO);
+        self.run.branch_and_wake(self.node);
+    }
+
+    /// Processes the next event, unless it is time to look for input.
+    fn step(&mut self) -> Result<bool, CliError> {
+        let (began, most) = (std::time::Instant::now(), LEAST_REAL_TIME.max(2 * Duration::from_nanos(self.timeout.0)));
+        let has_stepped = self.run.step_on_branch(self.looks_at);
+        self.computed += began.elapsed();
+        if self.ctrl_c.is_none() && self.computed > most {
+            return Err(hangs(&format!("{}s of real time", most.as_secs())));
+        }
+        Ok(has_stepped)
+    }
+
+    /// No input has come, although the command may need some. Lets more virtual time pass, up to the timeout.
+    fn go_on(&mut self) -> Result<(), CliError> {
+        let deadline = self.last_input + self.timeout;
+        if self.ctrl_c.is_none() && self.looks_at >= deadline {
+            return Err(hangs(&format!("{} of virtual time", self.timeout)));
+        }
+        self.looks_at = deadline.min(self.looks_at + self.looks_at.since(self.last_input));
+        Ok(())
+    }
+
+    /// Runs the command until it ends, and returns its exit code.
+    fn converse(&mut self) -> Result<u8, CliError> {
+        let (mut input, mut has_noted) = (Input::default(), false);
+        self.wake();
+        while !interrupt::stop_flag().load(Ordering::Relaxed) {
+            let progress = self.computer()?.poll_command();
+            if let Some(end) = progress.program_end.filter(|_| !std::mem::replace(&mut has_noted, true)) {
+                let (now, name) = (self.run.now(), self.name);
+                Console::new(false).print_note(&format!("at {now}, the program of {name} {end}; its machine stays up"));
+            }
+            if pass_on(&progress.output, io::stdout()).and(pass_on(&progress.errors, io::stderr())).is_err() {
+                // As if SIGPIPE had killed it.
+                return Ok(141);
+            }
+            if let Some(code) = progress.exit_code {
+                return Ok(code);
+            }
+            if self.ctrl_c.as_ref().is_some_and(|flag| flag.swap(false, Ordering::Relaxed)) {
+                self.computer()?.interrupt_command();
+                self.wake();
+            } else if !progress.awaits_input && self.step()? {
+                continue;
+            } else if let Some(bytes) = input.look() {
+                self.computer()?.send_input(&bytes);
+                self.wake();
+            } else if !progress.awaits_input {
+                self.go_on()?;
+            }
+        }
+        Err(CliError::new(Exit::Interrupted, "interrupted"))
+    }
+}
+
+fn hangs(limit: &str) -> CliError {
+    CliError::new(Exit::Unknown, format!("--exec: the command has not ended after {limit}; --timeout allows more"))
+}
+
+fn execute(
     run: &mut dyn StoppedRun,
     (node, name): (NodeId, &str),
     (words, timeout): (&[String], Span),
 ) -> Result<u8, CliError> {
-    let (began, is_paused) = (run.now(), run.condition(node) == "paused");
+    let (now, is_paused) = (run.now(), run.condition(node) == "paused");
     computer_of(run, (node, name))?
         .start_command(words)
-        .map_err(|why| CliError::input(format!("--exec: at {began} on {name}, {why}")))?;
+        .map_err(|why| CliError::input(format!("--exec: at {now} on {name}, {why}")))?;
     if is_paused {
         Console::new(false)
-            .print_note(&format!("{name} is paused at {began}, so the command begins when the pause ends"));
+            .print_note(&format!("{name} is paused at {now}, so the command begins when the pause ends"));
     }
-    run.branch_and_wake(node);
-    let (mut input, mut last_input, mut looks_at) = (Input::default(), began, began + UNASKED);
-    while !interrupt::stop_flag().load(Ordering::Relaxed) {
-        let now = run.now();
-        let gone = || {
-            CliError::input(format!(
-                "--exec: {name} went down at {now}, before the command ended; choose an earlier instant with --at"
-            ))
-        };
-        let progress = run.computer(node).ok_or_else(gone)?.poll_command();
-        if pass_on(&progress.output, io::stdout()).and(pass_on(&progress.errors, io::stderr())).is_err() {
-            // As if SIGPIPE had killed it.
-            return Ok(141);
-        }
-        if let Some(code) = progress.exit_code {
-            return Ok(code);
-        }
-        let deadline = last_input + timeout;
-        if !progress.awaits_input && run.step_on_branch(deadline.min(looks_at)) {
-            continue;
-        }
-        if let Some(bytes) = input.look() {
-            run.computer(node).ok_or_else(gone)?.send_input(&bytes);
-            run.branch_and_wake(node);
-            (last_input, looks_at) = (now, now + UNASKED);
-        } else if !progress.awaits_input && looks_at >= deadline {
-            let message =
-                format!("--exec: the command has not ended after {timeout} of virtual time; --timeout allows more");
-            return Err(CliError::new(Exit::Unknown, message));
-        } else if !progress.awaits_input {
-            looks_at = looks_at + UNASKED.max(looks_at.since(last_input));
-        }
-    }
-    Err(CliError::new(Exit::Interrupted, "interrupted"))
+    let ctrl_c = (words.is_empty() && io::stdin().is_terminal()).then(interrupt::redirect_ctrl_c);
+    Visit { run, node, name, timeout, ctrl_c, last_input: now, looks_at: now, computed: Duration::ZERO }.converse()
 }
 
 pub(super) fn run(
@@ -120,7 +177,7 @@ pub(super) fn run(
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let (node, name, words) = (route.node, route.name.clone(), words.to_vec());
-    let (code, _) = route.visit(instant, move |run| (converse(run, (node, &name), (&words, timeout)), false))?;
+    let (code, _) = route.visit(instant, move |run| (execute(run, (node, &name), (&words, timeout)), false))?;
     console.exit_code_of_command = Some(code?);
     Ok(Exit::Holds)
 }

@@ -45,6 +45,8 @@ struct Endpoint {
     early: Option<Link>,
     /// The process that is asked for, by its id or by a part of its command line.
     process: Option<String>,
+    /// Whether there has been a session.
+    has_served: bool,
 }
 
 impl Endpoint {
@@ -63,7 +65,15 @@ impl Endpoint {
             quote(&script.to_string_lossy())
         );
         let (command, invitation) = if args.listen.is_some() { (None, Some(invitation)) } else { (Some(gdb), None) };
-        Ok(Self { listener, command, child: None, invitation, early: None, process: args.process.clone() })
+        Ok(Self {
+            listener,
+            command,
+            child: None,
+            invitation,
+            early: None,
+            process: args.process.clone(),
+            has_served: false,
+        })
     }
 
     /// Waits for the next connection. Returns `None` if gdb has exited.
@@ -119,11 +129,23 @@ fn serve(
     (node, name): (NodeId, &str),
     endpoint: &mut Endpoint,
 ) -> Result<Option<Instant>, CliError> {
-    let mut wanted = endpoint.process.clone();
+    // The process of the last session, to which gdb returns if it has asked for one that does not exist.
+    let mut last: Option<String> = None;
     loop {
         let (now, processes) = (run.now(), computer_of(run, (node, name))?.processes());
-        let (id, line) = choose(&processes, wanted.as_deref())
-            .map_err(|why| CliError::input(format!("--gdb: at {now}, {name} {why}")))?;
+        let (id, line) = match choose(&processes, endpoint.process.as_deref()) {
+            Ok(found) => found,
+            Err(why) => {
+                let error = CliError::input(format!("--gdb: at {now}, {name} {why}"));
+                if endpoint.process.is_none() || !endpoint.has_served {
+                    return Err(error);
+                }
+                Console::new(false).print_error(&error);
+                endpoint.process = last.take();
+                continue;
+            }
+        };
+        (last, endpoint.has_served) = (Some(id.to_string()), true);
         let others =
             if processes.len() > 1 { format!("; `processes` lists all {}", processes.len()) } else { String::new() };
         Console::new(false).print_note(&format!("at {now}, process {id} of {name}: {}{others}", clipped(line, 80)));
@@ -139,7 +161,7 @@ fn serve(
             }
         }
         match link.take_next() {
-            Some(Next::Process(other)) => wanted = Some(other.unwrap_or(*id).to_string()),
+            Some(Next::Process(other)) => endpoint.process = Some(other.unwrap_or(*id).to_string()),
             Some(Next::Instant(instant)) => return Ok(Some(instant)),
             None => return Ok(None),
         }

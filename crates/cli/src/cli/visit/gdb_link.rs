@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
@@ -69,7 +69,7 @@ impl Listener {
     pub(super) fn address(&self) -> String {
         match self {
             Self::Tcp(socket) => socket.local_addr().map(|it| it.to_string()).unwrap_or_default(),
-            Self::Unix(_, path) => Path::display(path).to_string(),
+            Self::Unix(_, path) => std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string(),
         }
     }
 

@@ -1,7 +1,6 @@
 # Going to another instant repeats the run, which may take long.
 set remotetimeout 86400
 set breakpoint pending on
-set can-use-hw-watchpoints 0
 set print thread-events off
 
 # gdb would print a line for each file that it looks for.
@@ -11,12 +10,16 @@ end
 
 define goto
   dont-repeat
-  if $_thread == 0
+  if $argc == 1
+    if $_thread == 0
+      seedstorm-connect
+    end
+    monitor goto $arg0
+    disconnect
     seedstorm-connect
+  else
+    help goto
   end
-  monitor goto $arg0
-  disconnect
-  seedstorm-connect
 end
 document goto
 Go to an instant of the run, also to an earlier one.
@@ -27,7 +30,7 @@ define processes
   monitor processes
 end
 document processes
-List the processes that the service had when gdb attached.
+List the processes of the service.
 end
 
 define process
