@@ -250,7 +250,7 @@ impl Connections {
         let side = if packet.is_from_server { Side::Server } else { Side::Client };
         match packet.content {
             PacketContent::Datagram(ports, ref bytes) if is_sent => {
-                self.count_datagram((at, nodes), ports, bytes.len(), timeline)
+                self.count_datagram((at, nodes), ports, bytes.len(), timeline);
             }
             PacketContent::Open(ports) if is_sent => self.open((at, nodes), (packet.connection, ports), timeline),
             ref content => {

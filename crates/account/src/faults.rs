@@ -79,8 +79,8 @@ fn place(AfterFact { fact, plus, .. }: &AfterFact) -> Option<String> {
     })
 }
 
-/// Describes a fault that has struck these nodes or links after waiting for this. Also returns whether the nodes are down
-/// afterwards.
+/// Describes a fault that has struck these nodes or links after waiting for this. Also returns whether the nodes are
+/// down afterwards.
 pub(crate) fn describe(
     entry: &FaultEntry,
     (nodes, links): (&NodeSet, &[[NodeSet; 2]]),

@@ -93,8 +93,8 @@ impl<'a> Columns<'a> {
 }
 
 impl Account {
-    /// Encodes the entries as deflated JSON in base 64. If that would have more than `most_bytes`, early entries are left
-    /// out, except for faults and for those with these indices.
+    /// Encodes the entries as deflated JSON in base 64. If that would have more than `most_bytes`, early entries are
+    /// left out, except for faults and for those with these indices.
     #[must_use]
     pub fn packed(&self, kept: &BTreeSet<usize>, most_bytes: usize) -> String {
         let mut first = 0;

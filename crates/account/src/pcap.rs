@@ -1,7 +1,7 @@
 //! Writes packets in the pcap format, as IPv4 with TCP or UDP, for Wireshark and tcpdump.
 //!
-//! Each packet appears when it is sent, also if it is then lost. Its timestamp is the virtual time. Node 0 has the address
-//! 10.0.0.1, node 1 has 10.0.0.2, and so on.
+//! Each packet appears when it is sent, also if it is then lost. Its timestamp is the virtual time. Node 0 has the
+//! address 10.0.0.1, node 1 has 10.0.0.2, and so on.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};

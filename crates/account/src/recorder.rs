@@ -122,10 +122,10 @@ impl Recorder {
     pub fn capture(&mut self, Captured { at, node, event }: Captured) {
         match event {
             NodeEvent::Sent(to, packet) => {
-                self.connections.observe((at, [node, to]), (&packet, true), &mut self.timeline)
+                self.connections.observe((at, [node, to]), (&packet, true), &mut self.timeline);
             }
             NodeEvent::Received(from, packet) => {
-                self.connections.observe((at, [from, node]), (&packet, false), &mut self.timeline)
+                self.connections.observe((at, [from, node]), (&packet, false), &mut self.timeline);
             }
             NodeEvent::Line(line) if !line.trim().is_empty() => {
                 let is_bad = ERROR_WORDS.iter().any(|word| line.contains(word));

@@ -154,7 +154,8 @@ impl Selection<'_> {
         found
     }
 
-    /// The first failure of each shape from a fault until a while after its end, each with the number of others like it.
+    /// The first failure of each shape from a fault until a while after its end, each with the number of others like
+    /// it.
     fn failures_after(&self, index: usize) -> Vec<(usize, usize)> {
         let (end, mut first) =
             (self.entries[index].until.map_or(Time::MAX, |until| until + AFTERMATH), BTreeMap::new());
@@ -270,13 +271,29 @@ impl Selection<'_> {
             (operation.is_none_or(|(_, id)| id != word), nearest, all.first().copied())
         });
         for (place, (_, all)) in words.iter().take(2 + usize::from(operation.is_some())).enumerate() {
-            // An operation says the same as its requests.
+            // An operation says the same as its requests, and the evidence has the last output.
             let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
-            let shown = all.iter().filter(|&&index| !has_request || entries[index].kind != Kind::Operation);
-            shown.enumerate().for_each(|(nth, &index)| {
-                self.add(index, 1 + 2 * place.saturating_sub(usize::from(operation.is_some())) + nth / 3)
-            });
+            let is_repeated = |entry: &Entry| match entry.kind {
+                Kind::Operation => has_request,
+                kind => kind == Kind::Log && entry.at == violation.at,
+            };
+            for (nth, &index) in all.iter().filter(|&&index| !is_repeated(&entries[index])).enumerate() {
+                let rank = 1 + 2 * place.saturating_sub(usize::from(operation.is_some())) + nth / 3;
+                self.add(index, rank);
+                self.add_first_failure_within(index, rank);
+            }
         }
+    }
+
+    /// Adds the first thing that went wrong at the receiver of a request that has failed.
+    fn add_first_failure_within(&mut self, index: usize, rank: usize) {
+        let (request, entries) = (&self.entries[index], self.entries);
+        let within = (index..entries.len())
+            .take(REACH)
+            .take_while(|&it| request.is_bad && Some(entries[it].at) <= request.until);
+        let mut failures =
+            within.filter(|&it| entries[it].is_bad && entries[it].node == request.peer() && is_telling(&entries[it]));
+        failures.next().into_iter().for_each(|failure| self.add(failure, rank));
     }
 
     /// Adds an operation, and the request whose response has ended it.

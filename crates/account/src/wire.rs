@@ -48,8 +48,8 @@ const TLS: Opaque = Opaque("TLS");
 
 /// Decodes one protocol.
 trait Decoder {
-    /// Decodes the next piece of a side's stream, and returns its length; 0 if it is not complete. The length may exceed
-    /// the input, and the rest of the piece is then skipped.
+    /// Decodes the next piece of a side's stream, and returns its length; 0 if it is not complete. The length may
+    /// exceed the input, and the rest of the piece is then skipped.
     fn decode(&mut self, side: Side, input: &[u8], found: &mut Vec<Message>) -> Result<usize, Opaque>;
 
     /// The server has closed its side.

@@ -1,4 +1,5 @@
-//! Passes what nodes do to the caller of the run on this thread, if that has asked for it. This does not change the run.
+//! Passes what nodes do to the caller of the run on this thread, if that has asked for it. This does not change the
+//! run.
 
 use std::cell::{Cell, RefCell};
 use std::path::PathBuf;

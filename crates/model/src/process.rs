@@ -103,8 +103,8 @@ pub trait Durable: Default + Payload {
     /// This record, which [flushes](Durable::flushes) the cache, has failed.
     fn fail_flush(&mut self, _write: &Self::Write) {}
 
-    /// Describes what [`lose_cache`](Durable::lose_cache) would do with the same `keep`, once the `pending` records have
-    /// reached the cache. Those of them that flush it have not finished.
+    /// Describes what [`lose_cache`](Durable::lose_cache) would do with the same `keep`, once the `pending` records
+    /// have reached the cache. Those of them that flush it have not finished.
     fn describe_loss(&self, _pending: &[&Self::Write], _keep: &mut dyn FnMut(u64) -> u64) -> Vec<UnsyncedChange> {
         Vec::new()
     }

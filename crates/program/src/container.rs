@@ -1,8 +1,7 @@
 //! Turns settings into the mounts, the working directory, the search path and the limits of a command.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use seedstorm_base::suggest::unknown_name;
@@ -11,7 +10,7 @@ use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Command, Container, Mount, SharedVolume, project, signal_number};
 
-use crate::local::installation;
+use crate::local::{bring_directory, real};
 use crate::settings::Settings;
 use crate::volumes::Origin;
 use crate::{image, kernel_settings};
@@ -37,11 +36,6 @@ const RESOURCES: [&str; 16] = [
     "rtprio",
     "rttime",
 ];
-
-fn real(path: &Path) -> PathBuf {
-    let path = Path::new(".").join(path);
-    fs::canonicalize(&path).or_else(|_| std::path::absolute(&path)).unwrap_or(path)
-}
 
 /// An absolute path in a machine, without `.` and without symbolic links: those of its image, or those by which `/bin`
 /// and `/lib` lead to `/usr`.
@@ -170,36 +164,6 @@ impl Settings {
         }
         command.env.push(format!("PATH={path}"));
     }
-
-    /// Lets a command read the installation of its program. If that was found only in seedstorm's own `PATH`, as in a
-    /// virtual environment that is active, its directory is added to the command's.
-    pub(crate) fn add_installation(command: &mut Command) {
-        let path = command.env.last().and_then(|last| last.strip_prefix("PATH=")).map(str::to_owned);
-        let Some(path) =
-            path.filter(|_| command.container.working_directory.is_some() && command.container.image.is_none())
-        else {
-            return;
-        };
-        let Ok(found) = command.find() else { return };
-        let Some(directory) = found.parent() else { return };
-        let is_searched = path.split(':').any(|known| real(&command.container.on_host(known)) == directory);
-        let seen = bring_directory(command, directory);
-        if !is_searched && !command.program.contains('/') {
-            command.env.pop();
-            command.env.push(format!("PATH={seen}:{path}"));
-        }
-    }
-}
-
-/// Lets a command read the programs in a directory, with their libraries and the interpreter that a virtual environment
-/// links to. Returns the path by which it sees the directory.
-fn bring_directory(command: &mut Command, directory: &Path) -> String {
-    let is_system = |path: &Path| path.parent().is_none() || ["/usr", "/opt"].iter().any(|it| path.starts_with(it));
-    let is_known = |path: &Path| command.read_only.iter().any(|known| Path::new(known) == path);
-    let is_new = |path: &PathBuf| !is_system(path) && !is_known(path) && command.container.in_guest(path).is_none();
-    let prefixes: Vec<PathBuf> = installation(&directory.join("python")).into_iter().filter(is_new).collect();
-    command.read_only.extend(prefixes.iter().map(|path| path.to_string_lossy().into_owned()));
-    command.container.in_guest(directory).unwrap_or_else(|| directory.to_string_lossy().into_owned())
 }
 
 fn resource_limit((name, limits): (&String, &[i64; 2])) -> Result<(u32, [u64; 2]), ParamError> {

@@ -115,7 +115,7 @@ impl Settings {
     fn command_from(words: &[String], base: &Command, missing: &str) -> Result<Command, String> {
         let (program, args) = words.split_first().ok_or(missing)?;
         let mut command = Command { program: program.clone(), args: args.to_vec(), ..base.clone() };
-        Self::add_installation(&mut command);
+        local::add_installation(&mut command);
         Ok(command)
     }
 

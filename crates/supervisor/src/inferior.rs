@@ -1,5 +1,6 @@
 //! A stopped process as a debugger sees it: its threads, its memory and its files. Nothing here changes it.
 
+use std::cell::OnceCell;
 use std::fs::{self, File};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
@@ -51,6 +52,8 @@ pub(crate) struct LoadedProgram {
     pub(crate) root: Root,
     pub(crate) files: Tree,
     pub(crate) patches: Patches,
+    /// The program headers as the file has them, once they are needed.
+    pub(crate) headers: OnceCell<Vec<u8>>,
 }
 
 /// A thread of a stopped process.
@@ -129,6 +132,7 @@ impl Inferior {
         let length = guest::read(self.real(), address, into);
         let bytes = &mut into[..length];
         self.program.patches.hide(self.real(), address, bytes);
+        self.restore_headers(address, bytes);
         if crate::cpu::can_fault() || memchr::memmem::find(bytes, &REPLACEMENT).is_none() {
             return length;
         }
@@ -140,6 +144,26 @@ impl Inferior {
             }
         }
         length
+    }
+
+    /// A program of an image runs from a copy that names another dynamic loader. gdb finds the program in memory only
+    /// if its headers there equal those of the file.
+    fn restore_headers(&self, address: u64, bytes: &mut [u8]) {
+        const HEADER: u64 = 56;
+        let entries = || self.program.auxiliary.chunks_exact(16);
+        let value = |kind: u64| entries().find(|it| u64_at(it, 0) == kind).map_or(0, |it| u64_at(it, 8));
+        let (start, length) = (value(libc::AT_PHDR), value(libc::AT_PHNUM) * HEADER);
+        if address >= start + length || address + bytes.len() as u64 <= start {
+            return;
+        }
+        let headers = self.program.headers.get_or_init(|| {
+            let file = self.read_file(self.executable()).filter(|file| file.len() >= 64 && crate::elf::is_native(file));
+            let headers = file.as_ref().and_then(|file| file.get(u64_at(file, 32) as usize..)?.get(..length as usize));
+            headers.unwrap_or_default().to_vec()
+        });
+        for (at, &byte) in (start..).zip(headers) {
+            bytes.get_mut(at.wrapping_sub(address) as usize).into_iter().for_each(|place| *place = byte);
+        }
     }
 
     /// All that it has mapped. The paths are those of the host.

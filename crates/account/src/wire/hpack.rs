@@ -1,5 +1,5 @@
-//! The header compression of HTTP/2 (RFC 7541). The tables and the Huffman code are those of `httlib`, whose own decoder
-//! panics on truncated input.
+//! The header compression of HTTP/2 (RFC 7541). The tables and the Huffman code are those of `httlib`, whose own
+//! decoder panics on truncated input.
 
 use httlib_hpack::table::Table;
 use httlib_huffman::DecoderSpeed;

@@ -90,7 +90,10 @@ impl Recorder {
         self.records_seen += 1;
         self.is_skipping = record.on.is_empty() && record.detail.is_empty();
         if self.is_skipping {
-            return (!self.records.is_empty()).then(|| self.drop_oldest(usize::MAX)).unwrap_or_default();
+            if !self.records.is_empty() {
+                self.drop_oldest(usize::MAX);
+            }
+            return;
         }
         if record.node().is_some_and(|node| !self.lanes.contains(node)) {
             return;

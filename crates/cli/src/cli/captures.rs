@@ -77,7 +77,7 @@ impl Captures {
         match last_crash.and_then(|crash| Some((crash.summary, crash.core?))) {
             None => console.print_note("--core: no process has crashed by a signal, so no file was written"),
             Some((summary, Ok(program))) => {
-                console.print_note(&format!("{summary}; to open its core: gdb {} {}", quote(&program), quote(&path)))
+                console.print_note(&format!("{summary}; to open its core: gdb {} {}", quote(&program), quote(&path)));
             }
             Some((_, Err(why))) => return Err(CliError::input(format!("{path}: cannot be written: {why}"))),
         }

@@ -66,8 +66,8 @@ impl SavedReport {
         })
     }
 
-    /// Runs a shrunk scenario, of which `why` says what it needs, and writes its report. The chance of failure gets this
-    /// many runs on this many threads.
+    /// Runs a shrunk scenario, of which `why` says what it needs, and writes its report. The chance of failure gets
+    /// this many runs on this many threads.
     pub(super) fn of_shrunk(
         runner: &dyn Runner,
         (file, why): (&Path, &str),

@@ -29,22 +29,22 @@ pub(super) struct VisitArgs {
     /// program has logged that), or violation (just before it) [default: violation]
     #[arg(long, value_name = "INSTANT", requires = "action")]
     at: Option<Instant>,
-    /// Run the command after -- on this service, or else an interactive shell, and exit with its code. The cluster goes on
-    /// without further faults meanwhile
+    /// Run the command after -- on this service, or else an interactive shell, and exit with its code. The cluster goes
+    /// on without further faults meanwhile
     #[arg(long, value_name = "SERVICE")]
     exec: Option<String>,
     /// Give up on that command after this much virtual time without input
     #[arg(long, value_name = "TIME", default_value = "30s", requires = "exec")]
     timeout: Span,
-    /// Export a directory of this service, such as db:/var/lib/data. Without a directory, it exports all that the service
-    /// has written
+    /// Export a directory of this service, such as db:/var/lib/data. Without a directory, it exports all that the
+    /// service has written
     #[arg(long, value_name = "SERVICE[:DIR]", requires = "to")]
     files: Option<String>,
     /// The new or empty directory for those files
     #[arg(long, value_name = "DIR", requires = "files")]
     to: Option<PathBuf>,
-    /// Export them as a power failure would leave them: only what is durable, or also the unsynced changes that this seed
-    /// lets survive
+    /// Export them as a power failure would leave them: only what is durable, or also the unsynced changes that this
+    /// seed lets survive
     #[arg(long, value_name = "SEED", num_args = 0..=1, require_equals = true, requires = "files")]
     #[expect(clippy::option_option, reason = "the option may be given without its value")]
     power_failure: Option<Option<Seed>>,

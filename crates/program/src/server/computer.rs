@@ -5,7 +5,7 @@ use seedstorm_model::process::computer::{CommandProgress, Computer, DebuggerLink
 use seedstorm_supervisor::{Command, Exit, StopReason};
 
 use super::Server;
-use crate::settings::Settings;
+use crate::local::add_installation;
 
 /// The interactive shells that are tried. There is no terminal, so they get neither job control nor line editing.
 const SHELLS: [&[&str]; 2] = [&["sh", "+m", "-i"], &["bash", "--noediting", "+m", "-i"]];
@@ -15,7 +15,7 @@ impl Server {
     fn command_like_own<T: AsRef<str>>(&self, words: &[T]) -> Command {
         let mut args: Vec<String> = words.iter().map(|word| word.as_ref().to_owned()).collect();
         let mut command = Command { program: args.remove(0), args, ..self.state.program.command.clone() };
-        Settings::add_installation(&mut command);
+        add_installation(&mut command);
         command
     }
 }

@@ -1,5 +1,6 @@
 //! Attaches a debugger to a process, and tells it and the world about signals and exits.
 
+use std::cell::OnceCell;
 use std::rc::Rc;
 
 use super::{Machine, Next, State};
@@ -67,6 +68,7 @@ impl<W: World> Machine<W> {
             root: self.root.clone(),
             files: self.world.files().clone(),
             patches: self.buffering.patches.clone(),
+            headers: OnceCell::new(),
         };
         Inferior { program: Rc::new(program), threads: self.threads_of(index, running), processes: self.running() }
     }

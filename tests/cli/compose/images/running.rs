@@ -1,6 +1,7 @@
 //! What a program sees in an image.
 
 use super::*;
+use crate::programs::compile;
 
 #[test]
 fn the_configuration_of_an_image_applies_unless_the_service_replaces_it() {
@@ -145,4 +146,20 @@ faults: {upgrade: {every: 500ms, who: db, down: 100ms, params: {image: 'oci:oci:
         }
         assert_has(&expect(&lab, 0, "run upgrade.yaml --logs").err, &["db one old 1", "db one two old 1"]);
     }
+}
+
+#[test]
+fn gdb_finds_a_program_of_an_image_and_its_libraries() {
+    let lab = project("x-seedstorm: {faults: none}\nservices: {app: {image: 'oci:oci'}}", &[]);
+    if !are_installed(&["/usr/bin/gdb"]) || !compile(&lab, "counter", include_str!("../counter.c"), &["-g", "-pthread"])
+    {
+        return;
+    }
+    let path = lab.path("counter").display().to_string();
+    add_image(&lab, "app", &[Layer::new().program(&path).finish()], &json!({ "Cmd": [path, "5"] }));
+    fs::remove_file(&path).unwrap();
+    let said =
+        expect(&lab, 1, "run compose.yaml --at 250ms --gdb app -- -nx -batch -ex continue -ex bt -ex info\tshared");
+    assert_has(&said.out, &["in store (place=0x0, value=5)", "libc.so.6"]);
+    assert_has(&expect(&lab, 1, "run compose.yaml").out, &["#0 store at source.c:10"]);
 }

@@ -1,5 +1,5 @@
-//! `--files`: exports a directory of a node. A program decides the names and the links in it, so nothing that is written
-//! may lead out of the chosen directory.
+//! `--files`: exports a directory of a node. A program decides the names and the links in it, so nothing that is
+//! written may lead out of the chosen directory.
 
 use std::cell::RefCell;
 use std::fs::{self, File};

@@ -1,7 +1,8 @@
 //! `--gdb`: attaches gdb to a process at an instant.
 //!
-//! Each connection of gdb is one session with one process. To go to another instant, gdb names it in a `monitor` command
-//! and connects again, while the run is repeated up to there. So gdb keeps its breakpoints, and forgets all else.
+//! Each connection of gdb is one session with one process. To go to another instant, gdb names it in a `monitor`
+//! command and connects again, while the run is repeated up to there. So gdb keeps its breakpoints, and forgets all
+//! else.
 
 use std::cell::RefCell;
 use std::process::{Child, Command};

@@ -1,7 +1,7 @@
 //! The HTML report of a run of programs or services: one file that needs neither a network nor a server.
 //!
-//! The verdict, the story and the chance of failure are plain HTML. A script draws the diagram of requests and the merged
-//! log from the account.
+//! The verdict, the story and the chance of failure are plain HTML. A script draws the diagram of requests and the
+//! merged log from the account.
 
 use std::collections::BTreeSet;
 

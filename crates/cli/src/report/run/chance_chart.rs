@@ -31,6 +31,30 @@ pub(crate) fn summary(chances: &[Chance]) -> String {
     }
 }
 
+/// A line for each fault between two instants, and a label where there is room.
+fn fault_marks(outcome: &Outcome, [first, last]: [Time; 2], x: &dyn Fn(Time) -> String) -> String {
+    let mut svg = String::new();
+    let mut labelled = None;
+    for (at, id) in outcome
+        .plan
+        .timeline
+        .iter()
+        .filter_map(|it| Some((it.at?, Escaped(&it.id))))
+        .filter(|(at, _)| (first..=last + Span(1)).contains(at))
+        .take(100)
+    {
+        svg += &format!(
+            "<line class=\"fault\" x1=\"{0}\" x2=\"{0}\" y1=\"14\" y2=\"{BOTTOM}\"><title>{id} at {at}</title></line>",
+            x(at)
+        );
+        if labelled.is_none_or(|before: Time| at.0.abs_diff(before.0) > last.since(first).0 / 5) {
+            labelled = Some(at);
+            svg += &format!("<text class=\"fault\" x=\"{}\" y=\"10\" text-anchor=\"middle\">{id}</text>", x(at));
+        }
+    }
+    svg
+}
+
 /// Empty if there are no measurements. Horizontal positions are in per cent, so that the text keeps its size.
 pub(super) fn section(chances: &[Chance], outcome: &Outcome) -> String {
     let (Some(first), Some(last)) = (chances.first(), chances.last()) else { return String::new() };
@@ -52,24 +76,7 @@ pub(super) fn section(chances: &[Chance], outcome: &Outcome) -> String {
             short_duration(Span(at.0))
         );
     }
-    let mut labelled = None;
-    for (at, id) in outcome
-        .plan
-        .timeline
-        .iter()
-        .filter_map(|it| Some((it.at?, Escaped(&it.id))))
-        .filter(|(at, _)| (first.at..=last.at + Span(1)).contains(at))
-        .take(100)
-    {
-        svg += &format!(
-            "<line class=\"fault\" x1=\"{0}\" x2=\"{0}\" y1=\"14\" y2=\"{BOTTOM}\"><title>{id} at {at}</title></line>",
-            x(at)
-        );
-        if labelled.is_none_or(|before: Time| at.0.abs_diff(before.0) > length / 5) {
-            labelled = Some(at);
-            svg += &format!("<text class=\"fault\" x=\"{}\" y=\"10\" text-anchor=\"middle\">{id}</text>", x(at));
-        }
-    }
+    svg += &fault_marks(outcome, [first.at, last.at], &x);
     for pair in chances.windows(2) {
         svg += &format!(
             "<line class=\"curve\" x1=\"{}\" x2=\"{}\" y1=\"{}\" y2=\"{}\"/>",

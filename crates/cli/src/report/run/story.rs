@@ -93,7 +93,7 @@ impl Telling<'_> {
             rows.extend(shown.iter().map(|change| (change.survival.to_string(), format!("{on}{change}"))));
             match changes.len() - shown.len() {
                 0 if changes.is_empty() => {
-                    rows.push(("lost".to_owned(), format!("{on}nothing; all its files were synced")))
+                    rows.push(("lost".to_owned(), format!("{on}nothing; all its files were synced")));
                 }
                 0 => {}
                 more => rows.push((
