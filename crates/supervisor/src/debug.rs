@@ -77,6 +77,8 @@ pub(crate) struct Attachment {
     debugger: Option<Box<dyn Debugger>>,
     resume: Resume,
     has_executed: bool,
+    /// Whether its stops, and not the time that a thread has computed, have ended that thread's last run.
+    pub(crate) has_cut_short: bool,
     /// The thread that is to do a step, where it began, and how often it has been stepped since.
     step: Option<(pid_t, u64, u32)>,
     /// The thread and the address of the last stop, until that thread has moved.
@@ -85,8 +87,8 @@ pub(crate) struct Attachment {
 
 impl Attachment {
     pub(crate) fn new(process: usize, inferior: Inferior, debugger: Box<dyn Debugger>) -> Self {
-        let (resume, has_executed, step, reported) = Default::default();
-        Self { process, inferior, debugger: Some(debugger), resume, has_executed, step, reported }
+        let (resume, has_executed, has_cut_short, step, reported) = Default::default();
+        Self { process, inferior, debugger: Some(debugger), resume, has_executed, has_cut_short, step, reported }
     }
 
     pub(crate) fn is_active(&self) -> bool {
@@ -230,6 +232,7 @@ impl Executor<'_> {
                 stop => return stop,
             }
         }
+        attachment.has_cut_short = true;
         Stop::Signal(guest::COMPUTES)
     }
 }

@@ -9,7 +9,7 @@ use super::states::StateHistory;
 use crate::runner::NodeSnapshot;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::sim::Record;
+use seedstorm_kernel::sim::{Outcome, Record};
 use seedstorm_model::process::NodeStatus;
 
 /// Maximum number of records that are kept.
@@ -79,10 +79,13 @@ impl Recorder {
         }
     }
 
-    /// The first event of a run with this many whose records a page needs in full.
+    /// The first event of a run whose records a page needs in full. A violation that is found at the end may lie much
+    /// earlier; its event is estimated from its time.
     #[must_use]
-    pub fn details_from(events: u64) -> u64 {
-        events.saturating_sub(DETAILED_EVENTS)
+    pub fn details_from(outcome: &Outcome) -> u64 {
+        let (end, events) = (u128::from(outcome.ended_at.0), u128::from(outcome.events));
+        let at = outcome.violation.as_ref().map_or(end, |violation| end.min(violation.at.0.into()));
+        ((events * at).checked_div(end).unwrap_or(events) as u64).saturating_sub(DETAILED_EVENTS)
     }
 
     /// Records the next trace record, unless its node has no lane.

@@ -88,8 +88,7 @@ fn page_of_events(
     let observer: StateObserver = Box::new(move |node| node_states.borrow_mut().observe_node(node));
     let mut options =
         RunOptions { tracer: Some(tracer), observer: Some(observer), traffic: true, ..RunOptions::default() };
-    options.inspection.settings.details_from =
-        if excerpt.is_none() { Recorder::details_from(outcome.events) } else { 0 };
+    options.inspection.settings.details_from = if excerpt.is_none() { Recorder::details_from(outcome) } else { 0 };
     let result = rerun(options)?;
     if result.outcome.digest != outcome.digest {
         return Err(nondeterminism_error());

@@ -43,7 +43,7 @@ pub(super) struct Args {
     /// Reproducer that a failing run wrote
     #[arg(value_name = "REPRODUCER")]
     file: PathBuf,
-    /// Maximum number of runs. The result depends on it, and not on the speed of the machine
+    /// Maximum number of runs of the search. The result depends on it, and not on the speed of the machine
     #[arg(long, value_name = "RUNS", default_value = "20000", value_parser = parse_runs)]
     budget: u64,
     /// Stop after this time, such as 30s or 5min, with the best result so far

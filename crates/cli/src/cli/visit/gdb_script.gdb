@@ -1,6 +1,8 @@
 # Going to another instant repeats the run, which may take long.
 set remotetimeout 86400
 set breakpoint pending on
+set remote hardware-watchpoint-limit 4
+set remote hardware-watchpoint-length-limit 8
 set print thread-events off
 
 # gdb would print a line for each file that it looks for.
