@@ -193,7 +193,7 @@ fn every_page_in_the_contents_of_the_guide_is_printed() {
         let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/src/{name}.md"));
         assert_eq!(lab.run(&["guide", name]).out, fs::read_to_string(file).unwrap());
     }
-    assert!(lab.run(&["guide", "../how-to/page.md#top"]).out.starts_with("# Read a run's page"));
+    assert!(lab.run(&["guide", "../how-to/page.md#top"]).out.starts_with("# Read the report of a run"));
     assert!(lab.run(&["guide", "protocols"]).err.contains("explanation/protocols, reference/protocols"));
     assert!(lab.run(&["guide", "frist-bug"]).err.contains("did you mean \"first-bug\"?"));
 }

@@ -87,6 +87,19 @@ fn a_kill_comes_exactly_before_or_after_the_nth_call() {
     }
 }
 
+#[cfg(all(feature = "programs", target_arch = "x86_64"))]
+#[test]
+fn a_server_in_a_process_of_its_own_is_killed_at_its_call_too() {
+    let kill = r#""faults": { "timeline": [
+        { "id": "f", "who": 1, "lasts": "1ms", "kind": { "kill": {} }, "after": { "fact": "return rename /data" } }] }"#;
+    let facts = facts(|| service().in_processes(), kill, 0);
+    assert_eq!(
+        facts.iter().rfind(|fact| fact.starts_with("n1")).unwrap(),
+        r#"n1: Found("/new=1 /old=0")"#,
+        "{facts:?}"
+    );
+}
+
 #[test]
 fn an_error_reaches_the_call_that_it_waits_for() {
     let facts = with_fault(r#"{ "too_many_files": {} }"#, "call open /new", 3, 0);
