@@ -49,7 +49,7 @@ def compare(program: str, name: str, arguments: list[str]) -> None:
     cells = [name, f"{plain:.2f} s", f"{reported:.2f} s", f"{reported / (3 * plain + 1):.2f}", ""]
     if not name.startswith("Raft"):
         node = "server0" if name == "etcd" else "server"
-        _, reached = timed(program, "run", *arguments, "--at", outcome["ended_at"], "--files", node, "--to", "files")
+        _, reached = timed(program, "run", *arguments, "--at", outcome["ended_at"], "--exec", node, "--", "true")
         cells[-1] = f"{reached / plain:.2f}"
     print(f"| {' | '.join(cells)} |", flush=True)
 
