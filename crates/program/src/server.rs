@@ -1,5 +1,6 @@
 //! A server: a machine with its program, as a part of a node.
 
+mod boot;
 mod computer;
 mod orders;
 mod startup_checks;
@@ -13,8 +14,7 @@ use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::files::{Change, Files, LostPage, Tree};
-use seedstorm_machine::hosts::Hosts;
-use seedstorm_machine::net::{HeldPorts, Segment, Sockets};
+use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use seedstorm_model::process::os::{Condition, Conditions, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
@@ -22,6 +22,7 @@ use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand};
 
+pub(crate) use self::boot::BootParams;
 use crate::commands::Commands;
 use crate::environment;
 use crate::event::Order;
@@ -29,53 +30,15 @@ use crate::exit::ProgramExit;
 use crate::fact::{Fact, RESTARTED};
 use crate::log::{MOST_FACTS, last_words, reason};
 use crate::program::{JudgedExits, Program};
-use crate::restarts::{Schedule, Slot, Start, last_start};
+use crate::restarts::{Schedule, Start};
 use crate::start::start;
 use crate::status::Inquiry;
 use crate::unsupported::{self, Unsupported};
 use crate::world::{NodeWorld, START, UPTIME};
 
-/// How long a program may take until it listens on the port that clients ask. It may first have to find its peers.
-const LISTENS_WITHIN: u64 = 40_000_000_000;
-
 /// Ends the run, which says nothing about the program.
 fn end_run(why: impl Into<String>) -> ! {
     give_up(ScenarioError::new("", why))
-}
-
-/// What a machine is switched on with.
-#[derive(Clone, PartialEq)]
-pub(crate) struct BootParams {
-    program: Program,
-    /// Its node, and how many there are.
-    place: (NodeId, u32),
-    hosts: Hosts,
-    held_ports: HeldPorts,
-    /// The files of its shared volumes.
-    pub(crate) volumes: Vec<Tree>,
-    seed: u64,
-    now: u64,
-    /// The slot from whose snapshot it may start, with the conditions now.
-    slot: Option<(Slot, Conditions)>,
-}
-
-impl BootParams {
-    pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
-        let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
-        let (seed, now) = (io.choose(u64::MAX), io.now().0);
-        Self { program, place, hosts, held_ports, volumes: Vec::new(), seed, now, slot: None }
-    }
-
-    /// Lets the program restart from a snapshot, if its node has a slot for that now.
-    pub(crate) fn choose_slot(&mut self, situation: Situation) {
-        let (node, known) = (self.node(), situation.restarts.zip(last_start(self.node())));
-        let slot = known.and_then(|(schedule, last)| schedule.slot(node, [last, self.now], self.seed));
-        self.slot = slot.map(|slot| (slot, situation.conditions));
-    }
-
-    pub(crate) fn node(&self) -> NodeId {
-        self.place.0
-    }
 }
 
 /// How things are in a turn.
@@ -172,45 +135,6 @@ impl ServerSnapshot {
 }
 
 impl Server {
-    /// Switches the machine on.
-    pub fn boot<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
-        Self::switch_on(BootParams::new(program, hosts, disk, io), disk.seen.clone())
-    }
-
-    pub(crate) fn switch_on(
-        BootParams { program, place, hosts, held_ports, volumes, seed, now, slot }: BootParams,
-        files: Tree,
-    ) -> Self {
-        let mut world = NodeWorld::new(place, seed, files);
-        world.set_names(hosts);
-        world.mount(&program.command, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
-        world.sockets.held_ports = held_ports;
-        slot.iter().for_each(|(_, conditions)| world.begin_turn(now, conditions));
-        let (machine, start) = start(&program, world, slot.map(|(slot, _)| slot), now);
-        let listens_by = program.port.map(|_| now + LISTENS_WITHIN);
-        let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));
-        Self {
-            machine,
-            state: ServerState {
-                program,
-                start,
-                syncs,
-                restarts_at: None,
-                has_restarted: false,
-                may_have_lost: true,
-                is_terminating: false,
-                has_lost_child: false,
-                listens_by,
-                ended: None,
-                inquiries,
-                orders: Vec::new(),
-                commands: Commands::default(),
-                is_stopped: false,
-                user_command: None,
-            },
-        }
-    }
-
     pub(crate) fn snapshot(&mut self) -> Result<ServerSnapshot, String> {
         if self.machine.world.has_reached_point {
             return Err(

@@ -20,7 +20,7 @@ pub(crate) fn start(
     furnish(&mut world, program);
     (world.processors, world.lag) = (program.processors, 0);
     (world.log.files, world.log.patterns) = (program.logs.clone(), program.facts.clone());
-    let in_full = Start { at: now, jump: 0 };
+    let in_full = Start { at: now, jump: 0, has_listened: false };
     if program.is_idle {
         let idle = Machine::idle(world, &program.command);
         let mut machine = idle.unwrap_or_else(|why| give_up(ScenarioError::new("", why.to_string())));
@@ -32,7 +32,7 @@ pub(crate) fn start(
     if let Some((slot, machine)) =
         slot.and_then(|slot| Some((slot, warm_start::start(program, &mut world, slot, now)?)))
     {
-        return (Box::new(machine), Start { at: slot.at, jump: now - slot.at });
+        return (Box::new(machine), Start { at: slot.at, jump: now - slot.at, ..in_full });
     }
     let mut machine = loaded_machine(program);
     machine.move_to(world);

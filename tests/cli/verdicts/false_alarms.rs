@@ -93,3 +93,16 @@ while True:
     let sizes: Vec<u64> = said.err.lines().filter_map(|line| line.split_once("found ")?.1.parse().ok()).collect();
     assert!(sizes.len() > 1 && sizes.is_sorted() && sizes[sizes.len() - 1] > 0, "{sizes:?}");
 }
+
+/// After a restart it opens only a port for its peers, like a database that waits for a quorum.
+#[test]
+fn a_port_that_was_open_before_a_crash_is_not_called_wrong() {
+    let kill = json!({ "id": "k", "at": "1s", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } });
+    let changes = json!({ "faults": { "timeline": [kill] }, "run_for": "45s" });
+    for (first_port, code, text) in [(80, 3, "connection refused"), (81, 2, "but the program listens on 81")] {
+        let port = format!("port = 81 if posix.access('/root/ran', 0) else {first_port}; open('/root/ran', 'w')");
+        let store = REDIS.replace("-ERROR", "+OK").replace(r#"("", 80)"#, r#"("", port)"#);
+        let Some(lab) = with_python_server(&format!("import posix; {port}{store}"), &changes) else { return };
+        expect(&lab, "run s.json", code, &[text]);
+    }
+}

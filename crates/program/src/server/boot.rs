@@ -1,0 +1,106 @@
+//! Switches a server's machine on.
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_machine::files::{Files, Tree};
+use seedstorm_machine::hosts::Hosts;
+use seedstorm_machine::net::HeldPorts;
+use seedstorm_machine::syncs::Syncs;
+use seedstorm_model::process::os::Conditions;
+use seedstorm_model::process::{Io, Process};
+
+use super::{Server, ServerState, Situation};
+use crate::commands::Commands;
+use crate::program::Program;
+use crate::restarts::{Slot, has_listened, last_start};
+use crate::start::start;
+use crate::status::Inquiry;
+use crate::world::NodeWorld;
+
+/// How long a program may take until it listens on the port that clients ask. It may first have to find its peers.
+const LISTENS_WITHIN: u64 = 40_000_000_000;
+
+/// What a machine is switched on with.
+#[derive(Clone, PartialEq)]
+pub(crate) struct BootParams {
+    program: Program,
+    /// Its node, and how many there are.
+    place: (NodeId, u32),
+    hosts: Hosts,
+    held_ports: HeldPorts,
+    /// The files of its shared volumes.
+    pub(crate) volumes: Vec<Tree>,
+    seed: u64,
+    now: u64,
+    /// The slot from whose snapshot it may start, with the conditions now.
+    slot: Option<(Slot, Conditions)>,
+    /// Whether the node has listened on the port of clients before, which shows that the scenario names the right one.
+    has_listened: bool,
+}
+
+impl BootParams {
+    pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
+        let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
+        let (seed, now) = (io.choose(u64::MAX), io.now().0);
+        Self {
+            program,
+            place,
+            hosts,
+            held_ports,
+            volumes: Vec::new(),
+            seed,
+            now,
+            slot: None,
+            has_listened: has_listened(place.0),
+        }
+    }
+
+    /// Lets the program restart from a snapshot, if its node has a slot for that now.
+    pub(crate) fn choose_slot(&mut self, situation: Situation) {
+        let (node, known) = (self.node(), situation.restarts.zip(last_start(self.node())));
+        let slot = known.and_then(|(schedule, last)| schedule.slot(node, [last, self.now], self.seed));
+        self.slot = slot.map(|slot| (slot, situation.conditions));
+    }
+
+    pub(crate) fn node(&self) -> NodeId {
+        self.place.0
+    }
+}
+
+impl Server {
+    /// Switches the machine on.
+    pub fn boot<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
+        Self::switch_on(BootParams::new(program, hosts, disk, io), disk.seen.clone())
+    }
+
+    pub(crate) fn switch_on(params: BootParams, files: Tree) -> Self {
+        let BootParams { program, place, hosts, held_ports, volumes, seed, now, slot, has_listened } = params;
+        let mut world = NodeWorld::new(place, seed, files);
+        world.set_names(hosts);
+        world.mount(&program.command, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
+        world.sockets.held_ports = held_ports;
+        slot.iter().for_each(|(_, conditions)| world.begin_turn(now, conditions));
+        let (machine, start) = start(&program, world, slot.map(|(slot, _)| slot), now);
+        let listens_by = program.port.filter(|_| !has_listened).map(|_| now + LISTENS_WITHIN);
+        let (syncs, inquiries) = (Syncs::default(), Inquiry::all(&program.questions, now));
+        Self {
+            machine,
+            state: ServerState {
+                program,
+                start,
+                syncs,
+                restarts_at: None,
+                has_restarted: false,
+                may_have_lost: true,
+                is_terminating: false,
+                has_lost_child: false,
+                listens_by,
+                ended: None,
+                inquiries,
+                orders: Vec::new(),
+                commands: Commands::default(),
+                is_stopped: false,
+                user_command: None,
+            },
+        }
+    }
+}
