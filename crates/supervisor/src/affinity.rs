@@ -57,7 +57,7 @@ impl Affinity {
             let threads_on = |processor: &usize| chosen.get(processor).copied().unwrap_or(0);
             let fewest = allowed.clone().map(|processor| threads_on(&processor)).min();
             let candidates: Vec<usize> = allowed.filter(|processor| Some(threads_on(processor)) == fewest).collect();
-            let (processor, claim) = first_unclaimed(candidates, here, claim);
+            let (processor, claim) = first_unclaimed(candidates, here);
             *chosen.entry(processor).or_default() += 1;
             stay_on(0, processor);
             let is_batch = libc::sched_getscheduler(0) == libc::SCHED_OTHER && set_policy(libc::SCHED_BATCH);
@@ -67,11 +67,7 @@ impl Affinity {
 }
 
 /// Claims the first free candidate, beginning with `preferred`. If none is free, returns the first one without a claim.
-fn first_unclaimed<C>(
-    mut candidates: Vec<usize>,
-    preferred: usize,
-    claim: impl Fn(usize) -> Option<C>,
-) -> (usize, Option<C>) {
+fn first_unclaimed(mut candidates: Vec<usize>, preferred: usize) -> (usize, Option<UnixDatagram>) {
     let first = candidates.iter().position(|&processor| processor == preferred).unwrap_or(0);
     candidates.rotate_left(first);
     let claimed = candidates.iter().find_map(|&processor| Some((processor, Some(claim(processor)?))));
@@ -118,13 +114,13 @@ impl Drop for Affinity {
 
 #[cfg(test)]
 mod tests {
-    use super::{claim, first_unclaimed};
+    use super::first_unclaimed;
 
     #[test]
     fn a_claimed_processor_is_shared_only_if_all_are_claimed() {
         // No machine has these numbers, and no other process uses them.
         let first = 10_000 + 2 * std::process::id() as usize;
-        let choose = || first_unclaimed(vec![first, first + 1], first + 1, claim);
+        let choose = || first_unclaimed(vec![first, first + 1], first + 1);
         let choices = [choose(), choose(), choose()];
         let seen = choices.each_ref().map(|(processor, claim)| (*processor, claim.is_some()));
         assert_eq!(seen, [(first + 1, true), (first, true), (first + 1, false)]);
