@@ -121,9 +121,10 @@ fn the_repository_installs_one_program() {
         return;
     }
     let url = format!("file://{}", repository().display());
-    // Without a name, cargo installs a program only if it is the only one.
+    // Without a name, cargo installs a program only if it is the only one. A debug build needs the same files as an
+    // optimised one, and takes a fifth of the time.
     for (root, name) in [("named", "seedstorm"), ("unnamed", "")] {
-        cargo(folder.path(), &format!("install --locked --git {url} {name} --root {root}"));
+        cargo(folder.path(), &format!("install --locked --debug --git {url} {name} --root {root}"));
         let programs: Vec<_> = fs::read_dir(folder.path().join(root).join("bin")).unwrap().collect();
         assert_eq!(programs.len(), 1, "{programs:?}");
         use_program(&folder.path().join(root));

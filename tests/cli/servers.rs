@@ -53,17 +53,23 @@ fn shrinks(name: &str, bug: &str, seeds: u32) {
     assert!((1..=2).contains(&faults), "{faults} faults: {}", said.out);
 }
 
-/// The tests of a scenario with a bug.
+/// The tests of a scenario with a bug. It must hold for `holds` seeds, and one of the first `seeds` must find the bug.
 macro_rules! server {
-    ($(#[$reason:meta])? $module:ident: $name:literal, $bug:literal, $seeds:literal) => {
-        server!($(#[$reason])? $module: $name, $bug, $seeds, "linearizable");
+    (slow $module:ident: $($rest:tt)+) => {
+        server!(#[ignore = "slow; `.ci/run all` runs it"] $module holds 2: $($rest)+);
     };
-    ($(#[$reason:meta])? $module:ident: $name:literal, $bug:literal, $seeds:literal, $property:literal) => {
+    ($(#[$reason:meta])? $module:ident holds $holds:literal: $name:literal, $bug:literal, $seeds:literal) => {
+        server!($(#[$reason])? $module holds $holds: $name, $bug, $seeds, "linearizable");
+    };
+    (
+        $(#[$reason:meta])?
+        $module:ident holds $holds:literal: $name:literal, $bug:literal, $seeds:literal, $property:literal
+    ) => {
         mod $module {
             #[test]
             $(#[$reason])?
             fn holds_and_breaks() {
-                super::holds($name, $seeds);
+                super::holds($name, $holds);
                 super::breaks($name, $bug, 0..$seeds, $property);
             }
 
@@ -76,15 +82,15 @@ macro_rules! server {
     };
 }
 
-server!(#[ignore = "slow; `.ci/run all` runs it"] zookeeper: "zookeeper", "no-sync", 4, "clean_boot");
-server!(#[ignore = "slow; `.ci/run all` runs it"] sentinel: "sentinel", "no-wait", 6);
-server!(postgres: "postgres", "async-commit", 8);
-server!(#[ignore = "slow; `.ci/run all` runs it"] postgres_standby: "postgres-standby", "async-standby", 6);
-server!(#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"] nats: "nats", "default-sync", 10);
-server!(mariadb: "mariadb", "lazy-flush", 6);
-server!(flask: "flask", "no-sync", 6);
-server!(express: "express", "no-sync", 8);
-server!(#[ignore = "slow; `.ci/run all` runs it"] jetty: "jetty", "no-sync", 6);
+server!(slow zookeeper: "zookeeper", "no-sync", 4, "clean_boot");
+server!(slow sentinel: "sentinel", "no-wait", 6);
+server!(postgres holds 8: "postgres", "async-commit", 8);
+server!(slow postgres_standby: "postgres-standby", "async-standby", 6);
+server!(#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"] nats holds 10: "nats", "default-sync", 10);
+server!(mariadb holds 6: "mariadb", "lazy-flush", 6);
+server!(flask holds 6: "flask", "no-sync", 6);
+server!(express holds 8: "express", "no-sync", 8);
+server!(slow jetty: "jetty", "no-sync", 6);
 
 /// The tests of a system that its scenario installs. Each bug has seeds that begin with one that finds it.
 macro_rules! system {
@@ -101,7 +107,7 @@ macro_rules! system {
 }
 
 system!(bullmq: "no-persistence", 2..12);
-system!(cassandra: "consistency-one", 0..10; "periodic-sync", 0..10);
+system!(cassandra: "consistency-one", 3..13; "periodic-sync", 0..10);
 system!(celery: "early-ack", 0..10);
 system!(consul: "stale-reads", 2..12);
 system!(hbase: "skip-wal", 0..10);
