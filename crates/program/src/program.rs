@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
+use seedstorm_base::rng::content_hash;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::Command;
 
@@ -161,5 +162,10 @@ impl Program {
     pub fn processors(mut self, count: u32) -> Self {
         self.processors = count.clamp(1, 64);
         self
+    }
+
+    /// A number that changes with its command or its files, as in an upgrade.
+    pub(crate) fn identity(&self) -> u64 {
+        content_hash(&(&self.command, &self.files))
     }
 }

@@ -41,8 +41,8 @@ pub(crate) struct Slot {
 pub(crate) struct Start {
     pub(crate) at: u64,
     pub(crate) jump: u64,
-    /// Whether it has listened on the port of clients since then.
-    pub(crate) has_listened: bool,
+    /// The program's identity, once it has listened on the client port.
+    pub(crate) listener: Option<u64>,
 }
 
 impl Schedule {
@@ -87,7 +87,7 @@ impl Schedule {
 thread_local! {
     /// That of the run on this thread.
     static SCHEDULE: Cell<Option<Schedule>> = const { Cell::new(None) };
-    /// For each node of the run on this thread: its latest start, the longest jump, and whether any has listened.
+    /// For each node of the run on this thread: its latest start, the longest jump, and the latest listener.
     static STARTS: RefCell<BTreeMap<NodeId, Start>> = const { RefCell::new(BTreeMap::new()) };
 }
 
@@ -96,16 +96,15 @@ pub(crate) fn last_start(node: NodeId) -> Option<u64> {
     STARTS.with_borrow(|starts| starts.get(&node).map(|start| start.at))
 }
 
-/// Whether a program of this node has listened on the port of clients in this run.
-pub(crate) fn has_listened(node: NodeId) -> bool {
-    STARTS.with_borrow(|starts| starts.get(&node).is_some_and(|start| start.has_listened))
+/// The identity of the latest program of a node that has listened on the client port.
+pub(crate) fn last_listener(node: NodeId) -> Option<u64> {
+    STARTS.with_borrow(|starts| starts.get(&node)?.listener)
 }
 
 pub(crate) fn note_start(node: NodeId, start: Start) {
     STARTS.with_borrow_mut(|starts| {
         let known = starts.entry(node).or_insert(start);
-        let has_listened = known.has_listened || start.has_listened;
-        *known = Start { at: start.at, jump: known.jump.max(start.jump), has_listened };
+        *known = Start { at: start.at, jump: known.jump.max(start.jump), listener: start.listener.or(known.listener) };
     });
 }
 

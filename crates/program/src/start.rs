@@ -20,7 +20,7 @@ pub(crate) fn start(
     furnish(&mut world, program);
     (world.processors, world.lag) = (program.processors, 0);
     (world.log.files, world.log.patterns) = (program.logs.clone(), program.facts.clone());
-    let in_full = Start { at: now, jump: 0, has_listened: false };
+    let in_full = Start { at: now, jump: 0, listener: None };
     if program.is_idle {
         let idle = Machine::idle(world, &program.command);
         let mut machine = idle.unwrap_or_else(|why| give_up(ScenarioError::new("", why.to_string())));

@@ -94,12 +94,18 @@ while True:
     assert!(sizes.len() > 1 && sizes.is_sorted() && sizes[sizes.len() - 1] > 0, "{sizes:?}");
 }
 
-/// After a restart it opens only a port for its peers, like a database that waits for a quorum.
+/// After a restart it opens only a port for its peers, like a database that waits for a quorum. The port is still
+/// called wrong if it was never open, or if an upgrade has changed the program.
 #[test]
 fn a_port_that_was_open_before_a_crash_is_not_called_wrong() {
     let kill = json!({ "id": "k", "at": "1s", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } });
-    let changes = json!({ "faults": { "timeline": [kill] }, "run_for": "45s" });
-    for (first_port, code, text) in [(80, 3, "connection refused"), (81, 2, "but the program listens on 81")] {
+    let killed = json!({ "timeline": [kill] });
+    let upgraded = json!({ "upgrade": { "every": "500ms", "down": "1ms", "params": { "env": { "VERSION": "2" } } } });
+    let wrong = "but the program listens on 81";
+    for (first_port, faults, code, text) in
+        [(80, &killed, 3, "connection refused"), (81, &killed, 2, wrong), (80, &upgraded, 2, wrong)]
+    {
+        let changes = json!({ "faults": faults, "run_for": "45s" });
         let port = format!("port = 81 if posix.access('/root/ran', 0) else {first_port}; open('/root/ran', 'w')");
         let store = REDIS.replace("-ERROR", "+OK").replace(r#"("", 80)"#, r#"("", port)"#);
         let Some(lab) = with_python_server(&format!("import posix; {port}{store}"), &changes) else { return };

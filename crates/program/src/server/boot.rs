@@ -1,4 +1,4 @@
-//! Switches a server's machine on.
+//! Boots a server's machine.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::{Files, Tree};
@@ -11,12 +11,12 @@ use seedstorm_model::process::{Io, Process};
 use super::{Server, ServerState, Situation};
 use crate::commands::Commands;
 use crate::program::Program;
-use crate::restarts::{Slot, has_listened, last_start};
+use crate::restarts::{Slot, last_listener, last_start};
 use crate::start::start;
 use crate::status::Inquiry;
 use crate::world::NodeWorld;
 
-/// How long a program may take until it listens on the port that clients ask. It may first have to find its peers.
+/// How long a program may take until it listens on the client port. It may first have to find its peers.
 const LISTENS_WITHIN: u64 = 40_000_000_000;
 
 /// What a machine is switched on with.
@@ -33,7 +33,7 @@ pub(crate) struct BootParams {
     now: u64,
     /// The slot from whose snapshot it may start, with the conditions now.
     slot: Option<(Slot, Conditions)>,
-    /// Whether the node has listened on the port of clients before, which shows that the scenario names the right one.
+    /// Whether this program has listened on the client port before, which shows that the scenario names the right one.
     has_listened: bool,
 }
 
@@ -41,17 +41,8 @@ impl BootParams {
     pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
         let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
         let (seed, now) = (io.choose(u64::MAX), io.now().0);
-        Self {
-            program,
-            place,
-            hosts,
-            held_ports,
-            volumes: Vec::new(),
-            seed,
-            now,
-            slot: None,
-            has_listened: has_listened(place.0),
-        }
+        let has_listened = last_listener(place.0).is_some_and(|listener| listener == program.identity());
+        Self { program, place, hosts, held_ports, volumes: Vec::new(), seed, now, slot: None, has_listened }
     }
 
     /// Lets the program restart from a snapshot, if its node has a slot for that now.

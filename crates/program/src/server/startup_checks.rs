@@ -8,7 +8,7 @@ impl Server {
         let Some((by, port)) = self.state.listens_by.zip(self.state.program.port) else { return };
         let ports: Vec<(u16, bool)> = self.sockets().listened().collect();
         if ports.contains(&(port, true)) {
-            (self.state.listens_by, self.state.start.has_listened) = (None, true);
+            (self.state.listens_by, self.state.start.listener) = (None, Some(self.state.program.identity()));
         } else if now > by && ports.contains(&(port, false)) {
             end_run(format!(
                 "the program listens on 127.0.0.1:{port}, which clients cannot reach: make it listen on {{address}} \
