@@ -122,7 +122,7 @@ fn the_repository_installs_one_program() {
     }
     let url = format!("file://{}", repository().display());
     // Without a name, cargo installs a program only if it is the only one. A debug build needs the same files as an
-    // optimised one, and takes a fifth of the time.
+    // optimised one, and is quicker.
     for (root, name) in [("named", "seedstorm"), ("unnamed", "")] {
         cargo(folder.path(), &format!("install --locked --debug --git {url} {name} --root {root}"));
         let programs: Vec<_> = fs::read_dir(folder.path().join(root).join("bin")).unwrap().collect();
