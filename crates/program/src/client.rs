@@ -12,6 +12,7 @@ mod versions;
 mod zookeeper;
 
 use std::cell::RefMut;
+use std::mem::{Discriminant, discriminant};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
@@ -38,8 +39,10 @@ enum Failed {
     Refused(&'static str),
     /// It may have had its effect or not.
     Unclear,
-    /// No operation can succeed with this setting, for this reason.
+    /// It has had no effect, and this setting looks wrong for this reason. No operation can succeed if it is.
     Setting(&'static str, String),
+    /// The statement under this setting looks wrong for this reason. No operation of this kind can succeed if it is.
+    Statement(&'static str, String),
 }
 
 impl Failed {
@@ -122,12 +125,15 @@ type Conversation = Pin<Box<dyn Future<Output = Result<Answer, Failed>>>>;
 pub(crate) struct Clients {
     manner: Rc<Manner>,
     network: Rc<Network>,
-    open: Vec<(OpId, Conversation)>,
+    open: Vec<(OpId, Discriminant<Op>, Conversation)>,
+    /// The kinds of operation that have been answered. Their settings are right, so a server that rejects them later,
+    /// for example because a crash has emptied its configuration, is the one at fault.
+    answered: Vec<Discriminant<Op>>,
 }
 
 impl Clients {
     pub(crate) fn new(manner: Rc<Manner>, sockets: Sockets) -> Self {
-        Self { manner, network: Rc::new(Network::new(sockets)), open: Vec::new() }
+        Self { manner, network: Rc::new(Network::new(sockets)), open: Vec::new(), answered: Vec::new() }
     }
 
     pub(crate) fn sockets(&self) -> RefMut<'_, Sockets> {
@@ -143,7 +149,11 @@ impl Clients {
     /// Begins to ask a server.
     pub(crate) fn begin(&mut self, (id, op): (OpId, Op), server: NodeId, random: Stream) {
         let (manner, network) = (Rc::clone(&self.manner), Rc::clone(&self.network));
-        self.open.push((id, Box::pin(async move { manner.ask(&network, server, &op, random).await })));
+        self.open.push((
+            id,
+            discriminant(&op),
+            Box::pin(async move { manner.ask(&network, server, &op, random).await }),
+        ));
     }
 
     /// The errors that servers have answered with since the last call.
@@ -154,16 +164,23 @@ impl Clients {
     /// Goes on with all operations as far as possible. Returns the replies.
     pub(crate) fn go_on(&mut self) -> Vec<(OpId, Reply)> {
         let mut replies = Vec::new();
-        self.open.retain_mut(|(id, conversation)| {
+        self.open.retain_mut(|(id, kind, conversation)| {
             let Poll::Ready(result) = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
                 return true;
             };
+            if result.is_ok() && !self.answered.contains(kind) {
+                self.answered.push(*kind);
+            }
             match result {
                 Ok(answer) => replies.push((*id, Reply::Answer(answer))),
                 Err(Failed::Busy) => replies.push((*id, Reply::Busy)),
                 Err(Failed::Refused(why)) => replies.push((*id, Reply::Refused(why))),
                 Err(Failed::Unclear) => {}
-                Err(Failed::Setting(field, why)) => give_up(ScenarioError::new(format!("params.{field}"), why)),
+                Err(Failed::Setting(..)) if !self.answered.is_empty() => replies.push((*id, Reply::Busy)),
+                Err(Failed::Statement(..)) if self.answered.contains(kind) => {}
+                Err(Failed::Setting(field, why) | Failed::Statement(field, why)) => {
+                    give_up(ScenarioError::new(format!("params.{field}"), why))
+                }
             }
             false
         });

@@ -219,8 +219,9 @@ impl Orchestrator<Node> for Application {
         self.agenda
             .actions
             .extend(std::mem::take(&mut self.volumes.borrow_mut().due).into_iter().map(Action::Instruct));
+        // Clients may still wait after the last stage, so restart policies apply until the run ends.
+        self.services.work(&mut self.agenda);
         if self.stage != Stage::Done {
-            self.services.work(&mut self.agenda);
             self.tests.check_timeouts(&mut self.agenda);
         }
         while let Some(next) = self.work() {

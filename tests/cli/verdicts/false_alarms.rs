@@ -112,3 +112,54 @@ fn a_port_that_was_open_before_a_crash_is_not_called_wrong() {
         expect(&lab, "run s.json", code, &[text]);
     }
 }
+
+/// A server with PostgreSQL's protocol and no rows. Where `FAILS` holds, it answers with the error `CODE`.
+const EMPTY_DATABASE: &str = r#"
+import _socket, posix
+has_restarted = posix.access("/root/ran", 0); open("/root/ran", "w")
+listener = _socket.socket(); listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
+listener.bind(("", 80)); listener.listen()
+def message(letter, content): return letter + (4 + len(content)).to_bytes(4, "big") + content
+while True:
+    peer = _socket.socket(fileno=listener._accept()[0]); is_login = True
+    while request := peer.recv(9999):
+        error = message(b"E", b"CCODE\0Mit is gone\0\0") if FAILS else b""
+        peer.send(error + message(b"Z", b"I")); is_login = False
+"#;
+
+/// A crash can empty a configuration file or lose a column. That is a failure of the server, not a wrong scenario.
+#[test]
+fn a_setting_that_has_worked_is_not_called_wrong() {
+    let kill = json!({ "id": "k", "at": "2s", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } });
+    let changes = json!({
+        "params": { "client": "postgres" },
+        "workload": { "reads": 1, "writes": 0 },
+        "faults": { "timeline": [kill] },
+    });
+    for (code, fails, exit, text) in [
+        ("28000", "is_login and has_restarted", 3, "28000 it is gone"),
+        ("42703", "b'SELECT' in request and has_restarted", 3, "42703 it is gone"),
+        ("28000", "is_login", 2, "params.sql.user: the database rejects the login"),
+        ("42703", "b'SELECT' in request", 2, "params.sql: the database refuses"),
+    ] {
+        let Some(lab) = with_python_server(&EMPTY_DATABASE.replace("CODE", code).replace("FAILS", fails), &changes)
+        else {
+            return;
+        };
+        expect(&lab, "run s.json", exit, &[text]);
+    }
+}
+
+/// It hangs from before the faults stop, and exits long after that. Clients are answered once it has been restarted.
+#[test]
+fn a_restart_policy_still_applies_while_clients_wait_after_the_faults() {
+    let hangs = "import posix, time, _signal
+if not posix.access('/root/ran', 0): _signal.alarm(2)
+open('/root/ran', 'w'); _signal.signal(14, lambda *_: (time.sleep(10), posix._exit(1)))";
+    let store = REDIS.replace("-ERROR", "+OK").replace("listener.bind", "listener.setsockopt(1, 2, 1); listener.bind");
+    for (restart, code, text) in [("always", 0, "clients were answered"), ("no", 1, "exited with code 1")] {
+        let changes = json!({ "params": { "restart": restart }, "boot": { "lasts": "1500ms" }, "settle": "30s" });
+        let Some(lab) = with_python_server(&format!("{hangs}{store}"), &changes) else { return };
+        expect(&lab, "run s.json", code, &[text]);
+    }
+}

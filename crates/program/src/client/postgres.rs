@@ -102,7 +102,7 @@ impl Database for Session<'_> {
         };
         match error.map(|error| (field(&error, b'C'), field(&error, b'M'))) {
             None if !is_idle => {
-                Err(Failed::Setting("sql", format!("{statement:?} leaves a transaction open; add COMMIT")))
+                Err(Failed::Statement("sql", format!("{statement:?} leaves a transaction open; add COMMIT")))
             }
             None => Ok(first.and_then(|row| first_column(&row))),
             // Its syntax, a column, or a function.

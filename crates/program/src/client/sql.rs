@@ -58,7 +58,7 @@ pub(super) trait Database {
 
 /// The failure of a statement that the database does not understand.
 pub(super) fn misspelt(statement: &str, message: &str) -> Failed {
-    Failed::Setting("sql", format!("the database refuses {statement:?}: {message:?}"))
+    Failed::Statement("sql", format!("the database refuses {statement:?}: {message:?}"))
 }
 
 /// The failure of a client that is not let in.
@@ -96,7 +96,7 @@ impl Sql {
             Op::Get(_) => Answer::Value(value),
             Op::Put(..) => Answer::Done,
             Op::Append(..) => {
-                let why = || Failed::Setting("sql.append", format!("{statement:?} must return the new length"));
+                let why = || Failed::Statement("sql.append", format!("{statement:?} must return the new length"));
                 Answer::Length(value.and_then(|length| length.text().parse().ok()).ok_or_else(why)?)
             }
             Op::Cas { old, .. } if value.as_ref() == Some(old) => Answer::Swapped,
