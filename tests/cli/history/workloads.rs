@@ -22,7 +22,13 @@ fn only_the_final_reads_of_a_counter_must_be_right() {
 fn a_broadcast_may_be_late() {
     let history = |last| sequence(&[(0, "broadcast", "7", "7"), (1, "read", "nil", "[]"), (1, "read", "nil", last)]);
     gives(&history("[7]"), &[], 0, &[]);
-    gives(&history("[]"), &[], 1, &["lost"]);
+    gives(&history("[]"), &[], 1, &["lost", "7 was added, and the last read"]);
+}
+
+#[test]
+fn a_lost_element_that_was_never_confirmed_is_shown_with_the_read_that_had_it() {
+    let history = sequence(&[(0, "broadcast", "7", ":info"), (1, "read", "nil", "[7]"), (1, "read", "nil", "[]")]);
+    gives(&history, &[], 1, &["7 was returned by a read, and the last read", "[7]"]);
 }
 
 #[test]

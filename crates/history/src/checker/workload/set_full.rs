@@ -45,17 +45,22 @@ pub(super) fn set_full(first: &[Value], operations: &[Operation]) -> Result<(Vec
     }
     let mut stable_after = Vec::new();
     for (element, &(place, add)) in &adds {
-        let seen =
-            reads.iter().filter(|read| read.elements.contains(element)).filter_map(|read| read.operation.returned);
-        let Some(known) = seen.chain(add.returned).min() else { continue };
+        let seen = reads.iter().filter(|read| read.elements.contains(element));
+        let seen = seen.filter_map(|read| Some((read.operation.returned?, read.place))).min();
+        let Some(known) = seen.map(|(at, _)| at).into_iter().chain(add.returned).min() else { continue };
         let mut later = reads.iter().filter(|read| known < read.operation.invoked);
         let Some(missing) = later.rfind(|read| !read.elements.contains(element)) else {
             stable_after.extend(add.returned.map(|_| 0));
             continue;
         };
         if reads.iter().all(|read| read.operation.invoked <= missing.operation.invoked) {
-            let sentence = format!("{element} was added, and the last read did not have it");
-            return wrong("lost", "a confirmed element is missing at the end", sentence, vec![place, missing.place]);
+            // If the addition was not confirmed in time, only a read shows that it has happened.
+            let (shown, who) = match seen.filter(|_| add.returned.is_none_or(|at| at >= missing.operation.invoked)) {
+                Some((_, read)) => ("was returned by a read", vec![place, read, missing.place]),
+                None => ("was added", vec![place, missing.place]),
+            };
+            let sentence = format!("{element} {shown}, and the last read did not have it");
+            return wrong("lost", "a confirmed element is missing at the end", sentence, who);
         }
         stable_after.extend(
             missing.operation.times[0].zip(add.times[1]).map(|(missed, added)| missed.saturating_sub(added).max(0)),
