@@ -74,5 +74,5 @@ fn a_single_seed_does_not_agree_with_theory() {
     for report in [said.unwrapped(), lab.read("reports/waits/index.html")] {
         assert!(report.contains("since no point has a confidence interval") && !report.contains("agree"), "{report}");
     }
-    assert!(lab.read("reports/waits/index.html").contains("ms (? to ?)<td>1250ms"));
+    assert!(lab.read("reports/waits/index.html").contains("ms (no interval)<td>1250ms"));
 }

@@ -83,7 +83,7 @@ pub(super) fn phrase(what: &str) -> String {
     match (what, what.split_once(' ')) {
         (EMPTY, _) => "runs without progress before the faults stopped".to_owned(),
         (EXCUSED, _) => "runs with too few healthy nodes left for a quorum".to_owned(),
-        (REFUSED, _) => "runs in which a node refused to run".to_owned(),
+        (REFUSED, _) => "runs in which a node stopped with an error".to_owned(),
         (VIOLATED, _) => "runs with the expected violation".to_owned(),
         (_, Some(("fault", kind))) => format!("{kind} took effect"),
         (_, Some(("point", name))) => format!("the fault point {name:?} was hit"),

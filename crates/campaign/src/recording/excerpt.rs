@@ -284,7 +284,7 @@ pub fn describe_record(record: &Record, similar: &str) -> String {
         RecordKind::Reply if record.is_arrival() => format!("receives a reply from {peer}: {detail}"),
         RecordKind::Reply => format!("replies to {peer}{similar}: {detail}"),
         RecordKind::Fact => format!("reports {detail}"),
-        RecordKind::Refuse => with_detail("refuses to run"),
+        RecordKind::Refuse => with_detail("stops with an error"),
         RecordKind::Invoke => format!("sends a request to {peer}: {detail}"),
         RecordKind::Return => format!("completes {detail}"),
         RecordKind::Fault => format!("fault {detail}"),

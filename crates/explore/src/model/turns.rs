@@ -244,7 +244,8 @@ impl Model<'_> {
             }
             Effect::Fact(fact) => self.report(run, fact)?,
             Effect::Refuse(why) => {
-                let evidence = Evidence::new("a node refused to run, although no fault had damaged or wiped its disk");
+                let evidence =
+                    Evidence::new("a node stopped with an error, although no fault had damaged or wiped its disk");
                 return Err(violation("clean_boot", evidence.node(node).value("reason", why)));
             }
         }

@@ -119,7 +119,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.world_event(&WorldEvent::Refused { node });
         let cold = self.nodes.0[node.index()].cold.as_ref();
         if !cold.is_some_and(|cold| cold.has_lost_disk) {
-            let kind = "a node refused to run, although no fault had damaged or wiped its disk";
+            let kind = "a node stopped with an error, although no fault had damaged or wiped its disk";
             let evidence = described.unwrap_or_else(|| Evidence::new(kind).value("reason", why));
             self.end_early(Ending::Safety, "clean_boot", evidence.node(node));
         }

@@ -114,18 +114,17 @@ impl PhaseState {
         leader: Option<Option<(NodeId, u64)>>,
     ) -> Option<(String, Evidence)> {
         if let Some((property, why)) = missing {
-            let evidence = Evidence::new("the healed core did not converge within the bound");
+            let evidence = Evidence::new("the system did not recover in time after the faults stopped");
             return Some((property, evidence.value("missing", Verbatim(&why))));
         }
         if let Some((property, why)) = self.missing.take().filter(|_| !has_stayed) {
-            let evidence = Evidence::new("the healed core did not stay converged");
+            let evidence = Evidence::new("the system recovered after the faults stopped, but not for long enough");
             return Some((property, evidence.value("missing before", Verbatim(&why))));
         }
         let now = leader?;
         let before = self.leader.unwrap_or(now);
         (now.is_none() || now != before).then(|| {
-            let evidence =
-                Evidence::new("the healed core had no stable leader in the second half of the liveness phase");
+            let evidence = Evidence::new("there was no stable leader in the second half of the liveness phase");
             ("stable_leader".to_owned(), evidence.value("before", before).value("after", now))
         })
     }
@@ -354,7 +353,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let core = self.phase_state.core.as_ref()?;
         let owed = self.clients.clients_awaiting_core();
         if owed > 0 {
-            let waits = || format!("{owed} clients wait for an answer from the healed core");
+            let waits = || format!("an answer for {owed} of the clients");
             return Some(("convergence".to_owned(), self.clients.unfinished_finale().unwrap_or_else(waits)));
         }
         let waiting = self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results);

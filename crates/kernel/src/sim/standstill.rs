@@ -9,7 +9,7 @@ use seedstorm_model::workload::Workload;
 
 /// The names of the values that the kernel adds to the evidence of such a failure. They describe the run, and can
 /// differ between runs that fail for one reason.
-pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "since the heal", "nodes"];
+pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "after the faults", "nodes"];
 
 /// The name of one more such value, which only nodes with a [last error](Process::last_error) have.
 pub const LAST_ERROR: &str = "last error";
@@ -86,7 +86,7 @@ impl Standstill<'_> {
         let (leader, request) = (self.leader, self.request.clone());
         if let Some(role) = self.leader_role {
             match (leader, count(self.elected_fact)) {
-                (None, 0) => return format!("no node has become {role} since the heal"),
+                (None, 0) => return format!("no node has become {role} since the faults stopped"),
                 (None, _) => return format!("the {role} does not stay in office, although no fault interferes"),
                 (Some(_), elections) if elections > 3 => {
                     return format!("the {role} has changed {elections} times, although no fault interferes");
@@ -99,7 +99,7 @@ impl Standstill<'_> {
             && !committed.is_empty()
             && count(committed) == 0
         {
-            return format!("{leader} leads, but has not reported {committed} since the heal: {request}");
+            return format!("{leader} leads, but has not reported {committed} since the faults stopped: {request}");
         }
         match (&self.waiting, request) {
             (Some((property, why)), Some(request)) => format!("{property} does not hold: {why}; {request}"),
@@ -111,7 +111,10 @@ impl Standstill<'_> {
 }
 
 fn describe(node: NodeId, NodeStatus { role, epoch, progress }: NodeStatus, condition: &str) -> String {
-    format!("{node} {} (epoch {epoch}, progress {progress})", if role.is_empty() { condition } else { role })
+    match (role, epoch, progress) {
+        ("", 0, 0) => format!("{node} {condition}"),
+        _ => format!("{node} {} (epoch {epoch}, progress {progress})", if role.is_empty() { condition } else { role }),
+    }
 }
 
 fn list(items: impl Iterator<Item = String>, more: usize) -> String {

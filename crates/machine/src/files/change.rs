@@ -206,7 +206,7 @@ impl Debug for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Create { path, file, kind: FileKind::File, .. } => write!(f, "create {path} as file {file}"),
-            Self::Create { path, kind: FileKind::Folder, .. } => write!(f, "create folder {path}"),
+            Self::Create { path, kind: FileKind::Folder, .. } => write!(f, "create directory {path}"),
             Self::Create { path, kind: FileKind::Symlink(to), .. } => write!(f, "create {path} as a link to {to}"),
             Self::Create { path, kind: FileKind::Socket, .. } => write!(f, "create socket {path}"),
             Self::Create { path, kind: FileKind::Fifo, .. } => write!(f, "create named pipe {path}"),

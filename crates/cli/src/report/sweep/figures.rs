@@ -81,7 +81,10 @@ impl Notation {
 
     pub(super) fn interval(self, figure: &Figure) -> String {
         let end = |end: Option<f64>| end.map_or_else(|| "?".to_owned(), |end| self.number(end));
-        format!("{} to {}", end(figure.low), end(figure.high))
+        match (figure.low, figure.high) {
+            (None, None) => "no interval".to_owned(),
+            (low, high) => format!("{} to {}", end(low), end(high)),
+        }
     }
 
     pub(super) fn value(self, value: f64) -> String {

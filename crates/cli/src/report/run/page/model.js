@@ -226,7 +226,7 @@ class Run {
         end_faults(on.get(id), at);
         on.delete(id);
       } else if (what === "crash" || what === "refuse") {
-        const band = { lane, kind: "down", begins: at, ends: Infinity, text: `${what === "crash" ? "crashed" : "refused to run"}${detail ? `: ${detail}` : ""}`, record: i };
+        const band = { lane, kind: "down", begins: at, ends: Infinity, text: `${what === "crash" ? "crashed" : "stopped with an error"}${detail ? `: ${detail}` : ""}`, record: i };
         down.set(lane, band);
         this.node_faults.push(band);
         for (const list of on.values()) end_faults(list.filter((other) => other.lane === lane && other.kind === "pause"), at);
@@ -312,7 +312,7 @@ class Run {
       case "write": return `writes: ${detail}`;
       case "reply": return this.sending[i] >= 0 ? `receives a reply from ${peer}: ${detail}` : `replies to ${peer}: ${detail}`;
       case "fact": return `reports ${detail}`;
-      case "refuse": return with_detail("refuses to run");
+      case "refuse": return with_detail("stops with an error");
       case "invoke": return `sends a request to ${peer}: ${detail}`;
       case "return": return `completes ${detail}`;
       case "fault": return `fault ${detail}`;
