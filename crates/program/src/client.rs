@@ -125,7 +125,8 @@ type Conversation = Pin<Box<dyn Future<Output = Result<Answer, Failed>>>>;
 pub(crate) struct Clients {
     manner: Rc<Manner>,
     network: Rc<Network>,
-    open: Vec<(OpId, Discriminant<Op>, Conversation)>,
+    /// The operations in progress, each with its kind and its server.
+    open: Vec<(OpId, Discriminant<Op>, NodeId, Conversation)>,
     /// The kinds of operation that have been answered. Their settings are right, so a server that rejects them later,
     /// for example because a crash has emptied its configuration, is the one at fault.
     answered: Vec<Discriminant<Op>>,
@@ -152,6 +153,7 @@ impl Clients {
         self.open.push((
             id,
             discriminant(&op),
+            server,
             Box::pin(async move { manner.ask(&network, server, &op, random).await }),
         ));
     }
@@ -164,7 +166,7 @@ impl Clients {
     /// Goes on with all operations as far as possible. Returns the replies.
     pub(crate) fn go_on(&mut self) -> Vec<(OpId, Reply)> {
         let mut replies = Vec::new();
-        self.open.retain_mut(|(id, kind, conversation)| {
+        self.open.retain_mut(|(id, kind, server, conversation)| {
             let Poll::Ready(result) = conversation.as_mut().poll(&mut Context::from_waker(Waker::noop())) else {
                 return true;
             };
@@ -176,8 +178,13 @@ impl Clients {
                 Err(Failed::Busy) => replies.push((*id, Reply::Busy)),
                 Err(Failed::Refused(why)) => replies.push((*id, Reply::Refused(why))),
                 Err(Failed::Unclear) => {}
-                Err(Failed::Setting(..)) if !self.answered.is_empty() => replies.push((*id, Reply::Busy)),
-                Err(Failed::Statement(..)) if self.answered.contains(kind) => {}
+                Err(Failed::Setting(_, why)) if !self.answered.is_empty() => {
+                    self.network.note_error(*server, &why);
+                    replies.push((*id, Reply::Busy));
+                }
+                Err(Failed::Statement(_, why)) if self.answered.contains(kind) => {
+                    self.network.note_error(*server, &why);
+                }
                 Err(Failed::Setting(field, why) | Failed::Statement(field, why)) => {
                     give_up(ScenarioError::new(format!("params.{field}"), why))
                 }

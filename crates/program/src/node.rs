@@ -90,6 +90,9 @@ impl Role {
         let (Config { settings, layout, cluster, .. }, node) = (io.config(), io.me());
         let placement = &Placement { node, layout, moves: io.conditions().moves };
         let mut program = settings.program(placement).unwrap_or_else(|why| invalid(why));
+        let unmoved = Placement { node, layout, moves: Moves::default() };
+        let first = (placement.moves != unmoved.moves).then(|| settings.program(&unmoved).ok()).flatten();
+        program.first_identity = Some(first.as_ref().unwrap_or(&program).identity());
         program.judged_exits = match layout.group_of(node) {
             _ if cluster.is_managed => JudgedExits::All,
             1 => JudgedExits::None,

@@ -185,7 +185,8 @@ impl Orchestrator<Node> for Application {
     }
 
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
-        if self.stage == Stage::Done {
+        // A machine can still go down and boot after the last stage, for example at the end of a grace period.
+        if !self.cluster.is_managed {
             return;
         }
         self.agenda.now = now;
@@ -197,7 +198,7 @@ impl Orchestrator<Node> for Application {
                 self.services.on_down(node, !matches!(event, WorldEvent::Crash { .. }));
                 self.tests.on_down(node, now);
             }
-            WorldEvent::Phase(Phase::Liveness) => {
+            WorldEvent::Phase(Phase::Liveness) if self.stage != Stage::Done => {
                 self.agenda.healed = Some(now);
                 self.services.on_heal(now);
             }

@@ -42,6 +42,8 @@ pub struct Program {
     pub(crate) healthcheck: Option<Command>,
     pub(crate) tests: Vec<Command>,
     pub(crate) judged_exits: JudgedExits,
+    /// Its identity with the first addresses of all machines, if its command or files may have later ones.
+    pub(crate) first_identity: Option<u64>,
 }
 
 /// Which exits of a program the orchestrator judges. Any other violates `clean_boot`.
@@ -75,6 +77,7 @@ impl Program {
             healthcheck: None,
             tests: Vec::new(),
             judged_exits: JudgedExits::None,
+            first_identity: None,
         }
     }
 
@@ -164,8 +167,8 @@ impl Program {
         self
     }
 
-    /// A number that changes with its command or its files, as in an upgrade.
+    /// A number that changes with its command or its files, as in an upgrade, but not with an address in them.
     pub(crate) fn identity(&self) -> u64 {
-        content_hash(&(&self.command, &self.files))
+        self.first_identity.unwrap_or_else(|| content_hash(&(&self.command, &self.files)))
     }
 }

@@ -189,6 +189,7 @@ impl Settings {
             healthcheck: healthcheck.transpose()?,
             tests: self.test.map(|_| Ok(command.clone())).into_iter().chain(tests).collect::<Result<_, _>>()?,
             judged_exits: JudgedExits::None,
+            first_identity: None,
             command,
         })
     }

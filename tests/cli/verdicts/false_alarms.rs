@@ -101,11 +101,16 @@ fn a_port_that_was_open_before_a_crash_is_not_called_wrong() {
     let kill = json!({ "id": "k", "at": "1s", "lasts": "1ms", "who": 1, "kind": { "kill": { "strike": "between" } } });
     let killed = json!({ "timeline": [kill] });
     let upgraded = json!({ "upgrade": { "every": "500ms", "down": "1ms", "params": { "env": { "VERSION": "2" } } } });
+    let moved =
+        json!({ "timeline": [{ "id": "m", "at": "1s", "lasts": "1ms", "who": 1, "kind": { "new_address": {} } }] });
     let wrong = "but the program listens on 81";
-    for (first_port, faults, code, text) in
-        [(80, &killed, 3, "connection refused"), (81, &killed, 2, wrong), (80, &upgraded, 2, wrong)]
-    {
-        let changes = json!({ "faults": faults, "run_for": "45s" });
+    for (first_port, faults, code, text) in [
+        (80, &killed, 3, "connection refused"),
+        (80, &moved, 3, "VIOLATED: convergence"),
+        (81, &killed, 2, wrong),
+        (80, &upgraded, 2, wrong),
+    ] {
+        let changes = json!({ "params": { "env": { "ME": "{address}" } }, "faults": faults, "run_for": "45s" });
         let port = format!("port = 81 if posix.access('/root/ran', 0) else {first_port}; open('/root/ran', 'w')");
         let store = REDIS.replace("-ERROR", "+OK").replace(r#"("", 80)"#, r#"("", port)"#);
         let Some(lab) = with_python_server(&format!("import posix; {port}{store}"), &changes) else { return };
@@ -137,8 +142,8 @@ fn a_setting_that_has_worked_is_not_called_wrong() {
         "faults": { "timeline": [kill] },
     });
     for (code, fails, exit, text) in [
-        ("28000", "is_login and has_restarted", 3, "28000 it is gone"),
-        ("42703", "b'SELECT' in request and has_restarted", 3, "42703 it is gone"),
+        ("28000", "is_login and has_restarted", 3, "failed: the database rejects the login"),
+        ("42703", "b'SELECT' in request and has_restarted", 3, "failed: the database refuses"),
         ("28000", "is_login", 2, "params.sql.user: the database rejects the login"),
         ("42703", "b'SELECT' in request", 2, "params.sql: the database refuses"),
     ] {
@@ -162,4 +167,19 @@ open('/root/ran', 'w'); _signal.signal(14, lambda *_: (time.sleep(10), posix._ex
         let Some(lab) = with_python_server(&format!("{hangs}{store}"), &changes) else { return };
         expect(&lab, "run s.json", code, &[text]);
     }
+}
+
+/// It hangs when it is asked to exit, and is killed only after the faults have stopped.
+#[test]
+fn a_service_starts_again_after_a_grace_period_that_outlasts_the_faults() {
+    let hangs = "import time, _signal; _signal.signal(15, lambda *_: time.sleep(99))";
+    let store = REDIS.replace("-ERROR", "+OK").replace("listener.bind", "listener.setsockopt(1, 2, 1); listener.bind");
+    let stop =
+        json!({ "id": "t", "at": "2500ms", "lasts": "1ms", "who": 1, "kind": { "terminate": { "grace": "5s" } } });
+    let changes = json!({
+        "params": { "restart": "always" }, "boot": { "lasts": "1500ms" }, "faults": { "timeline": [stop] },
+        "settle": "30s",
+    });
+    let Some(lab) = with_python_server(&format!("{hangs}{store}"), &changes) else { return };
+    expect(&lab, "run s.json", 0, &["clients were answered"]);
 }

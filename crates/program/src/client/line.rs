@@ -34,6 +34,10 @@ impl Network {
         Self { sockets: sockets.into(), opened: Cell::new(0), idle: RefCell::default(), errors: RefCell::default() }
     }
 
+    pub(super) fn note_error(&self, server: NodeId, error: &str) {
+        self.errors.borrow_mut().push((server, excerpt(error.trim())));
+    }
+
     /// Closes the idle connections that their servers have closed, or on which they have sent something.
     pub(super) fn close_disturbed(&self) {
         let mut sockets = self.sockets.borrow_mut();
@@ -110,7 +114,7 @@ impl Line {
 
     /// Records an error of the server, which is quoted if that never serves.
     pub(super) fn note_error(&self, error: &str) {
-        self.network.errors.borrow_mut().push((self.to.0, excerpt(error.trim())));
+        self.network.note_error(self.to.0, error);
     }
 
     /// What an error of the connection means for its operation.

@@ -85,7 +85,11 @@ impl Versioned for Session<'_> {
 
     async fn write(&mut self, key: Key, version: Option<u64>, data: &str) -> Result<bool, Failed> {
         let expected = format!("Nats-Expected-Last-Subject-Sequence: {}\r\n", version.unwrap_or(0));
-        let answer = self.request(&format!("seedstorm.{key}"), &expected, data).await?;
+        let answer = match self.request(&format!("seedstorm.{key}"), &expected, data).await {
+            // The read before it was allowed, so the server may have taken the message too.
+            Err(Failed::Setting(..)) => return Err(Failed::Unclear),
+            answer => answer?,
+        };
         match answer["error"]["err_code"].as_u64() {
             Some(WRONG_LAST_MESSAGE) => Ok(false),
             None if answer["error"].is_null() && answer["seq"].is_u64() => Ok(true),

@@ -80,6 +80,7 @@ impl Sql {
             match database.query(statement).await {
                 // Another client may have been first.
                 Ok(_) | Err(Failed::Busy) => {}
+                Err(Failed::Statement(field, why)) => return Err(Failed::Setting(field, why)),
                 Err(failed) => return Err(failed),
             }
         }
