@@ -122,7 +122,7 @@ fn a_core_that_does_not_converge_is_told_its_first_wrong_step() {
         "workload": { "clients": 1, "ops": 1 } }"#;
     let said = sim::<Raft>(scenario, 0).run().violation.expect("votes are always split").evidence.to_string();
     assert!(said.contains("first wrong step no node has become leader since the faults stopped"), "{said}");
-    assert!(said.contains("after the faults campaigned ") && said.contains("n0 candidate (epoch "), "{said}");
+    assert!(said.contains("since the heal campaigned ") && said.contains("n0 candidate (epoch "), "{said}");
 }
 
 #[test]

@@ -74,3 +74,18 @@ fn a_sweep_names_a_failing_seed_of_each_cell() {
         said.out.contains("seedstorm run o/cell-0.json --seed") && lab.read("o/index.html").contains("cell-1.json")
     );
 }
+
+/// Runs of programs differ between versions, so the failure need not come at the recorded time.
+#[test]
+fn a_failure_in_the_words_of_an_older_version_still_shrinks() {
+    let lab = with_scenario(&json!({ "workload": { "clients": 1, "ops": 2 }, "settle": "2s" }));
+    expect(&lab, "run s.json --out r.json", 3, &["after faults nothing"]);
+    let mut stored = lab.json("r.json");
+    let verdict = &mut stored["verdict"];
+    verdict["at"] = json!("9s");
+    verdict["evidence"]["kind"] = json!("the healed core did not converge within the bound");
+    verdict["evidence"]["values"][0] = json!(["missing", "1 clients wait for an answer from the healed core"]);
+    lab.write("r.json", &stored.to_string());
+    let said = super::run(&lab, "shrink r.json --budget 20 --no-report");
+    assert!([0, 6].contains(&said.code) && said.unwrapped().contains("did not recover"), "{}{}", said.out, said.err);
+}

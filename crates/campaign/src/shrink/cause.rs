@@ -9,6 +9,33 @@ use crate::campaign::BACKGROUND;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{DIAGNOSIS, Failure, FailureKind};
 
+/// Evidence in the words of version 0.3, and in today's.
+const REWORDED: [[&str; 2]; 5] = [
+    [
+        "the healed core did not converge within the bound",
+        "the system did not recover in time after the faults stopped",
+    ],
+    [
+        "the healed core did not stay converged",
+        "the system recovered after the faults stopped, but not for long enough",
+    ],
+    ["the healed core had no stable leader", "there was no stable leader"],
+    ["clients wait for an answer from the healed core", "an answer for the waiting clients"],
+    ["a node refused to run", "a node stopped with an error"],
+];
+
+/// A stored failure in today's words, so that new runs can be compared with it.
+pub(super) fn reworded(failure: &Failure) -> Failure {
+    let mut failure = failure.clone();
+    let values = failure.evidence.values.iter_mut().map(|(_, text)| text);
+    for text in values.chain([&mut failure.evidence.kind]) {
+        for [old, new] in REWORDED {
+            *text = text.replace(old, new);
+        }
+    }
+    failure
+}
+
 /// Whether two failures with one signature say the same about what is missing, apart from nodes and numbers. Whatever
 /// keeps a cluster from converging has the same signature.
 pub(super) fn has_same_reason(one: &Failure, other: &Failure) -> bool {

@@ -103,6 +103,7 @@ impl<'a> Search<'a> {
         budget: ShrinkBudget,
         (stop, listener): (&'a AtomicBool, &'a dyn ShrinkListener),
     ) -> Result<Self, ShrinkError> {
+        let failure = &cause::reworded(failure);
         let outcome = FaultPlan::without_faults(Seeds::derive(Seed(0)));
         let mut search = Self {
             runner,

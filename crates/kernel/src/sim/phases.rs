@@ -353,7 +353,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let core = self.phase_state.core.as_ref()?;
         let owed = self.clients.clients_awaiting_core();
         if owed > 0 {
-            let waits = || format!("an answer for {owed} of the clients");
+            let waits = || format!("an answer for the waiting clients ({owed})");
             return Some(("convergence".to_owned(), self.clients.unfinished_finale().unwrap_or_else(waits)));
         }
         let waiting = self.properties.waiting(core, ClusterView::new(&self.nodes), &self.property_results);

@@ -9,7 +9,7 @@ use seedstorm_model::workload::Workload;
 
 /// The names of the values that the kernel adds to the evidence of such a failure. They describe the run, and can
 /// differ between runs that fail for one reason.
-pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "after the faults", "nodes"];
+pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "since the heal", "nodes"];
 
 /// The name of one more such value, which only nodes with a [last error](Process::last_error) have.
 pub const LAST_ERROR: &str = "last error";
@@ -87,7 +87,7 @@ impl Standstill<'_> {
         if let Some(role) = self.leader_role {
             match (leader, count(self.elected_fact)) {
                 (None, 0) => return format!("no node has become {role} since the faults stopped"),
-                (None, _) => return format!("the {role} does not stay in office, although no fault interferes"),
+                (None, _) => return format!("the {role} keeps losing its role, although no fault interferes"),
                 (Some(_), elections) if elections > 3 => {
                     return format!("the {role} has changed {elections} times, although no fault interferes");
                 }
@@ -105,7 +105,7 @@ impl Standstill<'_> {
             (Some((property, why)), Some(request)) => format!("{property} does not hold: {why}; {request}"),
             (Some((property, why)), None) => format!("{property} does not hold: {why}"),
             (None, Some(request)) => request,
-            (None, None) => "what had converged changed again, although no fault interferes".to_owned(),
+            (None, None) => "the system recovered and then failed again, although no fault interferes".to_owned(),
         }
     }
 }

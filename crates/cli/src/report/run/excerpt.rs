@@ -32,7 +32,7 @@ pub(crate) fn named_text(excerpt: &Excerpt, violation: &Violation, names: &NodeN
     }
     for line in &excerpt.lines {
         let begins = |word: &&str| line.text.starts_with(*word);
-        let is_fault = ["fault ", "crashes", "refuses"].iter().any(begins) && !begins(&"fault ends: ");
+        let is_fault = ["fault ", "crashes", "stops with an error"].iter().any(begins) && !begins(&"fault ends: ");
         let style = if is_fault { TextStyle::Warning } else { TextStyle::Plain };
         add_record(&mut out, style, (line.at, &name(&line.on)), &with_names(&line.text, names), format);
     }

@@ -188,7 +188,7 @@ fn add_nodes(out: &mut TextReport, counters: &Counters, traffic: Option<&Message
     let parts = [
         (counters.boots, "boots"),
         (counters.crashes, "crashes"),
-        (counters.refused, "refusals to run"),
+        (counters.refused, "stops with an error"),
         (counters.timers, "timers fired"),
         (counters.syncs, "records written"),
         (counters.forced, &forced),

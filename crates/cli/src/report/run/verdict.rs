@@ -206,11 +206,16 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
 /// Maximum number of nodes that are listed one by one.
 const MAX_LISTED_NODES: usize = 24;
 
-/// Evidence with the names of nodes in the values that seedstorm has written itself.
+/// Evidence as reports show it: the values that seedstorm has written itself have the names of nodes, and plain labels.
 pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> Evidence {
     let mut evidence = evidence.clone();
-    let is_own = |name: &str| DIAGNOSIS.contains(&name);
-    evidence.values.iter_mut().filter(|(name, _)| is_own(name)).for_each(|(_, text)| *text = names.replace_in(text));
+    let [_, since_faults, _] = DIAGNOSIS;
+    for (name, text) in evidence.values.iter_mut().filter(|(name, _)| DIAGNOSIS.contains(&name.as_str())) {
+        *text = names.replace_in(text);
+        if name == since_faults {
+            "after faults".clone_into(name);
+        }
+    }
     evidence
 }
 

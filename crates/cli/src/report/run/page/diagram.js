@@ -348,7 +348,7 @@ class Diagram {
     };
     line(state.at, colour.accent, 1.5, "", 0);
     if (run.violation) line(run.violation.at, colour.bad, 1.8, run.violation.property, 0);
-    if (run.healed !== undefined) line(run.healed, colour.dim, 1, "healed", 0);
+    if (run.healed !== undefined) line(run.healed, colour.dim, 1, "faults stop", 0);
   }
 
   draw_star(x, y) {
