@@ -163,7 +163,10 @@ if not posix.access('/root/ran', 0): _signal.alarm(2)
 open('/root/ran', 'w'); _signal.signal(14, lambda *_: (time.sleep(10), posix._exit(1)))";
     let store = REDIS.replace("-ERROR", "+OK").replace("listener.bind", "listener.setsockopt(1, 2, 1); listener.bind");
     for (restart, code, text) in [("always", 0, "clients were answered"), ("no", 1, "exited with code 1")] {
-        let changes = json!({ "params": { "restart": restart }, "boot": { "lasts": "1500ms" }, "settle": "30s" });
+        let changes = json!({
+            "params": { "restart": restart }, "boot": { "lasts": "1500ms" }, "settle": "30s",
+            "workload": { "writes": 0 },
+        });
         let Some(lab) = with_python_server(&format!("{hangs}{store}"), &changes) else { return };
         expect(&lab, "run s.json", code, &[text]);
     }
@@ -178,7 +181,7 @@ fn a_service_starts_again_after_a_grace_period_that_outlasts_the_faults() {
         json!({ "id": "t", "at": "2500ms", "lasts": "1ms", "who": 1, "kind": { "terminate": { "grace": "5s" } } });
     let changes = json!({
         "params": { "restart": "always" }, "boot": { "lasts": "1500ms" }, "faults": { "timeline": [stop] },
-        "settle": "30s",
+        "settle": "30s", "workload": { "writes": 0 },
     });
     let Some(lab) = with_python_server(&format!("{hangs}{store}"), &changes) else { return };
     expect(&lab, "run s.json", 0, &["clients were answered"]);
