@@ -32,11 +32,7 @@ fn a_run_of_every_scenario_can_be_saved_and_replayed() {
     // A million nodes take too long. `tests/protocols/failure_detectors.rs` runs them.
     let files = folders.flat_map(|folder| paths(&folder)).filter(|file| !file.ends_with("million.json"));
     // These take many seconds for each run. `servers.rs` repeats their runs in another process.
-    let mut slow = vec!["cassandra", "hbase", "kafka", "mongodb", "zookeeper"];
-    // These take some seconds, so they run only at full size.
-    if crate::scale::scaled(100) < 100 {
-        slow.extend(["bullmq", "celery", "consul"]);
-    }
+    let slow = ["cassandra", "hbase", "kafka", "mongodb", "zookeeper"];
     let files =
         files.filter(|file| !slow.iter().any(|name| file.file_name().unwrap().to_string_lossy().contains(name)));
     let mut files: Vec<_> =

@@ -122,7 +122,7 @@ fn finished_runs_are_not_repeated() {
     assert!(known.parse::<u64>().unwrap() >= before, "{before}: {}", said.err);
 }
 
-const SMALL: &str = "lossy.json --vary nodes=3,5 --seeds 5 --out kept";
+const SMALL: &str = "lossy.json --vary nodes=3,5 --seeds 5 --metric availability --out kept";
 
 /// Finishes a sweep, deletes its page, and changes its results.
 fn finished_and_changed(change: impl FnOnce(&mut Value)) -> Sandbox {
