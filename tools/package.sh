@@ -1,15 +1,19 @@
 #!/usr/bin/env bash
 # Builds a Python wheel, a tarball and a Debian package for this machine's processor, on Linux.
 #
-#     tools/package.sh [--no-pgo] [DIRECTORY]
+#     tools/package.sh [--no-pgo | --fast] [DIRECTORY]
 #
 # The packages go to target/packages by default. All three contain the same statically linked program, built with the
 # profile `dist`. If llvm-profdata is installed, the build uses profile-guided optimisation, which doubles its time.
+# With `--fast`, it uses the profile `release` instead, and no profile-guided optimisation.
 set -euo pipefail
 
-usage() { echo "usage: tools/package.sh [--no-pgo] [DIRECTORY]" >&2 && exit 2; }
-pgo=true
-if [ "${1:-}" = --no-pgo ]; then pgo=false && shift; fi
+usage() { echo "usage: tools/package.sh [--no-pgo | --fast] [DIRECTORY]" >&2 && exit 2; }
+pgo=true profile=dist
+case ${1:-} in
+  --no-pgo) pgo=false && shift ;;
+  --fast) pgo=false profile=release && shift ;;
+esac
 [[ $# -le 1 && ${1:-} != -* ]] || usage
 if [ "$(uname -s)" != Linux ]; then
   echo "the packages are built on Linux only; on this system, use: cargo install --locked --path ." >&2
@@ -46,7 +50,7 @@ host=$(rustc --print host-tuple)
 version=$(cargo pkgid --package seedstorm | sed 's/.*[#@]//')
 SEEDSTORM_REVISION=${SEEDSTORM_REVISION:-$(git rev-parse HEAD 2>/dev/null || true)}
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
-export SEEDSTORM_REVISION SOURCE_DATE_EPOCH CARGO_PROFILE_DIST_STRIP=symbols CARGO_INCREMENTAL=0
+export SEEDSTORM_REVISION SOURCE_DATE_EPOCH CARGO_PROFILE_RELEASE_STRIP=symbols CARGO_INCREMENTAL=0
 python3 tools/licenses.py "$host" >LICENSE-THIRD-PARTY
 
 flags=-Ctarget-feature=+crt-static
@@ -59,9 +63,9 @@ if $pgo; then
     *) exit 1 ;;
   esac
 fi
-CARGO_ENCODED_RUSTFLAGS=$flags maturin build --locked --profile dist --target "$host" --target-dir "$work/target" \
+CARGO_ENCODED_RUSTFLAGS=$flags maturin build --locked --profile $profile --target "$host" --target-dir "$work/target" \
   --out "$work/out"
-program=$work/target/$host/dist/seedstorm
+program=$work/target/$host/$profile/seedstorm
 documents=(README.md CHANGELOG.md LICENSE-*)
 
 name=seedstorm-$version-${host%%-*}-linux
