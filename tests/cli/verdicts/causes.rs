@@ -75,17 +75,33 @@ fn a_sweep_names_a_failing_seed_of_each_cell() {
     );
 }
 
+/// Gives the failure in `r.json` the evidence of version 0.3, and expects `shrink` to report it in today's words.
 /// Runs of programs differ between versions, so the failure need not come at the recorded time.
-#[test]
-fn a_failure_in_the_words_of_an_older_version_still_shrinks() {
-    let lab = with_scenario(&json!({ "workload": { "clients": 1, "ops": 2 }, "settle": "2s" }));
-    expect(&lab, "run s.json --out r.json", 3, &["after faults nothing"]);
+fn shrinks_with_old_evidence(lab: &Sandbox, kind: &str, value: [&str; 2], today: &str) {
     let mut stored = lab.json("r.json");
     let verdict = &mut stored["verdict"];
     verdict["at"] = json!("9s");
-    verdict["evidence"]["kind"] = json!("the healed core did not converge within the bound");
-    verdict["evidence"]["values"][0] = json!(["missing", "1 clients wait for an answer from the healed core"]);
+    verdict["evidence"]["kind"] = json!(kind);
+    verdict["evidence"]["values"][0] = json!(value);
     lab.write("r.json", &stored.to_string());
-    let said = super::run(&lab, "shrink r.json --budget 20 --no-report");
-    assert!([0, 6].contains(&said.code) && said.unwrapped().contains("did not recover"), "{}{}", said.out, said.err);
+    let said = super::run(lab, "shrink r.json --budget 8 --no-report");
+    assert!([0, 6].contains(&said.code) && said.unwrapped().contains(today), "{}{}", said.out, said.err);
+}
+
+#[test]
+fn a_failure_in_the_words_of_an_older_version_still_shrinks() {
+    let kind = "the healed core did not converge within the bound";
+    let missing = ["missing", "1 clients wait for an answer from the healed core"];
+    let lab = with_scenario(&json!({ "workload": { "clients": 1, "ops": 2 }, "settle": "2s" }));
+    expect(&lab, "run s.json --out r.json", 3, &["after faults nothing"]);
+    shrinks_with_old_evidence(&lab, kind, missing, "did not recover");
+
+    let lab = with_shell_client("*audit*) fail;; *) ok", r#"/bin/echo '{"valid": true}'"#, &json!({}));
+    expect(&lab, "run s.json --out r.json", 3, &["for a final operation to succeed"]);
+    shrinks_with_old_evidence(&lab, kind, missing, "did not recover");
+
+    let lab = with_scenario(&json!({ "params": { "command": "echo migrated" } }));
+    expect(&lab, "run s.json --out r.json", 1, &["server0 exited with code 0"]);
+    let kind = "a node refused to run, although no fault had damaged or wiped its disk";
+    shrinks_with_old_evidence(&lab, kind, ["reason", "it has ended"], "exited with code 0");
 }

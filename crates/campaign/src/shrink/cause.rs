@@ -36,6 +36,18 @@ pub(super) fn reworded(failure: &Failure) -> Failure {
     failure
 }
 
+/// Whether `now` is a failure that version 0.3 described as `stored`. That version did not say how a program had exited,
+/// nor that the operations that clients waited for were final ones.
+pub(super) fn has_more_detail(now: &Failure, stored: &Failure) -> bool {
+    let mentions =
+        |failure: &Failure, words: &str| failure.evidence.values.iter().any(|(_, text)| text.contains(words));
+    let is_exit = stored.evidence.kind.starts_with("a node refused to run");
+    let is_wait = mentions(stored, "wait for an answer from the healed core")
+        && mentions(now, "wait for a final operation")
+        && now.evidence.kind == reworded(stored).evidence.kind;
+    now.property == stored.property && (is_exit || is_wait)
+}
+
 /// Whether two failures with one signature say the same about what is missing, apart from nodes and numbers. Whatever
 /// keeps a cluster from converging has the same signature.
 pub(super) fn has_same_reason(one: &Failure, other: &Failure) -> bool {

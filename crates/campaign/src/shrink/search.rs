@@ -24,6 +24,8 @@ pub(super) struct Search<'a> {
     pool: &'a Pool,
     /// The failure signature that a candidate has to reproduce.
     signature: FailureSignature,
+    /// The failure as it was stored, until a run has reproduced it.
+    stored: Option<Failure>,
     pub(super) best: Case,
     pub(super) budget: ShrinkBudget,
     began: Instant,
@@ -103,12 +105,14 @@ impl<'a> Search<'a> {
         budget: ShrinkBudget,
         (stop, listener): (&'a AtomicBool, &'a dyn ShrinkListener),
     ) -> Result<Self, ShrinkError> {
+        let stored = Some(failure.clone());
         let failure = &cause::reworded(failure);
         let outcome = FaultPlan::without_faults(Seeds::derive(Seed(0)));
         let mut search = Self {
             runner,
             pool,
             signature: FailureSignature::of(failure).anonymous(),
+            stored,
             best: Case {
                 scenario: scenario.clone(),
                 failure: failure.clone(),
@@ -147,6 +151,8 @@ impl<'a> Search<'a> {
             }
             _ => {}
         }
+        search.stored = None;
+        search.signature = FailureSignature::of(&search.best.failure).anonymous();
         search.longest = failure.at.max(Time::ZERO + scenario.run_for);
         search.longest_faults = (goes_on && !search.is_liveness_failure()).then_some(scenario.run_for);
         search.has_injected_bug = scenario.bug.is_some() && search.correct_code_passes(&scenario);
@@ -278,8 +284,9 @@ impl<'a> Search<'a> {
     /// Returns whether a run fails with the required signature.
     pub(super) fn reproduces(&self, outcome: &Outcome) -> bool {
         outcome.failure().is_some_and(|failure| {
-            FailureSignature::of(&failure).anonymous() == self.signature
-                && cause::has_same_reason(&failure, &self.best.failure)
+            let is_same = FailureSignature::of(&failure).anonymous() == self.signature
+                && cause::has_same_reason(&failure, &self.best.failure);
+            is_same || self.stored.as_ref().is_some_and(|stored| cause::has_more_detail(&failure, stored))
         })
     }
 
