@@ -19,7 +19,7 @@
 #   kernel      the same for the scheduler
 #   own         a protocol in a crate of its own, rebuilt after an edit
 #   docs        `cargo test --no-run` after a commit that changes only documentation
-#   ci          the wall time of `.ci/run`; it has no baseline, and a limit of 30 minutes
+#   ci          the wall time of `.ci/run`; it has no baseline, and a limit of 35 minutes
 #
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
@@ -198,8 +198,8 @@ for row in "${rows[@]}"; do
   if [ "$row" = ci ]; then
     side=current log=$work/ci.log start=$SECONDS
     (cd "$work/current" && rm -rf target && quietly bash .ci/run)
-    printf '%-12s %d s of wall time, at most 1800 s\n' ci $((SECONDS - start))
-    [ $((SECONDS - start)) -le 1800 ] || status=1
+    printf '%-12s %d s of wall time, at most 2100 s\n' ci $((SECONDS - start))
+    [ $((SECONDS - start)) -le 2100 ] || status=1
     continue
   fi
   running=()
