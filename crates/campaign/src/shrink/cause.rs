@@ -36,8 +36,8 @@ pub(super) fn reworded(failure: &Failure) -> Failure {
     failure
 }
 
-/// Whether `now` is a failure that version 0.3 described as `stored`. That version did not say how a program had
-/// exited, nor that the operations that clients waited for were final ones.
+/// Whether `now` is a failure that version 0.3 described as `stored`. That version gave every exit of a program one
+/// signature, so any exit matches. It also did not say that the operations that clients waited for were final ones.
 pub(super) fn has_more_detail(now: &Failure, stored: &Failure) -> bool {
     let mentions =
         |failure: &Failure, words: &str| failure.evidence.values.iter().any(|(_, text)| text.contains(words));
