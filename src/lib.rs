@@ -34,7 +34,7 @@ pub use seedstorm_history as history;
 #[doc(inline)]
 pub use seedstorm_kernel::{scenario, sim};
 #[doc(inline)]
-pub use seedstorm_model::{fault, process, property, workload};
+pub use seedstorm_model::{explain, fault, process, property, workload};
 #[cfg(feature = "kv")]
 #[doc(inline)]
 pub use seedstorm_operations as operations;

@@ -47,6 +47,7 @@ mod outcome;
 mod phases;
 mod queue;
 mod repetition;
+mod run_record;
 mod standstill;
 mod timers;
 mod trace;
@@ -83,6 +84,7 @@ use phases::PhaseState;
 use queue::Queue;
 use repetition::Exchange;
 pub use repetition::REPETITION;
+use run_record::RunRecorder;
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet, OpId, Voters};
 use seedstorm_base::rng::{RandomSource, RngKey, Seed, Seeds, content_hash};
 use seedstorm_base::time::{Span, Time};
@@ -186,6 +188,8 @@ pub struct Sim<P: Process, C: Properties<P>, W: Workload<P>> {
     instant_guard: InstantGuard,
     service_rng_key: RngKey,
     tracer: Option<Tracer>,
+    /// Set only while a run is repeated to explain its violation.
+    recorder: Option<Box<RunRecorder<P>>>,
     /// The first event whose records the tracer gets in full.
     details_from: u64,
     /// Nodes with new trace records since the last call of `touched`; `None` before the first call.
@@ -227,6 +231,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             own.iter().for_each(|node| nodes.0[node.index()].config = number);
         }
         let network = Network::new(world.network.clone(), plan.seeds.network, plan.noise, &plan.messages);
+        let last_event = world.budget.per_instant.min(world.budget.total()) - watched_events(&world.budget);
         let mut sim = Self {
             now: Time::ZERO,
             queue: Queue::new(),
@@ -256,13 +261,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 layout.groups().first().map_or(0..0, |group| group.members.clone()),
             )),
             counters: Counters::default(),
-            instant_guard: InstantGuard {
-                at: Time::ZERO,
-                first_event: 0,
-                last_event: world.budget.per_instant.min(world.budget.total()) - watched_events(&world.budget),
-            },
+            instant_guard: InstantGuard { at: Time::ZERO, first_event: 0, last_event },
             service_rng_key: service_rng_key(plan.seeds.node),
             tracer: None,
+            recorder: None,
             details_from: 0,
             touched: None,
             message_counter: None,
@@ -454,6 +456,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             _ => {}
         }
         self.majority.observe(self.now, event);
+        if self.recorder.is_some() {
+            self.record_world_event(event);
+        }
         let now = self.now;
         self.properties.on_world_event(now, event, &mut self.property_results);
         self.tell_orchestrator(|it| it.on_world_event(now, event));

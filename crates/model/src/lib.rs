@@ -4,6 +4,7 @@
 extern crate self as seedstorm;
 
 mod evidence;
+pub mod explain;
 pub mod fault;
 pub mod orchestrator;
 pub mod process;

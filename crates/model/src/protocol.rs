@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::explain::{Explanation, RunRecord};
 use crate::fault::FaultPlan;
 use crate::orchestrator::Orchestrator;
 use crate::process::{ClusterLayout, Process};
@@ -239,6 +240,12 @@ pub trait Protocol: 'static {
     /// of them, or aims at it, is told so before the first run.
     fn ruled_out(_config: &ConfigOf<Self>) -> Vec<(&'static str, &'static str)> {
         Vec::new()
+    }
+
+    /// Explains why a safety property was violated in this run. Reports show the result before the evidence and the
+    /// events. By default, there is no explanation.
+    fn explain(_run: &RunRecord<'_, Self::Node>) -> Option<Explanation> {
+        None
     }
 
     /// Chooses the nodes that must make progress after the heal, out of `candidates`. Returns `None` if these are too

@@ -26,6 +26,7 @@ pub mod check;
 mod config;
 mod deadlines;
 mod estimated;
+mod explain;
 mod hybrid;
 mod passive;
 mod phi;
@@ -40,6 +41,7 @@ pub use config::{
     PhiParams,
 };
 use seedstorm_base::ids::NodeSet;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, Names, Never, NodeId, NodeStatus, Process, RandomSource, Shared, Span};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::on_slowest_clock;
@@ -268,6 +270,10 @@ impl Protocol for Heartbeat {
             core.push(down.swap_remove(rng.below(down.len() as u64) as usize));
         }
         (core.len() >= 2).then(|| core.into_iter().collect())
+    }
+
+    fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(explain::explain(run))
     }
 
     fn bound(config: &HeartbeatConfig, healed: &HealedTiming) -> Span {

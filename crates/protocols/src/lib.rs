@@ -19,6 +19,8 @@ pub mod kv;
 mod losses;
 #[cfg(feature = "all")]
 pub mod multi_paxos;
+#[cfg(feature = "raft")]
+mod narration;
 #[cfg(feature = "all")]
 pub mod paxos;
 #[cfg(feature = "all")]

@@ -55,10 +55,12 @@ use crate::paxos::Ballot;
 use crate::replicated::{CommandKind, Replica, Replicated, Reply, Service, StateMachine};
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::majority_core;
 use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::workload::Workload;
 use std::collections::VecDeque;
 
 mod acceptor;
@@ -68,6 +70,7 @@ pub mod check;
 mod config;
 mod disk;
 mod election;
+mod explain;
 mod log;
 mod message;
 mod progress;
@@ -281,6 +284,10 @@ impl<M: Service<Self>> Protocol for MultiPaxos<M> {
 
     fn doubts(config: &MultiPaxosConfig, hop: Span) -> Vec<ParamError> {
         crate::settings::too_short("election_timeout", config.params.election_timeout[1], hop).into_iter().collect()
+    }
+
+    fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(explain::explain(run, M::Workload::to_history_op))
     }
 
     fn core(

@@ -30,6 +30,7 @@
 
 mod bugs;
 pub mod check;
+mod explain;
 #[cfg(test)]
 mod tests;
 mod workload;
@@ -41,6 +42,7 @@ use serde::{Deserialize, Serialize};
 use bugs::Bug;
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::vec_map::VecMap;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Durable, Io, Names, NodeId, NodeStatus, Process, RandomSource, Span, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::convergence_bound::{
@@ -470,6 +472,10 @@ impl Protocol for Paxos {
             acceptors: setup.layout.nodes().collect(),
             injected_bug: InjectedBug::named(setup.bug),
         })
+    }
+
+    fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(explain::explain(run))
     }
 
     fn core(

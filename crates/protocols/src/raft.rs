@@ -64,9 +64,11 @@ use crate::kv::Store;
 use crate::replicated::{Replicated, Reply, Service, StateMachine};
 use seedstorm_base::ids::{NodeSet, OpId, Voters};
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, MonotonicTime, Names, NodeId, NodeStatus, Process, RandomSource, Shared, WriteId};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Explorable, GivenUp, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::workload::Workload;
 
 mod adapter;
 pub(crate) mod bound;
@@ -77,6 +79,7 @@ mod client;
 mod config;
 mod disk;
 mod election;
+mod explain;
 mod heal;
 mod lease;
 mod log;
@@ -320,6 +323,10 @@ impl<M: Service<Self>> Protocol for Raft<M> {
 
     fn ruled_out(config: &RaftConfig) -> Vec<(&'static str, &'static str)> {
         config.ruled_out()
+    }
+
+    fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(explain::explain(run, M::Workload::to_history_op))
     }
 
     fn core(

@@ -15,6 +15,8 @@
 //! Not included: sessions that expire, and several concurrent operations per client.
 
 pub mod check;
+#[cfg(feature = "raft")]
+pub(crate) mod explain;
 mod in_flight;
 mod replica;
 

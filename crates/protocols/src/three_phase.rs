@@ -64,6 +64,7 @@ use crate::commit::{
 };
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource, Voters};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
@@ -203,6 +204,10 @@ impl Protocol for ThreePhase {
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
         seedstorm_model::protocol::Schemas::of::<Self::Params, seedstorm_model::protocol::WorkloadParams<Self>>()
+    }
+
+    fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(crate::commit::explain(run))
     }
 
     fn config(setup: &Setup<'_, CommitParams>) -> Result<CommitConfig, ParamError> {

@@ -55,6 +55,7 @@ use crate::commit::{
 };
 use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::{Io, NodeId, NodeStatus, Process, RandomSource};
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, Explorable, HealedTiming, InjectedBug, ParamError, Protocol, Setup};
@@ -198,6 +199,10 @@ impl Protocol for TwoPhase {
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {
         seedstorm_model::protocol::Schemas::of::<Self::Params, seedstorm_model::protocol::WorkloadParams<Self>>()
+    }
+
+    fn explain(run: &RunRecord<'_, Self>) -> Option<Explanation> {
+        Some(crate::commit::explain(run))
     }
 
     fn config(setup: &Setup<'_, TwoPhaseParams>) -> Result<CommitConfig, ParamError> {

@@ -9,6 +9,7 @@ use super::run::{SeedResult, SeedVerdict};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::sim::{Failure, FailureKind, LAST_ERROR};
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::property::Evidence;
 
 /// The signature of a failure: what went wrong, without details of a single run.
@@ -92,7 +93,10 @@ pub struct Artifacts {
     /// The report of the shrunk scenario's run, for programs and services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shrunk_report: Option<String>,
-    /// The short story of that run, or else of the cheapest one, as lines of text.
+    /// The protocol's explanation of the violation in the cheapest run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explanation: Option<Explanation>,
+    /// The short story of the shrunk scenario's run, or else of the cheapest one, as lines of text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub story: Vec<String>,
     /// Why the run fails, in a sentence, or why it could not be shrunk.
@@ -189,6 +193,12 @@ fn without_nodes(text: &str) -> String {
 }
 
 impl Finding {
+    /// The protocol's explanation of the cheapest run, if one was saved.
+    #[must_use]
+    pub fn explanation(&self) -> Option<&Explanation> {
+        self.kept.as_ref()?.explanation.as_ref()
+    }
+
     /// Returns the finding of a single run, if it failed.
     #[must_use]
     pub fn of(run: &SeedResult) -> Option<Self> {

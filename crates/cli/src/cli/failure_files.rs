@@ -181,7 +181,10 @@ impl FailureArgs {
             let run = RunSetup { runner: job.runner, scenario, plan, seed: *seed, source, open: &open };
             match SavedReport::of((&run, outcome), (path, &commands), Extras::default(), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => return Ok((artifacts, Duration::ZERO)),
-                report => (artifacts.report, artifacts.story) = report.map(|it| (Some(it.path), it.story))?,
+                report => {
+                    let SavedReport { path, story, explanation, .. } = report?;
+                    artifacts = Artifacts { report: Some(path), story, explanation, ..artifacts };
+                }
             }
         }
         let started = Instant::now();

@@ -128,7 +128,7 @@ fn check(job: &Job<'_>, console: &mut Console) -> Result<Exit, CliError> {
     let outcome = request.run(RunOptions::default()).map_err(placed)?.outcome;
     let verdict = verdict::run_verdict(&scenario.expect, &outcome);
     console.print(&services::text(&scenario, &outcome, console.format()));
-    console.print(&verdict::text_in((job.runner, &scenario), &verdict, &outcome, console.format()));
+    console.print(&verdict::text_in((job.runner, &scenario), &verdict, &outcome, None, console.format()));
     let file = quote(job.document.file().unwrap_or_default());
     let (what, words) = match outcome.violation {
         Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),

@@ -9,6 +9,7 @@ use super::checker;
 use super::console::Console;
 use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
+use super::interrupt;
 use super::nearby::NearbyArgs;
 use super::recording::Recording;
 use super::reproducer_file::{INSTALLED, create_reproducer};
@@ -35,6 +36,7 @@ use seedstorm_kernel::scenario::{
     Document, Expect, FORMAT, LoadedReproducer, Reproducer, Scenario, ScenarioError, open_settings,
 };
 use seedstorm_kernel::sim::{Ending, Outcome};
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::fault::draw;
 use seedstorm_model::process::anchor::Anchor;
@@ -287,6 +289,7 @@ struct ReplayResult<'a> {
     /// `None` if the run was stopped before its end.
     comparison: Option<ReplayDiff>,
     recording: Option<Recording>,
+    explanation: Option<Explanation>,
     notes: Vec<String>,
     exit: Exit,
 }
@@ -300,8 +303,9 @@ fn report(
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let mut found = evaluate(args, (reproducer, comparison), run_result, notes);
-    print_verdict(args, request, &found, console);
     let outcome = &run_result.outcome;
+    found.explanation = request.explain(outcome, interrupt::stop_flag());
+    print_verdict(args, request, &found, console);
     let has_changed = found.comparison.as_ref().is_some_and(|it| !it.differences.is_empty() && !it.same_verdict);
     if let Some(note) = missed_anchors(reproducer, outcome).filter(|_| has_changed) {
         console.print_note(&note);
@@ -316,7 +320,8 @@ fn report(
     let replay = command(&format!("replay {}", quote(&source)));
     let commands = ReplayCommands { replay: &replay, before: None };
     let rerun = |options: RunOptions<'_>| request.run(RunOptions { until: args.until, ..options });
-    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, found.recording.as_ref()), rerun);
+    let (recording, explanation) = (found.recording.as_ref(), found.explanation.as_ref());
+    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, recording), explanation, rerun);
     args.output.save_page(&run, page, console)?;
     if console.is_json() {
         print_json(args, request, &found, console);
@@ -345,7 +350,7 @@ fn evaluate<'a>(
         _ => Exit::from(&verdict),
     };
     notes.extend(summary::notes(outcome));
-    ReplayResult { reproducer, run_result, verdict, comparison, recording: None, notes, exit }
+    ReplayResult { reproducer, run_result, verdict, comparison, recording: None, explanation: None, notes, exit }
 }
 
 /// A note about the anchors at which no fault has begun, which a changed program may no longer have.
@@ -364,7 +369,7 @@ fn missed_anchors(Reproducer { plan, verdict, .. }: &Reproducer, outcome: &Outco
 }
 
 fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
-    let ReplayResult { reproducer, run_result, verdict, .. } = found;
+    let ReplayResult { reproducer, run_result, verdict, explanation, .. } = found;
     let outcome = &run_result.outcome;
     let format = console.format();
     console.print(&replay_diff::heading(&args.file.display().to_string(), reproducer, format));
@@ -372,7 +377,13 @@ fn print_verdict(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>
     if outcome.violation.is_none() {
         console.print(&summary_text(args, request, found, format));
     }
-    console.print(&verdict::text_in((request.runner, request.scenario), verdict, outcome, format));
+    console.print(&verdict::text_in(
+        (request.runner, request.scenario),
+        verdict,
+        outcome,
+        explanation.as_ref(),
+        format,
+    ));
 }
 
 fn summary_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, format: TextFormat) -> String {
@@ -387,7 +398,9 @@ fn summary_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>,
 fn print_details(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
     let ReplayResult { reproducer, run_result, comparison, recording, .. } = found;
     let (outcome, format) = (&run_result.outcome, console.format());
-    recording.iter().for_each(|it| console.print(&args.output.story(it, outcome, &request.names(), format)));
+    if let Some(recording) = recording {
+        console.print(&args.output.story(recording, outcome, found.explanation.as_ref(), &request.names(), format));
+    }
     if outcome.violation.is_some() {
         console.print(&summary_text(args, request, found, format));
     }
@@ -407,6 +420,7 @@ fn print_json(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, c
     let run = run_setup(request, found.reproducer, &source);
     let mut document = RunDocument::new(&run, &found.verdict, found.exit.code(), &found.run_result.outcome);
     document.story = found.recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
+    document.explanation = found.explanation.as_ref();
     document.nodes = &found.run_result.nodes;
     document.notes = &found.notes;
     document.comparison = found.comparison.as_ref();

@@ -8,6 +8,7 @@ use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::fault_level::FaultLevelArgs;
+use super::interrupt;
 use super::recording::Recording;
 use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use super::run_output::RunOutput;
@@ -28,6 +29,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_kernel::scenario::{Document, Reproducer, Scenario, ScenarioError, own_bugs};
 use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::FaultPlan;
 
 /// Run one seed of a scenario and report the result
@@ -202,18 +204,19 @@ impl Prepared<'_> {
         output: &RunOutput,
         (outcome, verdict): (&Outcome, &RunVerdict),
         (recording, saved): (Option<&Recording>, Option<&SavedReproducer>),
+        explanation: Option<&Explanation>,
     ) -> Result<String, CliError> {
         let file = format!("{}-{}{REPRODUCER_SUFFIX}", self.scenario.protocol, self.seed);
         let before = command(&format!("{} --seed {} --keep --out {file}", self.command, self.seed));
         let replay = saved.map_or_else(|| command(&format!("replay {file}")), |saved| saved.replay.clone());
         let commands = ReplayCommands { replay: &replay, before: saved.is_none().then_some(before.as_str()) };
         let rerun = |options: RunOptions<'_>| self.request().run(options);
-        output.page((&self.run_setup(), outcome, verdict), (&commands, recording), rerun)
+        output.page((&self.run_setup(), outcome, verdict), (&commands, recording), explanation, rerun)
     }
 }
 
-/// Writes the reproducer, repeats the run to verify it, and prints the events that lead to the violation. The file is
-/// written first, so that it is there if the second run is interrupted.
+/// Writes the reproducer, and repeats the run to verify and record it. The file is written first, so that it is there
+/// if the second run is interrupted.
 fn save_and_verify(
     args: &Options,
     prepared: &Prepared<'_>,
@@ -230,7 +233,6 @@ fn save_and_verify(
     if let Some(path) = saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|_| plan != reproducer.plan) {
         Reproducer { plan, ..reproducer }.save(path).map_err(|error| CliError::unwritable(path, &error))?;
     }
-    console.print(&args.output.story(&recording, outcome, &prepared.request().names(), console.format()));
     Ok((Some(recording), saved))
 }
 
@@ -254,7 +256,9 @@ fn report(
     // A violation and its story come first.
     let [before, after] = if outcome.violation.is_none() { [&*details, ""] } else { ["", &details] };
     console.print(before);
-    console.print(&verdict::text_in((*runner, scenario), &verdict, outcome, format));
+    let explanation = prepared.request().explain(outcome, interrupt::stop_flag());
+    let explanation = explanation.as_ref();
+    console.print(&verdict::text_in((*runner, scenario), &verdict, outcome, explanation, format));
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
     let (recording, saved) = if args.reproducer_args.should_write(outcome) {
@@ -262,8 +266,11 @@ fn report(
     } else {
         (None, None)
     };
+    if let Some(recording) = &recording {
+        console.print(&args.output.story(recording, outcome, explanation, &prepared.request().names(), format));
+    }
     console.print(after);
-    let page = || prepared.page(&args.output, (outcome, &verdict), (recording.as_ref(), saved.as_ref()));
+    let page = || prepared.page(&args.output, (outcome, &verdict), (recording.as_ref(), saved.as_ref()), explanation);
     args.output.save_page(&prepared.run_setup(), page, console)?;
     if let Some(saved) = &saved {
         console.print(&saved.text(format));
@@ -273,6 +280,7 @@ fn report(
     if console.is_json() {
         let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);
         document.story = recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
+        document.explanation = explanation;
         document.notes = &notes;
         (document.reproducer, document.replay) = saved.map(|saved| (saved.path, saved.replay)).unzip();
         console.print_json(&document);

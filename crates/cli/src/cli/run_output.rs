@@ -31,6 +31,7 @@ use seedstorm_campaign::runner::{RunOptions, RunResult, Runner};
 use seedstorm_history::{Event, Format, Kind, Value};
 use seedstorm_kernel::logs::{self, Reader};
 use seedstorm_kernel::sim::{Outcome, Tracer};
+use seedstorm_model::explain::Explanation;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct RunOutput {
@@ -46,7 +47,7 @@ pub(super) struct RunOutput {
     /// For unmodified binaries and tokio services, show TCP segments, timers and node states instead of requests
     #[arg(long)]
     segments: bool,
-    /// Show all settings and metrics
+    /// Show all settings and metrics, and all events that are related to a violation
     #[arg(long, short)]
     verbose: bool,
     /// Write every event to this file as JSON, one per line; "-" writes to standard output
@@ -205,12 +206,16 @@ impl RunOutput {
         &self,
         recording: &Recording,
         outcome: &Outcome,
+        explanation: Option<&Explanation>,
         names: &NodeNames,
         format: TextFormat,
     ) -> String {
-        match outcome.violation.as_ref().filter(|_| self.segments) {
-            Some(violation) => excerpt::named_text(&recording.excerpt, violation, names, format),
-            None => recording.text(outcome, names, format),
+        match (&outcome.violation, explanation) {
+            (Some(violation), _) if self.segments => excerpt::named_text(&recording.excerpt, violation, names, format),
+            (Some(violation), Some(explanation)) if self.is_brief() => {
+                excerpt::short_text(&recording.excerpt, violation, explanation, names, format)
+            }
+            _ => recording.text(outcome, names, format),
         }
     }
 
@@ -219,6 +224,7 @@ impl RunOutput {
         &self,
         (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
         (commands, recording): (&ReplayCommands<'_>, Option<&Recording>),
+        explanation: Option<&Explanation>,
         rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
     ) -> Result<String, CliError> {
         let failed = FailedRun { runner: run.runner, scenario: run.scenario, plan: run.plan, outcome };
@@ -227,7 +233,7 @@ impl RunOutput {
             failed.chances(runs, all_cores(), interrupt::stop_flag())
         };
         let chances = self.chances.map(measure).unwrap_or_default();
-        let extras = Extras { recording, chances: &chances, why: "", has_segments: self.segments };
+        let extras = Extras { recording, explanation, chances: &chances, why: "", has_segments: self.segments };
         run_page::page((run, outcome, verdict), commands, extras, rerun)
     }
 

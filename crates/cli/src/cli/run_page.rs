@@ -15,6 +15,7 @@ use seedstorm_account::Story;
 use seedstorm_campaign::chances::{Chance, FailedRun};
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
+use seedstorm_model::explain::Explanation;
 
 /// The commands that a page shows to replay its run.
 pub(super) struct ReplayCommands<'a> {
@@ -29,6 +30,7 @@ pub(super) struct ReplayCommands<'a> {
 pub(super) struct Extras<'a> {
     /// The recording of the run, if there is one already.
     pub(super) recording: Option<&'a Recording>,
+    pub(super) explanation: Option<&'a Explanation>,
     pub(super) chances: &'a [Chance],
     /// What shrinking has found out, if this is the run of its result.
     pub(super) why: &'a str,
@@ -43,7 +45,8 @@ pub(super) fn page(
     extras: Extras<'_>,
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
-    let (RunSetup { runner, scenario, plan, .. }, Extras { recording, chances, why, has_segments }) = (*run, extras);
+    let RunSetup { runner, scenario, plan, .. } = *run;
+    let Extras { recording, chances, why, has_segments, .. } = extras;
     let (layout, excerpt) = (scenario.nodes.layout(runner.groups())?, Excerpt::default());
     let (replay, save_command) = (commands.replay, commands.before);
     let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command };
@@ -63,7 +66,7 @@ pub(super) fn page(
 /// The page that has each message, timer and state.
 fn page_of_events(
     page: Page<'_>,
-    Extras { recording, chances, .. }: Extras<'_>,
+    Extras { recording, explanation, chances, .. }: Extras<'_>,
     rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
 ) -> Result<String, CliError> {
     let Page { run, layout, outcome, .. } = page;
@@ -95,5 +98,5 @@ fn page_of_events(
     }
     let own = excerpt.map(|recorder| recorder.borrow().excerpt()).unwrap_or_default();
     let page = Page { outcome: &result.outcome, excerpt: recording.map_or(&own, |it| &it.excerpt), ..page };
-    Ok(page.html_with_chances(&mut recorder.borrow_mut(), chances))
+    Ok(page.html_with(&mut recorder.borrow_mut(), chances, explanation))
 }

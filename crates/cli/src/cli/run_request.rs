@@ -13,10 +13,11 @@ use crate::report::terminal::count;
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult, Runner};
-use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::panics::{catch_and_print_panic, catch_panic};
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_kernel::{activity, logs};
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::FaultPlan;
 
 /// The error of two runs of one seed that differ.
@@ -93,6 +94,14 @@ impl RunRequest<'_> {
         let compare = || activity::cancellable(Some(stop), || self.runner.run_lockstep(self.scenario, self.plan));
         let difference = *logs::read_during(None, || catch_panic(compare)).ok()?.ok()?.err()?;
         (difference.happened[0] != difference.happened[1] && !stop.load(Ordering::Relaxed)).then_some(difference)
+    }
+
+    /// Runs it again to let the protocol explain the violation of a safety property in `outcome`. A panic in the
+    /// protocol's explanation is printed, and does not change the verdict.
+    pub(super) fn explain(&self, outcome: &Outcome, stop: &AtomicBool) -> Option<Explanation> {
+        let violation = outcome.violation.as_ref().filter(|_| outcome.ending == Ending::Safety)?;
+        let typed = self.runner.typed(self.scenario).ok()?;
+        catch_and_print_panic(|| typed.explain(self.scenario, self.plan, violation, stop)).ok()?
     }
 
     /// Runs it again to record what leads to the violation in `outcome`. Returns `None` if the digest differs.

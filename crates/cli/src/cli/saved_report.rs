@@ -21,12 +21,14 @@ use seedstorm_campaign::chances::{Chance, FailedRun};
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare};
 use seedstorm_kernel::scenario::{Document, Expect};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::explain::Explanation;
 
 /// A report in its file.
 pub(super) struct SavedReport {
     pub(super) path: String,
     /// The story of programs or services, as lines of text.
     pub(super) story: Vec<String>,
+    pub(super) explanation: Option<Explanation>,
     pub(super) chances: Vec<Chance>,
 }
 
@@ -52,16 +54,18 @@ impl SavedReport {
             .transpose()?;
         let recording = own.as_ref().or(extras.recording);
         let expect = if extras.why.is_empty() { &run.scenario.expect } else { &Expect::Holds };
+        let explanation = request.explain(outcome, stop);
         let page = run_page::page(
             (run, outcome, &run_verdict(expect, outcome)),
             commands,
-            Extras { recording, ..extras },
+            Extras { recording, explanation: explanation.as_ref(), ..extras },
             rerun,
         )?;
         let story = recording.map(|it| it.text(outcome, &run.names(), TextFormat::PLAIN)).unwrap_or_default();
         Ok(Self {
             path: save_text(&with_ending(beside, ".report.html"), &page)?.display().to_string(),
             story: story.trim_start().lines().map(str::to_owned).collect(),
+            explanation,
             chances: extras.chances.to_vec(),
         })
     }
@@ -89,7 +93,7 @@ impl SavedReport {
             recording: Some(&recording.ok_or_else(nondeterminism_error)?),
             chances: &chances,
             why,
-            has_segments: false,
+            ..Extras::default()
         };
         let mut saved = Self::of(
             (&run, &outcome),

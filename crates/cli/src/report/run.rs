@@ -5,6 +5,7 @@ pub(crate) mod brief;
 pub(crate) mod chance_chart;
 pub mod changes;
 pub mod excerpt;
+pub(super) mod explanation;
 pub mod json;
 mod losses;
 pub mod nodes;

@@ -11,6 +11,9 @@ use seedstorm_base::time::Span;
 /// Separator between two columns of a table.
 const COLUMN_GAP: &str = "  ";
 
+/// Indentation of a table without a label.
+const TABLE_INDENT: &str = "    ";
+
 /// Narrower text is hard to read.
 const MIN_TEXT: usize = 24;
 
@@ -95,6 +98,13 @@ impl TextReport {
         }
     }
 
+    /// Adds an indented text. If it is wrapped, its later lines are indented further.
+    pub(crate) fn paragraph(&mut self, style: TextStyle, text: &str) {
+        for (n, line) in wrapped(text, self.format.width.saturating_sub(4)).iter().enumerate() {
+            self.raw(&format!("{}{}", if n == 0 { "  " } else { "    " }, self.format.paint(style, line)));
+        }
+    }
+
     /// Adds a line that is already laid out.
     pub(crate) fn raw(&mut self, line: &str) {
         self.text.push_str(line.trim_end());
@@ -149,10 +159,23 @@ impl TextReport {
 
     /// Adds a table that has nearly the whole width.
     pub(crate) fn indented(&mut self, table: &Table) {
-        const INDENT: &str = "    ";
-        for line in table.lines(self.format, self.format.width - INDENT.len()) {
-            self.raw(&format!("{INDENT}{line}"));
+        for line in table.lines(self.format, self.format.width - TABLE_INDENT.len()) {
+            self.raw(&format!("{TABLE_INDENT}{line}"));
         }
+    }
+
+    /// Adds such a table. Columns that do not fit follow in further tables, each of which repeats the first column.
+    pub(crate) fn indented_in_parts(&mut self, table: &Table) {
+        let mut columns = Vec::new();
+        for column in 0..table.header.len() {
+            columns.push(column);
+            if columns.len() > 2 && !table.select(&columns).fits(self.format.width - TABLE_INDENT.len()) {
+                self.indented(&table.select(&columns[..columns.len() - 1]));
+                self.raw("");
+                columns = vec![0, column];
+            }
+        }
+        self.indented(&table.select(&columns));
     }
 
     /// The width of the text beside a label.
@@ -204,6 +227,16 @@ impl Table {
 
     pub(crate) fn row(&mut self, style: TextStyle, cells: Vec<String>) {
         self.rows.push((style, cells.iter().map(|cell| visible(cell).into_owned()).collect()));
+    }
+
+    /// The table with only these columns.
+    fn select(&self, columns: &[usize]) -> Self {
+        let select = |cells: &[String]| columns.iter().map(|&column| cells[column].clone()).collect();
+        Self {
+            header: select(&self.header),
+            left: columns.iter().map(|&column| self.left[column]).collect(),
+            rows: self.rows.iter().map(|(style, cells)| (*style, select(cells))).collect(),
+        }
     }
 
     /// Whether the table fits without wrapping anything.

@@ -1,5 +1,7 @@
 //! A scenario in the types of its protocol, and the simulation made of it.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use super::any_sim::AnySim;
 use super::doubts::Known;
 use super::drive::run_to_end;
@@ -9,10 +11,11 @@ use crate::scenario::{OnViolation, Scenario, ScenarioError, split_workload};
 use crate::sim::{Configs, ProtocolHooks, Setup, Sim};
 use seedstorm_base::rng::{RngKey, Seed, Seeds};
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::fault::draw::RuledOut;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use seedstorm_model::process::{Damage, Durable, Process};
-use seedstorm_model::property::Properties;
+use seedstorm_model::property::{Properties, Violation};
 use seedstorm_model::protocol::{ConfigOf, GivenUp, OwnFact, Protocol, ProtocolInfo, WorkloadParams};
 use seedstorm_model::workload::{ClientPolicy, Scripted, Workload};
 
@@ -34,6 +37,18 @@ pub trait TypedScenario {
         plan: FaultPlan,
         options: RunOptions<'_>,
     ) -> Result<RunResult, ScenarioError>;
+
+    /// Runs a plan up to the violation that it is known to have, and lets the protocol [explain](Protocol::explain)
+    /// it. Returns `None` if the protocol has no explanation, or if `stop` is set meanwhile.
+    fn explain(
+        &self,
+        _scenario: &Scenario,
+        _plan: &FaultPlan,
+        _violation: &Violation,
+        _stop: &AtomicBool,
+    ) -> Option<Explanation> {
+        None
+    }
 }
 
 /// For runners that give a scenario its types again at each step, such as those whose runs are in other processes.
@@ -203,6 +218,18 @@ impl<P: Protocol> TypedScenario for ProtocolSetup<P> {
         options: RunOptions<'_>,
     ) -> Result<RunResult, ScenarioError> {
         run_to_end(self.into_sim(scenario, plan)?, options)
+    }
+
+    fn explain(
+        &self,
+        scenario: &Scenario,
+        plan: &FaultPlan,
+        violation: &Violation,
+        stop: &AtomicBool,
+    ) -> Option<Explanation> {
+        let setup = Self::for_plan(self.settings.info, scenario, plan).ok()?;
+        let mut sim = setup.into_sim(scenario, plan.clone()).ok()?;
+        P::explain(&sim.record_until(violation, &|| stop.load(Ordering::Relaxed))?)
     }
 }
 

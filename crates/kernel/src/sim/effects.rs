@@ -77,6 +77,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     #[inline(never)]
     fn fact(&mut self, node: NodeId, fact: &P::Fact) {
         let at = EventContext { now: self.now, node, life: self.nodes.0[node.index()].life };
+        if self.recorder.is_some() {
+            self.record_fact(at, fact);
+        }
         self.properties.on_fact(at, fact, &mut self.property_results);
         self.tell_orchestrator(|it| it.on_fact(at, fact));
         let place = self.facts.count(fact, P::fact_kind(fact), node, || kind_of(fact));

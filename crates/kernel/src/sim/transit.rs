@@ -7,6 +7,7 @@ use super::trace::{RecordKind, message_kind, message_text};
 use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::Delivery;
 use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
 use seedstorm_model::workload::Workload;
@@ -104,6 +105,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             && let (Endpoint::Node(from), Endpoint::Node(to)) = (from, to)
         {
             self.broken_connections.extend([(from, to), (to, from)]);
+        }
+        if self.recorder.is_some()
+            && let (Endpoint::Node(from), Endpoint::Node(to)) = (from, to)
+        {
+            let delivery = if what == RecordKind::Cut { Delivery::Partitioned } else { Delivery::Lost };
+            self.record_transmission(from, to, delivery);
         }
         self.log.record(self.now, what, from.word(), to.word(), hash);
         let why = if what == RecordKind::Cut && self.is_cut_off(from, to) { CUT_OFF } else { "" };

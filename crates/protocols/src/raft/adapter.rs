@@ -3,13 +3,16 @@
 use std::marker::PhantomData;
 
 use super::check::AllOfAdapter;
+use super::explain;
 use super::{Fact, LeaseGuard, Raft, RaftConfig, RaftParams, RaftReplica, RaftWorkload, Request, heal};
 use crate::kv::Store;
 use seedstorm_base::ids::{NodeSet, Voters};
 use seedstorm_base::time::Span;
+use seedstorm_model::explain::{Explanation, RunRecord};
 use seedstorm_model::process::RandomSource;
 use seedstorm_model::property::ClusterView;
 use seedstorm_model::protocol::{BugInfo, HealedTiming, ParamError, Protocol, Setup};
+use seedstorm_model::workload::Workload;
 
 /// A node that another crate's Raft runs on. [`Adapted`] makes a protocol of it.
 pub trait RaftAdapter: RaftReplica<Config = RaftConfig, Op = Request, Fact = Fact, Machine = Store> + 'static {
@@ -72,6 +75,10 @@ impl<N: RaftAdapter> Protocol for Adapted<N> {
             return Err(ParamError::new(field, "only the built-in Raft has this setting; omit it"));
         }
         RaftConfig::new(setup)
+    }
+
+    fn explain(run: &RunRecord<'_, N>) -> Option<Explanation> {
+        Some(explain::explain(run, <RaftWorkload as Workload<N>>::to_history_op))
     }
 
     fn core(

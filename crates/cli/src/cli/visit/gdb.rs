@@ -219,7 +219,7 @@ fn report(
         return Err(CliError::new(Exit::Interrupted, "interrupted"));
     }
     let verdict = run_verdict(&Expect::Holds, outcome);
-    console.print(&verdict::text_in((request.runner, request.scenario), &verdict, outcome, console.format()));
+    console.print(&verdict::text_in((request.runner, request.scenario), &verdict, outcome, None, console.format()));
     match digest {
         Some(recorded) if recorded != outcome.digest => {
             let message =

@@ -2,6 +2,7 @@
 
 use super::text::{add_artifacts, scenario_title};
 use crate::report::TextFormat;
+use crate::report::run::explanation;
 use crate::report::terminal::{Table, TextReport, TextStyle, bytes, clipped, count, plural};
 use seedstorm_campaign::campaign::{CampaignVerdict, Explored, Finding, ScenarioResults};
 use seedstorm_explore::{Limit, Search, Stage};
@@ -11,6 +12,9 @@ use seedstorm_kernel::sim::FailureKind;
 pub(super) fn details(scenario: &ScenarioResults, explored: &Explored, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
     out.heading(&scenario_title(scenario));
+    if let Some(explanation) = finding(scenario).and_then(Finding::explanation) {
+        explanation::add_text(&mut out, explanation);
+    }
     add_story(&mut out, explored);
     if let Some(finding) = finding(scenario) {
         out.row_in(TextStyle::Bad, "violation", &finding.shape.kind);

@@ -2,6 +2,7 @@
 
 use super::text::{campaign_verdict, how_often, scenario_title, scenario_verdict};
 use crate::report::html::{Escaped, THEME};
+use crate::report::run::explanation;
 use crate::report::run::verdict::with_names;
 use crate::report::terminal::{TextStyle, clipped, count, plural, short_duration};
 use seedstorm_base::ids::NodeNames;
@@ -76,8 +77,12 @@ fn activity(tally: &Tally) -> String {
 fn finding(finding: &Finding, scenario: &ScenarioResults, locate: Locate<'_>) -> String {
     let (often, names) =
         (how_often([finding.count, finding.branches], scenario), NodeNames(scenario.node_names.clone()));
-    let mut html =
-        format!("<div class=\"finding\"><h3 class=\"bad\">{}, in {often}</h3>\n<dl>\n", Escaped(finding.name()));
+    let mut html = format!("<div class=\"finding\"><h3 class=\"bad\">{}, in {often}</h3>\n", Escaped(finding.name()));
+    if let Some(explanation) = finding.explanation() {
+        html += &format!("<p class=\"dim\">This is what happened with {}:</p>\n", finding.cheapest.name());
+        html += &explanation::html(explanation);
+    }
+    html += "<dl>\n";
     let mut row = |name: &str, value: String| html += &format!("<dt>{}</dt><dd>{value}</dd>\n", Escaped(name));
     row("violation", Escaped(&finding.shape.kind).to_string());
     row("first", format!("{}, at {}", finding.first.name(), finding.first.at));
@@ -184,8 +189,9 @@ pub(crate) fn html(results: &Results, locate: Locate<'_>) -> String {
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n\
-         <title>{}</title>\n<style>\n{THEME}{}</style>\n{body}</html>\n",
+         <title>{}</title>\n<style>\n{THEME}{}{}</style>\n{body}</html>\n",
         Escaped(verdict),
-        include_str!("page.css")
+        include_str!("page.css"),
+        explanation::STYLE
     )
 }

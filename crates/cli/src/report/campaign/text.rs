@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::slice::from_ref;
 
 use super::{caveats, explored};
+use crate::report::run::explanation;
 use crate::report::run::verdict::with_names;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
@@ -287,6 +288,10 @@ fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResul
     out.row_in(TextStyle::Bad, "found", &format!("{what}, in {often}"));
     out.row("", &finding.shape.kind);
     let (first, cheapest) = (&finding.first, &finding.cheapest);
+    if let Some(explanation) = finding.explanation() {
+        out.row("", &format!("this is what happened with {}:", cheapest.name()));
+        explanation::add_text(out, explanation);
+    }
     out.row("first", &format!("{}, at {}", first.name(), first.at));
     for (name, value) in &with_names(&first.evidence, &names).values {
         out.row("", &format!("{name} {}", clipped(value, 200)));

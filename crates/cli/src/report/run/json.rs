@@ -15,6 +15,7 @@ use seedstorm_campaign::runner::NodeDump;
 use seedstorm_history::ReadError;
 use seedstorm_kernel::scenario::{FORMAT, Scenario, ScenarioError};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::protocol::GivenUp;
 
 /// The report of a run.
@@ -47,6 +48,9 @@ pub struct RunDocument<'a> {
     pub open: &'a BTreeSet<String>,
     /// The results, including the fault plan as it was carried out.
     pub outcome: &'a Outcome,
+    /// The protocol's explanation of a violation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub explanation: Option<&'a Explanation>,
     /// The events that led to a violation.
     #[serde(skip_serializing_if = "<[ExcerptLine]>::is_empty")]
     pub story: &'a [ExcerptLine],
@@ -83,6 +87,7 @@ impl<'a> RunDocument<'a> {
             gives_up: run.runner.given_up(run.scenario),
             open: run.open,
             outcome,
+            explanation: None,
             story: &[],
             comparison: None,
             nodes: &[],

@@ -11,6 +11,7 @@ use std::fmt::{self, Write};
 
 use super::chance_chart;
 use super::excerpt::{Excerpt, ExcerptLine, with_names};
+use super::explanation;
 use super::setup::{self, RunSetup};
 use super::summary;
 use super::verdict::{self, RunVerdict};
@@ -22,6 +23,7 @@ use seedstorm_campaign::recording::RecordedRun;
 #[doc(inline)]
 pub use seedstorm_campaign::recording::Recorder;
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::property::Violation;
 
@@ -51,13 +53,18 @@ impl Page<'_> {
     /// Returns the HTML file. The oldest records are dropped if it would be too large.
     #[must_use]
     pub fn html(&self, recorder: &mut Recorder) -> String {
-        self.html_with_chances(recorder, &[])
+        self.html_with(recorder, &[], None)
     }
 
-    pub(crate) fn html_with_chances(&self, recorder: &mut Recorder, chances: &[Chance]) -> String {
+    pub(crate) fn html_with(
+        &self,
+        recorder: &mut Recorder,
+        chances: &[Chance],
+        explanation: Option<&Explanation>,
+    ) -> String {
         let Self { layout, outcome, replay, run, .. } = *self;
         let recorded = RecordedRun { layout, outcome, leader: run.runner.leader(), replay };
-        recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed, chances))
+        recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed, chances, explanation))
     }
 
     /// The parts that the report of programs has too.
@@ -74,10 +81,11 @@ impl Page<'_> {
         ]
     }
 
-    fn filled(&self, packed: &str, chances: &[Chance]) -> String {
+    fn filled(&self, packed: &str, chances: &[Chance], explanation: Option<&Explanation>) -> String {
         let mut parts = self.common_parts(chances);
         parts.extend([
-            ("style", [THEME, include_str!("page/page.css"), chance_chart::STYLE].concat()),
+            ("style", [THEME, include_str!("page/page.css"), chance_chart::STYLE, explanation::STYLE].concat()),
+            ("explanation", explanation.map(explanation::html).unwrap_or_default()),
             ("excerpt", write_to_string(|page| self.write_excerpt(page))),
             ("names", Escaped(serde_json::Value::from(self.run.names().0)).to_string()),
             ("run", packed.to_owned()),

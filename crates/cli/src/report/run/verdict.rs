@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::explanation;
 use crate::report::phrases;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
 use seedstorm_base::ids::NodeNames;
@@ -10,6 +11,7 @@ use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::{DIAGNOSIS, ENDLESS, Failure, FailureKind, Liveness, Outcome, PANIC};
+use seedstorm_model::explain::Explanation;
 use seedstorm_model::property::{Evidence, PropertyInfo, Violation};
 
 /// The verdict of a run, compared with what its scenario expects.
@@ -76,7 +78,7 @@ pub fn property_description(runner: &dyn Runner, property: &str) -> &'static str
 /// Formats the headline, and the evidence if there was a violation.
 #[must_use]
 pub fn text(runner: &dyn Runner, verdict: &RunVerdict, outcome: &Outcome, format: TextFormat) -> String {
-    text_with(runner, (&[], &NodeNames::default()), verdict, outcome, format)
+    text_with(runner, (&[], &NodeNames::default()), verdict, outcome, None, format)
 }
 
 /// Says what a passing run of this scenario shows even if it has evaluated no invariant.
@@ -91,9 +93,17 @@ pub(crate) fn text_in(
     (runner, scenario): (&dyn Runner, &Scenario),
     verdict: &RunVerdict,
     outcome: &Outcome,
+    explanation: Option<&Explanation>,
     format: TextFormat,
 ) -> String {
-    text_with(runner, (&absences(runner, scenario), &runner.node_names(scenario)), verdict, outcome, format)
+    text_with(
+        runner,
+        (&absences(runner, scenario), &runner.node_names(scenario)),
+        verdict,
+        outcome,
+        explanation,
+        format,
+    )
 }
 
 fn text_with(
@@ -101,12 +111,16 @@ fn text_with(
     (absences, names): (&[String], &NodeNames),
     verdict: &RunVerdict,
     outcome: &Outcome,
+    explanation: Option<&Explanation>,
     format: TextFormat,
 ) -> String {
     let mut out = TextReport::new(format);
     out.raw("");
     let (style, line) = headline(absences, verdict, outcome);
     out.line(style, &line);
+    if let Some(explanation) = explanation {
+        explanation::add_text(&mut out, explanation);
+    }
     if let Some(violation) = &outcome.violation {
         let most = if runner.has_sockets() { LONGEST_VALUE } else { usize::MAX };
         add_evidence(&mut out, property_description(runner, &violation.property), (violation, most), names);

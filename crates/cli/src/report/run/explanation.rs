@@ -1,0 +1,92 @@
+//! The explanation of a violation, as text and as HTML.
+
+use crate::report::html::Escaped;
+use crate::report::terminal::{Table, TextReport, TextStyle, clipped};
+use seedstorm_model::explain::{Explanation, StateTable};
+
+/// The styles of [`html`].
+pub(in crate::report) const STYLE: &str = include_str!("explanation.css");
+
+/// The maximum lengths of a sentence and of a cell in a terminal. Clients' values may be very long.
+const LONGEST_SENTENCE: usize = 500;
+const LONGEST_CELL: usize = 32;
+
+/// The cells of a row, one for each column. A user's protocol or a stored result may have too few or too many.
+fn cells<'a>(table: &StateTable, row: &'a [String]) -> impl Iterator<Item = &'a str> {
+    row.iter().map(String::as_str).chain(std::iter::repeat("")).take(table.columns.len())
+}
+
+/// Adds the sentences and the table, between empty lines.
+pub(in crate::report) fn add_text(out: &mut TextReport, explanation: &Explanation) {
+    out.raw("");
+    for sentence in explanation.sentences() {
+        out.paragraph(TextStyle::Plain, &clipped(&sentence.text, LONGEST_SENTENCE));
+    }
+    if let Some(state) = explanation.table() {
+        let columns: Vec<String> = state.columns.iter().map(|name| format!("<{name}")).collect();
+        let mut table = Table::new(&columns);
+        for row in &state.rows {
+            table.row(TextStyle::Plain, cells(state, row).map(|cell| clipped(cell, LONGEST_CELL)).collect());
+        }
+        out.raw("");
+        out.paragraph(TextStyle::Aside, &state.title);
+        out.indented_in_parts(&table);
+    }
+    out.raw("");
+}
+
+/// Returns the sentences and the table as a section of a page.
+pub(in crate::report) fn html(explanation: &Explanation) -> String {
+    let mut html = String::from("<section class=\"explanation\" aria-label=\"Explanation\">\n<ol>\n");
+    for sentence in explanation.sentences() {
+        html += &format!("<li>{}</li>\n", Escaped(&sentence.text));
+    }
+    html += "</ol>\n";
+    if let Some(table) = explanation.table() {
+        html += &format!("<figure><figcaption>{}</figcaption>\n<div><table>\n<tr>", Escaped(&table.title));
+        html.extend(table.columns.iter().map(|name| format!("<th scope=\"col\">{}", Escaped(name))));
+        for row in &table.rows {
+            html += "\n<tr>";
+            html.extend(cells(table, row).map(|cell| format!("<td>{}", Escaped(cell))));
+        }
+        html += "\n</table></div></figure>\n";
+    }
+    html + "</section>\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::TextFormat;
+
+    fn text(explanation: &Explanation, width: usize) -> String {
+        let mut out = TextReport::new(TextFormat { width, ..TextFormat::PLAIN });
+        add_text(&mut out, explanation);
+        out.into_text()
+    }
+
+    #[test]
+    fn a_protocols_text_stays_text_and_its_rows_may_be_ragged() {
+        let hostile = "<script>\u{1b}[2J";
+        let mut explanation = Explanation::default();
+        explanation.conclusion(hostile);
+        for columns in [&[][..], &[hostile, "b"]] {
+            let rows = vec![Vec::new(), vec![hostile.to_owned(); 3]];
+            explanation.set_table(StateTable { rows, ..StateTable::new(hostile, columns) });
+            assert!(!text(&explanation, 80).contains('\u{1b}'));
+            assert!(!html(&explanation).contains("<script>"));
+            assert_eq!(html(&explanation).matches("<td>").count(), 2 * columns.len());
+        }
+    }
+
+    #[test]
+    fn a_wide_table_is_split_and_repeats_its_first_column() {
+        let mut table = StateTable::new("State", &["node", "first", "second", "third"]);
+        table.rows.push(["n0", "aaaaaaaaaaaa", "bbbbbbbbbbbb", "cccccccccccc"].map(String::from).to_vec());
+        let mut explanation = Explanation::default();
+        explanation.set_table(table);
+        let narrow = text(&explanation, 40);
+        assert!(narrow.contains("n0    aaaaaaaaaaaa  bbbbbbbbbbbb\n") && narrow.contains("n0    cccccccccccc\n"));
+        assert_eq!(text(&explanation, 80).matches("n0").count(), 1);
+    }
+}

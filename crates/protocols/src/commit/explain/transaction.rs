@@ -1,0 +1,155 @@
+//! What the nodes reported about one transaction, as sentences and as a table.
+
+use crate::commit::{CommitNode, Fact, Message, Outcome, Txn};
+use crate::narration::{EMPTY, list, table_nodes};
+use seedstorm_base::ids::{NodeId, OpId, Voters};
+use seedstorm_base::time::Time;
+use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable};
+use seedstorm_model::property::EventContext;
+
+pub(super) struct Transaction {
+    pub(super) txn: Txn,
+    pub(super) request: OpId,
+    pub(super) participants: Voters,
+    pub(super) began: Time,
+    /// The votes, each with `true` for yes. Neither they nor the decisions contain repetitions.
+    votes: Vec<(EventContext, bool)>,
+    pub(super) decisions: Vec<Decision>,
+    pre_committed: Voters,
+}
+
+pub(super) struct Decision {
+    at: EventContext,
+    pub(super) outcome: Outcome,
+    /// Whether the node had timed out, and whether it had led the termination protocol, since it last booted.
+    has_timed_out: bool,
+    leads: bool,
+}
+
+pub(super) fn verb(outcome: Outcome) -> &'static str {
+    match outcome {
+        Outcome::Commit => "commit",
+        Outcome::Abort => "abort",
+    }
+}
+
+impl Transaction {
+    /// The transaction that the evidence has under this name.
+    pub(super) fn named<P: CommitNode>(run: &RunRecord<'_, P>, name: &str) -> Option<Self> {
+        run.facts.iter().rev().find_map(|(_, fact)| match fact {
+            Fact::Begun { txn, .. } if run.evidence_is(name, txn) => Self::of(run.facts, *txn),
+            _ => None,
+        })
+    }
+
+    pub(super) fn of(facts: &[(EventContext, Fact)], txn: Txn) -> Option<Self> {
+        let start = facts.iter().position(|(_, fact)| matches!(*fact, Fact::Begun { txn: it, .. } if it == txn))?;
+        let facts = &facts[start..];
+        let (begun, Fact::Begun { id: request, participants, .. }) = facts[0] else { return None };
+        let (votes, decisions) = (Vec::new(), Vec::new());
+        let mut it =
+            Self { txn, request, participants, began: begun.now, votes, decisions, pre_committed: Voters::NONE };
+        for (place, &(at, ref fact)) in facts.iter().enumerate() {
+            match *fact {
+                Fact::Voted { txn: of, yes } if of == txn && !it.has_voted(at.node, yes) => it.votes.push((at, yes)),
+                Fact::Recovered(of) if of == txn && !it.has_voted(at.node, true) => it.votes.push((at, true)),
+                Fact::PreCommitted(of) if of == txn => _ = it.pre_committed.insert(at.node),
+                Fact::Decided { txn: of, outcome } if of == txn && !it.deciders(outcome).contains(&at.node) => {
+                    let has_reported = |wanted: Fact| {
+                        facts[..place]
+                            .iter()
+                            .any(|(by, fact)| (by.node, by.life) == (at.node, at.life) && *fact == wanted)
+                    };
+                    let (has_timed_out, leads) = (has_reported(Fact::TimedOut(txn)), has_reported(Fact::Leads(txn)));
+                    it.decisions.push(Decision { at, outcome, has_timed_out, leads });
+                }
+                _ => {}
+            }
+        }
+        Some(it)
+    }
+
+    /// The coordinator and the participants.
+    pub(super) fn nodes(&self) -> Vec<NodeId> {
+        [self.txn.coordinator].into_iter().chain(self.participants.iter()).collect()
+    }
+
+    pub(super) fn has_voted(&self, node: NodeId, yes: bool) -> bool {
+        self.votes.iter().any(|&(at, vote)| at.node == node && vote == yes)
+    }
+
+    pub(super) fn deciders(&self, outcome: Outcome) -> Vec<NodeId> {
+        self.decisions.iter().filter(|it| it.outcome == outcome).map(|it| it.at.node).collect()
+    }
+
+    pub(super) fn first_commit(&self) -> Option<&Decision> {
+        self.decisions.iter().find(|it| it.outcome == Outcome::Commit)
+    }
+
+    /// The client's request, such as `c0#1 (transfer a1 a2 5)`.
+    pub(super) fn request_text<P: CommitNode>(&self, run: &RunRecord<'_, P>) -> String {
+        let operation = run.history.operations.iter().rfind(|operation| operation.id == self.request);
+        operation.map_or(self.request.to_string(), |operation| format!("{} ({})", self.request, operation.op))
+    }
+
+    pub(super) fn add_start<P: CommitNode>(&self, run: &RunRecord<'_, P>, out: &mut Explanation) {
+        let (txn, participants) = (self.txn, list(&self.participants.iter().collect::<Vec<_>>()));
+        let start = format!("the coordinator {} began transaction {txn} with {participants}", txn.coordinator);
+        out.event(self.began, &format!("{start}, for request {}", self.request_text(run)));
+    }
+
+    pub(super) fn add_votes(&self, out: &mut Explanation) {
+        let Some(&(last, _)) = self.votes.last() else { return };
+        let mut parts = Vec::new();
+        for (yes, word) in [(true, "yes"), (false, "no")] {
+            let voters: Vec<NodeId> = self.participants.iter().filter(|&node| self.has_voted(node, yes)).collect();
+            if !voters.is_empty() {
+                parts.push(format!("{} had voted {word}", list(&voters)));
+            }
+        }
+        out.event(last.now, &parts.join(", and "));
+    }
+
+    /// Adds a decision, and what came before it on its node.
+    pub(super) fn add_decision<P: CommitNode>(
+        &self,
+        run: &RunRecord<'_, P>,
+        decision: &Decision,
+        out: &mut Explanation,
+    ) {
+        let Decision { at: EventContext { now, node, .. }, outcome, has_timed_out, leads } = *decision;
+        let order = Delivery::Arrived(Message::Decision(self.txn, outcome));
+        let told = run.messages.iter().rfind(|it| it.to == node && it.at <= now && it.delivery == order);
+        let how = match told {
+            Some(message) => format!(", as {} had told it", message.from),
+            None if leads => ", as the leader of the termination protocol".to_owned(),
+            None if has_timed_out => ", after a timeout".to_owned(),
+            None => String::new(),
+        };
+        out.event(now, &format!("{node} decided to {} {}{how}", verb(outcome), self.txn));
+    }
+
+    pub(super) fn table<P: CommitNode>(&self, run: &RunRecord<'_, P>) -> StateTable {
+        let title = format!("Votes and decisions on transaction {}", self.txn);
+        let mut table = StateTable::new(&title, &["node", "role", "state", "vote", "decision", "on disk"]);
+        let sequence = |words: Vec<&str>| if words.is_empty() { EMPTY.to_owned() } else { words.join(", then ") };
+        for node in table_nodes(&run.violation.evidence.nodes, &mut self.nodes().into_iter()) {
+            let role = if node == self.txn.coordinator { "coordinator" } else { "participant" };
+            let state = if run.nodes.get(node).is_some() { "up" } else { "down" };
+            let votes = self.votes.iter().filter(|(at, _)| at.node == node);
+            let votes = sequence(votes.map(|&(_, yes)| if yes { "yes" } else { "no" }).collect());
+            let decisions = self.decisions.iter().filter(|it| it.at.node == node).map(|it| verb(it.outcome));
+            let pre_commit = self.pre_committed.contains(node).then_some("pre-commit");
+            let decisions = sequence(pre_commit.into_iter().chain(decisions).collect());
+            let disk = run.nodes.disk(node);
+            let logged = match disk.outcome(self.txn) {
+                Some(outcome) => verb(outcome),
+                None if disk.prepared.contains_key(&self.txn) => "yes vote",
+                None if disk.given_up.contains(&self.txn) => "abort",
+                None => EMPTY,
+            };
+            table.rows.push([&node.to_string(), role, state, &votes, &decisions, logged].map(str::to_owned).to_vec());
+        }
+        table
+    }
+}

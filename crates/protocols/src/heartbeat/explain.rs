@@ -1,0 +1,240 @@
+//! Explains violations of the failure detectors, by what a monitor heard from a node and what it concluded.
+
+use super::swim::{MemberState, Status};
+use super::{Fact, Heartbeat, Message};
+use crate::narration::{EMPTY, add_crash, add_drops, add_pause, cluster_rows, conclude, list, table_nodes};
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable, short_time};
+use seedstorm_model::property::WorldEvent;
+
+type Run<'a> = RunRecord<'a, Heartbeat>;
+
+/// The node that violated a property, and the node that it was wrong about.
+#[derive(Clone, Copy)]
+struct Pair {
+    monitor: NodeId,
+    peer: NodeId,
+}
+
+pub(super) fn explain(run: &Run<'_>) -> Explanation {
+    let mut explanation = Explanation::default();
+    let out = &mut explanation;
+    let pair = pair_of(run);
+    out.set_table(pair.map_or_else(|| suspicions_table(run), |pair| views_table(run, pair.peer)));
+    let conclusion = match (run.violation.property.as_str(), pair) {
+        ("weak_accuracy", _) => weak_accuracy(run, out),
+        ("strong_accuracy", Some(pair)) => Some(strong_accuracy(run, pair, out)),
+        ("detection_bound", Some(pair)) => detection_bound(run, pair, out),
+        (_, Some(pair)) => swim(run, pair, out),
+        (_, None) => None,
+    };
+    conclude(out, run, conclusion);
+    explanation
+}
+
+fn pair_of(run: &Run<'_>) -> Option<Pair> {
+    let (first, last) = (run.evidence_node(0)?, *run.violation.evidence.nodes.last()?);
+    Some(match (run.violation.property.as_str(), run.facts.last()) {
+        ("own_incarnation", _) => Pair { monitor: last, peer: first },
+        ("never", Some(&(_, Fact::Suspected(peer) | Fact::Trusted(peer)))) => Pair { monitor: first, peer },
+        _ => Pair { monitor: first, peer: last },
+    })
+}
+
+/// Whether a node is running, paused or down, and since when.
+fn condition(run: &Run<'_>, of: NodeId) -> (&'static str, Time) {
+    let last = run.events.iter().rev().find_map(|(at, event)| match *event {
+        WorldEvent::Boot { node, .. } | WorldEvent::Resume { node } if node == of => Some(("running", *at)),
+        WorldEvent::Pause { node } if node == of => Some(("paused", *at)),
+        WorldEvent::Crash { node, .. } | WorldEvent::Retire { node } | WorldEvent::Refused { node } if node == of => {
+            Some(("down", *at))
+        }
+        _ => None,
+    });
+    last.unwrap_or((if run.nodes.get(of).is_some() { "running" } else { "down" }, Time::ZERO))
+}
+
+/// The last message of the peer that reached the monitor.
+fn last_heard<'a>(run: &Run<'a>, Pair { monitor, peer }: Pair) -> Option<(Time, &'a Message)> {
+    run.messages.iter().rev().find_map(|it| match &it.delivery {
+        // The peer's own pings tell the monitor's detector nothing.
+        Delivery::Arrived(Message::Ping(_)) => None,
+        Delivery::Arrived(message) if (it.from, it.to) == (peer, monitor) => Some((it.at, message)),
+        _ => None,
+    })
+}
+
+/// Adds the last message of the peer that reached the monitor, and returns when it did.
+fn add_last_heard(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> Time {
+    let Pair { monitor, peer } = pair;
+    let Some((at, message)) = last_heard(run, pair) else { return Time::ZERO };
+    let what = match message {
+        Message::Beat(round) => format!(": the heartbeat of round {round}"),
+        Message::Ack(round) => format!(": the answer to the ping of round {round}"),
+        _ => String::new(),
+    };
+    out.event(at, &format!("the latest sign of life from {peer} reached {monitor}{what}"));
+    at
+}
+
+fn state_text(state: MemberState) -> String {
+    let status = match state.status() {
+        Status::Alive => "alive",
+        Status::Suspect => "suspect",
+        Status::Dead => "dead",
+    };
+    format!("{status} in incarnation {}", state.incarnation())
+}
+
+fn views_table(run: &Run<'_>, peer: NodeId) -> StateTable {
+    let graph = &run.config.watch_graph;
+    let columns = ["node", "state", &format!("view of {peer}"), &format!("last heard from {peer}")];
+    let mut table = StateTable::new(&format!("{peer} and the nodes that monitor it"), &columns);
+    for node in table_nodes(&run.violation.evidence.nodes, &mut graph.watchers(peer)) {
+        // The monitor may have changed its mind again in the same turn, so its last report counts.
+        let reported = run.facts.iter().rev().take_while(|(at, _)| at.now == run.violation.at).find_map(
+            |(at, fact)| match *fact {
+                Fact::Suspected(of) | Fact::Trusted(of) if at.node == node && of == peer => {
+                    Some(*fact == Fact::Suspected(peer))
+                }
+                _ => None,
+            },
+        );
+        let view = match run.nodes.get(node).map(|view| (view.state, view.state.swim())) {
+            Some((_, Some(swim))) => state_text(swim.state_of(peer)),
+            Some((state, None)) if node != peer => {
+                if reported.unwrap_or(state.suspects(graph, node, peer)) { "suspected" } else { "trusted" }.to_owned()
+            }
+            _ => EMPTY.to_owned(),
+        };
+        let heard = last_heard(run, Pair { monitor: node, peer }).map_or(EMPTY.to_owned(), |(at, _)| short_time(at));
+        table.rows.push(vec![node.to_string(), condition(run, node).0.to_owned(), view, heard]);
+    }
+    table
+}
+
+fn suspicions_table(run: &Run<'_>) -> StateTable {
+    let mut table = StateTable::new("Suspicions so far", &["node", "state", "suspected by"]);
+    for node in cluster_rows(run) {
+        let suspicions = run.facts.iter().filter(|(_, fact)| *fact == Fact::Suspected(node));
+        let monitors: Vec<NodeId> = suspicions.map(|(at, _)| at.node).collect();
+        table.rows.push(vec![node.to_string(), condition(run, node).0.to_owned(), list(&monitors)]);
+    }
+    table
+}
+
+fn strong_accuracy(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> String {
+    let (Pair { monitor, peer }, now) = (pair, run.violation.at);
+    let heard = add_last_heard(run, pair, out);
+    // Faults matter from the last message on, and for as long as a detection takes.
+    let since = heard.min(Time(now.0.saturating_sub(run.config.detection().unwrap_or(Span::ZERO).0)));
+    add_pause(out, run.events, monitor, since);
+    add_crash(out, run.events, &[monitor], since);
+    add_drops(out, run, monitor, &[peer], since);
+    out.event(now, &format!("{monitor} suspected that {peer} was down"));
+    match condition(run, peer) {
+        (state, Time::ZERO) => format!("But {peer} had been {state} from the start."),
+        (state, since) => format!("But {peer} had been {state} since {}.", short_time(since)),
+    }
+}
+
+fn weak_accuracy(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
+    const EXAMPLES: usize = 3;
+    let healthy = (0..run.nodes.count()).map(NodeId).filter(|&node| condition(run, node) == ("running", Time::ZERO));
+    let watched = healthy.filter(|&node| run.config.watch_graph.watching(node) > 0);
+    for (n, peer) in watched.take(EXAMPLES).enumerate() {
+        let &(at, _) = run.facts.iter().find(|(_, fact)| *fact == Fact::Suspected(peer))?;
+        if n == 0 {
+            let before = run.events.partition_point(|&(time, _)| time <= at.now);
+            add_pause(out, &run.events[..before], at.node, at.now);
+        }
+        out.event(at.now, &format!("{} suspected {peer}, which was running", at.node));
+    }
+    Some("Every monitored node that never crashed or paused has been suspected at some time.".to_owned())
+}
+
+fn detection_bound(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> Option<String> {
+    let Pair { monitor, peer } = pair;
+    let crash = run.events.iter().find(|(at, _)| run.evidence_is("since", &Some(at)))?.0;
+    out.event(crash, &format!("{peer} went down"));
+    add_last_heard(run, pair, out);
+    let changes = run.facts.iter().rev().filter_map(|(at, fact)| match *fact {
+        _ if at.node != monitor || at.now < crash => None,
+        Fact::Suspected(of) if of == peer => Some((at.now, format!("{monitor} suspected {peer}"))),
+        Fact::Trusted(of) if of == peer => Some((at.now, format!("{monitor} trusted {peer} again"))),
+        _ => None,
+    });
+    for (at, what) in changes.take(2).collect::<Vec<_>>().iter().rev() {
+        out.event(*at, what);
+    }
+    let back = run.events.iter().rfind(|(at, event)| {
+        *at > crash && matches!(*event, WorldEvent::Boot { node, .. } | WorldEvent::Resume { node } if node == monitor)
+    });
+    if let Some((at, _)) = back {
+        out.event(*at, &format!("{monitor} was running again after an outage of its own"));
+    }
+    let bound = run.config.detection()?;
+    let deadline = short_time(back.map_or(crash, |&(at, _)| at) + bound);
+    Some(format!(
+        "The detection bound is {bound}, so {monitor} had to suspect {peer} without a break from {deadline} on, and did not."
+    ))
+}
+
+/// What a member reported about this peer, in words.
+fn swim_report(fact: &Fact, peer: NodeId) -> Option<String> {
+    Some(match *fact {
+        Fact::Probed(of) if of == peer => format!("probed {peer}"),
+        Fact::Learned(update) if update.of == peer => format!("recorded {peer} as {}", state_text(update.state)),
+        Fact::Declared(update) if update.of == peer => format!("declared {peer} {}", state_text(update.state)),
+        Fact::Unreached(update) if update.of == peer => {
+            format!("gave up a probe of {peer}, and called it {}", state_text(update.state))
+        }
+        Fact::Confirmed(update, by) if update.of == peer => format!("counted {by} as a member that suspects {peer}"),
+        _ => return None,
+    })
+}
+
+fn swim(run: &Run<'_>, Pair { monitor, peer }: Pair, out: &mut Explanation) -> Option<String> {
+    let property = run.violation.property.as_str();
+    let is_relevant = |fact: &Fact| match property {
+        "time_bounded_completeness" => matches!(fact, Fact::Probed(_)),
+        "news_in_order" | "own_incarnation" | "bounded_piggyback" => matches!(fact, Fact::Learned(_)),
+        _ => true,
+    };
+    let own = run.facts.iter().rev().filter(|(at, fact)| at.node == monitor && is_relevant(fact));
+    let reports: Vec<_> = own.filter_map(|(at, fact)| Some((at.now, swim_report(fact, peer)?))).take(3).collect();
+    for (at, what) in reports.iter().rev() {
+        out.event(*at, &format!("{monitor} {what}"));
+    }
+    Some(match property {
+        "news_in_order" => {
+            format!("The latest update does not override what {monitor} knew, so it should have been ignored.")
+        }
+        "own_incarnation" => match run.evidence("its own") {
+            Some(own) => format!("Only {peer} may raise its incarnation, and it has reached only {own}."),
+            None => format!("{monitor} is running, so it should have refuted this."),
+        },
+        "suspicion_before_death" => {
+            format!("{monitor} had not suspected that incarnation first, so {peer} could not refute it.")
+        }
+        "time_bounded_completeness" => format!(
+            "{monitor} has made {} probes in a row without probing {peer}, and the limit is {}.",
+            run.evidence("probes")?,
+            run.evidence("at most")?
+        ),
+        "bounded_piggyback" => match run.evidence("times") {
+            Some(times) => format!(
+                "{monitor} has forwarded one update about {peer} {times} times, and the limit is {}.",
+                run.evidence("at most")?
+            ),
+            None => format!(
+                "{monitor} put {} updates into one message, and the limit is {}.",
+                run.evidence("updates")?,
+                run.evidence("limit")?
+            ),
+        },
+        "independent_suspicions" => format!("The check found that {}.", run.violation.evidence.kind),
+        _ => return None,
+    })
+}

@@ -1,0 +1,160 @@
+//! Explains violations that concern votes, elections and what a leader knows.
+
+use super::table::{Commit, log_of, named_commit};
+use super::{Node, voters};
+use crate::narration::{add_crash, add_pause, list, number};
+use crate::raft::{Fact, Position, Term};
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Time;
+use seedstorm_model::explain::{Explanation, RunRecord};
+use seedstorm_model::property::EventContext;
+
+type Facts = [(EventContext, Fact)];
+
+/// An election that a node won.
+pub(super) struct Election {
+    pub(super) at: EventContext,
+    pub(super) term: Term,
+    /// The votes that had been cast for it by then, including its own.
+    votes: Vec<EventContext>,
+}
+
+impl Election {
+    /// The last election that matches.
+    pub(super) fn last(facts: &Facts, matches: &dyn Fn(EventContext, Term) -> bool) -> Option<Self> {
+        let (at, term) = facts.iter().rev().find_map(|&(at, fact)| match fact {
+            Fact::Elected { term } if matches(at, term) => Some((at, term)),
+            _ => None,
+        })?;
+        let vote = Fact::Voted { term, candidate: at.node };
+        let votes = facts.iter().filter(|(cast, fact)| *fact == vote && cast.now <= at.now);
+        Some(Self { at, term, votes: votes.map(|&(cast, _)| cast).collect() })
+    }
+
+    fn voters(&self) -> Vec<NodeId> {
+        self.votes.iter().map(|vote| vote.node).collect()
+    }
+
+    pub(super) fn add_to(&self, out: &mut Explanation) {
+        let Self { at: EventContext { now, node, .. }, term, .. } = *self;
+        out.event(now, &format!("{node} became leader of term {term}, with the votes of {}", list(&self.voters())));
+    }
+}
+
+pub(super) fn add_commit(out: &mut Explanation, Commit { at, term, entry }: Commit) {
+    let older =
+        if entry.term == term { String::new() } else { format!(", which is from the earlier term {}", entry.term) };
+    out.event(at.now, &format!("{}, the leader of term {term}, committed entry {}{older}", at.node, entry.index));
+}
+
+pub(super) fn one_vote_per_term<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
+    let (node, term) = (run.evidence_node(0)?, number(run, "term")?);
+    let (first, second) = (run.evidence("first")?, run.evidence("second")?);
+    let earlier = run.facts.iter().find(|(at, fact)| match fact {
+        Fact::Voted { term: of, candidate } => at.node == node && *of == term && run.evidence_is("first", candidate),
+        _ => false,
+    });
+    if let Some((at, _)) = earlier {
+        out.event(at.now, &format!("{node} voted for {first} in term {term}"));
+        add_crash(out, run.events, &[node], at.now);
+    }
+    out.event(run.violation.at, &format!("{node} voted for {second} in term {term}"));
+    Some(format!("Both {first} and {second} can count the vote of {node}, so term {term} could get two leaders."))
+}
+
+pub(super) fn elected_by_quorum<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
+    let (node, term) = (run.evidence_node(0)?, number(run, "term")?);
+    if let Some((at, _)) = run.facts.iter().rfind(|(at, fact)| at.node == node && *fact == Fact::Campaigned { term }) {
+        out.event(at.now, &format!("{node} became a candidate for term {term}"));
+    }
+    Election::last(run.facts, &|at, of| at.node == node && of == term)?.add_to(out);
+    let known = run.nodes.get(node)?.state.raft().members;
+    // A new leader may change the membership in the turn in which it is elected.
+    let previous = known.previous().map(|(_, members)| members).filter(|members| run.evidence_is("members", members));
+    Some(format!("That is not a quorum of its voters, which are {}.", voters(previous.unwrap_or(known.current()))))
+}
+
+pub(super) fn election_safety<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
+    let term = number(run, "term")?;
+    let second = Election::last(run.facts, &|_, of| of == term)?;
+    let first = Election::last(run.facts, &|at, of| of == term && at != second.at)?;
+    first.add_to(out);
+    second.add_to(out);
+    let [one, other] = [first.at.node, second.at.node];
+    if one == other {
+        add_crash(out, run.events, &[one], first.at.now);
+        return Some(format!(
+            "{one} leads term {term} twice, and may have forgotten entries that it sent the first time."
+        ));
+    }
+    let both: Vec<NodeId> = first.voters().into_iter().filter(|node| second.voters().contains(node)).collect();
+    add_crash(out, run.events, &both, first.votes.first()?.now);
+    Some(format!("Term {term} has two leaders, and {} voted for both.", list(&both)))
+}
+
+pub(super) fn leader_completeness<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
+    let (leader, term, commit) = (run.evidence_node(0)?, number(run, "term")?, named_commit(run)?);
+    let election = Election::last(run.facts, &|at, of| at.node == leader && of == term)?;
+    let Position { term: of, index } = commit.entry;
+    add_commit(out, commit);
+    election.add_to(out);
+    // The logs show what the voters knew only if the election has just ended.
+    if election.at.now < run.violation.at {
+        return Some(format!("The log of {leader} lacked entry {index} of term {of} while it led."));
+    }
+    let log = log_of(run, leader);
+    let end = log.last_up_to(log.last().index, term.saturating_sub(1));
+    if let Some(own) = election.votes.iter().find(|vote| vote.node == leader) {
+        let log = match end.index {
+            0 => "an empty log".to_owned(),
+            last => format!("a log that ended with entry {last} of term {}", end.term),
+        };
+        out.event(own.now, &format!("{leader} became a candidate for term {term}, with {log}"));
+    }
+    let informed = || election.votes.iter().filter(|vote| log_of(run, vote.node).agrees(commit.entry));
+    let ahead: Vec<&EventContext> = informed().filter(|vote| log_of(run, vote.node).last() > end).collect();
+    if let Some(last) = ahead.last() {
+        let nodes = list(&ahead.iter().map(|vote| vote.node).collect::<Vec<_>>());
+        let logs =
+            if ahead.iter().all(|vote| vote.node == last.node) { "its own log was" } else { "their own logs were" };
+        out.event(
+            last.now,
+            &format!(
+                "{nodes} had voted for {leader}, although {logs} more up to date, with entry {index} of term {of}"
+            ),
+        );
+    } else if let Some(EventContext { now, node, .. }) = informed().next() {
+        out.event(
+            *now,
+            &format!(
+                "{node}, which had entry {index} of term {of}, voted for {leader}, whose log was at least as up to date"
+            ),
+        );
+    } else {
+        add_crash(out, run.events, &election.voters(), commit.at.now);
+        out.conclusion(&format!("None of these voters has entry {index} of term {of}."));
+    }
+    Some(match log.term_at(index) {
+        Some(other) => format!(
+            "{leader} has an entry of term {other} at index {index}, so it would overwrite the committed entry."
+        ),
+        None => format!("{leader} has no entry at index {index}, so it would overwrite the committed entry."),
+    })
+}
+
+pub(super) fn fresh_reads<P: Node>(run: &RunRecord<'_, P>, out: &mut Explanation) -> Option<String> {
+    let &(served, Fact::ReadServed { id, applied }) = run.facts.last()? else { return None };
+    let (node, commit) = (served.node, named_commit(run)?);
+    let election = Election::last(run.facts, &|at, _| at.node == node);
+    if let Some(election) = &election {
+        election.add_to(out);
+    }
+    add_pause(out, run.events, node, election.map_or(Time::ZERO, |it| it.at.now).max(commit.at.now));
+    add_commit(out, commit);
+    let read = run.history.operations.iter().rfind(|operation| operation.id == id)?;
+    out.event(read.invoked, &format!("a client sent the read {id}"));
+    let has_lease = run.facts.iter().any(|(at, fact)| *at == served && matches!(fact, Fact::LeaseRead { .. }));
+    let how = if has_lease { " under its lease" } else { "" };
+    out.event(served.now, &format!("{node} answered {id}{how}, with its log applied only up to index {applied}"));
+    Some(format!("The answer misses entry {}, which was committed before the read was sent.", commit.entry.index))
+}
