@@ -30,7 +30,7 @@ IN_ROWS = {"crash": "power failure", "sync_fail": "failed sync", "disk_full": "f
 
 def aimed() -> dict[str, str]:
     """Returns the aimed findings, each with the faults that its row has."""
-    rows = (ROOT / "reports/found/README.md").read_text()
+    rows = (ROOT / "examples/found/README.md").read_text()
     return dict(re.findall(r"<br>\[`(\S+)`\]\S+ \| ([^|]+) \| yes \|", rows))
 
 
