@@ -4,9 +4,10 @@
 #     benches/build.sh [--baseline COMMIT] [--baseline-only] [ROW]...
 #
 #   first       the README's first command, from an empty target directory to its verdict
+#   tests       `cargo test`, from an empty target directory. It needs everything that `first` builds, so this row
+#               implies `first`, continues in its target directory, and adds both times
 #   install     `cargo install`
 #   supervisor  an edit in the supervisor, until an optimised build has run Redis
-#   tests       `cargo test`, from an empty target directory
 #   gates       the instructions that the installed program executes in `gate`, for raft, paxos and ring
 #   report      the processor time that the installed program needs for a run and its HTML report
 #
@@ -24,12 +25,13 @@
 # Times are processor seconds (user and system). Both sides are built in copies, so the checkout and its target
 # directory do not change; uncommitted changes are included. The baseline's results are kept for the rest of the day in
 # ~/.cache/seedstorm, and --baseline-only measures nothing else. The speed of a shared machine can drift by a third, which
-# is more than the margins of `first`, `install` and `report`. So these rows always measure both sides, at the same time.
+# is more than the margins of `first`, `tests`, `install` and `report`. So these rows always measure both sides, at the
+# same time.
 # shellcheck disable=SC2317 # Functions are passed to others by name.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
-baseline=7d0cfa1d sides=(baseline current) rows=()
+baseline=d9cf7768 sides=(baseline current) rows=()
 while [ $# -gt 0 ]; do
   case $1 in
     --baseline) baseline=${2:?--baseline needs a commit} && shift ;;
@@ -39,8 +41,12 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-[ ${#rows[@]} -gt 0 ] || rows=(first install supervisor tests gates report)
-declare -A limits=([first]=0.85 [install]=0.65 [supervisor]=0.35 [tests]=0.6 [gates]=1.05 [report]=1.05)
+[ ${#rows[@]} -gt 0 ] || rows=(first tests install supervisor gates report)
+# No other row may touch the target directory between `first` and `tests`.
+if [[ " ${rows[*]} " == *" tests "* ]]; then
+  mapfile -t rows < <(printf '%s\n' first tests "${rows[@]}" | awk '!seen[$0]++')
+fi
+declare -A limits=([first]=1.05 [tests]=1.25 [install]=1.05 [supervisor]=1.35 [gates]=1.05 [report]=1.05)
 
 baseline=$(git -C "$root" rev-parse --verify "$baseline^{commit}")
 work=$(mktemp -d)
@@ -76,6 +82,11 @@ exec 4>&2
 seconds() {
   local TIMEFORMAT='%U %S'
   { time quietly "$@"; } 2>&1 | awk -v name="$row" '{ print name, $1 + $2, "s" }'
+}
+
+# plus ROW: adds this side's result for an earlier row to the measurement on standard input.
+plus() {
+  awk -v earlier="$(cut -d' ' -f2 "${results[$side]}/$1")" '{ print $1, $2 + earlier, $3 }'
 }
 
 # edit FILE: changes the first method of a file.
@@ -159,7 +170,7 @@ measure() {
   case $row in
     first) rm -rf target/debug && seconds $(first_command) ;;
     install) rm -rf target/release && seconds install ;;
-    tests) rm -rf target/debug && seconds cargo test --locked ;;
+    tests) seconds cargo test --locked | plus first ;;
     supervisor)
       # The profile that the tests of installed servers use.
       local profile=release
@@ -209,7 +220,7 @@ for row in "${rows[@]}"; do
   fi
   for side in "${sides[@]}"; do
     result=${results[$side]}/$row log=${results[$side]}/$row.log
-    if [[ $row == first || $row == install || $row == report ]]; then
+    if [[ $row == first || $row == tests || $row == install || $row == report ]]; then
       record &
       running+=($!)
     elif [ ! -s "$result" ]; then
