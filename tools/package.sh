@@ -50,7 +50,7 @@ host=$(rustc --print host-tuple)
 version=$(cargo pkgid --package seedstorm | sed 's/.*[#@]//')
 SEEDSTORM_REVISION=${SEEDSTORM_REVISION:-$(git rev-parse HEAD 2>/dev/null || true)}
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
-export SEEDSTORM_REVISION SOURCE_DATE_EPOCH CARGO_PROFILE_RELEASE_STRIP=symbols CARGO_INCREMENTAL=0
+export SEEDSTORM_REVISION SOURCE_DATE_EPOCH "CARGO_PROFILE_${profile^^}_STRIP=symbols" CARGO_INCREMENTAL=0
 python3 tools/licenses.py "$host" >LICENSE-THIRD-PARTY
 
 flags=-Ctarget-feature=+crt-static
