@@ -15,6 +15,13 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
+      - name: Check that the kill matrix is of this version
+        if: github.ref_type == 'tag'
+        run: |
+          if [ "v$(jq -r .version reports/kill-matrix.json)" != "$GITHUB_REF_NAME" ]; then
+            echo "reports/kill-matrix.json is of another version; run tools/kill_matrix.sh" >&2
+            exit 1
+          fi
       - name: Install the tools
         run: |
           rustup component add llvm-tools
