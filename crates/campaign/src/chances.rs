@@ -2,6 +2,8 @@
 //!
 //! A branch is the same as the run up to an instant. From there on it has other random draws, and no further fault
 //! begins. The share of branches that still fail shows when the failure became inevitable.
+//!
+//! Shrinking finds its point of no return with the same branches and counts, but keeps the later faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
@@ -34,10 +36,48 @@ pub struct Chance {
 }
 
 impl Chance {
+    fn new(at: Time) -> Self {
+        Self { at, runs: 0, failed: 0 }
+    }
+
+    fn record(&mut self, has_failed: bool) {
+        self.runs += 1;
+        self.failed += u64::from(has_failed);
+    }
+
+    /// Counts branches from an instant until the rest of all `runs` cannot change whether [most fail](Self::most_fail).
+    /// Returns `None` if a branch gives no result.
+    pub(crate) fn until_decided(at: Time, runs: u64, mut next_fails: impl FnMut() -> Option<bool>) -> Option<Self> {
+        let mut chance = Self::new(at);
+        while 2 * chance.failed <= runs && 2 * (chance.runs - chance.failed) < runs {
+            chance.record(next_fails()?);
+        }
+        Some(chance)
+    }
+
+    /// Whether more than half of the branches have failed.
+    pub(crate) fn most_fail(&self) -> bool {
+        2 * self.failed > self.runs
+    }
+
     /// The share of failures, in thousandths.
     #[must_use]
     pub fn per_mille(&self) -> u64 {
         self.failed * 1000 / self.runs.max(1)
+    }
+}
+
+/// One of the numbered continuations of a run from an instant.
+#[derive(Clone, Copy)]
+pub(crate) struct Branch {
+    pub(crate) at: Time,
+    pub(crate) number: u64,
+}
+
+impl Branch {
+    /// Gives a plan the random draws of this branch after its instant.
+    pub(crate) fn redraw(self, plan: &mut FaultPlan) {
+        plan.reseeds.extend(plan.reseed.replace(Reseed { at: self.at, seed: Seed(self.number) }));
     }
 }
 
@@ -76,10 +116,10 @@ impl FailedRun<'_> {
     }
 
     /// Whether a branch fails; `None` if it gives no result.
-    fn branch(&self, at: Time, seed: Seed, stop: &AtomicBool) -> Option<bool> {
+    fn fails(&self, branch: Branch, stop: &AtomicBool) -> Option<bool> {
         let (onsets, mut plan) = (self.onsets(), self.plan.clone());
-        plan.timeline.retain(|entry| onsets.get(&*entry.id).is_some_and(|&began| began <= at));
-        plan.reseeds.extend(plan.reseed.replace(Reseed { at, seed }));
+        plan.timeline.retain(|entry| onsets.get(&*entry.id).is_some_and(|&began| began <= branch.at));
+        branch.redraw(&mut plan);
         let run = || self.runner.run(self.scenario, plan, RunOptions { stop: Some(stop), ..RunOptions::default() });
         let result = catch_panic(run).ok()?.ok().filter(|result| !result.interrupted)?;
         let property = |outcome: &Outcome| outcome.violation.as_ref().map(|violation| violation.property.clone());
@@ -98,16 +138,15 @@ impl FailedRun<'_> {
                 numbers.take_while(|&number| number < (runs / count).max(1) * count && !stop.load(Ordering::Relaxed));
             let run = |number: u64| {
                 let place = (number % count) as usize;
-                Some((place, self.branch(instants[place], Seed(number / count), stop)?))
+                Some((place, self.fails(Branch { at: instants[place], number: number / count }, stop)?))
             };
             due.filter_map(run).collect::<Vec<_>>()
         };
-        let mut chances: Vec<Chance> = instants.iter().map(|&at| Chance { at, runs: 0, failed: 0 }).collect();
+        let mut chances: Vec<Chance> = instants.iter().copied().map(Chance::new).collect();
         thread::scope(|scope| {
             let workers: Vec<_> = (0..jobs.get()).map(|_| scope.spawn(work)).collect();
             for (place, has_failed) in workers.into_iter().flat_map(|worker| worker.join().unwrap_or_default()) {
-                chances[place].runs += 1;
-                chances[place].failed += u64::from(has_failed);
+                chances[place].record(has_failed);
             }
         });
         chances.retain(|chance| chance.runs > 0);
@@ -122,5 +161,20 @@ impl FailedRun<'_> {
             pair[1].per_mille().checked_sub(pair[0].per_mille()).filter(|&rise| rise >= 250)
         };
         self.onsets().into_iter().filter_map(|(id, at)| Some((rise(at)?, at, id))).max().map(|(.., id)| id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stopping_early_gives_the_same_answer_as_running_all_branches() {
+        for failures in 0..=u8::MAX {
+            let mut results = (0..8).map(|bit| (failures >> bit) & 1 == 1);
+            let chance = Chance::until_decided(Time::ZERO, 8, || results.next()).unwrap();
+            assert_eq!(chance.most_fail(), failures.count_ones() > 4, "{failures:08b}");
+        }
+        assert_eq!(Chance::until_decided(Time::ZERO, 8, || Some(false)).unwrap().runs, 4);
     }
 }

@@ -2,9 +2,8 @@
 
 use super::pool::Trial;
 use super::search::{Search, Trials, is_dear};
-use seedstorm_base::rng::Seed;
+use crate::chances::{Branch, Chance};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::fault::Reseed;
 
 /// Number of continuations that are tried from one instant: usually, and if runs are dear.
 const CONTINUATIONS: [u32; 2] = [32, 8];
@@ -27,7 +26,7 @@ impl Search<'_> {
         let (mut open, mut closed) = (None, self.best.failure.at);
         for steps in (0..STEPS).rev() {
             let at = Time::ZERO + step.times(steps);
-            if self.mostly_passes(at)? {
+            if !self.chance_at(at)?.most_fail() {
                 open = Some(at);
                 break;
             }
@@ -36,29 +35,19 @@ impl Search<'_> {
         let Some(mut open) = open else { return Some(Time::ZERO) };
         while closed.since(open) > PRECISION {
             let middle = Time(open.0.midpoint(closed.0));
-            if self.mostly_passes(middle)? { open = middle } else { closed = middle }
+            if self.chance_at(middle)?.most_fail() { closed = middle } else { open = middle }
         }
         Some(open)
     }
 
-    /// Returns whether at least half of the continuations from an instant pass, or `None` if the budget runs out.
-    fn mostly_passes(&mut self, at: Time) -> Option<bool> {
-        let (mut passed, all) = (0, CONTINUATIONS[usize::from(is_dear(self.runner))]);
+    /// Returns the chance that a continuation from an instant fails, or `None` if the budget runs out.
+    fn chance_at(&mut self, at: Time) -> Option<Chance> {
+        let runs = CONTINUATIONS[usize::from(is_dear(self.runner))];
         let best = self.best.scenario.clone();
-        let mut trials = Trials::new(0..all, |future| Trial {
-            reseed: Some(Reseed { at, seed: Seed(future.into()) }),
-            ..best.clone().into()
-        });
-        for future in 0..all {
-            if self.is_at_limit() {
-                return None;
-            }
-            passed += u32::from(self.next_of(&mut trials)?.outcome.failure().is_none());
-            let left = all - 1 - future;
-            if 2 * passed >= all || 2 * (passed + left) < all {
-                break;
-            }
-        }
-        Some(2 * passed >= all)
+        let trial = |number: u32| Trial { branch: Some(Branch { at, number: number.into() }), ..best.clone().into() };
+        let mut trials = Trials::new(0..runs, trial);
+        Chance::until_decided(at, runs.into(), || {
+            if self.is_at_limit() { None } else { Some(self.next_of(&mut trials)?.outcome.failure().is_some()) }
+        })
     }
 }

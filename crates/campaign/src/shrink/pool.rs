@@ -10,19 +10,20 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use crate::chances::Branch;
 use crate::runner::{RunOptions, Runner};
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::time::Time;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
-use seedstorm_model::fault::{FaultPlan, MessageOverride, Reseed};
+use seedstorm_model::fault::MessageOverride;
 use seedstorm_model::process::anchor::Route;
 
 /// A run that the search asks for.
 pub(super) struct Trial {
     pub(super) scenario: Scenario,
-    pub(super) reseed: Option<Reseed>,
+    pub(super) branch: Option<Branch>,
     /// The last instant that it has in common with other trials.
     pub(super) shared_until: Option<Time>,
     /// Whether to record the fate of every message.
@@ -33,7 +34,7 @@ pub(super) struct Trial {
 
 impl From<Scenario> for Trial {
     fn from(scenario: Scenario) -> Self {
-        Self { scenario, reseed: None, shared_until: None, records_fates: false, records_route: false }
+        Self { scenario, branch: None, shared_until: None, records_fates: false, records_route: false }
     }
 }
 
@@ -94,15 +95,17 @@ impl Task {
     /// Sends no result if the scenario cannot be run.
     fn run(self, runner: &dyn Runner) {
         let Self { trial, is_cancelled, result } = self;
-        let Trial { scenario, reseed, shared_until, records_fates, records_route } = trial;
+        let Trial { scenario, branch, shared_until, records_fates, records_route } = trial;
         if is_cancelled.load(Ordering::Relaxed) {
             return;
         }
         let ran = catch_panic(|| {
-            let plan = runner.plan(&scenario, scenario.faults.seeds.over(Seeds::derive(Seed(0))))?;
+            let mut plan = runner.plan(&scenario, scenario.faults.seeds.over(Seeds::derive(Seed(0))))?;
             let options =
                 RunOptions { stop: Some(&is_cancelled), fates: records_fates, shared_until, ..RunOptions::default() };
-            let plan = FaultPlan { reseed, ..plan };
+            if let Some(branch) = branch {
+                branch.redraw(&mut plan);
+            }
             if records_route {
                 return runner.run_with_route(&scenario, plan, options);
             }
