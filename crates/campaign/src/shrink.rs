@@ -12,12 +12,15 @@
 //! 5. Make faults shorter, earlier and rounder, and let them affect fewer nodes.
 //! 6. Remove each remaining part once more. If the failure disappears every time, the scenario is 1-minimal.
 //!
+//! No pass may make the scenario harsher than the original, or correct code could fail it. `limits` has these rules.
+//!
 //! The result is a scenario with an explicit timeline and fixed seeds. It depends neither on the number of cores nor,
 //! unless the search has a deadline, on the speed of the machine.
 
 mod cause;
 mod deterministic_network;
 mod elements;
+mod limits;
 mod minimality;
 mod passes;
 mod point_of_no_return;
@@ -36,6 +39,7 @@ use serde::Serialize;
 
 use crate::runner::Runner;
 pub use elements::{Element, Size};
+use limits::Limits;
 use minimality::Minimality;
 pub use minimality::RequiredPart;
 use pool::Pool;
@@ -174,7 +178,8 @@ fn shrink_on(
     let budget = ShrinkBudget { tries, ..budget };
     let scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
     let before = Size::of(&scenario, runner.groups());
-    let mut search = Search::begin((runner, pool), scenario, failure, budget, (stop, listener))?;
+    let limits = Limits::new(&scenario, &reproducer.scenario.faults.timeline);
+    let mut search = Search::begin((runner, pool), scenario, limits, failure, budget, (stop, listener))?;
     let original = search.best.clone();
     remove_parts(&mut search, budget.tries);
     search.until(74);

@@ -3,10 +3,10 @@
 
 use super::pool::Trial;
 use super::search::{Search, Trials};
-use super::simplify::rounded_median;
+use super::simplify::{rounded_median, rounded_sample};
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Ratio;
-use seedstorm_base::time::{Span, Time};
+use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{FixedFate, MessageOverride};
 
@@ -34,8 +34,8 @@ impl Search<'_> {
     fn make_latency_constant(&mut self, tries: u32) -> bool {
         let network = &self.best.scenario.network;
         let usual = rounded_median(&network.latency);
-        let quick = rounded_median(&Distribution::Constant(network.latency.sample(u64::MAX / 8)));
-        let slow = rounded_median(&Distribution::Constant(network.latency.sample(u64::MAX - u64::MAX / 8)));
+        let quick = rounded_sample(&network.latency, u64::MAX / 8);
+        let slow = rounded_sample(&network.latency, u64::MAX - u64::MAX / 8);
         let frozen = [usual, quick, slow].into_iter().any(|delay| {
             let mut frozen = self.best.scenario.clone();
             frozen.network.latency = Distribution::Constant(delay);
@@ -49,8 +49,8 @@ impl Search<'_> {
     /// Tries constant durations for the syncs of disks and the turns of nodes.
     fn make_disks_constant(&mut self, tries: u32) {
         let mut frozen = self.best.scenario.clone();
-        frozen.disk.sync = Distribution::Constant(constant(&frozen.disk.sync));
-        frozen.node.service = Distribution::Constant(constant(&frozen.node.service));
+        frozen.disk.sync = Distribution::Constant(rounded_median(&frozen.disk.sync));
+        frozen.node.service = Distribution::Constant(rounded_median(&frozen.node.service));
         if frozen != self.best.scenario {
             self.attempt(&frozen, tries);
         }
@@ -118,12 +118,4 @@ impl Search<'_> {
 /// Returns when the messages whose fate is already fixed are sent.
 fn fixed_send_times(scenario: &Scenario) -> Vec<Option<Time>> {
     scenario.faults.messages.iter().map(|fixed| fixed.sent_at).collect()
-}
-
-/// Returns the constant that replaces a distribution.
-fn constant(by: &Distribution) -> Span {
-    match by {
-        Distribution::Constant(always) => *always,
-        _ => rounded_median(by),
-    }
 }

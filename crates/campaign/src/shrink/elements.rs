@@ -234,6 +234,11 @@ fn without_node(scenario: &Scenario, gone: NodeId, groups: &[&str]) -> Option<Sc
         LinkEnd::Client { .. } => Some(end),
     };
     let faults = &mut without.faults;
+    // A budget that keeps a majority available must do so in the smaller cluster too.
+    let minority = |nodes: u32| (nodes - 1) / 2;
+    if let Some(most) = faults.budget.availability.as_mut().filter(|most| **most <= minority(layout.len())) {
+        *most = minority(layout.len() - 1).min(*most);
+    }
     faults.timeline.retain_mut(|entry| restrict_entry(entry, &left));
     faults.messages.retain_mut(|fixed| {
         let ends = end(fixed.from).zip(end(fixed.to));
@@ -345,6 +350,17 @@ mod tests {
     use super::*;
     use seedstorm_base::rng::Seed;
     use seedstorm_kernel::scenario::Document;
+
+    #[test]
+    fn a_budget_that_keeps_a_majority_available_shrinks_with_the_cluster() {
+        let text = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 5 }"#;
+        let mut scenario = Document::parse(text).unwrap().resolve(Seed(0)).unwrap();
+        for (of_five, of_four) in [(1, 1), (2, 1), (3, 3)] {
+            scenario.faults.budget.availability = Some(of_five);
+            let without = without_node(&scenario, NodeId(1), &["replica"]).unwrap();
+            assert_eq!(without.faults.budget.availability, Some(of_four));
+        }
+    }
 
     #[test]
     fn a_removed_node_takes_its_settings_along() {

@@ -59,8 +59,8 @@ impl Search<'_> {
                 minimality.is_complete = false;
                 break;
             }
-            // A part does not count if the scenario is invalid without it.
-            let without = what.without(&self.best.scenario, groups);
+            // A part does not count if the scenario is invalid or harsher without it.
+            let without = what.without(&self.best.scenario, groups).filter(|without| self.is_allowed(without));
             let is_node = matches!(what, Element::Node(_));
             let Some(without) = without.filter(|without| !is_node || self.is_valid(without)) else { continue };
             let tries = if what.is_fault() { tries.max(self.budget.tries.min(FEWEST_DRAWS)) } else { tries };

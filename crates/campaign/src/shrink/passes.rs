@@ -41,8 +41,6 @@ impl Search<'_> {
             let waiting =
                 if is_dear(self.runner) || self.runner.has_anchors() { &shorter.faults.timeline[..] } else { &[] };
             shorter.faults.timeline = self.best.plan.clone().waiting_as_in(waiting).timeline;
-        } else {
-            shorter.settle = Some(add_slack(at.since(horizon)));
         }
         shorter.faults.timeline.retain(|entry| entry.at.is_none_or(|at| at.0 < shorter.run_for.0));
         if shorter != self.best.scenario {
@@ -120,7 +118,7 @@ impl Search<'_> {
     /// Simplifies the settings of the environment one after another. The fault budgets stay, because the protocol does
     /// not promise to survive more faults.
     pub(super) fn simplify_environment(&mut self, tries: u32) {
-        let plainer: [fn(&mut Scenario); 10] = [
+        let plainer: [fn(&mut Scenario); 9] = [
             |scenario| scenario.boot.iter_mut().for_each(|boot| boot.snapshot_every = None),
             |scenario| (scenario.network.loss, scenario.network.duplicate) = (Ratio::NEVER, Ratio::NEVER),
             |scenario| scenario.network.loss = Ratio::NEVER,
@@ -130,7 +128,6 @@ impl Search<'_> {
                 scenario.network.zone_latency.clear();
                 scenario.network.regions = None;
             },
-            |scenario| scenario.network.fifo = false,
             |scenario| scenario.network.capacity = None,
             |scenario| (scenario.clock.drift_ppm, scenario.clock.offset) = (0, Span::ZERO),
             |scenario| scenario.faults.draws.clear(),

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use super::cause;
+use super::limits::Limits;
 use super::pool::{Finished, Pool, Started, Trial};
 use super::{Element, ShrinkBudget, ShrinkError, ShrinkListener};
 use crate::campaign::FailureSignature;
@@ -27,6 +28,8 @@ pub(super) struct Search<'a> {
     /// The failure as it was stored, until a run has reproduced it.
     stored: Option<Failure>,
     pub(super) best: Case,
+    /// How harsh a candidate may be.
+    pub(super) limits: Limits,
     pub(super) budget: ShrinkBudget,
     began: Instant,
     /// The limit of the current pass.
@@ -101,13 +104,13 @@ impl<'a> Search<'a> {
     pub(super) fn begin(
         (runner, pool): (&'a dyn Runner, &'a Pool),
         scenario: Scenario,
+        limits: Limits,
         failure: &Failure,
         budget: ShrinkBudget,
         (stop, listener): (&'a AtomicBool, &'a dyn ShrinkListener),
     ) -> Result<Self, ShrinkError> {
         let stored = Some(failure.clone());
         let failure = &cause::reworded(failure);
-        let outcome = FaultPlan::without_faults(Seeds::derive(Seed(0)));
         let mut search = Self {
             runner,
             pool,
@@ -117,9 +120,10 @@ impl<'a> Search<'a> {
                 scenario: scenario.clone(),
                 failure: failure.clone(),
                 digest: Digest::default(),
-                plan: outcome,
+                plan: FaultPlan::without_faults(Seeds::derive(Seed(0))),
                 points: Vec::new(),
             },
+            limits,
             budget,
             began: Instant::now(),
             until: Limit { time: budget.deadline, runs: budget.runs, events: budget.events },
@@ -202,9 +206,17 @@ impl<'a> Search<'a> {
         self.is_stopped() || self.is_late() || self.runs >= self.budget.runs.max(1)
     }
 
+    /// Returns whether a candidate is no harsher than the original scenario.
+    pub(super) fn is_allowed(&self, candidate: &Scenario) -> bool {
+        self.limits.allow(candidate, &self.best.scenario, &self.best.plan)
+    }
+
     /// Tries a candidate with its own seeds, then with fresh ones. If it reproduces the failure, it becomes the best
-    /// case.
+    /// case. A candidate that is not [allowed](Self::is_allowed) does not run.
     pub(super) fn attempt(&mut self, candidate: &Scenario, tries: u32) -> AttemptResult {
+        if !self.is_allowed(candidate) {
+            return AttemptResult::NotReproduced(0);
+        }
         let (mut passed, used) = (0, self.fresh);
         let shared_until = before_faults(candidate, self.best.plan.start());
         let redraws_at = shared_until.filter(|_| self.redraws_late);
@@ -234,6 +246,7 @@ impl<'a> Search<'a> {
                 outcome.ended_at > self.longest && self.longest_faults.is_none_or(|longest| scenario.run_for > longest);
             if self.reproduces(&outcome)
                 && !is_longer
+                && self.limits.allow_run(&outcome.plan, &self.best.scenario, &self.best.plan)
                 && (!self.has_injected_bug || self.correct_code_passes(&scenario))
                 && !self.is_stuck_by_itself(&scenario)
             {

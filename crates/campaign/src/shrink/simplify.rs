@@ -1,10 +1,10 @@
 //! Simplifies the remaining faults: shorter, earlier, at round times, and on fewer nodes.
 
 use super::elements::{contains_link, set_workload};
+use super::limits::Limits;
 use super::search::Search;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{NodeId, NodeSet};
-use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::links::Cut;
@@ -101,14 +101,9 @@ impl Search<'_> {
             }
         }
         self.with_entry(id, tries, |entry| {
-            if let Some(links) = entry.kind.links_mut() {
-                links.flaps = None;
+            if let Fault::Delay { by, .. } = &mut entry.kind {
+                *by = Distribution::Constant(rounded_median(by));
             }
-        });
-        self.with_entry(id, tries, |entry| match &mut entry.kind {
-            Fault::Loss { odds, .. } | Fault::Duplicate { odds, .. } => *odds = Ratio::ALWAYS,
-            Fault::Delay { by, .. } => *by = Distribution::Constant(rounded_median(by)),
-            _ => {}
         });
     }
 
@@ -120,19 +115,20 @@ impl Search<'_> {
         while self.with_entry(id, tries, |entry| entry.lasts = entry.lasts.map(|lasts| Span(lasts.0 / 2))) {}
     }
 
-    /// Moves the faults to earlier times: first all together, then by shortening the time between them.
+    /// Moves the drawn faults towards the end of the boot: first all together, then closer to each other.
     pub(super) fn move_earlier(&mut self, tries: u32) {
         let policy = self.policy();
         if !policy.script.is_empty() || self.is_liveness_failure() {
             return;
         }
+        let start = self.best.plan.start();
         for part in [1, 2, 4] {
-            let Some(first) = self.best.scenario.faults.timeline.iter().filter_map(|entry| entry.at).min() else {
-                break;
-            };
-            self.with_times(tries, |at| Time(at.0 - first.0 / part));
+            let movable = self.best.scenario.faults.timeline.iter().filter(|entry| self.limits.may_move(entry));
+            let Some(first) = movable.filter_map(|entry| entry.at).min() else { break };
+            self.with_times(tries, |at| Time(at.0 - first.since(start).0 / part));
         }
-        while self.best.failure.at > Time::ZERO + UNITS[3] && self.with_times(tries, |at| Time(at.0 / 2)) {}
+        let halved = |at: Time| Time(at.0.midpoint(start.0)).min(at);
+        while self.best.failure.at > start + UNITS[3] && self.with_times(tries, halved) {}
         if policy.clients > 0 && policy.ops > 0 {
             let every = policy.every.unwrap_or_default();
             for part in [16, 4, 2] {
@@ -148,58 +144,50 @@ impl Search<'_> {
 
     fn with_times(&mut self, tries: u32, change: impl Fn(Time) -> Time) -> bool {
         let mut candidate = self.best.scenario.clone();
-        for entry in &mut candidate.faults.timeline {
-            entry.at = entry.at.map(&change);
-        }
+        move_faults(&mut candidate, &self.limits, change);
         candidate != self.best.scenario && self.attempt(&candidate, tries).is_reproduced()
     }
 
-    /// Rounds all times and durations as coarsely as possible.
+    /// Rounds all times and durations as coarsely as possible. Durations and delays are rounded down, and the time
+    /// between operations is rounded up, because the other direction is harsher.
     pub(super) fn round(&mut self, tries: u32) {
         let mut numbered = self.best.scenario.clone();
         numbered.faults.messages.iter_mut().for_each(|fixed| fixed.sent_at = None);
         self.attempt(&numbered, 1);
-        let all: [fn(&mut Scenario, Span); 5] = [
-            |scenario, unit| {
+        let all: [fn(&mut Scenario, Span, &Limits); 5] = [
+            |scenario, unit, limits| move_faults(scenario, limits, |at| Time(round_to(at.0, unit))),
+            |scenario, unit, _| {
                 for entry in &mut scenario.faults.timeline {
-                    entry.at = entry.at.map(|at| Time(round_to(at.0, unit)));
+                    entry.lasts = entry.lasts.map(|lasts| round_down(lasts, unit));
                 }
             },
-            |scenario, unit| {
-                for entry in &mut scenario.faults.timeline {
-                    entry.lasts = entry.lasts.map(|lasts| Span(round_to(lasts.0, unit)));
-                }
-            },
-            |scenario, unit| {
+            |scenario, unit, _| {
                 for after in scenario.faults.timeline.iter_mut().filter_map(|entry| entry.after.as_mut()) {
                     if Anchor::is_one(&after.fact) {
                         after.plus = Span(round_to(after.plus.0, unit));
                     }
                 }
             },
-            |scenario, unit| {
+            |scenario, unit, limits| {
+                let rounded = |delay: Span| round_down(delay, unit).max(limits.shortest_latency).min(delay);
                 for fixed in &mut scenario.faults.messages {
                     fixed.fate = match fixed.fate {
                         FixedFate::Drop => FixedFate::Drop,
-                        FixedFate::Deliver(delay) => FixedFate::Deliver(Span(round_to(delay.0, unit))),
-                        FixedFate::Twice(one, two) => {
-                            FixedFate::Twice(Span(round_to(one.0, unit)), Span(round_to(two.0, unit)))
-                        }
+                        FixedFate::Deliver(delay) => FixedFate::Deliver(rounded(delay)),
+                        FixedFate::Twice(one, two) => FixedFate::Twice(rounded(one), rounded(two)),
                     };
                 }
             },
-            |scenario, unit| {
-                let policy = super::search::policy_of(scenario);
-                if let Some(every) = policy.every {
-                    // Together, clients may ask once a nanosecond.
-                    set_workload(scenario, "every", Span(round_to(every.0, unit).max(policy.clients.max(1).into())));
+            |scenario, unit, _| {
+                if let Some(every) = super::search::policy_of(scenario).every {
+                    set_workload(scenario, "every", Span(every.0.next_multiple_of(unit.0)));
                 }
             },
         ];
         for change in all {
             for unit in UNITS {
                 let mut round = self.best.scenario.clone();
-                change(&mut round, unit);
+                change(&mut round, unit, &self.limits);
                 if round == self.best.scenario || self.attempt(&round, tries).is_reproduced() {
                     break;
                 }
@@ -240,11 +228,28 @@ fn simpler_kinds(fault: &Fault) -> Vec<Fault> {
     }
 }
 
-/// Returns the median of a distribution, rounded.
+/// Changes the time of each fault that may move.
+fn move_faults(scenario: &mut Scenario, limits: &Limits, change: impl Fn(Time) -> Time) {
+    for entry in scenario.faults.timeline.iter_mut().filter(|entry| limits.may_move(entry)) {
+        entry.at = entry.at.map(&change);
+    }
+}
+
+/// Returns the median of a distribution, rounded within its range.
 pub(super) fn rounded_median(by: &Distribution) -> Span {
-    let median = by.sample(u64::MAX / 2);
-    let unit = UNITS.into_iter().find(|unit| unit.0 * 2 <= median.0).unwrap_or(Span::us(1));
-    Span(round_to(median.0, unit).max(unit.0))
+    rounded_sample(by, u64::MAX / 2)
+}
+
+/// Returns the sample of a distribution for these random bits, rounded as coarsely as its range allows.
+pub(super) fn rounded_sample(by: &Distribution, bits: u64) -> Span {
+    let sample = by.sample(bits);
+    let units = UNITS.into_iter().filter(|unit| unit.0 * 2 <= sample.0).chain([Span::us(1)]);
+    let mut rounded = units.map(|unit| Span(round_to(sample.0, unit)));
+    rounded.find(|rounded| (by.lower()..=by.upper()).contains(rounded)).unwrap_or(sample)
+}
+
+fn round_down(span: Span, unit: Span) -> Span {
+    Span(span.0 / unit.0 * unit.0)
 }
 
 fn round_to(time: u64, unit: Span) -> u64 {

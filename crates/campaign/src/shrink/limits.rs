@@ -1,0 +1,66 @@
+//! Rejects candidates that are harsher than the scenario of the failing run.
+//!
+//! Suppose that a detector tolerates a delay of 199 ms, and its scenario draws 198 ms. With that delay rounded to
+//! 200 ms, the detector fails without any bug, and no fix can make the shrunk scenario pass.
+//!
+//! The passes only propose candidates, and [`Search::attempt`](super::search::Search::attempt) checks each one here.
+//! The search starts with a run that the scenario drew, so most rules compare a candidate with the best case so far.
+
+mod environment;
+mod faults;
+#[cfg(test)]
+mod tests;
+
+use super::elements::operations;
+use super::search::policy_of;
+use faults::Timeline;
+use seedstorm_base::time::Span;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_model::fault::{FaultEntry, FaultPlan};
+use seedstorm_model::workload::ClientPolicy;
+
+/// The limits that the original scenario sets, as far as a partly shrunk scenario no longer shows them.
+pub(super) struct Limits {
+    scripted: faults::Scripted,
+    load: ClientPolicy,
+    /// The lower end of the original `network.latency`.
+    pub(super) shortest_latency: Span,
+}
+
+impl Limits {
+    /// `original` contains the whole plan of the failing run. Of its faults, those in `scripted` were not drawn.
+    pub(super) fn new(original: &Scenario, scripted: &[FaultEntry]) -> Self {
+        Self {
+            scripted: faults::Scripted::new(scripted),
+            load: policy_of(original),
+            shortest_latency: original.network.latency.lower(),
+        }
+    }
+
+    /// Returns whether a candidate may replace the scenario `best`, whose run executed `best_plan`.
+    pub(super) fn allow(&self, candidate: &Scenario, best: &Scenario, best_plan: &FaultPlan) -> bool {
+        environment::is_no_harsher(candidate, best)
+            && self.allow_load(candidate)
+            && Timeline::new(best, best_plan, &self.scripted).allows(candidate)
+    }
+
+    /// Returns whether the faults of a candidate began at allowed times. For faults that wait for a trigger, only the
+    /// `executed` plan shows that.
+    pub(super) fn allow_run(&self, executed: &FaultPlan, best: &Scenario, best_plan: &FaultPlan) -> bool {
+        Timeline::new(best, best_plan, &self.scripted).allows_times(&executed.timeline)
+    }
+
+    /// Returns whether the scenario could have drawn another time for this fault.
+    pub(super) fn may_move(&self, entry: &FaultEntry) -> bool {
+        !self.scripted.contains(entry)
+    }
+
+    /// All clients together must not send more operations per second than in the original. The rate does not matter
+    /// once so few operations are left that the original clients could have sent them all at once.
+    fn allow_load(&self, candidate: &Scenario) -> bool {
+        let load = policy_of(candidate);
+        let (Some(every), Some(original_every)) = (load.every, self.load.every) else { return true };
+        original_every.times(load.clients.into()) <= every.times(self.load.clients.into())
+            || operations(&load, &candidate.faults.omit).len() <= self.load.clients as usize
+    }
+}
