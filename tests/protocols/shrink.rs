@@ -1,9 +1,10 @@
 //! Shrinking turns a failing run into a small scenario that violates the same property in the same way, needs each of
 //! its remaining parts, and is an ordinary scenario file.
 
+mod tolerance;
+
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
 
 use seedstorm::campaign::{Job, SeedVerdict};
 use seedstorm::protocol::Protocol;
@@ -12,6 +13,8 @@ use seedstorm::runner::{BUILT_IN, ProtocolRunner, RunOptions};
 use seedstorm::scenario::{Document, FORMAT, Reproducer, Scenario};
 use seedstorm::shrink::{Element, NoListener, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario, shrink, text};
 use seedstorm::sim::Failure;
+
+use crate::scale::sample;
 
 static NEVER_STOPPED: AtomicBool = AtomicBool::new(false);
 
@@ -48,11 +51,6 @@ pub(crate) fn first_failure_shrunk<P: Protocol>(scenario: &str) -> ShrunkScenari
     let failed = (0..50).find_map(|seed| reproducer(&job, Seed(seed))).expect("a seed fails");
     shrink(job.runner, &failed, ShrinkBudget { tries: 10, ..ShrinkBudget::default() }, &NEVER_STOPPED, &NoListener)
         .unwrap()
-}
-
-fn median(mut list: Vec<f64>) -> f64 {
-    list.sort_by(f64::total_cmp);
-    if list.is_empty() { f64::NAN } else { (list[(list.len() - 1) / 2] + list[list.len() / 2]) / 2.0 }
 }
 
 fn outcome_of(job: &Job<'_>, scenario: &Scenario) -> seedstorm::sim::Outcome {
@@ -277,183 +275,86 @@ fn interrupted_shrinking_returns_the_best_scenario_so_far() {
     assert!(shrunk.runs < 40, "{} runs", shrunk.runs);
 }
 
-type FailuresByBug = &'static [(&'static str, u32)];
-
-/// Each profile with the bugs that it finds, and how many of 4,000 seeds fail with each.
-const PROFILES: [(&str, &str, FailuresByBug); 14] = [
+/// Scenarios, each with bugs that it finds.
+const PROFILES: [(&str, &[&str]); 14] = [
     (
-        "paxos",
         include_str!("../../scenarios/paxos/default.json"),
-        &[
-            ("acceptor-amnesia", 2904),
-            ("ignore-accepted", 1711),
-            ("broken-promise", 123),
-            ("half-quorum", 1069),
-            ("ballot-reuse", 2016),
-        ],
+        &["acceptor-amnesia", "ignore-accepted", "broken-promise", "half-quorum", "ballot-reuse"],
     ),
     (
-        "multi_paxos",
         include_str!("../../scenarios/multi_paxos/default.json"),
         &[
-            ("ack-before-sync", 4000),
-            ("promise-amnesia", 3191),
-            ("ballot-reuse", 3341),
-            ("ignore-accepted", 2655),
-            ("first-accepted", 8),
-            ("broken-promise", 886),
-            ("ack-over-gap", 1266),
-            ("watermark-any-ballot", 120),
-            ("slot-reuse", 2990),
+            "ack-before-sync",
+            "promise-amnesia",
+            "ballot-reuse",
+            "ignore-accepted",
+            "first-accepted",
+            "broken-promise",
+            "ack-over-gap",
+            "watermark-any-ballot",
+            "slot-reuse",
         ],
     ),
     (
-        "raft",
         include_str!("../../scenarios/raft/default.json"),
         &[
-            ("vote-amnesia", 651),
-            ("commit-old-term", 3),
-            ("no-log-check", 1240),
-            ("length-only-check", 20),
-            ("duplicate-votes", 607),
-            ("truncate-always", 1226),
-            ("commit-clamp", 10),
-            ("small-quorum", 3785),
-            ("ack-before-sync", 2822),
+            "vote-amnesia",
+            "commit-old-term",
+            "no-log-check",
+            "length-only-check",
+            "duplicate-votes",
+            "truncate-always",
+            "commit-clamp",
+            "small-quorum",
+            "ack-before-sync",
         ],
     ),
+    (include_str!("../../scenarios/raft/lease-reads.json"), &["local-read", "lease-from-answer", "forgotten-promise"]),
+    (include_str!("../../scenarios/raft/membership.json"), &["hasty-change", "learners-count", "members-forgotten"]),
+    (include_str!("../../scenarios/raft/snapshots.json"), &["sessions-forgotten", "stale-snapshot"]),
+    (include_str!("../../scenarios/heartbeat/default.json"), &["never-again", "unheard-is-well"]),
+    (include_str!("../../scenarios/heartbeat/pauses.json"), &["own-pause"]),
+    (include_str!("../../scenarios/heartbeat/late.json"), &["stale-beat"]),
+    (include_str!("../../scenarios/heartbeat/outages.json"), &["outage-learned"]),
+    (include_str!("../../scenarios/heartbeat/hybrid-one-way.json"), &["one-channel"]),
     (
-        "raft/lease-reads",
-        include_str!("../../scenarios/raft/lease-reads.json"),
-        &[("local-read", 206), ("lease-from-answer", 150), ("forgotten-promise", 31)],
-    ),
-    (
-        "raft/membership",
-        include_str!("../../scenarios/raft/membership.json"),
-        &[("hasty-change", 1167), ("learners-count", 2078), ("members-forgotten", 1706)],
-    ),
-    (
-        "raft/snapshots",
-        include_str!("../../scenarios/raft/snapshots.json"),
-        &[("sessions-forgotten", 3979), ("stale-snapshot", 227)],
-    ),
-    (
-        "heartbeat",
-        include_str!("../../scenarios/heartbeat/default.json"),
-        &[("never-again", 1104), ("unheard-is-well", 62)],
-    ),
-    ("heartbeat/pauses", include_str!("../../scenarios/heartbeat/pauses.json"), &[("own-pause", 3844)]),
-    ("heartbeat/late", include_str!("../../scenarios/heartbeat/late.json"), &[("stale-beat", 3967)]),
-    ("heartbeat/outages", include_str!("../../scenarios/heartbeat/outages.json"), &[("outage-learned", 2322)]),
-    (
-        "heartbeat/hybrid-one-way",
-        include_str!("../../scenarios/heartbeat/hybrid-one-way.json"),
-        &[("one-channel", 4000)],
-    ),
-    (
-        "swim",
         include_str!("../../scenarios/heartbeat/swim-swarm.json"),
-        &[
-            ("no-suspicion", 2879),
-            ("random-probe", 2147),
-            ("stale-suspect", 2007),
-            ("silent-verdict", 876),
-            ("endless-gossip", 3921),
-            ("cleared-by-others", 1160),
-        ],
+        &["no-suspicion", "random-probe", "stale-suspect", "silent-verdict", "endless-gossip", "cleared-by-others"],
     ),
     (
-        "two_phase",
         include_str!("../../scenarios/two_phase/default.json"),
         &[
-            ("yes-before-force", 3762),
-            ("unlogged-commit", 367),
-            ("abort-while-prepared", 879),
-            ("forget-early", 1132),
-            ("locks-lost", 2431),
-            ("hasty-presumption", 61),
-            ("repeated-request", 742),
+            "yes-before-force",
+            "unlogged-commit",
+            "abort-while-prepared",
+            "forget-early",
+            "locks-lost",
+            "hasty-presumption",
+            "repeated-request",
         ],
     ),
     (
-        "three_phase",
         include_str!("../../scenarios/three_phase/default.json"),
-        &[("decide-alone", 13), ("recovered-takes-part", 353), ("commit-before-acks", 3425)],
+        &["decide-alone", "recovered-takes-part", "commit-before-acks"],
     ),
 ];
 
-/// Number of failing seeds to shrink for each bug.
-const FAILING_SEEDS: usize = 10;
-
-/// `cargo test-quick --test protocols -- --ignored --nocapture shrink::` prints a table for ten failing seeds of
-/// each bug: the number of faults before and after shrinking, and the time on one core. `ONLY` selects bugs, such as
-/// `raft/vote-amnesia`.
 #[test]
-#[ignore = "takes minutes, and measures time"]
-fn ten_failing_seeds_of_each_bug_shrink_to_a_few_faults() {
-    let only = std::env::var("ONLY").unwrap_or_default();
-    let failing: usize = std::env::var("FAILING").map_or(FAILING_SEEDS, |count| count.parse().unwrap());
-    let verbose = std::env::var("VERBOSE").is_ok();
-    println!(
-        "| bug | of 4,000 | seeds | faults before | after | max | nodes | operations | seconds | max | 1-minimal |"
-    );
-    println!("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|");
-    let mut out_of_bounds = Vec::new();
-    for (profile, scenario, bugs) in PROFILES {
-        for &(bug, failures) in bugs.iter().filter(|(bug, _)| format!("{profile}/{bug}").contains(&only)) {
-            let job = job(scenario, bug);
-            let found = (0..40_000).map(Seed).filter_map(|seed| reproducer(&job, seed)).take(failing);
-            let shrunk: Vec<(f64, ShrunkScenario)> = found
-                .map(|reproducer| {
-                    let start = Instant::now();
-                    let budget = ShrinkBudget {
-                        deadline: Some(start + Duration::from_secs(30)),
-                        events: u64::MAX,
-                        ..ShrinkBudget::default()
-                    };
-                    let shrunk = shrink(job.runner, &reproducer, budget, &NEVER_STOPPED, &NoListener)
-                        .unwrap_or_else(|why| panic!("{bug} {:?}: {why:?}", reproducer.seed));
-                    let took = start.elapsed().as_secs_f64();
-                    if verbose {
-                        eprintln!(
-                            "{bug} {:?} {took:.1}s {} runs {} events {:?} -> {:?} {} {}",
-                            reproducer.seed,
-                            shrunk.runs,
-                            shrunk.events,
-                            shrunk.before,
-                            shrunk.after,
-                            shrunk.is_certified,
-                            shrunk.why
-                        );
-                        eprintln!("{}", text(&shrunk.scenario));
-                    }
-                    (took, shrunk)
-                })
-                .collect();
-            let values = |figure: fn(&ShrunkScenario) -> f64| {
-                shrunk.iter().map(|(_, shrunk)| figure(shrunk)).collect::<Vec<f64>>()
-            };
-            let seconds: Vec<f64> = shrunk.iter().map(|(took, _)| *took).collect();
-            let after = values(|shrunk| shrunk.after.faults as f64);
-            let minimal = shrunk.iter().filter(|(_, shrunk)| shrunk.is_certified).count();
-            let max = |list: &[f64]| list.iter().copied().fold(0.0, f64::max);
-            println!(
-                "| {profile}: {bug} | {failures} | {} | {} | {} | {} | {} | {} | {:.1} | {:.1} | {minimal} |",
-                shrunk.len(),
-                median(values(|shrunk| shrunk.before.faults as f64)),
-                median(after.clone()),
-                max(&after),
-                median(values(|shrunk| shrunk.after.nodes.into())),
-                median(values(|shrunk| shrunk.after.operations as f64)),
-                median(seconds.clone()),
-                max(&seconds),
-            );
-            // In a run with thousands of operations, there is no time to try without each of them.
-            let bound = if failures * 300 < 4_000 { 10.0 } else { 6.0 };
-            if median(after) > bound || 10 * minimal < 9 * shrunk.len() || median(seconds) > 30.0 {
-                out_of_bounds.push(bug);
-            }
-        }
+fn the_first_failure_of_each_bug_shrinks_to_a_few_faults_that_correct_code_survives() {
+    let bugs = PROFILES.into_iter().flat_map(|(scenario, bugs)| bugs.iter().map(move |&bug| (scenario, bug)));
+    let (mut count, mut large, mut unfinished) = (0, Vec::new(), Vec::new());
+    for (scenario, bug) in sample(bugs) {
+        let job = job(scenario, bug);
+        let failed = (0..4_000).find_map(|seed| reproducer(&job, Seed(seed)));
+        let failed = failed.unwrap_or_else(|| panic!("no seed fails with {bug}"));
+        let shrunk = shrink_quickly(&job, &failed);
+        assert!(reproduces(&job, &shrunk, &shrunk.scenario), "{bug}");
+        tolerance::assert_no_harsher(&shrunk.scenario, &failed);
+        count += 1;
+        large.extend((shrunk.after.faults > 6).then_some(bug));
+        unfinished.extend((!shrunk.is_certified).then_some(bug));
     }
-    assert!(out_of_bounds.is_empty(), "{out_of_bounds:?}");
+    // The small budget is not enough for rare bugs, or for runs with thousands of operations.
+    assert!(5 * large.len() <= count, "of {count} bugs, these keep more than six faults: {large:?}");
+    assert!(3 * unfinished.len() <= count, "of {count} bugs, these are not 1-minimal: {unfinished:?}");
 }
