@@ -38,7 +38,6 @@ mod search;
 mod servers;
 mod shrink;
 mod snapshots;
-mod stored;
 mod sweep;
 mod truthful;
 mod verdicts;
