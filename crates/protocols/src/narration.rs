@@ -109,14 +109,15 @@ pub(crate) fn add_drops<P: Process>(
     peers: &[NodeId],
     since: Time,
 ) {
-    let mut drops = run.messages.iter().filter(|it| {
+    let drops = run.messages.iter().filter(|it| {
         let is_between = (it.from == node && peers.contains(&it.to)) || (it.to == node && peers.contains(&it.from));
         it.at >= since && is_between && !matches!(it.delivery, Delivery::Arrived(_))
     });
-    let Some(first) = drops.next() else { return };
+    // What the node did not receive usually says more than what it could not send.
+    let Some(first) = drops.clone().min_by_key(|it| it.to != node) else { return };
     let cause =
         if matches!(first.delivery, Delivery::Partitioned) { "a partition dropped" } else { "the network lost" };
-    let more = match drops.filter(|it| (it.from, it.to) == (first.from, first.to)).count() {
+    let more = match drops.filter(|it| (it.from, it.to) == (first.from, first.to)).count() - 1 {
         0 => String::new(),
         more => format!(", and {more} more did not arrive either"),
     };

@@ -47,7 +47,7 @@ pub(super) struct RunOutput {
     /// For unmodified binaries and tokio services, show TCP segments, timers and node states instead of requests
     #[arg(long)]
     segments: bool,
-    /// Show all settings and metrics, and all events that are related to a violation
+    /// Show all settings and metrics, and more than one screen of the events that led to a violation
     #[arg(long, short)]
     verbose: bool,
     /// Write every event to this file as JSON, one per line; "-" writes to standard output

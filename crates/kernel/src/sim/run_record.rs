@@ -28,7 +28,8 @@ fn push_bounded<T>(list: &mut Vec<T>, item: T) {
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
-    /// Runs up to a violation that an earlier run of the same plan had. Returns `None` if it is stopped before.
+    /// Runs up to a violation that an earlier run of the same plan had. Returns `None` if it is stopped before, or if
+    /// a nondeterministic protocol has another violation this time.
     pub(crate) fn record_until<'a>(
         &'a mut self,
         violation: &'a Violation,
@@ -42,6 +43,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             if is_stopped() {
                 return None;
             }
+        }
+        if self.violation().is_some_and(|found| found != violation) {
+            return None;
         }
         let RunRecorder { facts, events, messages, .. } = self.recorder.as_deref()?;
         let (config, nodes, history) = (self.configs.shared(), self.nodes(), self.history());

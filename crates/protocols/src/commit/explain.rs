@@ -90,6 +90,7 @@ fn transaction_conclusion<P: CommitNode>(run: &RunRecord<'_, P>, it: &Transactio
         "never_blocks" => {
             format!("{node} voted yes and was up, but had not learned the outcome when all its timeouts had passed.")
         }
+        "non_blocking_rule" if others.is_empty() => format!("{node} committed without having pre-committed."),
         "non_blocking_rule" => format!(
             "{node} committed while {} had not pre-committed, so the remaining nodes could abort after a crash.",
             list(others)

@@ -3,7 +3,7 @@
 use super::swim::{MemberState, Status};
 use super::{Fact, Heartbeat, Message};
 use crate::narration::{EMPTY, add_crash, add_drops, add_pause, cluster_rows, conclude, list, table_nodes};
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable, short_time};
 use seedstorm_model::property::WorldEvent;
@@ -141,7 +141,13 @@ fn strong_accuracy(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> String {
 
 fn weak_accuracy(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
     const EXAMPLES: usize = 3;
-    let healthy = (0..run.nodes.count()).map(NodeId).filter(|&node| condition(run, node) == ("running", Time::ZERO));
+    let interrupted = run.events.iter().filter_map(|(at, event)| match *event {
+        WorldEvent::Crash { node, .. } | WorldEvent::Pause { node } => Some(node),
+        WorldEvent::Boot { node, .. } if *at > Time::ZERO => Some(node),
+        _ => None,
+    });
+    let interrupted: NodeSet = interrupted.collect();
+    let healthy = run.nodes.up_nodes().map(|view| view.node).filter(|&node| !interrupted.contains(node));
     let watched = healthy.filter(|&node| run.config.watch_graph.watching(node) > 0);
     for (n, peer) in watched.take(EXAMPLES).enumerate() {
         let &(at, _) = run.facts.iter().find(|(_, fact)| *fact == Fact::Suspected(peer))?;
@@ -157,7 +163,7 @@ fn weak_accuracy(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
 fn detection_bound(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> Option<String> {
     let Pair { monitor, peer } = pair;
     let crash = run.events.iter().find(|(at, _)| run.evidence_is("since", &Some(at)))?.0;
-    out.event(crash, &format!("{peer} went down"));
+    out.event(crash, &format!("{peer} {}", if crash == Time::ZERO { "was not running" } else { "went down" }));
     add_last_heard(run, pair, out);
     let changes = run.facts.iter().rev().filter_map(|(at, fact)| match *fact {
         _ if at.node != monitor || at.now < crash => None,

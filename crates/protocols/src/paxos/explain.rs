@@ -2,8 +2,9 @@
 
 use super::{Ballot, Fact, Message, Paxos, Proposal, Value};
 use crate::narration::{EMPTY, add_crash, add_first_crash, cluster_rows, conclude, list, role};
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, Voters};
 use seedstorm_base::time::Time;
+use seedstorm_base::vec_map::VecMap;
 use seedstorm_model::explain::{Delivery, Explanation, RunRecord, StateTable};
 
 type Run<'a> = RunRecord<'a, Paxos>;
@@ -79,7 +80,11 @@ fn add_proposal(run: &Run<'_>, at: Time, Proposal { ballot, value }: Proposal, o
     let proposer = ballot.proposer;
     let mut text = format!("{proposer} proposed value {value} in ballot {ballot:?}");
     if run.violation.evidence.nodes.contains(&proposer) {
-        let (mut promised, mut highest) = (vec![proposer], None);
+        let own = run.facts.iter().filter_map(|(by, fact)| match *fact {
+            Fact::Accepted(it) if by.node == proposer && by.now <= at && it.ballot < ballot => Some((it, proposer)),
+            _ => None,
+        });
+        let (mut promised, mut highest) = (vec![proposer], own.max());
         for message in run.messages.iter().filter(|it| it.to == proposer && it.at <= at) {
             if let Delivery::Arrived(Message::Promise(of, accepted)) = message.delivery
                 && of == ballot
@@ -90,7 +95,12 @@ fn add_proposal(run: &Run<'_>, at: Time, Proposal { ballot, value }: Proposal, o
         }
         text += &format!(", with promises from {}", list(&promised));
         if let Some((accepted, by)) = highest.filter(|(accepted, _)| accepted.value != value) {
-            text += &format!("; the promise of {by} reported {} from ballot {:?}", accepted.value, accepted.ballot);
+            let source = if by == proposer {
+                "it had itself accepted".to_owned()
+            } else {
+                format!("the promise of {by} reported")
+            };
+            text += &format!("; {source} {} from ballot {:?}", accepted.value, accepted.ballot);
         }
     }
     out.event(at, &text);
@@ -99,7 +109,18 @@ fn add_proposal(run: &Run<'_>, at: Time, Proposal { ballot, value }: Proposal, o
 /// The proposal of this value that the most nodes accepted.
 fn best_proposal(run: &Run<'_>, value: Value) -> Option<(Time, Proposal)> {
     let of_value = proposals(run).into_iter().filter(|(_, proposal)| proposal.value == value);
-    of_value.max_by_key(|&(_, proposal)| acceptors(run, proposal).0.len())
+    most_accepted(run, of_value)
+}
+
+/// Of these proposals, the one that the most nodes accepted, and of several such the highest.
+fn most_accepted(run: &Run<'_>, proposals: impl Iterator<Item = (Time, Proposal)>) -> Option<(Time, Proposal)> {
+    let mut accepted_by: VecMap<Proposal, Voters> = VecMap::new();
+    for (at, fact) in run.facts {
+        if let Fact::Accepted(proposal) = fact {
+            accepted_by.or_insert(*proposal, Voters::NONE).insert(at.node);
+        }
+    }
+    proposals.max_by_key(|(_, it)| (accepted_by.get(it).map_or(0, |nodes| nodes.len()), it.ballot))
 }
 
 fn ballots_monotone(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
@@ -148,7 +169,7 @@ fn p2c(run: &Run<'_>, out: &mut Explanation) -> Option<String> {
         return Some(format!("Ballot {ballot:?} now has two values, so nodes could learn different ones."));
     }
     let rivals = proposals.iter().filter(|(_, it)| it.ballot < ballot && it.value != value);
-    let &(first, rival) = rivals.max_by_key(|&&(_, it)| (acceptors(run, it).0.len(), it.ballot))?;
+    let (first, rival) = most_accepted(run, rivals.copied())?;
     add_proposal(run, first, rival, out);
     add_acceptances(run, rival, out);
     add_proposal(run, at, wrong, out);

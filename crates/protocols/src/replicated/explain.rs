@@ -25,7 +25,7 @@ pub(crate) fn narrate<P: Replica>(run: &RunRecord<'_, P>, export: Export<P>, out
             let [one, other] = nodes;
             Some(format!("{one} and {other} have both applied the log up to index {applied}, but their states differ."))
         }
-        "linearizable" | "log_order" => {
+        "linearizable" => {
             add_operations(run, export, out)?;
             Some("No single store that executes one operation at a time could have given this answer.".to_owned())
         }

@@ -49,8 +49,11 @@ pub(crate) fn short_text(
     lines.sort_by_key(|line| Reverse((is_mentioned(line.at), line.line)));
     lines.truncate(EVENTS_ON_A_SCREEN);
     lines.sort_by_key(|line| line.line);
-    let summary =
-        format!("{} of {} related events; --verbose shows all of them in full", lines.len(), excerpt.lines.len());
+    let summary = format!(
+        "{} of {} selected events; --verbose shows all, and --trace the whole run",
+        lines.len(),
+        excerpt.lines.len()
+    );
     list_text(&EventList { summary, lines, is_clipped: true }, violation, names, format)
 }
 
