@@ -76,7 +76,7 @@ impl Hybrid {
                 self.heartbeats.record_message(slot, round, io);
             }
             Message::Ack(round) => {
-                self.pinger.answers.record_message(slot, round, io);
+                self.pinger.record_answer(slot, round, io);
             }
             _ => {}
         }
@@ -101,9 +101,7 @@ impl Hybrid {
                 });
             }
             Timer::JudgeAsked => {
-                pinger
-                    .answers
-                    .check_silence(channels.pings, timer, io, |slot, io| suspect_if_silent(heartbeats, slot, io));
+                pinger.check_answers(channels.pings, timer, io, |slot, io| suspect_if_silent(heartbeats, slot, io));
             }
             _ => {}
         }

@@ -35,14 +35,20 @@ impl RoundSchedule {
         Span((round * self.every.0).saturating_sub(now.0))
     }
 
-    /// Whether this round began before now.
+    /// Time since this round began; zero if it has not.
     #[must_use]
-    pub(super) fn is_late(self, round: u64, now: MonotonicTime) -> bool {
-        now.0 > round * self.every.0
+    pub(super) fn since(self, round: u64, now: MonotonicTime) -> Span {
+        Span(now.0.saturating_sub(round * self.every.0))
+    }
+
+    /// Whether the next round begins before a round is checked.
+    #[must_use]
+    pub(super) fn rounds_overlap(self) -> bool {
+        self.shift > self.every
     }
 
     /// Time from now until the freshness point of this round; zero if it has passed.
-    fn until_freshness_point(self, round: u64, now: MonotonicTime) -> Span {
+    pub(super) fn until_freshness_point(self, round: u64, now: MonotonicTime) -> Span {
         Span((round * self.every.0 + self.shift.0).saturating_sub(now.0))
     }
 
@@ -64,8 +70,6 @@ impl RoundSchedule {
 pub(super) struct Rounds {
     /// The next round to be checked.
     due: u64,
-    /// The last round that this node began late, and when it began.
-    late: (u64, MonotonicTime),
     peers: Table<LastHeard>,
 }
 
@@ -95,50 +99,41 @@ impl Rounds {
         if watched > 0 {
             io.arm(timer, schedule.until_freshness_point(due, io.now()));
         }
-        Self { due, late: (0, MonotonicTime(0)), peers: Table::new(watched) }
+        Self { due, peers: Table::new(watched) }
     }
 
     /// Records that a peer was heard from in this round. Returns whether it was silent and no longer is.
     #[inline]
     pub(super) fn record_message(&mut self, slot: usize, round: u64, io: &Io<'_, Heartbeat>) -> bool {
+        self.record_message_since(self.due.saturating_sub(1), slot, round, io)
+    }
+
+    /// Like [`record_message`](Self::record_message), but any round from `oldest` on ends a silence.
+    #[inline]
+    pub(super) fn record_message_since(
+        &mut self,
+        oldest: u64,
+        slot: usize,
+        round: u64,
+        io: &Io<'_, Heartbeat>,
+    ) -> bool {
         let peer = &mut self.peers.slots_mut()[slot];
         let newest = peer.round().max(round);
         let injected_bug = io.config().injected_bug;
-        let is_recent = newest + 1 >= self.due || injected_bug.is(Bug::StaleBeat);
+        let is_recent = newest >= oldest || injected_bug.is(Bug::StaleBeat);
         let recovers = peer.is_silent() && is_recent && !injected_bug.is(Bug::NeverAgain);
         *peer = LastHeard::new(newest, peer.is_silent() && !recovers);
         recovers
     }
 
     /// Skips the rounds before this one, because no peer could be heard from in them.
-    pub(super) fn skip_to(&mut self, round: u64, schedule: RoundSchedule, timer: Timer, io: &mut Io<'_, Heartbeat>) {
+    pub(super) fn skip_to(&mut self, round: u64) {
         self.due = round;
-        self.wait(schedule, timer, io);
     }
 
-    /// Records that this round begins late. Peers then get the full time to answer.
-    pub(super) fn record_late_start(
-        &mut self,
-        round: u64,
-        schedule: RoundSchedule,
-        timer: Timer,
-        io: &mut Io<'_, Heartbeat>,
-    ) {
-        self.late = (round, io.now());
-        if self.due == round {
-            self.wait(schedule, timer, io);
-        }
-    }
-
-    /// Arms the timer for the freshness point of the next round to be checked.
-    fn wait(&self, schedule: RoundSchedule, timer: Timer, io: &mut Io<'_, Heartbeat>) {
-        let (late, began) = self.late;
-        let delay = if late == self.due {
-            (began + schedule.shift).since(io.now())
-        } else {
-            schedule.until_freshness_point(self.due, io.now())
-        };
-        io.arm(timer, delay);
+    /// The next round to be checked.
+    pub(super) fn due(&self) -> u64 {
+        self.due
     }
 
     /// Handles a freshness point: reports which peers fall silent, and waits for the next one.
@@ -146,6 +141,17 @@ impl Rounds {
         &mut self,
         schedule: RoundSchedule,
         timer: Timer,
+        io: &mut Io<'_, Heartbeat>,
+        falls_silent: impl FnMut(usize, &mut Io<'_, Heartbeat>),
+    ) {
+        self.check_due_round(schedule, io, falls_silent);
+        io.arm(timer, schedule.until_freshness_point(self.due, io.now()));
+    }
+
+    /// Reports which peers fall silent in the round that is due, and advances to the next round to be checked.
+    pub(super) fn check_due_round(
+        &mut self,
+        schedule: RoundSchedule,
         io: &mut Io<'_, Heartbeat>,
         mut falls_silent: impl FnMut(usize, &mut Io<'_, Heartbeat>),
     ) {
@@ -160,7 +166,6 @@ impl Rounds {
             }
         }
         self.due = (self.due + 1).max(schedule.last_passed_round(now));
-        self.wait(schedule, timer, io);
     }
 
     /// Whether the node watches any peer.
