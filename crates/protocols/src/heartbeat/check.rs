@@ -11,6 +11,7 @@ mod completeness;
 mod detection;
 mod eventual;
 mod outages;
+mod pauses;
 #[cfg(test)]
 mod tests;
 

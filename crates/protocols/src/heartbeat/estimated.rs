@@ -98,6 +98,12 @@ impl Estimated {
         }
     }
 
+    /// How late this peer's heartbeats are expected; zero if they are expected early.
+    pub(super) fn expected_lateness(&self, slot: usize) -> Span {
+        let Arrivals { sum, latenesses, .. } = &self.peers[slot];
+        Span(u64::try_from(*sum).unwrap_or_default() / latenesses.len().max(1) as u64)
+    }
+
     pub(super) fn suspects(&self, slot: usize) -> bool {
         self.deadlines.is_overdue(slot)
     }

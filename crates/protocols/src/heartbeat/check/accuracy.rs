@@ -3,46 +3,59 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::outages::Outages;
+use super::pauses::Pauses;
 use crate::heartbeat::topology::WatchGraph;
 use crate::heartbeat::{Fact, Heartbeat, HeartbeatConfig};
 use seedstorm_base::time::Span;
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{
-    ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Phase, Property, Time, WorldEvent,
+    ClusterLayout, ClusterView, Evaluation, EventContext, Evidence, NodeId, Phase, Property, Time, WorldEvent,
 };
 
 /// **Strong accuracy**: no node is suspected before it crashes. While a node is paused, it may be suspected as well,
-/// and after it restarts or resumes, for as long as a detection takes. A watcher that was paused has no such allowance,
-/// except that it may act late on what it knew before the pause.
+/// and after it restarts or resumes, for as long as a detection takes. Time in which the watcher is paused does not
+/// count towards that limit.
+///
+/// A watcher must not blame its own pause on a peer. There are two exceptions, each for as long as a detection takes:
+/// with a ping timeout of at most one period, after the watcher was paused while it handled an event; and with SWIM,
+/// after any member was paused.
 #[derive(Debug)]
 pub struct StrongAccuracy {
     outages: Outages,
-    /// How long a node may be suspected after it restarts or resumes; without limit if `None`.
-    grace: Option<Span>,
+    pauses: Pauses,
     mistakes: Mistakes,
 }
 
 impl Property<Heartbeat> for StrongAccuracy {
     const NAME: &'static str = "strong_accuracy";
-    const ABOUT: &'static str = "no node is suspected before it crashes or is paused";
+    const ABOUT: &'static str = "no node is suspected before it crashes or is paused; assumes timely messages, \
+        with SWIM no recent pause of any member, and with a ping timeout of at most one period no recent pause of the \
+        monitoring node while it handled an event";
     const NEEDS_FACT: &'static str = "suspected";
     const OPTIONAL: bool = true;
 
     fn new(config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {
-        Self { outages: Outages::new(layout), grace: config.detection(), mistakes: Mistakes::new(config.watch_graph) }
+        Self { outages: Outages::new(layout), pauses: Pauses::new(config), mistakes: Mistakes::new(config.watch_graph) }
     }
 
     fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
         self.mistakes.record_fact(at, fact);
         let &Fact::Suspected(peer) = fact else { return Evaluation::Skip };
-        if self.outages.was_unavailable(peer, self.outages.processed_until(at.node, at.now), self.grace) {
+        let since = self.pauses.detection_began(at.node, at.now);
+        if self.outages.was_unavailable(peer, since) || self.pauses.excuse_suspicion(at.node, at.now) {
             return Evaluation::Held;
         }
         Evidence::new("a node that is up is suspected").node(at.node).node(peer).value("suspected", peer).into()
     }
 
+    fn on_checkpoint(&mut self, _now: Time, nodes: ClusterView<'_, Heartbeat>) -> Evaluation {
+        self.pauses.record_checkpoint(nodes);
+        Evaluation::Skip
+    }
+
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
         self.outages.record_event(now, event);
+        self.pauses.record_event(now, event);
         self.mistakes.record_event(now, event);
         Evaluation::Skip
     }
@@ -150,32 +163,49 @@ impl Mistakes {
     }
 }
 
-/// **Weak accuracy**: at least one node that never crashes is never suspected.
+/// **Weak accuracy**: at least one node that never crashes is never suspected. The two exceptions of
+/// [`StrongAccuracy`] apply here too.
 #[derive(Debug)]
 pub struct WeakAccuracy {
     graph: WatchGraph,
     outages: Outages,
+    pauses: Pauses,
     suspected: BTreeSet<NodeId>,
 }
 
 impl Property<Heartbeat> for WeakAccuracy {
     const NAME: &'static str = "weak_accuracy";
-    const ABOUT: &'static str = "some node that never crashes or is paused is never suspected";
+    const ABOUT: &'static str =
+        "some node that never crashes or is paused is never suspected, under the assumptions of strong accuracy";
     const OPTIONAL: bool = true;
 
     fn new(config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {
-        Self { graph: config.watch_graph, outages: Outages::new(layout), suspected: BTreeSet::new() }
+        Self {
+            graph: config.watch_graph,
+            outages: Outages::new(layout),
+            pauses: Pauses::new(config),
+            suspected: BTreeSet::new(),
+        }
     }
 
-    fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
-        if let &Fact::Suspected(peer) = fact {
+    fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+        if let &Fact::Suspected(peer) = fact
+            && !self.suspected.contains(&peer)
+            && !self.pauses.excuse_suspicion(at.node, at.now)
+        {
             self.suspected.insert(peer);
         }
         Evaluation::Skip
     }
 
+    fn on_checkpoint(&mut self, _now: Time, nodes: ClusterView<'_, Heartbeat>) -> Evaluation {
+        self.pauses.record_checkpoint(nodes);
+        Evaluation::Skip
+    }
+
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
         self.outages.record_event(now, event);
+        self.pauses.record_event(now, event);
         if !matches!(event, WorldEvent::Phase(_)) {
             return Evaluation::Skip;
         }

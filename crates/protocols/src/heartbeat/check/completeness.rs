@@ -1,6 +1,7 @@
 //! Nodes that are down are suspected.
 
 use super::outages::Outages;
+use super::pauses::Pauses;
 use crate::heartbeat::topology::WatchGraph;
 use crate::heartbeat::{Fact, Heartbeat, HeartbeatConfig};
 use seedstorm_model::property::{
@@ -12,30 +13,39 @@ use seedstorm_model::property::{
 const TAKE_DOWN: &[FaultKind] = &[FaultKind::Crash, FaultKind::Kill, FaultKind::Power, FaultKind::Retire];
 
 /// **Strong completeness**: a node that is down for good is eventually suspected by every correct node that watches it.
+///
+/// An NFD-E watcher is exempt while a long pause makes it expect the next heartbeat later than the run may last.
 #[derive(Debug)]
 pub struct StrongCompleteness {
     graph: WatchGraph,
     outages: Outages,
+    pauses: Pauses,
 }
 
 impl StrongCompleteness {
-    /// The watchers of this node that are in the core and do not suspect it.
+    /// The watchers of this node that are in the core and do not suspect it, although they should.
     fn unaware(&self, node: NodeId, core: &NodeSet, nodes: ClusterView<'_, Heartbeat>) -> impl Iterator<Item = NodeId> {
         let suspects = move |watcher: NodeId| {
             nodes.get(watcher).is_some_and(|view| view.state.suspects(&self.graph, watcher, node))
         };
-        self.graph.watchers(node).filter(move |&watcher| core.contains(watcher) && !suspects(watcher))
+        let may_wait = move |watcher: NodeId| {
+            let watching = nodes.get(watcher).zip(self.graph.slot(watcher, node));
+            watching.is_some_and(|(view, slot)| self.pauses.excuse_waiting(watcher, node, view.state, slot))
+        };
+        self.graph
+            .watchers(node)
+            .filter(move |&watcher| core.contains(watcher) && !suspects(watcher) && !may_wait(watcher))
     }
 }
 
 impl Property<Heartbeat> for StrongCompleteness {
     const NAME: &'static str = "strong_completeness";
-    const ABOUT: &'static str =
-        "a node that is permanently down is eventually suspected by every correct node that monitors it";
+    const ABOUT: &'static str = "a node that is permanently down is eventually suspected by every correct node that monitors it; \
+        with estimated clocks, assumes that no long pause has moved the deadline beyond the run";
     const NEEDS_FAULTS: &'static [FaultKind] = TAKE_DOWN;
 
     fn new(config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {
-        Self { graph: config.watch_graph, outages: Outages::new(layout) }
+        Self { graph: config.watch_graph, outages: Outages::new(layout), pauses: Pauses::new(config) }
     }
 
     fn on_fact(&mut self, _at: EventContext, fact: &Fact) -> Evaluation {
@@ -47,6 +57,12 @@ impl Property<Heartbeat> for StrongCompleteness {
 
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
         self.outages.record_event(now, event);
+        self.pauses.record_event(now, event);
+        Evaluation::Skip
+    }
+
+    fn on_checkpoint(&mut self, _now: Time, nodes: ClusterView<'_, Heartbeat>) -> Evaluation {
+        self.pauses.record_checkpoint(nodes);
         Evaluation::Skip
     }
 
@@ -81,6 +97,10 @@ impl Property<Heartbeat> for WeakCompleteness {
 
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) -> Evaluation {
         self.0.on_world_event(now, event)
+    }
+
+    fn on_checkpoint(&mut self, now: Time, nodes: ClusterView<'_, Heartbeat>) -> Evaluation {
+        self.0.on_checkpoint(now, nodes)
     }
 
     fn converged(&self, core: &NodeSet, nodes: ClusterView<'_, Heartbeat>) -> Convergence {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::outages::Outages;
+use super::pauses::Pauses;
 use crate::heartbeat::topology::WatchGraph;
 use crate::heartbeat::{Fact, Heartbeat, HeartbeatConfig};
 use seedstorm_base::time::Span;
@@ -12,7 +13,9 @@ use seedstorm_model::property::{
 };
 
 /// **Detection bound**: every watcher of a node that is down suspects it within the detector's bound, and continues to
-/// suspect it while it stays down. If the watcher itself restarts or was paused, its bound starts then.
+/// suspect it while it stays down. If the watcher itself restarts or was paused, its bound starts then. NFD-E learns
+/// pauses that held heartbeats back as if they were network delays, so its bound grows by the longest such pause of the
+/// watcher and that of the sender.
 ///
 /// It measures T_D: the time from a crash to the suspicion that lasts. If a node is already suspected when it crashes,
 /// its detection time is zero.
@@ -22,6 +25,7 @@ pub struct DetectionBound {
     /// The detector's bound, if known.
     bound: Option<Span>,
     outages: Outages,
+    pauses: Pauses,
     /// Suspicions, as pairs of a watcher and the peer that it suspects.
     suspicions: BTreeSet<(NodeId, NodeId)>,
     /// Deadlines for suspicions, as (deadline, watcher, peer). An entry is outdated if the pair has a different
@@ -38,7 +42,7 @@ impl DetectionBound {
     /// When `watcher` must suspect `peer`; `None` if it need not.
     fn deadline(&self, watcher: NodeId, peer: NodeId) -> Option<Time> {
         let (down, able) = (self.outages.down_since(peer)?, self.outages.working_since(watcher)?);
-        Some(down.max(able) + self.bound?)
+        Some(down.max(able) + self.bound? + self.pauses.learned_delay(watcher, peer))
     }
 
     fn expect(&mut self, watcher: NodeId, peer: NodeId) {
@@ -108,8 +112,8 @@ impl DetectionBound {
 
 impl Property<Heartbeat> for DetectionBound {
     const NAME: &'static str = "detection_bound";
-    const ABOUT: &'static str =
-        "a node that is down is suspected within the detector's time bound, and stays suspected while it is down";
+    const ABOUT: &'static str = "a node that is down is suspected within the detector's time bound, and stays suspected while it is down; \
+        with estimated clocks, pauses that held heartbeats back extend the bound";
     const OPTIONAL: bool = true;
 
     fn new(config: &HeartbeatConfig, layout: &ClusterLayout) -> Self {
@@ -117,6 +121,7 @@ impl Property<Heartbeat> for DetectionBound {
             graph: config.watch_graph,
             bound: config.detection(),
             outages: Outages::new(layout),
+            pauses: Pauses::new(config),
             suspicions: BTreeSet::new(),
             due: BTreeSet::new(),
             open: BTreeMap::new(),
@@ -157,6 +162,7 @@ impl Property<Heartbeat> for DetectionBound {
             _ => None,
         };
         self.outages.record_event(now, event);
+        self.pauses.record_event(now, event);
         crashed.into_iter().for_each(|node| self.node_went_down(node));
         match *event {
             WorldEvent::Boot { node, life } if life > 1 => self.node_came_up(node),
@@ -167,7 +173,8 @@ impl Property<Heartbeat> for DetectionBound {
         evaluation
     }
 
-    fn on_checkpoint(&mut self, now: Time, _nodes: ClusterView<'_, Heartbeat>) -> Evaluation {
+    fn on_checkpoint(&mut self, now: Time, nodes: ClusterView<'_, Heartbeat>) -> Evaluation {
+        self.pauses.record_checkpoint(nodes);
         self.check_deadlines(now)
     }
 

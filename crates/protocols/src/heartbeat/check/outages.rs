@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_base::time::Span;
 use seedstorm_model::property::{ClusterLayout, NodeId, Time, WorldEvent};
 
 /// The outages of each node. Nodes that never had one have no entry.
@@ -17,8 +16,6 @@ struct Outage {
     paused: Option<Time>,
     /// When the last outage ended.
     ended: Time,
-    /// When the last outage began, if that was a pause.
-    pause_began: Option<Time>,
 }
 
 impl Outages {
@@ -45,7 +42,7 @@ impl Outages {
             }
             WorldEvent::Resume { node } => {
                 if let Some(outage) = self.0.get_mut(&node) {
-                    *outage = Outage { paused: None, ended: now, pause_began: outage.paused, ..*outage };
+                    *outage = Outage { paused: None, ended: now, ..*outage };
                 }
             }
             _ => {}
@@ -70,18 +67,11 @@ impl Outages {
         }
     }
 
-    /// The instant whose events a node has processed by `now`. This is the beginning of its pause if it is paused, or
-    /// has just resumed and still has to process what arrived meanwhile.
-    pub(super) fn processed_until(&self, node: NodeId, now: Time) -> Time {
-        let Some(outage) = self.0.get(&node) else { return now };
-        let resumed = outage.pause_began.filter(|_| outage.ended == now);
-        outage.paused.or(resumed).unwrap_or(now)
-    }
-
-    /// Whether a node is down or paused, or was within the given time before `now`.
-    pub(super) fn was_unavailable(&self, node: NodeId, now: Time, within: Option<Span>) -> bool {
-        let lately = |outage: &Outage| within.is_none_or(|within| now <= outage.ended + within);
-        self.0.get(&node).is_some_and(|outage| outage.down.is_some() || outage.paused.is_some() || lately(outage))
+    /// Whether a node was down or paused at any time from `since` on.
+    pub(super) fn was_unavailable(&self, node: NodeId, since: Time) -> bool {
+        self.0
+            .get(&node)
+            .is_some_and(|outage| outage.down.is_some() || outage.paused.is_some() || outage.ended >= since)
     }
 
     /// Whether a node was ever down or paused.

@@ -1,7 +1,10 @@
 //! Each property on hand-made sequences of facts and events.
 
 use super::{DetectionBound, StrongAccuracy, WeakAccuracy};
-use crate::heartbeat::{Fact, Heartbeat, HeartbeatConfig, HeartbeatParams};
+use crate::heartbeat::swim::SwimParams;
+use crate::heartbeat::{
+    ActiveParams, Clocks, DetectorParams, Fact, Heartbeat, HeartbeatConfig, HeartbeatParams, PassiveParams,
+};
 use seedstorm_model::process::Span;
 use seedstorm_model::property::measure::Reading;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, NodeId, Phase, Property, Time, WorldEvent};
@@ -10,15 +13,18 @@ use seedstorm_model::protocol::Setup;
 const SKIP: &str = "skip";
 const HELD: &str = "held";
 
-/// A property for three nodes that watch each other. A crash is noticed within 400 ms.
+/// A property for three nodes that watch each other. The default detector notices a crash within 400 ms.
 struct Harness<C>(C);
 
 impl<C: Property<Heartbeat>> Harness<C> {
     fn new() -> Self {
+        Self::with(DetectorParams::default())
+    }
+
+    fn with(detector: DetectorParams) -> Self {
         let layout = ClusterLayout::single("member", 3);
-        let params = HeartbeatParams::default();
+        let params = HeartbeatParams { detector, ..HeartbeatParams::default() };
         let config = HeartbeatConfig::new(&Setup { params: &params, bug: None, layout: &layout }).unwrap();
-        assert_eq!(config.detection(), Some(Span::ms(400)));
         let mut harness = Self(C::new(&config, &layout));
         for node in 0..3 {
             harness.event(0, &WorldEvent::Boot { node: NodeId(node), life: 1 });
@@ -32,6 +38,11 @@ impl<C: Property<Heartbeat>> Harness<C> {
 
     fn crash(&mut self, ms: u64, node: u32) -> String {
         self.event(ms, &WorldEvent::Crash { node: NodeId(node), lost_disk: false })
+    }
+
+    fn pause(&mut self, ms: std::ops::Range<u64>, node: u32) {
+        self.event(ms.start, &WorldEvent::Pause { node: NodeId(node) });
+        self.event(ms.end, &WorldEvent::Resume { node: NodeId(node) });
     }
 
     fn boot(&mut self, ms: u64, node: u32) -> String {
@@ -95,7 +106,36 @@ fn strong_accuracy_allows_suspicion_only_after_an_outage() {
     harness.event(600, &WorldEvent::Pause { node: NodeId(0) });
     harness.event(2_000, &WorldEvent::Resume { node: NodeId(0) });
     assert_eq!(harness.suspects(2_000, 0, 1), HELD);
-    assert_eq!(harness.suspects(2_001, 0, 1), "a node that is up is suspected");
+    assert_eq!(harness.suspects(2_000, 0, 2), "a node that is up is suspected");
+    harness.pause(2_050..3_000, 0);
+    assert_eq!(harness.suspects(3_050, 0, 1), HELD, "node 0 has run for 400 ms since node 1 returned");
+    assert_eq!(harness.suspects(3_051, 0, 1), "a node that is up is suspected");
+}
+
+#[test]
+fn only_swim_may_suspect_a_running_node_after_a_pause_between_events() {
+    let short_timeout = ActiveParams { every: Span::ms(200), timeout: Span::ms(50) };
+    let mut harness = Harness::<StrongAccuracy>::with(DetectorParams::Active(short_timeout));
+    harness.pause(100..900, 0);
+    assert_eq!(harness.suspects(900, 0, 1), "a node that is up is suspected");
+    let mut harness = Harness::<StrongAccuracy>::with(DetectorParams::Swim(SwimParams::default()));
+    assert_eq!(harness.suspects(50, 0, 1), "a node that is up is suspected");
+    harness.pause(100..900, 2);
+    assert_eq!(harness.suspects(1_000, 0, 1), HELD);
+    assert_eq!(harness.suspects(600_000, 0, 1), "a node that is up is suspected");
+}
+
+#[test]
+fn a_pause_of_the_watcher_extends_the_bound_only_with_estimated_clocks() {
+    for (clocks, bound) in [(Clocks::Synchronised, 400), (Clocks::Estimated, 500 + 200)] {
+        let detector = DetectorParams::Passive(PassiveParams { clocks, ..PassiveParams::default() });
+        let mut harness = Harness::<DetectionBound>::with(detector);
+        harness.pause(100..300, 0);
+        harness.pause(400..900, 1);
+        harness.crash(1_000, 1);
+        assert_eq!(harness.suspects(1_000 + bound, 0, 1), HELD);
+        assert_eq!(harness.suspects(1_001 + bound, 0, 1), "a crash is noticed late");
+    }
 }
 
 #[test]
