@@ -7,6 +7,7 @@ mod clients;
 mod cluster;
 mod commitment;
 mod compose;
+mod correct_code;
 mod disabled;
 mod elections;
 mod explore;
