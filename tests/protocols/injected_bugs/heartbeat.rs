@@ -21,7 +21,7 @@ pub(crate) const PROFILE: Profile = Profile {
 pub(crate) const PAUSES: Profile = Profile {
     scenario: include_str!("../../../scenarios/heartbeat/pauses.json"),
     seeds: &[("own-pause", 1, "strong_accuracy")],
-    found_within: &[("own-pause", 10)], // 3,844, from seed 1 on
+    found_within: &[("own-pause", 10)], // 3,914, from seed 0 on
     ..PROFILE
 };
 

@@ -182,9 +182,7 @@ fn detection_bound(run: &Run<'_>, pair: Pair, out: &mut Explanation) -> Option<S
     }
     let bound = run.config.detection()?;
     let deadline = short_time(back.map_or(crash, |&(at, _)| at) + bound);
-    Some(format!(
-        "The detection bound is {bound}, so {monitor} had to suspect {peer} without a break from {deadline} on, and did not."
-    ))
+    Some(format!("The detection bound of {bound} ended at {deadline}, but {monitor} still trusted {peer} after that."))
 }
 
 /// What a member reported about this peer, in words.
