@@ -18,6 +18,7 @@ mod pairs;
 mod results;
 mod run;
 mod seen;
+pub(crate) mod stated;
 pub mod stats;
 mod tally;
 mod verdict;

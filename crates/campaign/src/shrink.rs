@@ -17,6 +17,7 @@
 //! The result is a scenario with an explicit timeline and fixed seeds. It depends neither on the number of cores nor,
 //! unless the search has a deadline, on the speed of the machine.
 
+mod availability;
 mod cause;
 mod deterministic_network;
 mod elements;
@@ -178,7 +179,7 @@ fn shrink_on(
     let budget = ShrinkBudget { tries, ..budget };
     let scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
     let before = Size::of(&scenario, runner.groups());
-    let limits = Limits::new(&scenario, &reproducer.scenario.faults.timeline);
+    let limits = Limits::new(&scenario, &reproducer.scenario.faults, runner.groups());
     let mut search = Search::begin((runner, pool), scenario, limits, failure, budget, (stop, listener))?;
     let original = search.best.clone();
     remove_parts(&mut search, budget.tries);
@@ -302,10 +303,13 @@ fn why(
     let count = needed.iter().filter(|part| part.what.is_fault()).count();
     let first = match parts.as_slice() {
         [] if is_faultless == Some(true) => "no fault is needed".to_owned(),
+        [] if is_complete && left > 0 => {
+            "removing any one of the remaining faults would make the scenario harsher".to_owned()
+        }
         [] if is_faultless == Some(false) => {
             "the shrunk scenario has no fault left, but the original one passed without its faults".to_owned()
         }
-        [] if is_complete || left == 0 => {
+        [] if left == 0 => {
             "the shrunk scenario has no fault left; the original one was not tried without its faults".to_owned()
         }
         [] if left == 1 => "1 fault is left; the required parts are unknown".to_owned(),

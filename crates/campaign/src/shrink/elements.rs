@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
+use super::availability::lowered_budget;
 use super::search::policy_of;
 use seedstorm_base::ids::{ClientId, NodeId, NodeSet, OpId};
 use seedstorm_base::json::to_value;
@@ -234,12 +235,11 @@ fn without_node(scenario: &Scenario, gone: NodeId, groups: &[&str]) -> Option<Sc
         LinkEnd::Client { .. } => Some(end),
     };
     let faults = &mut without.faults;
-    // A budget that keeps a majority available must do so in the smaller cluster too.
-    let minority = |nodes: u32| (nodes - 1) / 2;
-    if let Some(most) = faults.budget.availability.as_mut().filter(|most| **most <= minority(layout.len())) {
-        *most = minority(layout.len() - 1).min(*most);
-    }
     faults.timeline.retain_mut(|entry| restrict_entry(entry, &left));
+    if let Some(most) = faults.budget.availability.as_mut().filter(|_| group.members.contains(&gone.0)) {
+        let members = group.members.end - group.members.start;
+        *most = lowered_budget(*most, members, &faults.timeline, &NodeSet::range(0..layout.len() - 1))?;
+    }
     faults.messages.retain_mut(|fixed| {
         let ends = end(fixed.from).zip(end(fixed.to));
         ends.map(|ends| (fixed.from, fixed.to) = ends).is_some()
@@ -360,6 +360,27 @@ mod tests {
             let without = without_node(&scenario, NodeId(1), &["replica"]).unwrap();
             assert_eq!(without.faults.budget.availability, Some(of_four));
         }
+    }
+
+    #[test]
+    fn only_the_members_of_a_group_count_for_its_majority() {
+        let text = r#"{ "seedstorm": 1, "protocol": "raft", "faults": { "budget": { "availability": 1 } },
+            "nodes": { "a": { "members": 3, "spare": 2 }, "b": 4 } }"#;
+        let scenario = Document::parse(text).unwrap().resolve(Seed(0)).unwrap();
+        let budget = |gone| without_node(&scenario, NodeId(gone), &["a", "b"]).unwrap().faults.budget.availability;
+        assert_eq!([0, 3, 5].map(budget), [0, 1, 1].map(Some));
+    }
+
+    #[test]
+    fn a_node_stays_if_the_lower_budget_would_suppress_a_fault() {
+        let text = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 5, "faults": { "budget": { "availability": 2 },
+            "timeline": [{ "id": "a", "at": "1s", "lasts": "2s", "who": 0, "kind": { "pause": {} } },
+                         { "id": "b", "at": "2s", "lasts": "2s", "who": 1, "kind": { "crash": {} } }] } }"#;
+        let mut scenario = Document::parse(text).unwrap().resolve(Seed(0)).unwrap();
+        assert!(without_node(&scenario, NodeId(4), &["replica"]).is_none());
+        assert!(without_node(&scenario, NodeId(1), &["replica"]).is_some(), "its fault goes with it");
+        scenario.faults.timeline[0].lasts = Some(Span::ms(500));
+        assert!(without_node(&scenario, NodeId(4), &["replica"]).is_some(), "the faults do not overlap");
     }
 
     #[test]

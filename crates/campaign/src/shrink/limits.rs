@@ -13,25 +13,29 @@ mod tests;
 
 use super::elements::operations;
 use super::search::policy_of;
+use crate::campaign::stated::Stated;
 use faults::Timeline;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_model::fault::{FaultEntry, FaultPlan};
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::workload::ClientPolicy;
 
 /// The limits that the original scenario sets, as far as a partly shrunk scenario no longer shows them.
 pub(super) struct Limits {
-    scripted: faults::Scripted,
+    pub(super) stated: Stated,
+    groups: Vec<&'static str>,
     load: ClientPolicy,
     /// The lower end of the original `network.latency`.
     pub(super) shortest_latency: Span,
 }
 
 impl Limits {
-    /// `original` contains the whole plan of the failing run. Of its faults, those in `scripted` were not drawn.
-    pub(super) fn new(original: &Scenario, scripted: &[FaultEntry]) -> Self {
+    /// `original` contains the whole plan of the failing run. That plan was drawn from `stated`.
+    pub(super) fn new(original: &Scenario, stated: &Faults, groups: &[&'static str]) -> Self {
         Self {
-            scripted: faults::Scripted::new(scripted),
+            stated: Stated::new(stated),
+            groups: groups.to_vec(),
             load: policy_of(original),
             shortest_latency: original.network.latency.lower(),
         }
@@ -41,18 +45,13 @@ impl Limits {
     pub(super) fn allow(&self, candidate: &Scenario, best: &Scenario, best_plan: &FaultPlan) -> bool {
         environment::is_no_harsher(candidate, best)
             && self.allow_load(candidate)
-            && Timeline::new(best, best_plan, &self.scripted).allows(candidate)
+            && Timeline::new(best, best_plan, &self.stated).allows(candidate, &self.groups)
     }
 
     /// Returns whether the faults of a candidate began at allowed times. For faults that wait for a trigger, only the
     /// `executed` plan shows that.
     pub(super) fn allow_run(&self, executed: &FaultPlan, best: &Scenario, best_plan: &FaultPlan) -> bool {
-        Timeline::new(best, best_plan, &self.scripted).allows_times(&executed.timeline)
-    }
-
-    /// Returns whether the scenario could have drawn another time for this fault.
-    pub(super) fn may_move(&self, entry: &FaultEntry) -> bool {
-        !self.scripted.contains(entry)
+        Timeline::new(best, best_plan, &self.stated).allows_times(&executed.timeline)
     }
 
     /// All clients together must not send more operations per second than in the original. The rate does not matter

@@ -123,7 +123,7 @@ impl Search<'_> {
         }
         let start = self.best.plan.start();
         for part in [1, 2, 4] {
-            let movable = self.best.scenario.faults.timeline.iter().filter(|entry| self.limits.may_move(entry));
+            let movable = self.best.scenario.faults.timeline.iter().filter(|entry| self.limits.stated.may_move(entry));
             let Some(first) = movable.filter_map(|entry| entry.at).min() else { break };
             self.with_times(tries, |at| Time(at.0 - first.since(start).0 / part));
         }
@@ -161,8 +161,9 @@ impl Search<'_> {
                     entry.lasts = entry.lasts.map(|lasts| round_down(lasts, unit));
                 }
             },
-            |scenario, unit, _| {
-                for after in scenario.faults.timeline.iter_mut().filter_map(|entry| entry.after.as_mut()) {
+            |scenario, unit, limits| {
+                let unstated = scenario.faults.timeline.iter_mut().filter(|entry| !limits.stated.has_trigger(entry));
+                for after in unstated.filter_map(|entry| entry.after.as_mut()) {
                     if Anchor::is_one(&after.fact) {
                         after.plus = Span(round_to(after.plus.0, unit));
                     }
@@ -230,7 +231,7 @@ fn simpler_kinds(fault: &Fault) -> Vec<Fault> {
 
 /// Changes the time of each fault that may move.
 fn move_faults(scenario: &mut Scenario, limits: &Limits, change: impl Fn(Time) -> Time) {
-    for entry in scenario.faults.timeline.iter_mut().filter(|entry| limits.may_move(entry)) {
+    for entry in scenario.faults.timeline.iter_mut().filter(|entry| limits.stated.may_move(entry)) {
         entry.at = entry.at.map(&change);
     }
 }

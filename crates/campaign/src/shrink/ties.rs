@@ -87,7 +87,9 @@ impl Search<'_> {
     pub(super) fn isolate_anchored(&mut self) {
         let (timeline, start) = (self.best.scenario.faults.timeline.clone(), self.best.plan.start());
         let began = |entry: &FaultEntry| self.best.plan.timeline.iter().find(|other| other.id == entry.id)?.at;
-        let anchored = timeline.iter().filter(|entry| is_anchored(entry) && timeline.len() > 1);
+        // A scripted fault states at which occurrence it begins.
+        let drawn = timeline.iter().filter(|entry| !self.limits.stated.is_scripted(entry));
+        let anchored = drawn.filter(|entry| is_anchored(entry) && timeline.len() > 1);
         let mut begun: Vec<(Time, &FaultEntry)> = anchored.filter_map(|entry| Some((began(entry)?, entry))).collect();
         begun.sort_by_key(|&(at, _)| at);
         let (policy, limits) = (self.policy(), (self.longest, self.longest_faults));
@@ -120,7 +122,8 @@ impl Search<'_> {
         for (gone, kept) in timeline.iter().flat_map(|gone| timeline.iter().map(move |kept| (gone, kept))) {
             // The simulator keeps apart only those faults of a sequence that have anchors.
             let may_overlap = |it: &FaultEntry| it.sequence() == kept.sequence() && !is_anchored(it);
-            let can_move = timeline.iter().all(|it| it.id == gone.id || it.id == kept.id || !may_overlap(it));
+            let can_move = !self.limits.stated.has_trigger(kept)
+                && timeline.iter().all(|it| it.id == gone.id || it.id == kept.id || !may_overlap(it));
             let places = [gone, kept].into_iter().filter(|place| can_move && is_anchored(place) && gone.id != kept.id);
             for place in places {
                 let after = place.after.clone().map(|after| AfterFact { plus: Span::ZERO, ..after });

@@ -1,38 +1,14 @@
 //! The limits on faults: on each one by itself, and on their combined effect.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::environment::is_within;
+use crate::campaign::stated::Stated;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::scenario::{Nodes, Scenario};
 use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, FaultPlan, Target, Unsynced};
-
-/// The ids of the faults that the original scenario lists in its `timeline`, instead of drawing them.
-pub(super) struct Scripted {
-    all: BTreeSet<String>,
-    without_trigger: BTreeSet<String>,
-}
-
-impl Scripted {
-    pub(super) fn new(timeline: &[FaultEntry]) -> Self {
-        let id = |entry: &FaultEntry| entry.id.clone();
-        Self {
-            all: timeline.iter().map(id).collect(),
-            without_trigger: timeline.iter().filter(|entry| entry.after.is_none()).map(id).collect(),
-        }
-    }
-
-    pub(super) fn contains(&self, entry: &FaultEntry) -> bool {
-        self.all.contains(&entry.id)
-    }
-
-    /// The sequence within which a fault must not come to overlap another. All faults with scripted times form one
-    /// sequence, which has no name.
-    fn sequence_of<'e>(&self, entry: &'e FaultEntry) -> Option<&'e str> {
-        (!self.without_trigger.contains(&entry.id)).then(|| entry.sequence())
-    }
-}
 
 /// The faults of the best case, with which those of a candidate are compared.
 pub(super) struct Timeline<'a> {
@@ -40,43 +16,51 @@ pub(super) struct Timeline<'a> {
     planned: BTreeMap<&'a str, &'a FaultEntry>,
     /// The same entries. Those that began have the times and the targets of the run.
     resolved: BTreeMap<&'a str, &'a FaultEntry>,
-    scripted: &'a Scripted,
+    stated: &'a Stated,
     boot_ends: Time,
-    nodes: u64,
+    nodes: &'a Nodes,
 }
 
 impl<'a> Timeline<'a> {
-    pub(super) fn new(scenario: &'a Scenario, executed: &'a FaultPlan, scripted: &'a Scripted) -> Self {
+    pub(super) fn new(scenario: &'a Scenario, executed: &'a FaultPlan, stated: &'a Stated) -> Self {
         let with_id = |entry: &'a FaultEntry| (entry.id.as_str(), entry);
         let planned: BTreeMap<_, _> = scenario.faults.timeline.iter().map(with_id).collect();
         let mut resolved = planned.clone();
         resolved.extend(executed.timeline.iter().map(with_id));
-        Self { planned, resolved, scripted, boot_ends: executed.start(), nodes: scenario.nodes.total() }
+        Self { planned, resolved, stated, boot_ends: executed.start(), nodes: &scenario.nodes }
     }
 
     /// Returns whether the faults of a candidate are no harsher than these.
-    pub(super) fn allows(&self, candidate: &Scenario) -> bool {
+    pub(super) fn allows(&self, candidate: &Scenario, groups: &[&str]) -> bool {
         let (timeline, nodes) = (&candidate.faults.timeline, candidate.nodes.total());
         let new: Vec<&FaultEntry> = timeline.iter().collect();
         let old: Vec<&FaultEntry> = self.resolved.values().copied().collect();
-        let allows_clocks = |kind| self.peak_clock_error(&new, kind) <= self.peak_clock_error(&old, kind);
+        let allows_clocks = |kind| {
+            let (new, old) =
+                (self.peak_clock_error(&new, kind, nodes), self.peak_clock_error(&old, kind, self.nodes.total()));
+            new.absolute <= old.absolute && new.skew <= old.skew
+        };
+        let mut losses =
+            lost_disks(&new, &candidate.nodes, groups).into_iter().zip(lost_disks(&old, self.nodes, groups));
         timeline.iter().all(|entry| self.allows_entry(entry, nodes))
             && self.allows_times(timeline)
             && allows_clocks(FaultKind::Drift)
             && allows_clocks(FaultKind::Jump)
-            && lost_disks(&new, nodes) <= lost_disks(&old, self.nodes)
+            && losses.all(|(new, old)| new <= old)
     }
 
     fn allows_entry(&self, new: &FaultEntry, nodes: u64) -> bool {
         let versions = [&self.planned, &self.resolved].map(|entries| entries.get(new.id.as_str()));
         // Clocks that go wrong together still agree with each other.
-        let keeps_targets = matches!(new.kind, Fault::Drift { .. } | Fault::Jump { .. }) && nodes == self.nodes;
-        let keeps_time = self.scripted.contains(new) && new.after.is_none();
+        let keeps_targets = matches!(new.kind, Fault::Drift { .. } | Fault::Jump { .. }) && nodes == self.nodes.total();
+        let keeps_time = !self.stated.may_move(new) && new.after.is_none();
+        let delay = |entry: &FaultEntry| entry.after.as_ref().map(|after| after.plus);
         versions.into_iter().flatten().any(|old| {
             is_no_harsher(&new.kind, &old.kind)
                 && new.lasts.unwrap_or(Span::MAX) <= old.lasts.unwrap_or(Span::MAX)
                 && (!keeps_targets || new.who == old.who)
                 && (!keeps_time || new.at == old.at)
+                && (!self.stated.has_trigger(new) || delay(new) == delay(old))
         })
     }
 
@@ -90,7 +74,7 @@ impl<'a> Timeline<'a> {
             if new.begins < self.boot_ends && old.begins >= self.boot_ends {
                 return false;
             }
-            sequences.entry(self.scripted.sequence_of(entry)).or_default().push((new, old));
+            sequences.entry(self.stated.sequence_of(entry)).or_default().push((new, old));
         }
         sequences.into_values().all(|mut periods| {
             periods.sort_by_key(|(new, _)| new.begins);
@@ -101,11 +85,11 @@ impl<'a> Timeline<'a> {
         })
     }
 
-    /// The largest error that scripted drifts or jumps add up to on any clock. One of them may undo another, so that
+    /// The largest error that scripted drifts or jumps add up to. One of them may undo or match another, so that
     /// the error grows without it. Drawn faults are independent, so the scenario can draw any subset of them.
-    fn peak_clock_error(&self, entries: &[&FaultEntry], kind: FaultKind) -> i128 {
-        let mut changes = BTreeMap::<(Time, NodeId), i128>::new();
-        for entry in entries.iter().filter(|entry| entry.kind.kind() == kind && self.scripted.contains(entry)) {
+    fn peak_clock_error(&self, entries: &[&FaultEntry], kind: FaultKind, nodes: u64) -> ClockError {
+        let mut changes = BTreeMap::<Time, Vec<(NodeId, i128)>>::new();
+        for entry in entries.iter().filter(|entry| entry.kind.kind() == kind && self.stated.is_scripted(entry)) {
             let Some(period) = Period::of(entry) else { continue };
             let (change, is_temporary) = match entry.kind {
                 Fault::Drift { ppm } => (i128::from(ppm), entry.lasts.is_some()),
@@ -113,20 +97,34 @@ impl<'a> Timeline<'a> {
                 _ => continue,
             };
             for node in targets(entry) {
-                *changes.entry((period.begins, node)).or_default() += change;
+                changes.entry(period.begins).or_default().push((node, change));
                 if is_temporary {
-                    *changes.entry((period.ends, node)).or_default() -= change;
+                    changes.entry(period.ends).or_default().push((node, -change));
                 }
             }
         }
-        let (mut errors, mut peak) = (BTreeMap::<NodeId, i128>::new(), 0);
-        for ((_, node), change) in changes {
-            let error = errors.entry(node).or_default();
-            *error += change;
-            peak = error.abs().max(peak);
+        let (mut errors, mut peak) = (BTreeMap::<NodeId, i128>::new(), ClockError::default());
+        for simultaneous in changes.into_values() {
+            for (node, change) in simultaneous {
+                *errors.entry(node).or_default() += change;
+            }
+            let untouched = ((errors.len() as u64) < nodes).then_some(0);
+            let all = errors.values().copied().chain(untouched);
+            let (least, most) = (all.clone().min().unwrap_or(0), all.max().unwrap_or(0));
+            peak.absolute = peak.absolute.max(most).max(-least);
+            peak.skew = peak.skew.max(most - least);
         }
         peak
     }
+}
+
+/// How wrong clocks are, in their rates or in their readings.
+#[derive(Default)]
+struct ClockError {
+    /// Between a clock and the true time.
+    absolute: i128,
+    /// Between two clocks.
+    skew: i128,
 }
 
 /// The time that a fault occupies in its sequence.
@@ -169,7 +167,7 @@ fn is_no_harsher(new: &Fault, old: &Fault) -> bool {
     }
 }
 
-/// The part of a cluster whose disks are wiped, damaged or retired. It grows when other nodes are removed.
+/// The part of a group's members whose disks are wiped, damaged or retired. It grows when other nodes are removed.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum LostDisks {
     Minority,
@@ -177,14 +175,18 @@ enum LostDisks {
     All,
 }
 
-fn lost_disks(entries: &[&FaultEntry], nodes: u64) -> LostDisks {
+/// Returns the losses of each group.
+fn lost_disks(entries: &[&FaultEntry], nodes: &Nodes, groups: &[&str]) -> Vec<LostDisks> {
+    let Ok(layout) = nodes.layout(groups) else { return Vec::new() };
     let losses =
         entries.iter().filter(|it| matches!(it.kind, Fault::Wipe {} | Fault::Damage { .. } | Fault::Retire {}));
-    match losses.flat_map(|entry| targets(entry)).collect::<BTreeSet<NodeId>>().len() as u64 {
-        lost if 2 * lost < nodes => LostDisks::Minority,
-        lost if lost < nodes => LostDisks::HalfOrMore,
+    let hit: BTreeSet<NodeId> = losses.flat_map(|entry| targets(entry)).collect();
+    let part = |members: &Range<u32>| match hit.iter().filter(|node| members.contains(&node.0)).count() {
+        lost if 2 * lost < members.len() => LostDisks::Minority,
+        lost if lost < members.len() => LostDisks::HalfOrMore,
         _ => LostDisks::All,
-    }
+    };
+    layout.groups().iter().map(|group| part(&group.members)).collect()
 }
 
 /// The nodes that a fault hits, as far as they are known.

@@ -26,9 +26,9 @@ fn plan(scenario: &Scenario) -> FaultPlan {
 /// Faults count as scripted if their id begins with that word.
 fn allows(old: Value, new: Value) -> bool {
     let old = scenario(old);
-    let mut scripted = old.faults.timeline.clone();
-    scripted.retain(|entry| entry.id.starts_with("scripted"));
-    Limits::new(&old, &scripted).allow(&scenario(new), &old, &plan(&old))
+    let mut stated = old.faults.clone();
+    stated.timeline.retain(|entry| entry.id.starts_with("scripted"));
+    Limits::new(&old, &stated, &["a", "b"]).allow(&scenario(new), &old, &plan(&old))
 }
 
 #[track_caller]
@@ -124,7 +124,7 @@ fn faults_move_only_to_times_that_the_scenario_could_draw() {
 fn scripted_faults_that_are_tied_to_anchors_stay_apart() {
     let two = |at| scenario(timeline(&[pause("scripted-a", "2s"), pause("scripted-b", at)]));
     let old = two("5s");
-    let limits = Limits::new(&old, &old.faults.timeline);
+    let limits = Limits::new(&old, &old.faults, &["a"]);
     assert_eq!(["4s", "2500ms"].map(|at| limits.allow_run(&plan(&two(at)), &old, &plan(&old))), [true, false]);
 }
 
@@ -146,4 +146,37 @@ fn a_smaller_cluster_keeps_enough_disks() {
     let wiped = |nodes| json!({ "nodes": nodes, "faults": { "timeline": [fault("a", "2s", json!({ "wipe": {} }))] } });
     check([5, 3, 2], wiped);
     check([2, 2, 1], wiped);
+}
+
+#[test]
+fn spares_and_other_groups_do_not_make_up_for_lost_disks() {
+    check([5, 3, 2], |members| {
+        let mut settings = timeline(&[fault("a", "2s", json!({ "wipe": {} }))]);
+        settings["nodes"] = json!({ "a": { "members": members, "spare": 2 }, "b": 4 });
+        settings
+    });
+}
+
+#[test]
+fn the_skew_between_clocks_does_not_grow() {
+    let drift = |(who, ppm): (usize, &i32)| json!({ "id": format!("scripted-{who}"), "at": "2s", "who": who, "kind": { "drift": { "ppm": ppm } } });
+    let drifts = |rates: &[i32]| timeline(&rates.iter().enumerate().map(drift).collect::<Vec<_>>());
+    check::<&[i32]>([&[20, 20, 20, 20, 16], &[], &[20]], drifts);
+    assert!(allows(drifts(&[20, 16]), drifts(&[20])), "other clocks were already untouched");
+}
+
+#[test]
+fn only_a_stated_trigger_fixes_the_delay_and_the_time_of_a_fault() {
+    let random = json!({ "pause": { "every": "1s", "lasts": "1s", "after": { "fact": "line ack", "plus": "400ms" } } });
+    let timed = |id, at| json!({ "faults": { "also": [random], "timeline": [pause(id, at)] } });
+    let waiting = |id, plus| {
+        let mut settings = timed(id, "2s");
+        settings["faults"]["timeline"][0]["after"] = json!({ "fact": "line ack", "plus": plus });
+        settings
+    };
+    for (id, is_free) in [("scripted", false), ("pause.1-1", false), ("pause.1-n0-1", false), ("pause-1", true)] {
+        let allows_delay = |plus| allows(waiting(id, "400ms"), waiting(id, plus));
+        assert_eq!(["0s", "400ms", "1s"].map(allows_delay), [is_free, true, is_free], "{id}");
+        assert_eq!(allows(timed(id, "3s"), timed(id, "2s")), is_free, "{id}");
+    }
 }
