@@ -41,6 +41,7 @@ fn a_branch_finds_a_window_that_seeds_miss_and_has_only_the_listed_faults() {
     let timeline = reproducer["plan"]["timeline"].as_array().unwrap();
     assert!(timeline.iter().all(|entry| entry["kind"]["kill"].is_object() && entry["who"] == 1), "{reproducer}");
     assert!(reproducer["seed"].is_null());
+    assert!(reproducer["scenario"]["faults"]["timeline"][0].is_null(), "no fault is scripted: {reproducer}");
     for limits in ["--for 1ms --no-guided-search", "--for 1ms --seeds 5"] {
         assert!(gate(&lab, limits)["guided"].is_null());
     }

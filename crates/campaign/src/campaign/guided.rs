@@ -8,11 +8,12 @@ use serde::{Deserialize, Serialize};
 
 use super::finding::{self, Finding};
 use super::run::{Job, SeedResult};
+use super::stated::Stated;
 use crate::runner::RunOptions;
 use seedstorm_base::rng::{Ratio, Seed, Seeds};
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Expect, Scenario, ScenarioError};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_search::branch::Branch;
 use seedstorm_search::frontier::Frontier;
 
@@ -111,7 +112,7 @@ impl GuidedSearch {
         GuidedResults { moments: state.frontier.moments() as u64, ..state.results.clone() }
     }
 
-    /// The scenario and the plan of a branch that a finding names as its shortest run.
+    /// The scenario and the plan of a branch that a finding names as its shortest run. Only the plan has all faults.
     #[must_use]
     pub fn run_of(&self, branch: u64) -> Option<(Scenario, FaultPlan)> {
         self.state().failed.get(&branch).cloned()
@@ -164,13 +165,44 @@ impl GuidedSearch {
         let known = state.findings.len();
         finding::merge(&mut state.findings, vec![found.clone()]);
         if state.findings.iter().any(|finding| finding.cheapest.branch == Some(number)) {
-            state.failed.insert(number, (scenario, plan));
+            let stated = job.prepare(branch.seed())?.0.faults;
+            state.failed.insert(number, (without_drawn_faults(scenario, &Stated::new(&stated)), plan));
         }
         Ok((state.findings.len() > known).then(|| Box::new(found)))
     }
 }
 
+/// Leaves the freely drawn faults of a branch to its plan, as in the reproducer of a seed. Under `timeline`, shrinking
+/// would take them for scripted ones. Those kinds stay for which a runner looks at the scenario to set up the run.
+fn without_drawn_faults(mut scenario: Scenario, stated: &Stated) -> Scenario {
+    let affects_setup = |kind| matches!(kind, FaultKind::Wipe | FaultKind::Damage);
+    scenario.faults.timeline.retain(|entry| !stated.may_move(entry) || affects_setup(entry.kind.kind()));
+    scenario
+}
+
 fn trunk(job: &Job<'_>, seed: Seed) -> Result<Branch, ScenarioError> {
     let seeds = job.document.for_seed(seed).seeds(seed)?;
     Branch::trunk(job.runner, (seed, seeds), job.prepare(seed)?.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use seedstorm_kernel::scenario::Document;
+
+    #[test]
+    fn shrinking_may_move_only_the_freely_drawn_faults_of_a_branch() {
+        let text = r#"{ "seedstorm": 1, "protocol": "raft", "nodes": 3, "faults": {
+            "kill": { "every": "1s", "down": "1s", "after": { "fact": "line ack" } },
+            "timeline": [{ "id": "crash-1", "at": "1s", "kind": { "crash": {} } },
+                         { "id": "kill-1", "after": { "fact": "line ack" }, "kind": { "kill": {} } },
+                         { "id": "pause-1", "after": { "fact": "line ack" }, "kind": { "pause": {} } }] } }"#;
+        let mut branch = Document::parse(text).unwrap().resolve(Seed(0)).unwrap();
+        let mut original = branch.faults.clone();
+        original.timeline.truncate(1);
+        branch.faults.kill = None;
+        let stored = Stated::new(&without_drawn_faults(branch.clone(), &Stated::new(&original)).faults);
+        let movable: Vec<bool> = branch.faults.timeline.iter().map(|entry| stored.may_move(entry)).collect();
+        assert_eq!(movable, [false, false, true]);
+    }
 }
