@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """install_systems.py PROGRAM [NAME...]: runs the `install` command of ready scenarios that install in /opt/seedstorm.
 
-Without names, it does so for all of them. A system whose package manager is missing is skipped, and so are its tests.
+Without names, it does so for all of them. It warns if a package manager is missing; the tests that require the
+system then report it.
 """
 
 import json
@@ -30,7 +31,7 @@ def main(program: str, *names: str) -> int:
             continue
         missing = [tool for tool in TOOLS if tool in command.split() and not shutil.which(tool)]
         if missing or os.geteuid() != 0:
-            print(f"skipped: installing {scenario.stem} needs {' and '.join(missing) or 'root'}")
+            print(f"warning: installing {scenario.stem} needs {' and '.join(missing) or 'root'}", file=sys.stderr)
         elif subprocess.run(command, shell=True, env=variables, stdout=subprocess.DEVNULL, check=False).returncode:
             print(f"error: the `install` command of {scenario.name} has failed", file=sys.stderr)
             status = 1

@@ -1,8 +1,10 @@
 //! Installs seedstorm as users do, from a repository and from packages, and uses what they then have.
 //!
-//! `cargo test-quick --test install -- --ignored` runs this. The tests are skipped without git or a registry.
+//! `cargo test-quick --test install -- --ignored` runs this. The tests need git and a registry.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
+
+mod require;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,6 +13,8 @@ use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::require::{require, require_that};
 
 /// Both tests install from one target folder, and `cargo install` takes the program out of it.
 static INSTALLS: Mutex<()> = Mutex::new(());
@@ -52,8 +56,7 @@ fn cargo(folder: &Path, arguments: &str) -> String {
 
 /// Whether git and a registry are there. If not, it says what is missing.
 fn can_install(folder: &Path) -> bool {
-    if let Err(error) = Command::new("git").arg("--version").output() {
-        println!("skipped: git cannot be run: {error}");
+    if !require("git") {
         return false;
     }
     // This package has nothing to do with seedstorm, so no mistake in seedstorm can be the reason if it fails.
@@ -61,10 +64,7 @@ fn can_install(folder: &Path) -> bool {
     write(&probe.join("src/lib.rs"), "");
     write(&probe.join("Cargo.toml"), "[package]\nname = \"probe\"\n\n[dependencies]\nserde = \"1\"\n");
     let output = program(env!("CARGO"), &probe, "generate-lockfile").output().expect("cargo can be run");
-    if !output.status.success() {
-        println!("skipped: no registry answers: {}", String::from_utf8_lossy(&output.stderr));
-    }
-    output.status.success()
+    require_that("a registry of crates", output.status.success())
 }
 
 fn write(file: &Path, text: &str) {

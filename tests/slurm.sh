@@ -1,21 +1,14 @@
 #!/usr/bin/env bash
 # Runs `examples/cluster/slurm.sh` on a real Slurm: four tasks, one of which is killed and sent again. The merged
-# results must be those of one machine, byte for byte. Needs root and Debian's packages; skipped without them.
+# results must be those of one machine, byte for byte. It needs root, and the packages in `.ci/install`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 PROGRAM=$(realpath "${1:?usage: tests/slurm.sh PROGRAM}")
 export PROGRAM SEEDS=4000
 
-if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
-  echo "skipped: a test of Slurm needs root on Debian"
-  exit
-fi
-if ! command -v slurmctld >/dev/null; then
-  { apt-get update -qq && apt-get install -y -qq --no-install-recommends slurmctld slurmd slurm-client munge; } >/dev/null 2>&1 || {
-    echo "skipped: Slurm cannot be installed"
-    exit
-  }
-fi
+source tests/require/require.sh
+require root test "$(id -u)" -eq 0 || exit 0
+require slurmctld || exit 0
 
 desk=$(mktemp -d)
 # The daemons write until they have ended, and remove the files with their numbers last.
@@ -66,12 +59,13 @@ is_idle() {
   done
   return 1
 }
+start_slurm() {
+  start_munge && slurmctld -f "$SLURM_CONF" && slurmd -f "$SLURM_CONF" && is_idle && return
+  cat "$desk"/*.log
+  return 1
+}
 # Some containers do not let it run, for example because they cannot resolve their own name.
-if ! { start_munge && slurmctld -f "$SLURM_CONF" && slurmd -f "$SLURM_CONF" && is_idle; }; then
-  cat "$desk"/*.log || true
-  echo "skipped: Slurm does not start here"
-  exit
-fi
+require "a machine on which Slurm starts" start_slurm || exit 0
 
 mkdir "$desk/run"
 cp examples/cluster/slurm.sh "$desk/run"

@@ -11,6 +11,8 @@ fi
 packages=$(realpath "$1") reference=$(realpath "$2") root=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+# shellcheck source=tests/require/require.sh
+source "$root/tests/require/require.sh"
 
 fail() { echo "$*" >&2 && exit 1; }
 
@@ -22,11 +24,9 @@ package() {
 # The path has nothing but the server.
 mkdir "$work/path"
 scenarios=(raft)
-if [ "$(uname -m)" = x86_64 ] && command -v redis-server >/dev/null; then
+if require x86-64 test "$(uname -m)" = x86_64 && require redis-server; then
   ln -s "$(command -v redis-server)" "$work/path/"
   scenarios+=(program/redis)
-else
-  echo "skipped: program/redis needs redis-server on x86-64"
 fi
 
 # digest PROGRAM SCENARIO: runs the scenario in an empty directory, where it must hold.

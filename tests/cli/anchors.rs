@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 /// Every 100 ms, it replaces a file by two renames. In between, there is none.
 pub(crate) const SWAP: &str = r#"cd /var/lib; echo "start: $(ls | xargs)"
@@ -79,8 +80,8 @@ fn one_call_gets_an_error() {
 
 #[test]
 fn a_message_leaves_before_a_kill_at_its_return() {
-    if !std::path::Path::new("/bin/nc").exists() {
-        return println!("skipped: there is no nc");
+    if !require("/bin/nc") {
+        return;
     }
     let received = |anchor: &str| {
         let lab = Sandbox::new();

@@ -5,10 +5,15 @@
 
 use serde_json::{Value, json};
 
+use crate::installed::require_programs_of;
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 /// Runs a scenario whose one client has the whole system in its memory. It runs `handle` for each `call`.
 fn run(handle: &str, mut workload: Value, more: &[&str]) -> Option<(Sandbox, ProgramOutput)> {
+    if !require("/usr/bin/python3") {
+        return None;
+    }
     let (lab, handle) = (Sandbox::new(), handle.replace('\n', "\n    "));
     let client = format!(
         "import json, sys\nstate = {{}}\ndef say(kind='done', **more): print(json.dumps({{'type': kind}} | more), flush=True)\n\
@@ -23,10 +28,6 @@ fn run(handle: &str, mut workload: Value, more: &[&str]) -> Option<(Sandbox, Pro
         json!({ "seedstorm": 1, "protocol": "program", "nodes": nodes, "params": params, "workload": workload });
     lab.write("scenario.json", &scenario.to_string());
     let said = lab.run(&[&["run", "scenario.json"], more].concat());
-    if said.err.contains("there is no program /usr/bin/python3") {
-        println!("skipped: {}", said.err);
-        return None;
-    }
     Some((lab, said))
 }
 
@@ -139,14 +140,14 @@ fn a_wrong_table_is_refused_with_its_field() {
 
 #[test]
 fn a_bank_on_redis_needs_its_transactions() {
+    if !require_programs_of("program/redis-py") {
+        return;
+    }
     let lab = Sandbox::new();
     let gate = |more: &[&str]| {
         lab.run(&[&["gate", "program/redis-py", "--seeds", "3", "--no-shrink", "--no-reports"], more].concat())
     };
     let said = gate(&[]);
-    if said.code == 2 && ["is not installed", "\"read_only\" names"].iter().any(|why| said.err.contains(why)) {
-        return println!("skipped: {}", said.err);
-    }
     assert!(said.code == 0 && said.out.contains("in another process: identical"), "{}{}", said.out, said.err);
     assert!(gate(&["--bug", "no-transaction"]).out.contains("VIOLATED: valid_history"));
 }

@@ -17,7 +17,6 @@ mod volumes;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
 
 use crate::lab::{ProgramOutput, Sandbox};
 
@@ -31,14 +30,6 @@ fn project(compose: &str, files: &[(&str, &str)]) -> Sandbox {
         fs::set_permissions(lab.path(name), fs::Permissions::from_mode(0o755)).unwrap();
     }
     lab
-}
-
-fn is_installed(program: &str) -> bool {
-    let is_there = Path::new(program).exists();
-    if !is_there {
-        println!("skipped: there is no {program}");
-    }
-    is_there
 }
 
 /// Runs a command, whose words are separated by spaces, and checks its exit code.

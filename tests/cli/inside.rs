@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 /// Two servers that run a script, with more settings.
 fn scenario(script: &str, more: &Value) -> Value {
@@ -66,8 +67,8 @@ fn what_is_new_in_an_answer_is_a_fact_and_so_is_no_answer() {
 
 #[test]
 fn a_status_page_is_shown_as_state() {
-    if !std::path::Path::new("/usr/bin/python3").exists() {
-        return println!("skipped: /usr/bin/python3 is not installed");
+    if !require("/usr/bin/python3") {
+        return;
     }
     let script = "echo '<well>' >health; exec /usr/bin/python3 -m http.server --bind 127.0.0.1 81 2>/dev/null";
     let status = json!({ "health": { "http": "GET /health", "port": 81 },
@@ -143,8 +144,8 @@ fn wrong_patterns_and_questions_are_refused_with_their_place() {
 
 #[test]
 fn a_power_failure_takes_what_was_written_through_memory_and_not_synced() {
-    if !std::path::Path::new("/usr/bin/python3").exists() {
-        return println!("skipped: /usr/bin/python3 is not installed");
+    if !require("/usr/bin/python3") {
+        return;
     }
     let script = "exec /usr/bin/python3 -uc \"import mmap, os, time\n\
                   file = os.open('data', os.O_RDWR | os.O_CREAT); os.ftruncate(file, 8192); memory = mmap.mmap(file, 0)\n\

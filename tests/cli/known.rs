@@ -8,6 +8,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use crate::lab::Sandbox;
+use crate::require::require_that;
 
 /// The prefix under which a server is installed, if it is.
 fn prefix(server: &Value) -> Option<PathBuf> {
@@ -27,10 +28,11 @@ fn boot_all(are_slow: bool) {
     for server in servers.iter().filter(|server| server["slow"].is_null() != are_slow) {
         let [name, command, probe] = ["name", "command", "probe"].map(|field| server[field].as_str().unwrap());
         assert!(guide.contains(&format!("| {name} |")), "the guide lists {name}");
-        let Some(prefix) = prefix(server) else {
-            println!("skipped: {name} is not installed");
+        let prefix = prefix(server);
+        if !require_that(name, prefix.is_some()) {
             continue;
-        };
+        }
+        let prefix = prefix.unwrap();
         let mut files = server["files"].clone();
         files["/root/start"] = json!([
             format!("(until {probe}; do sleep 1; done >/dev/null 2>&1; echo it serves) &"),

@@ -7,18 +7,17 @@ mod examples;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
 
 use serde_json::{Value, json};
 
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 const PYTHON: &str = "/usr/bin/python3";
 
 /// A directory with `node.py`, which runs `handle` for each message but `init`. `None` if Python is not installed.
 fn with_node(handle: &str) -> Option<Sandbox> {
-    if !Path::new(PYTHON).exists() {
-        println!("skipped: there is no {PYTHON}");
+    if !require(PYTHON) {
         return None;
     }
     let (lab, handle) = (Sandbox::new(), handle.replace('\n', "\n    "));

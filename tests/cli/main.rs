@@ -17,6 +17,7 @@ mod guided;
 mod history;
 mod input;
 mod inside;
+mod installed;
 mod kernel;
 mod known;
 mod lab;
@@ -30,6 +31,8 @@ mod ready;
 mod recorded;
 mod replay;
 mod report;
+#[path = "../require/mod.rs"]
+mod require;
 mod restarts;
 mod run;
 #[path = "../scale/mod.rs"]

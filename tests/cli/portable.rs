@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 use crate::kernel::script_scenario;
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::programs::compile;
+use crate::require::require;
 
 /// A project whose script fails in each run. Python lists its directory.
 fn project() -> Option<Sandbox> {
-    if !fs::exists("/usr/bin/python3").unwrap() {
-        println!("skipped: Python is not installed");
+    if !require("/usr/bin/python3") {
         return None;
     }
     let lab = Sandbox::new();

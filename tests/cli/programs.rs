@@ -12,11 +12,11 @@ use seedstorm::runner::BUILT_IN;
 use serde_json::json;
 
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 /// An included scenario, if its program is installed.
 fn included(name: &str, program: &str) -> Option<PathBuf> {
-    if Command::new(program).arg("--version").output().is_err() {
-        println!("skipped: {program} is not installed");
+    if !require(program) {
         return None;
     }
     Some(Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/program").join(name).with_extension("json"))
@@ -74,9 +74,13 @@ fn logs_are_printed_whole_and_once_and_leave_the_run_as_it_is() {
 
 /// Compiles a file of the sandbox. Returns `false`, and says so, if there is no compiler.
 pub(crate) fn compile(lab: &Sandbox, name: &str, source: &str, options: &[&str]) -> bool {
+    if !require("cc") {
+        return false;
+    }
     lab.write("source.c", source);
     let compiled = Command::new("cc").args(["source.c", "-o", name]).args(options).current_dir(lab.path("")).status();
-    compiled.inspect(|status| assert!(status.success())).inspect_err(|_| println!("skipped: no C compiler")).is_ok()
+    assert!(compiled.unwrap().success());
+    true
 }
 
 #[test]
@@ -368,8 +372,7 @@ HTTPServer(("", 80), Handler).serve_forever()
 
 /// A scenario whose server is this script. Returns `None`, and says so, if there is no Python.
 fn python_scenario(script: &str) -> Option<serde_json::Value> {
-    if Command::new("/usr/bin/python3").arg("--version").output().is_err() {
-        println!("skipped: /usr/bin/python3 is not installed");
+    if !require("/usr/bin/python3") {
         return None;
     }
     let mut scenario: serde_json::Value = serde_json::from_str(&scenario("/usr/bin/python3 /root/server.py")).unwrap();

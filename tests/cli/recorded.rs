@@ -11,14 +11,12 @@ use seedstorm::history::explain::explain;
 use seedstorm::history::linearizability::{Limits, Verdict};
 use seedstorm::history::{Format, events};
 
+use crate::require::require;
+
 /// The folder of histories, if it is there.
 fn folder() -> Option<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/histories");
-    if folder.is_dir() {
-        return Some(folder);
-    }
-    println!("skipped: shared data not present");
-    None
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/histories");
+    require(folder).then(|| folder.into())
 }
 
 fn read(file: &Path) -> (ObjectModel, Vec<Operation>) {

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use crate::installed::require_programs_of;
 use crate::lab::{ProgramOutput, Sandbox};
 
 /// A directory with a reproducer `x.json`.
@@ -38,17 +39,10 @@ fn a_run_of_every_scenario_can_be_saved_and_replayed() {
     let mut files: Vec<_> =
         files.filter(|file| file.extension().is_some_and(|extension| extension == "json")).collect();
     files.sort();
-    for file in crate::scale::sample(files) {
+    for file in crate::scale::sample(files).filter(|file| require_programs_of(file)) {
         let lab = Sandbox::new();
         let scenario = file.display().to_string();
         let ran = lab.run(&["run", &scenario, "--seed", "3", "--keep", "--out", "kept.json"]);
-        if ["is not installed", "there is no program", "unmodified binaries need", "\"read_only\" names"]
-            .iter()
-            .any(|why| ran.err.contains(why))
-        {
-            println!("skipped: {}", ran.err);
-            continue;
-        }
         assert_ne!(ran.code, 2, "{scenario}: {}", ran.err);
         let replay = lab.run(&["replay", "kept.json"]);
         // `run` takes `expect` into account, `replay` does not.

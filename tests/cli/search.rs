@@ -131,11 +131,8 @@ fn a_replay_names_the_anchor_that_a_changed_program_misses() {
 }
 
 #[test]
-fn the_shared_cases_have_their_results() {
-    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/cases/search");
-    if !cases.exists() {
-        return println!("skipped: there is no {}", cases.display());
-    }
+fn the_stored_cases_have_their_results() {
+    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases/search");
     let lab = Sandbox::new();
     compile(&lab, &cases.join("swap.c"));
     for name in ["tied-crash.json", "empty-turn.json"] {

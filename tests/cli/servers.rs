@@ -5,19 +5,15 @@
 
 use std::ops::Range;
 
+use crate::installed::require_programs_of;
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::scale::scaled;
 
 /// `None` if the scenario can't run here.
 fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
     let scenario = format!("program/{name}");
-    let said = lab.run(&["gate", &scenario, "--no-reports"].into_iter().chain(args.split(' ')).collect::<Vec<_>>());
-    if said.code == 2 && ["is not installed", "the scenario installs it with"].iter().any(|why| said.err.contains(why))
-    {
-        println!("skipped: {}", said.err);
-        return None;
-    }
-    Some(said)
+    let args: Vec<&str> = ["gate", &scenario, "--no-reports"].into_iter().chain(args.split(' ')).collect();
+    require_programs_of(&scenario).then(|| lab.run(&args))
 }
 
 /// It holds, and its first run is the same without shortcuts and in another process.
@@ -147,15 +143,14 @@ fn a_database_that_refuses_clients_says_why() {
         ("postgres", r#"{ "get": "BEGIN; SELECT 1" }"#, "leaves a transaction open"),
         ("mariadb", r#"{ "get": "SELEKT {key}" }"#, "params.sql: the database refuses \"SELEKT 0\""),
     ] {
+        if !require_programs_of(format!("program/{name}")) {
+            continue;
+        }
         let lab = Sandbox::new();
         let path = format!("{}/scenarios/program/{name}.json", env!("CARGO_MANIFEST_DIR"));
         let text = std::fs::read_to_string(path).unwrap();
         lab.write("scenario.json", &text.replace("\"port\":", &format!("\"sql\": {sql}, \"port\":")));
         let said = lab.run(&["run", "scenario.json"]);
-        if said.err.contains("\"read_only\" names") {
-            println!("skipped: {}", said.err);
-            continue;
-        }
         assert!(said.code == 2 && said.err.contains(hint), "{}{}", said.out, said.err);
     }
 }

@@ -12,11 +12,10 @@ mod processes;
 mod storage;
 mod unchecked;
 
-use std::path::Path;
-
 use serde_json::{Value, json};
 
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 const PYTHON: &str = "/usr/bin/python3";
 
@@ -57,8 +56,7 @@ fn with_shell_client(cases: &str, checker: &str, changes: &Value) -> Sandbox {
 
 /// The same with a server in Python, and one client. `None` if Python is not installed.
 fn with_python_server(program: &str, changes: &Value) -> Option<Sandbox> {
-    if !Path::new(PYTHON).exists() {
-        println!("skipped: there is no {PYTHON}");
+    if !require(PYTHON) {
         return None;
     }
     let mut scenario = json!({

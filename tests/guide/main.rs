@@ -12,5 +12,7 @@ mod examples;
 mod found;
 mod links;
 mod reference;
+#[path = "../require/mod.rs"]
+mod require;
 mod settings;
 mod transcripts;

@@ -14,6 +14,7 @@ use std::thread;
 use tempfile::TempDir;
 
 use crate::book::{Block, Page, root, updates};
+use crate::require::{require, require_that};
 
 /// Variables of CI systems, which change what the program does or prints.
 const OF_CI: [&str; 5] =
@@ -203,11 +204,10 @@ fn run_pages(slow: bool) {
     let is_missing = |page: &Page| {
         let blocks = page.blocks();
         let mut needed = blocks.iter().filter_map(|block| block.info.split_once("needs=")).map(|(_, program)| program);
-        let missing = needed.find(|&program| match program {
-            "images" => std::env::var(REGISTRY).is_err(),
-            _ => Command::new(program).arg("--version").output().is_err(),
-        });
-        missing.inspect(|program| println!("skipped: {}: it needs {program}", page.name.display())).is_some()
+        !needed.all(|program| match program {
+            "images" => require_that("the registry of tests/images/serve.sh", std::env::var(REGISTRY).is_ok()),
+            _ => require(program),
+        })
     };
     let is_slow = |page: &Page| page.blocks().iter().any(|block| block.info.contains("slow"));
     let pages: Vec<Page> = Page::all().into_iter().filter(|page| is_slow(page) == slow && !is_missing(page)).collect();

@@ -5,9 +5,10 @@ set -euo pipefail
 kept=${1:?usage: tests/images/serve.sh DIRECTORY COMMAND...}
 shift
 here=$(cd "$(dirname "$0")" && pwd)
-for program in mmdebstrap buildah docker-registry; do
-  if ! command -v $program >/dev/null || [ "$(id -u)" -ne 0 ]; then exec "$@"; fi
-done
+# shellcheck source=tests/require/require.sh
+source "$here/../require/require.sh"
+require root test "$(id -u)" -eq 0 || exec "$@"
+for program in mmdebstrap buildah docker-registry; do require $program || exec "$@"; done
 
 work=$(mktemp -d)
 printf 'version: 0.1\nstorage: {filesystem: {rootdirectory: "%s"}}\nhttp: {addr: "127.0.0.1:0"}\n' "$kept" >"$work/registry.yml"

@@ -9,10 +9,10 @@ set -euo pipefail
 here=$(realpath "$(dirname "$0")") program=$(realpath "${1:?usage: run.sh SEEDSTORM [CHECK...]}")
 shift
 [ $# -gt 0 ] || set -- user libc qemu
-if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
-  echo "skipped: replaying on other machines needs root and Debian"
-  exit
-fi
+# shellcheck source=tests/require/require.sh
+source "$here/../require/require.sh"
+require root test "$(id -u)" -eq 0 || exit 0
+require apt-get || exit 0
 work=$(mktemp -d) status=0
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work"
@@ -72,10 +72,7 @@ check_user() {
 check_libc() {
   local other
   other=$(apt-cache madison libc6 | awk '{ print $3 }' | grep -vxF "$(dpkg-query -W -f '${Version}' libc6:amd64)" | head -n 1) || true
-  if [ -z "$other" ]; then
-    echo "skipped: the package index has no other build of libc6"
-    return
-  fi
+  require "another build of libc6" test -n "$other" || return 0
   (cd "$work" && apt-get download -qq "libc6=$other" 2>/dev/null && dpkg-deb -x libc6_*.deb libc)
   for name in "${servers[@]}"; do
     reproducer "$name"

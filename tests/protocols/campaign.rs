@@ -50,7 +50,6 @@ impl Campaign {
         let seeds = if nodes < 1_000 { seeds } else { seeds * 5 / nodes };
         let name = file.display().to_string();
         if seeds == 0 {
-            println!("{name}: skipped, {nodes} nodes are too many for this campaign");
             return None;
         }
         let check = Check::new(runner, document).unwrap_or_else(|error| panic!("{error}"));

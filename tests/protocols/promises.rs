@@ -126,11 +126,8 @@ fn a_core_that_does_not_converge_is_told_its_first_wrong_step() {
 }
 
 #[test]
-fn correct_code_holds_in_the_small_scenarios_that_others_wrote() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/cases/scenarios-3");
-    if !folder.is_dir() {
-        return println!("skipped: shared data not present");
-    }
+fn correct_code_holds_in_the_stored_edge_cases() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases/scenarios");
     let names = [
         "patroni-ttl",
         "wiped-follower",

@@ -4,9 +4,11 @@
 #
 #     tests/sdks/run.sh SEEDSTORM [DIRECTORY]
 #
-# The SDKs come from the registries of their languages, and are kept in DIRECTORY. A language without tools is skipped.
+# The SDKs come from the registries of their languages, and are kept in DIRECTORY.
 set -euo pipefail
 seedstorm=$(realpath "$1") here=$(realpath "$(dirname "$0")")
+# shellcheck source=tests/require/require.sh
+source "$here/../require/require.sh"
 mkdir -p "${2:-target/sdks}"
 cd "${2:-target/sdks}"
 
@@ -76,25 +78,21 @@ check() {
   echo "$1: passed"
 }
 
-has() {
-  command -v "$1" >/dev/null || { echo "skipped: $1 is not installed" && false; }
-}
-
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
 unreached="an assertion was never reached: a refund happens"
-if has /usr/bin/python3; then
+if require /usr/bin/python3; then
   build_python
   check Python "venv/bin/python app.py" 5 "$unreached"
 fi
-if has go; then
+if require go; then
   build_go
   check "Go with cgo" ./go-cgo 5 "$unreached"
   check "Go without cgo" ./go-static 5 "$unreached"
 fi
 build_rust
 check Rust rust/target/debug/app 5 "$unreached"
-if has mvn; then
+if require mvn; then
   build_java
   check Java "java -classpath java:java/* App" 0 "there is no catalog of assertions"
 fi

@@ -3,6 +3,8 @@
 //! Each YAML file with `compose` in its name is loaded alone, and also merged over the nearest file with a standard
 //! name. If Compose rejects the files, the reader must reject them, too.
 
+mod require;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -10,27 +12,25 @@ use std::process::{Command, Stdio};
 use seedstorm_compose::{Condition, FILE_NAMES, Options, Project, Service, Source, load};
 use serde_json::{Value, json};
 
+use crate::require::require;
+
 const ENVIRONMENT: [(&str, &str); 3] = [("HOME", "/home/test"), ("FROM_PROCESS", "process"), ("EMPTY", "")];
 
+/// `SEEDSTORM_COMPOSE_FILES` names a directory to compare instead of `tests/files`.
 #[test]
-fn own_files_agree_with_compose() {
-    compare_all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/files"));
-}
-
-#[test]
-#[ignore = "needs a directory of Compose files in SEEDSTORM_COMPOSE_FILES"]
-fn public_files_agree_with_compose() {
-    match std::env::var_os("SEEDSTORM_COMPOSE_FILES") {
-        Some(directory) => compare_all(&std::path::absolute(directory).unwrap()),
-        None => println!("skipped: SEEDSTORM_COMPOSE_FILES is not set"),
+fn the_reader_agrees_with_compose() {
+    if !require("docker-compose") {
+        return;
     }
+    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/files");
+    let directory = std::env::var_os("SEEDSTORM_COMPOSE_FILES").map_or(own, PathBuf::from);
+    compare_all(&std::path::absolute(directory).unwrap());
 }
 
 fn compare_all(root: &Path) {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let Some(program) = std::env::split_paths(&path).map(|it| it.join("docker-compose")).find(|it| it.is_file()) else {
-        return println!("skipped: docker-compose is not on the PATH");
-    };
+    // Compose runs without this process's environment, so it is started by its full path.
+    let path = std::env::var_os("PATH").unwrap();
+    let program = std::env::split_paths(&path).map(|it| it.join("docker-compose")).find(|it| it.is_file()).unwrap();
     let (mut alone, mut merged, mut rejected, mut differing) = (0, 0, 0, 0);
     let mut projects = BTreeSet::new();
     for files in cases(root, None) {

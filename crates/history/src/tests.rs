@@ -2,6 +2,8 @@ use super::*;
 
 mod faults;
 mod mutated;
+#[path = "../tests/require/mod.rs"]
+mod require;
 mod shared;
 mod written;
 

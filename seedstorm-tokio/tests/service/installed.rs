@@ -2,7 +2,6 @@
 
 use std::future::pending;
 use std::net::SocketAddr;
-use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -15,6 +14,7 @@ use seedstorm_tokio::seedstorm::scenario::Document;
 use seedstorm_tokio::{Program, Service, bug, fact, task};
 
 use super::lab::facts;
+use crate::require::require;
 
 const PORT: u16 = 6379;
 
@@ -70,8 +70,7 @@ fn check(service: fn() -> Service) -> Check {
 
 #[test]
 fn redis_loses_acknowledged_writes_unless_it_syncs_them() {
-    if Command::new("redis-server").arg("--version").output().is_err() {
-        eprintln!("skipped: redis-server is not installed");
+    if !require("redis-server") {
         return;
     }
     let lossy = check(|| redis("everysec")).tally(10);

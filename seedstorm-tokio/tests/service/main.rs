@@ -18,4 +18,7 @@ mod operations;
 mod order;
 mod points;
 mod refusals;
+#[cfg(feature = "programs")]
+#[path = "../require/mod.rs"]
+mod require;
 mod sockets;

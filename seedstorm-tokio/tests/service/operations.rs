@@ -96,8 +96,8 @@ for line in sys.stdin:
         total = int(server.makefile().readline())
     print(json.dumps({"type": "done", "value": total} if call["f"] == "read" else {"type": "done"}), flush=True)
 "#;
-    if !std::path::Path::new(PYTHON).exists() {
-        return println!("skipped: there is no {PYTHON}");
+    if !crate::require::require(PYTHON) {
+        return;
     }
     holds_and_breaks(|| without_client().client_program(|_| seedstorm_tokio::Program::new(PYTHON, ["-c", CLIENT])));
 }

@@ -11,6 +11,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::require::require;
+
 /// How long a page may take to become ready, on the slowest machine.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -28,13 +30,11 @@ pub(crate) struct Browser {
 impl Browser {
     /// Starts a browser. Returns `None` if chromium or chromedriver is not installed.
     pub(crate) fn start() -> Option<Self> {
-        let spawned =
-            Command::new("chromedriver").arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped()).spawn().ok();
-        let is_installed = Command::new("chromium").arg("--version").stdout(Stdio::null()).status().is_ok();
-        let Some(mut driver) = spawned.filter(|_| is_installed) else {
-            eprintln!("skipped: no browser (Debian's packages chromium and chromium-driver)");
+        if !require("chromium") || !require("chromedriver") {
             return None;
-        };
+        }
+        let mut driver =
+            Command::new("chromedriver").arg("--port=0").stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(driver.stdout.take().unwrap()).lines().map_while(Result::ok);
         let started = lines.find_map(|line| Some(line.split_once("successfully on port ")?.1.to_owned()));
         let port = started.unwrap().trim_end_matches('.').to_owned();

@@ -1,7 +1,8 @@
 //! `gate`, `replay`, `shrink`, `sweep` and ready clients with Compose files.
 
-use super::{assert_has, expect, is_installed, project};
+use super::{assert_has, expect, project};
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 /// A worker that forgets its state when it is killed, and a final test that notices.
 fn forgetful() -> Sandbox {
@@ -57,7 +58,7 @@ fn a_gate_without_a_number_of_seeds_runs_for_a_time() {
 
 #[test]
 fn ready_clients_check_that_a_service_is_linearizable() {
-    if !is_installed("/usr/bin/redis-server") {
+    if !require("/usr/bin/redis-server") {
         return;
     }
     let compose = r"

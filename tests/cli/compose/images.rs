@@ -16,8 +16,9 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tar::EntryType;
 
-use super::{assert_has, expect, is_installed, log, project};
+use super::{assert_has, expect, log, project};
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 const BUSYBOX: &str = "/bin/busybox";
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
@@ -179,5 +180,5 @@ fn shell(lab: &Sandbox, script: &str) -> String {
 }
 
 fn are_installed(programs: &[&str]) -> bool {
-    [BUSYBOX].iter().chain(programs).all(|program| is_installed(program))
+    [BUSYBOX].iter().chain(programs).all(|program| require(program))
 }

@@ -1,10 +1,11 @@
 //! `init` proposes commands, and checks the set-up.
 
-use super::{assert_has, expect, is_installed, project};
+use super::{assert_has, expect, project};
+use crate::require::require;
 
 #[test]
 fn it_proposes_commands_for_postgres_redis_and_a_dockerfile() {
-    if !is_installed("/usr/lib/postgresql") || !is_installed("/usr/bin/redis-server") {
+    if !require("/usr/lib/postgresql") || !require("/usr/bin/redis-server") {
         return;
     }
     let compose = r"

@@ -1,6 +1,7 @@
 //! The keys of a service have the effect that they have in Compose.
 
-use super::{assert_has, expect, is_installed, log, project, timed_log};
+use super::{assert_has, expect, log, project, timed_log};
+use crate::require::require;
 
 #[test]
 fn services_start_in_order_and_faults_wait_for_them() {
@@ -94,7 +95,7 @@ services:
 
 #[test]
 fn connections_have_the_static_addresses() {
-    if !is_installed("/usr/bin/python3") {
+    if !require("/usr/bin/python3") {
         return;
     }
     let lab = project(

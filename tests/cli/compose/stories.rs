@@ -2,9 +2,10 @@
 
 use std::process::Command;
 
-use super::{assert_has, expect, is_installed, project};
+use super::{assert_has, expect, project};
 use crate::lab::Sandbox;
 use crate::programs::compile;
+use crate::require::require;
 
 /// A line that would do harm in a terminal or in a page.
 pub(crate) const HOSTILE: &str = "</script><img src=x onerror=alert(1)>";
@@ -24,7 +25,7 @@ printf 'HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n'"#
     );
     let test = r#"for n in 71 72 73; do sleep 0.3; curl -sf -X POST shop/$n || lost=$n; done
 [ -z "$lost" ] || { echo "order $lost is lost"; exit 1; }"#;
-    (is_installed("/usr/bin/curl") && is_installed("/bin/busybox"))
+    (require("/usr/bin/curl") && require("/bin/busybox"))
         .then(|| project(compose, &[("shop.sh", server), ("answer.sh", &answer), ("test.sh", test)]))
 }
 
@@ -95,7 +96,7 @@ fn recording_changes_no_digest_and_wireshark_reads_the_packets() {
     };
     let plain = digest("");
     assert!(plain.is_string() && plain == digest(" --pcap all.pcap --core core --report run.html"), "{plain}");
-    if is_installed("/usr/bin/tcpdump") {
+    if require("/usr/bin/tcpdump") {
         let read = Command::new("tcpdump").args(["-nvv", "-r"]).arg(lab.path("all.pcap")).output().unwrap();
         let text = String::from_utf8(read.stdout).unwrap();
         assert_has(&text, &["POST /71 HTTP/1.1", "HTTP/1.1 201 Created", "Flags [S.]", "(correct)"]);
@@ -108,7 +109,7 @@ fn a_crash_by_a_signal_has_a_backtrace_and_a_core() {
     let Some(lab) = counter() else { return };
     let said = expect(&lab, 1, "run compose.yaml --core core");
     assert_has(&said.out, &["crashed with SIGSEGV at address 0x0 #0 store at source.c:10 #1 count at source.c:18"]);
-    if is_installed("/usr/bin/gdb") {
+    if require("/usr/bin/gdb") {
         let mut gdb = Command::new("gdb");
         gdb.args(["-nx", "-batch", "-ex", "bt", "-ex", "print total", "counter", "core"]).current_dir(lab.path(""));
         let text = String::from_utf8(gdb.output().unwrap().stdout).unwrap();

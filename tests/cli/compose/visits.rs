@@ -5,8 +5,9 @@ use std::io::Write;
 use std::process::Stdio;
 
 use super::stories::{counter, store};
-use super::{assert_has, expect, is_installed};
+use super::{assert_has, expect};
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 const SWAP: &str = "echo second > new; sync new; mv new data";
 
@@ -99,7 +100,7 @@ fn bad_instants_services_and_commands_have_clear_messages() {
 
 /// Debugs the counter from its pause on, and returns what gdb and seedstorm print.
 fn debug(commands: &[&str]) -> Option<String> {
-    let lab = counter().filter(|_| is_installed("/usr/bin/gdb"))?;
+    let lab = counter().filter(|_| require("/usr/bin/gdb"))?;
     let reproducer = expect(&lab, 1, "run compose.yaml").row("reproducer").to_owned();
     let words: Vec<&str> = ["-nx", "-batch"].into_iter().chain(commands.iter().flat_map(|&it| ["-ex", it])).collect();
     let said = visit(&lab, &format!("replay {reproducer} --at nap --gdb app"), &words);

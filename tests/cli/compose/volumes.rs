@@ -1,6 +1,7 @@
 //! Volumes that several services share.
 
-use super::{assert_has, expect, is_installed, log, project, timed_log};
+use super::{assert_has, expect, log, project, timed_log};
+use crate::require::require;
 
 #[test]
 fn services_see_each_others_changes_at_their_own_paths() {
@@ -101,7 +102,7 @@ while True:
     db.execute('COMMIT')
     time.sleep(0.05)
 ";
-    for mode in ["DELETE", "WAL"].into_iter().filter(|_| is_installed("/usr/bin/python3")) {
+    for mode in ["DELETE", "WAL"].into_iter().filter(|_| require("/usr/bin/python3")) {
         let lab = project(compose, &[("db.py", &script.replace("MODE", mode))]);
         let said = expect(&lab, 0, "gate compose.yaml --seeds 4 --recheck-every 2");
         assert_has(&said.err, &["the volume data is shared, so power failures do not affect it"]);

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::kinds::sequence;
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 
 fn run(history: &str, args: &[&str]) -> ProgramOutput {
     let lab = Sandbox::new();
@@ -26,41 +27,29 @@ pub(super) fn gives(history: &str, args: &[&str], code: i32, texts: &[&str]) {
     );
 }
 
-/// Each row of the tables in the shared cases has a file, and what is right.
 #[test]
-fn the_shared_cases_get_what_their_tables_say() {
-    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/cases");
-    let mut checked = 0;
-    for folder in ["histories", "histories-3"] {
-        let Ok(table) = std::fs::read_to_string(cases.join(folder).join("README.md")) else {
-            return println!("skipped: shared data not present");
-        };
-        for cells in
-            table.lines().map(|row| row.split('|').map(str::trim).collect::<Vec<_>>()).filter(|cells| cells.len() > 4)
-        {
-            let names = cells[1].replace(".{txt,edn}", ".txt, .edn");
-            let stem = names.split('.').next().unwrap_or_default();
-            let files = names.split(", ").map(|name| {
-                cases.join(folder).join(if name.starts_with('.') { [stem, name].concat() } else { name.to_owned() })
-            });
-            for file in files.filter(|file| file.is_file()) {
-                let expected = match (stem, cells[3].split("exit ").nth(1)) {
-                    // The first also gives one identifier twice. The second is only to be commented on.
-                    ("error-of-two-lines" | "nil-read-after-writes", _) => 1,
-                    ("all-unknown-txns" | "all-failed", _) => 5,
-                    (_, Some(code)) => code[..1].parse().unwrap(),
-                    (_, None) => 0,
-                };
-                let level = cells[2].split('`').find_map(|part| part.strip_prefix("--level "));
-                let level = level.map_or(vec![], |level| vec!["--level", level]);
-                let said = Sandbox::new()
-                    .run(&[&["history", file.to_str().unwrap(), "--no-explanation"], &level[..]].concat());
-                assert_eq!(said.code, expected, "{}: {}{}", file.display(), said.out, said.err);
-                checked += 1;
-            }
-        }
+fn the_stored_cases_get_the_exit_codes_of_their_table() {
+    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cases/histories");
+    let rows = include_str!("../../cases/histories.md").lines().filter(|line| line.starts_with('|')).skip(2);
+    assert_eq!(rows.clone().count(), cases.read_dir().unwrap().count(), "each file has a row");
+    for row in rows {
+        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+        let [_, name, options, code, ..] = cells[..] else { panic!("too few cells: {row}") };
+        let file = cases.join(name);
+        let mut args = vec!["history", file.to_str().unwrap(), "--no-explanation"];
+        args.extend(options.split_whitespace());
+        let said = Sandbox::new().run(&args);
+        assert_eq!(said.code.to_string(), code, "{name}: {}{}", said.out, said.err);
     }
-    assert!(checked >= 44, "{checked}");
+}
+
+#[test]
+fn many_concurrent_appends_to_one_key_get_a_verdict() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../shared/cases/histories/one-key-150.txt");
+    if require(file) {
+        let said = Sandbox::new().run(&["history", file, "--no-explanation"]);
+        assert_eq!(said.code, 0, "{}{}", said.out, said.err);
+    }
 }
 
 #[test]

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::with_node;
 use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
 use crate::scale::scaled;
 
 fn folder() -> PathBuf {
@@ -64,12 +65,12 @@ fn languages(lab: &Sandbox) -> Vec<String> {
         (vec!["javac", "-d", &classes, &of_java], format!("java -cp {classes} Broadcast")),
     ];
     let scenario = |(number, (build, command)): (usize, (Vec<&str>, String))| {
-        let Ok(built) = Command::new(build[0]).args(&build[1..]).output() else {
-            println!("skipped: {} is not installed", build[0]);
+        if !require(build[0]) {
             return None;
-        };
+        }
+        let built = Command::new(build[0]).args(&build[1..]).output().unwrap();
         assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-        let (_, mut scenario) = scenarios().into_iter().find(|(file, _)| file == "broadcast.json")?;
+        let (_, mut scenario) = scenarios().into_iter().find(|(file, _)| file == "broadcast.json").unwrap();
         scenario["params"] =
             json!({ "command": command, "read_only": Vec::from_iter((build[0] == "javac").then_some(&classes)) });
         lab.write(&format!("{number}.json"), &scenario.to_string());

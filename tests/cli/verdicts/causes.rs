@@ -4,11 +4,15 @@ use serde_json::json;
 
 use super::{expect, with_scenario, with_shell_client};
 use crate::lab::Sandbox;
+use crate::require::require;
 
 #[test]
 fn shrinking_keeps_the_last_node_of_a_group() {
     let outage = json!({ "id": "outage", "at": "500ms", "lasts": "1s", "who": { "group": "queue" },
                          "kind": { "kill": { "strike": "between" } } });
+    if !require("bash") || !require(super::PYTHON) {
+        return;
+    }
     let listens = "import _socket, time; s = _socket.socket(); s.bind((str(), 1)); s.listen(); time.sleep(999)";
     let lab = with_scenario(&json!({
         "nodes": { "queue": 1 }, "never": ["lost"], "faults": { "timeline": [outage] }, "run_for": "2s",
@@ -16,9 +20,7 @@ fn shrinking_keeps_the_last_node_of_a_group() {
                     "facts": { "lost": "^LOST" } },
         "params_of": { "queue": { "command": format!("{} -SI -c '{listens}'", super::PYTHON) } },
     }));
-    if super::run(&lab, "run s.json --out r.json").code == 2 {
-        return println!("skipped: bash or Python is not installed");
-    }
+    expect(&lab, "run s.json --out r.json", 1, &[]);
     expect(&lab, "shrink r.json --budget 150", 0, &["cause 1 fault (outage of queue)"]);
     assert_eq!(lab.json("r.shrunk.json")["nodes"], json!({ "client": 1, "queue": 1, "server": 1 }));
 }

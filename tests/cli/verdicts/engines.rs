@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::{PYTHON, expect, merge, with_python_server};
 use crate::lab::Sandbox;
 use crate::programs::compile;
+use crate::require::require_that;
 use crate::scale::scaled;
 
 /// Serves the functions `get` and `put` over HTTP.
@@ -81,8 +82,9 @@ fn holds_and_breaks(whole: &Sandbox, broken: &Sandbox) {
 /// LMDB calls `fdatasync` for its data, and then writes its commit record with `O_DSYNC`.
 #[test]
 fn lmdb_needs_its_barrier() {
-    if !Command::new(PYTHON).args(["-c", "import lmdb"]).output().is_ok_and(|it| it.status.success()) {
-        return println!("skipped: python3-lmdb is not installed");
+    let imported = Command::new(PYTHON).args(["-c", "import lmdb"]).output();
+    if !require_that("python3-lmdb", imported.is_ok_and(|it| it.status.success())) {
+        return;
     }
     let broken = store(LMDB, &json!({ "system_calls": { "fdatasync": 0 } }));
     holds_and_breaks(&store(LMDB, &json!({})).unwrap(), &broken.unwrap());

@@ -3,21 +3,24 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::require::require;
 use super::{Event, Format, Kind, Value, keyword, read};
+
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/histories");
 
 /// The files of the collection; empty if it is not present.
 pub(super) fn files() -> Vec<(PathBuf, String)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/histories");
+    if !require(DIRECTORY) {
+        return Vec::new();
+    }
     let mut files = Vec::new();
     for part in ["", "cas", "etcd", "kv"] {
-        let Ok(entries) = fs::read_dir(folder.join(part)) else { continue };
+        let entries = fs::read_dir(Path::new(DIRECTORY).join(part)).unwrap();
         files.extend(entries.map(|entry| entry.unwrap().path()));
     }
     files.retain(|path| path.extension().is_some_and(|ending| ["edn", "log", "txt"].iter().any(|&e| ending == e)));
     files.sort();
-    if files.is_empty() {
-        println!("skipped: shared data not present");
-    }
+    assert!(!files.is_empty(), "{DIRECTORY} has no histories");
     files.into_iter().map(|path| (fs::read_to_string(&path).unwrap(), path)).map(|(text, path)| (path, text)).collect()
 }
 
@@ -46,24 +49,21 @@ fn every_shared_history_is_read_to_its_end() {
 
 #[test]
 fn the_shared_histories_contain_the_expected_values() {
-    let of = |name: &str| files().into_iter().find(|(path, _)| path.ends_with(name));
-    if let Some((_, text)) = of("cas/immediate-failure.edn") {
-        let events = read(&text, None).unwrap();
-        let error = Value::List(vec![keyword("temporarily-unavailable"), Value::Nil]);
-        assert_eq!((events[2].kind, events[2].error.as_ref()), (Kind::Fail, Some(&error)));
+    if !require(DIRECTORY) {
+        return;
     }
-    if let Some((_, text)) = of("etcd/etcd_000.log") {
-        let is_info = |event: &&Event| event.kind == Kind::Info;
-        let events = read(&text, None).unwrap();
-        assert!(events.iter().filter(is_info).count() > 0);
-        assert!(events.iter().filter(is_info).all(|event| event.value == keyword("timed-out")));
-    }
-    if let Some((_, text)) = of("kv/c10-ok.txt") {
-        assert!(read(&text, None).unwrap().iter().all(|event| matches!(event.key, Some(Value::Text(_)))));
-    }
-    if let Some((_, text)) = of("multi-register.edn") {
-        assert!(
-            read(&text, None).unwrap().iter().all(|event| *event.f == *"txn" || event.process == keyword("nemesis"))
-        );
-    }
+    let events_of = |name: &str| read(&fs::read_to_string(Path::new(DIRECTORY).join(name)).unwrap(), None).unwrap();
+
+    let events = events_of("cas/immediate-failure.edn");
+    let error = Value::List(vec![keyword("temporarily-unavailable"), Value::Nil]);
+    assert_eq!((events[2].kind, events[2].error.as_ref()), (Kind::Fail, Some(&error)));
+
+    let is_info = |event: &&Event| event.kind == Kind::Info;
+    let events = events_of("etcd/etcd_000.log");
+    assert!(events.iter().filter(is_info).count() > 0);
+    assert!(events.iter().filter(is_info).all(|event| event.value == keyword("timed-out")));
+
+    assert!(events_of("kv/c10-ok.txt").iter().all(|event| matches!(event.key, Some(Value::Text(_)))));
+    let events = events_of("multi-register.edn");
+    assert!(events.iter().all(|event| *event.f == *"txn" || event.process == keyword("nemesis")));
 }

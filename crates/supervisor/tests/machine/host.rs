@@ -7,6 +7,7 @@ use std::path::Path;
 use seedstorm_supervisor::{Command, Cpu};
 
 use crate::compiled;
+use crate::require::{require, require_that};
 use crate::world::{command, run, try_run};
 
 #[test]
@@ -36,8 +37,8 @@ fn programs_see_one_processor_and_one_layout_of_memory() {
 fn the_jvm_sees_that_processor() {
     let jvms = fs::read_dir("/usr/lib/jvm").into_iter().flatten().flatten().filter(|it| !it.path().is_symlink());
     let javas: Vec<_> = jvms.map(|it| it.path().join("bin/java")).filter(|java| java.exists()).collect();
-    if javas.is_empty() {
-        println!("skipped: Java is not installed");
+    if !require_that("a JVM in /usr/lib/jvm", !javas.is_empty()) {
+        return;
     }
     for java in javas {
         let words = [java.to_str().unwrap(), "-Xint", "-XX:+PrintFlagsFinal", "-version"];
@@ -51,6 +52,9 @@ fn the_jvm_sees_that_processor() {
 /// Such an archive records when its jar was modified. With `-Xshare:on`, the JVM exits if that has changed.
 #[test]
 fn the_jvm_accepts_a_class_data_archive_from_the_host() {
+    if !require("javac") {
+        return;
+    }
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().to_str().unwrap();
     let source = "class A { public static void main(String[] none) { System.out.print(1); } }";
@@ -58,9 +62,7 @@ fn the_jvm_accepts_a_class_data_archive_from_the_host() {
     let run_it = format!("-Xint -cp {path}/a.jar A");
     let build = format!("javac A.java && jar cf a.jar A.class && java -XX:ArchiveClassesAtExit=a.jsa {run_it}");
     let built = std::process::Command::new("sh").args(["-c", &build]).current_dir(path).output().unwrap();
-    if !built.status.success() {
-        return println!("skipped: no JDK is installed");
-    }
+    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
     let script = format!(
         "stat -c %Y {path}/a.jar; java -Xshare:on -XX:SharedArchiveFile={path}/a.jsa -Xlog:class+load {run_it}"
     );
@@ -89,8 +91,8 @@ fn a_directory_that_replaces_a_link_does_not_show_its_target() {
     symlink(path("private"), path("named/link")).unwrap();
     let script = format!("ls {0}/ 2>&-; rm /lib64 && mkdir /lib64 && echo /lib64/*", path("named/link"));
     let own = Command { read_only: vec![path("named")], ..command(&["busybox", "sh", "-c", &script]) };
-    if own.find().is_err() || !Path::new("/lib64").is_symlink() {
-        return println!("skipped: it needs busybox, and a link /lib64");
+    if !require("busybox") || !require_that("a symbolic link /lib64", Path::new("/lib64").is_symlink()) {
+        return;
     }
     assert_eq!(try_run(&own, 1).unwrap().printed, "/lib64/*\n");
 }

@@ -1,5 +1,6 @@
 //! What ordinary tools find on a machine.
 
+use crate::require::require;
 use crate::world::run;
 
 fn shell(script: &str, seed: u64) -> String {
@@ -33,10 +34,8 @@ fn the_tools_of_start_scripts_work() {
         ("/usr/bin/setpriv", "setpriv --reuid 1000 --no-new-privs id -u", "1000\n"),
         ("/bin/bash", "bash -c 'cat <(echo a)'", "a\n"),
     ] {
-        if std::fs::exists(program).unwrap() {
+        if require(program) {
             assert_eq!(shell(script, 1), printed, "{script}");
-        } else {
-            println!("skipped: there is no {program}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Builders, and their local stores.
 
 use super::*;
+use crate::require::require_that;
 
 /// Answers as Docker does, with the image in `saved.tar`.
 const DOCKER: &str = r#"#!/bin/sh
@@ -54,7 +55,7 @@ services:
 #[test]
 fn buildah_builds_a_dockerfile() {
     let works = || Command::new("buildah").arg("info").output().is_ok_and(|it| it.status.success());
-    if !are_installed(&["/usr/bin/buildah"]) || !works() {
+    if !are_installed(&["/usr/bin/buildah"]) || !require_that("a working `buildah info`", works()) {
         return;
     }
     let dockerfile = "FROM scratch\nADD base.tar /\nARG WORD\nENV WORD=$WORD\nUSER app\nCMD echo $WORD $(id -u)\n";
