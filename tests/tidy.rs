@@ -21,12 +21,18 @@ const AROUND_SIMULATION: &[&str] = &[
     "crates/cli/src/report",
 ];
 
-const BANNED: &[(&str, &str)] = &[
+/// What simulates and steers programs. Only the bans in `CLOCKS_AND_HASH_MAPS` apply.
+const AROUND_PROGRAMS: &[&str] = &["crates/machine", "crates/search"];
+
+const CLOCKS_AND_HASH_MAPS: &[(&str, &str)] = &[
     ("HashMap", "its order differs from run to run; use BTreeMap or a Vec"),
     ("HashSet", "its order differs from run to run; use BTreeSet or a Vec"),
     ("Instant::now", "the wall clock must not influence a run"),
     ("std::time", "the wall clock must not influence a run"),
     ("SystemTime", "the wall clock must not influence a run"),
+];
+
+const OTHER_BANS: &[(&str, &str)] = &[
     ("thread_rng", "all randomness comes from the seed"),
     ("from_os_rng", "all randomness comes from the seed"),
     ("std::thread", "a run is single-threaded"),
@@ -273,18 +279,61 @@ fn simulated_modules_use_nothing_nondeterministic() {
     for source in sources().iter().filter(|source| !source.is_test()) {
         let is_around = source.is_below(AROUND_SIMULATION);
         let is_simulated = !is_around && source.is_below(SIMULATED);
-        if !is_simulated && !is_around {
+        let other_bans = if is_simulated || is_around { OTHER_BANS } else { &[] };
+        if !is_simulated && !is_around && !source.is_below(AROUND_PROGRAMS) {
             continue;
         }
         let banned = |line: &str, word: &str| code_of(line).contains(word) && (is_simulated || word != "RefCell");
         for (n, line) in source.code.iter().enumerate() {
-            for (word, reason) in BANNED.iter().filter(|(word, _)| banned(line, word)) {
+            for (word, reason) in CLOCKS_AND_HASH_MAPS.iter().chain(other_bans).filter(|(word, _)| banned(line, word)) {
                 problems.push(format!("{}:{}: {word}: {reason}", source.name, n + 1));
             }
             let floats = code_of(line).contains("f64") || code_of(line).contains("f32");
             if is_simulated && floats && !FILES_WITH_FLOATS.contains(&source.name.as_str()) {
                 problems.push(format!("{}:{}: floating point is not allowed here", source.name, n + 1));
             }
+        }
+    }
+    assert_no_problems(&problems);
+}
+
+/// The Rust files and shell scripts below these directories, including tests, each with its relative path and its text.
+fn code_below(directories: &[&str]) -> Vec<(String, String)> {
+    let mut pending: Vec<PathBuf> = directories.iter().map(|name| root().join(name)).collect();
+    let mut files = Vec::new();
+    while let Some(path) = pending.pop() {
+        if path.is_dir() && !path.is_symlink() && !path.ends_with("target") {
+            pending.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if path.extension().is_some_and(|ending| ending == "rs" || ending == "sh") {
+            files.push((path.strip_prefix(root()).unwrap().display().to_string(), fs::read_to_string(&path).unwrap()));
+        }
+    }
+    files
+}
+
+#[test]
+fn ci_runs_every_ignored_test() {
+    // `.ci/run all` runs the ignored tests of these targets without naming them.
+    let targets = ["tests/cli/", "tests/guide/", "tests/install.rs", "tests/protocols/"];
+    let ignores = |line: &str| {
+        line.trim_start().starts_with("#[") && line.split(['[', ']', ' ', ')']).any(|word| word == "ignore")
+    };
+    let mut problems = Vec::new();
+    for (name, text) in code_below(&["crates", "examples", "seedstorm-tokio", "src", "tests", "tools"]) {
+        if text.lines().any(ignores) && !targets.iter().any(|target| name.starts_with(target)) {
+            problems.push(format!("{name}: CI runs ignored tests only in {}", targets.join(", ")));
+        }
+    }
+    assert_no_problems(&problems);
+}
+
+#[test]
+fn tests_skip_only_through_require() {
+    let mut problems = Vec::new();
+    for (name, text) in code_below(&["crates", "seedstorm-tokio", "tests"]) {
+        let prints = text.contains("println!(\"skipped") || text.contains("echo \"skipped");
+        if prints && name.contains("tests") && !name.starts_with("tests/require/") {
+            problems.push(format!("{name}: call `require` of tests/require, so that CI notices what is missing"));
         }
     }
     assert_no_problems(&problems);

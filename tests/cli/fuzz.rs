@@ -2,7 +2,7 @@
 //! interrupted, fill the memory, write outside of the folder that it was given, or send control characters to the
 //! terminal.
 //!
-//! The inputs follow from a seed: `SEED=7 INPUTS=1000000 cargo test-quick --test cli -- --ignored --nocapture fuzz`
+//! The inputs follow from a seed: `SEED=7 INPUTS=1000000 cargo test-quick --test cli -- --nocapture fuzz`
 //! tries a million of them. An input that does harm is kept, and its place is printed.
 
 mod mutate;
@@ -145,15 +145,10 @@ fn keep(input: &Path) -> String {
     fs::copy(input, &path).map_or_else(|error| error.to_string(), |_| path.display().to_string())
 }
 
+/// `SEED` chooses other inputs, `INPUTS` sets their number, and `FIRST` begins with a later one.
 #[test]
 fn no_file_does_harm() {
-    fuzz(1, 0..crate::scale::scaled(4_000));
-}
-
-#[test]
-#[ignore = "runs as long as you like: set INPUTS, SEED for others, and FIRST to begin with a later one"]
-fn no_file_does_harm_in_a_long_campaign() {
     let number = |name: &str| std::env::var(name).map(|text| text.parse().unwrap()).ok();
     let first = number("FIRST").unwrap_or(0);
-    fuzz(number("SEED").unwrap_or(2), first..first + number("INPUTS").unwrap_or(1_000_000));
+    fuzz(number("SEED").unwrap_or(1), first..first + number("INPUTS").unwrap_or(crate::scale::scaled(4_000)));
 }

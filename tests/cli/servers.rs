@@ -4,6 +4,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 use std::ops::Range;
+use std::path::Path;
 
 use crate::installed::require_programs_of;
 use crate::lab::{ProgramOutput, Sandbox};
@@ -18,19 +19,20 @@ fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
 
 /// It holds, and its first run is the same without shortcuts and in another process.
 fn holds(name: &str, seeds: u64) {
-    let seeds = scaled(seeds).max(1);
+    let seeds = scaled(seeds).max(2);
     let Some(said) = gate(&Sandbox::new(), name, &format!("--seeds {seeds} --no-shrink")) else { return };
     assert_eq!(said.code, 0, "{}{}", said.out, said.err);
     assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
 }
 
 /// Checks that one of these seeds violates one of the properties, which have spaces between them. Stops at the first
-/// failure. If that violates another property, runs all seeds.
-fn breaks(name: &str, bug: &str, seeds: Range<u32>, properties: &str) {
+/// failure. If that violates another property, runs all seeds. Returns the directory and the output of the gate.
+fn breaks(name: &str, bug: &str, seeds: Range<u32>, properties: &str) -> Option<(Sandbox, ProgramOutput)> {
+    let lab = Sandbox::new();
     let (from, seeds) = (seeds.start, seeds.len());
     let run = |more: &str| {
         gate(
-            &Sandbox::new(),
+            &lab,
             name,
             &format!("--bug {bug} --from {from} --seeds {seeds} --jobs 1 --no-shrink --recheck-every 0{more}"),
         )
@@ -38,18 +40,43 @@ fn breaks(name: &str, bug: &str, seeds: Range<u32>, properties: &str) {
     let violates = |said: &ProgramOutput| {
         said.code == 1 && properties.split(' ').any(|it| said.out.contains(&format!("VIOLATED: {it}")))
     };
-    let Some(said) = run(" --fail-fast").filter(violates).or_else(|| run("")) else { return };
+    let said = run(" --fail-fast").filter(violates).or_else(|| run(""))?;
     assert!(violates(&said), "{}{}", said.out, said.err);
+    Some((lab, said))
 }
 
-fn shrinks(name: &str, bug: &str, seeds: u32) {
-    let lab = Sandbox::new();
-    let Some(said) = gate(&lab, name, &format!("--bug {bug} --seeds {seeds} --recheck-every 0")) else { return };
-    let faults = lab.json(said.row("shrunk"))["faults"]["timeline"].as_array().unwrap().len();
-    assert!((1..=2).contains(&faults), "{faults} faults: {}", said.out);
+/// Shrinks the failure that a gate found in this directory, and checks that the result still fails and has at most two
+/// faults. Returns their number. Shrinking to the end takes minutes, so the budget grows only until two are left.
+pub(crate) fn shrink_to_two_faults(lab: &Sandbox, found: &ProgramOutput, directory: &Path) -> usize {
+    let run_on_shrunk = |args: &[&str]| {
+        ProgramOutput::of(&lab.command(args).arg(lab.path("shrunk.json")).current_dir(directory).output().unwrap())
+    };
+    for budget in ["8", "24", "200"] {
+        let said = run_on_shrunk(&[
+            "shrink",
+            found.row("reproducer"),
+            "--budget",
+            budget,
+            "--jobs",
+            "1",
+            "--no-report",
+            "--force",
+            "--out",
+        ]);
+        // Exit code 6 says that the budget ran out.
+        assert!(matches!(said.code, 0 | 6), "{}{}", said.out, said.err);
+        let faults = lab.json("shrunk.json")["faults"]["timeline"].as_array().map_or(0, Vec::len);
+        if faults <= 2 {
+            let said = run_on_shrunk(&["run", "--force", "--out", lab.path("again.json").to_str().unwrap()]);
+            assert_eq!(said.code, 1, "{}{}", said.out, said.err);
+            return faults;
+        }
+    }
+    panic!("more than two faults are left: {}", lab.read("shrunk.json"));
 }
 
 /// The tests of a scenario with a bug. It must hold for `holds` seeds, and one of the first `seeds` must find the bug.
+/// That failure must shrink to one or two faults.
 macro_rules! server {
     (slow $module:ident: $($rest:tt)+) => {
         server!(#[ignore = "slow; `.ci/run all` runs it"] $module holds 2: $($rest)+);
@@ -66,13 +93,8 @@ macro_rules! server {
             $(#[$reason])?
             fn holds_and_breaks() {
                 super::holds($name, $holds);
-                super::breaks($name, $bug, 0..$seeds, $property);
-            }
-
-            #[test]
-            #[ignore = "shrinking takes minutes"]
-            fn shrinks_to_two_faults() {
-                super::shrinks($name, $bug, $seeds);
+                let Some((lab, found)) = super::breaks($name, $bug, 0..$seeds, $property) else { return };
+                assert_ne!(super::shrink_to_two_faults(&lab, &found, &lab.path("")), 0, "the bug needs a fault");
             }
         }
     };
@@ -82,7 +104,7 @@ server!(slow zookeeper: "zookeeper", "no-sync", 4, "clean_boot");
 server!(slow sentinel: "sentinel", "no-wait", 6);
 server!(postgres holds 8: "postgres", "async-commit", 8);
 server!(slow postgres_standby: "postgres-standby", "async-standby", 6);
-server!(#[ignore = "needs NATS 2.10, and Debian 12 has 2.9"] nats holds 10: "nats", "default-sync", 10);
+server!(#[ignore = "needs NATS 2.10, which `.ci/run all` builds"] nats holds 10: "nats", "default-sync", 10);
 server!(mariadb holds 6: "mariadb", "lazy-flush", 6);
 server!(flask holds 6: "flask", "no-sync", 6);
 server!(express holds 8: "express", "no-sync", 8);
@@ -114,19 +136,6 @@ system!(mongodb: "write-concern-1", 6..20);
 #[ignore = "slow; `.ci/run all` runs it"]
 fn programs_with_tls_repeat() {
     ["redis-tls", "etcd-tls", "zookeeper-tls"].into_iter().for_each(|name| holds(name, 2));
-}
-
-#[test]
-#[ignore = "it takes hours"]
-fn thirty_seeds_of_each_scenario_hold_and_repeat() {
-    for file in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/program")).unwrap() {
-        let file = file.unwrap().file_name();
-        let Some(name) = file.to_str().unwrap().strip_suffix(".json") else { continue };
-        if let Some(said) = gate(&Sandbox::new(), name, "--seeds 30 --recheck-every 1 --no-shrink") {
-            let is_same = said.out.contains("30 seeds re-run in another process: identical");
-            assert!(said.code == 0 && is_same, "{}{}", said.out, said.err);
-        }
-    }
 }
 
 #[test]

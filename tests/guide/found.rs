@@ -55,15 +55,19 @@ fn the_scenarios_of_hunts_and_faults_can_be_read() {
     }
 }
 
-/// `FAULT=zodb` runs only the rows whose names begin so.
+/// `FAULT=zodb` runs the rows whose names begin so, and `FAULT=` runs all, which installs much software. The default
+/// is a finding that needs only one small package, in a fixed version.
 #[test]
-#[ignore = "needs root, installs much software, and takes long"]
-fn each_row_shows_its_fault() {
+#[ignore = "installs software under /opt/found"]
+fn the_chosen_rows_show_their_faults() {
+    if !crate::require::require_that("root", Command::new("id").arg("-u").output().unwrap().stdout == b"0\n") {
+        return;
+    }
     let shows = |fault: &String| {
         let mut show = Command::new(root().join("examples/found/show.sh"));
         show.arg(fault).env("SEEDSTORM_PROGRAM", env!("CARGO_BIN_EXE_seedstorm")).status().unwrap().success()
     };
-    let chosen = std::env::var("FAULT").unwrap_or_default();
+    let chosen = std::env::var("FAULT").unwrap_or_else(|_| "zodb/killed-in-pack".to_owned());
     let faults: Vec<String> = faults().into_iter().filter(|fault| fault.starts_with(&chosen)).collect();
     assert!(!faults.is_empty(), "no row begins with {chosen}");
     let not_shown: Vec<&String> = faults.iter().filter(|fault| !shows(fault)).collect();

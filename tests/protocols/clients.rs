@@ -6,7 +6,6 @@ use std::marker::PhantomData;
 use seedstorm::campaign::Check;
 use seedstorm::property::{ClusterView, NodeSet, Properties};
 use seedstorm::protocol::kv::check::{Linearizable, SessionOrder};
-use seedstorm::protocol::multi_paxos::MultiPaxos;
 use seedstorm::protocol::raft::Raft;
 use seedstorm::protocol::replicated::Replica;
 use seedstorm::protocol::{BugInfo, ConfigOf, HealedTiming, ParamError, Protocol, Setup};
@@ -57,12 +56,7 @@ impl<P: Protocol<Node: Replica>, C: Properties<P::Node> + 'static> Protocol for 
     }
 }
 
-const RAFT: &str = include_str!("../../scenarios/raft/default.json");
-const SWARM: &str = include_str!("../../scenarios/raft/swarm.json");
-const SNAPSHOTS: &str = include_str!("../../scenarios/raft/snapshots.json");
-const LEASES: &str = include_str!("../../scenarios/raft/lease-reads.json");
 const STALE_READS: &str = include_str!("../../scenarios/raft/stale-reads.json");
-const MULTI_PAXOS: &str = include_str!("../../scenarios/multi_paxos/default.json");
 
 /// Clients only append to values and read them whole, so a command that took effect twice stays visible to the end.
 const APPENDS: &str = r#"{
@@ -86,20 +80,6 @@ fn check<P: Protocol<Node: Replica>, C: Properties<P::Node> + 'static>(scenario:
 
 /// Returns the check of a scenario with this bug injected, or with none.
 type CheckWithBug = fn(Option<&str>) -> Check;
-
-/// The scenarios by name. Each name begins with the protocol.
-const SCENARIOS: [(&str, CheckWithBug); 6] = [
-    ("raft", |bug| check::<Raft, HistoryProperties>(RAFT, bug)),
-    ("raft, swarm", |bug| check::<Raft, HistoryProperties>(SWARM, bug)),
-    ("raft, snapshots", |bug| check::<Raft, HistoryProperties>(SNAPSHOTS, bug)),
-    ("raft, leases", |bug| check::<Raft, HistoryProperties>(LEASES, bug)),
-    ("raft, stale reads", |bug| check::<Raft, HistoryProperties>(STALE_READS, bug)),
-    ("multi_paxos", |bug| check::<MultiPaxos, HistoryProperties>(MULTI_PAXOS, bug)),
-];
-
-fn bugs(name: &str) -> &'static [BugInfo] {
-    if name.starts_with("raft") { <Raft>::BUGS } else { <MultiPaxos>::BUGS }
-}
 
 /// Runs this many seeds with the bug. Returns the properties of client histories that are violated, and how often.
 fn find_violations(check_with: CheckWithBug, bug: Option<&str>, seeds: u64) -> Vec<String> {
@@ -126,21 +106,5 @@ fn client_histories_reveal_commands_that_take_effect_twice() {
         let found = find_violations(check_with, Some("no-dedup"), 40);
         assert!(found.first().is_some_and(|first| first.starts_with(property)), "{found:?}");
         assert_eq!(check_with(None).tally(10).failures(), 0);
-    }
-}
-
-/// `ONLY=raft SEEDS=2000 cargo test-quick --test protocols -- --ignored --nocapture clients::` prints the table.
-#[test]
-#[ignore = "takes minutes; it prints which bugs client histories reveal"]
-fn bugs_that_client_histories_reveal() {
-    let seeds = std::env::var("SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(500);
-    let only = std::env::var("ONLY").unwrap_or_default();
-    for (name, check) in SCENARIOS.into_iter().filter(|(name, _)| name.contains(&only)) {
-        let clean = check(None).tally(seeds);
-        println!("{name}: {} failed, {:?} unknown", clean.failures(), clean.unknown);
-        assert!(clean.findings.is_empty(), "{}", clean.findings[0]);
-        for bug in bugs(name) {
-            println!("  {:<24} {}", bug.name, find_violations(check, Some(bug.name), seeds).join(", "));
-        }
     }
 }

@@ -89,14 +89,16 @@ fn blocking_roughly_matches_the_prediction() {
 
 /// `cargo test-quick --test protocols -- --ignored --nocapture commitment::` prints the table.
 #[test]
-#[ignore = "takes minutes; run it after a change of two-phase commit or of how crashes are drawn"]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn blocking_is_within_five_percent_of_the_prediction() {
     println!(
         "      up transactions  blocked | share measured, predicted | blocked per transaction measured, predicted"
     );
     let sweep = [("4s", 160), ("2s", 120), ("1s", 120), ("500ms", 120), ("250ms", 160)];
     let mut worst: f64 = 0.0;
-    for (up, seeds) in sweep {
+    // The rows with rare crashes need the most transactions.
+    let rows = if crate::wants_whole_tables() { &sweep[..] } else { &sweep[3..] };
+    for &(up, seeds) in rows {
         let errors = compare_with_prediction(up, seeds);
         worst = errors.iter().fold(worst, |worst, error| worst.max(error.abs()));
     }

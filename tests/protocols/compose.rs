@@ -46,14 +46,6 @@ fn both_layers_pass_under_heavy_faults() {
     assert_eq!((tally.runs, tally.empty, tally.excused), (seeds, 0, 0));
 }
 
-/// `cargo test-quick --test protocols -- --ignored compose::` runs the long campaign.
-#[test]
-#[ignore = "takes minutes; run it before a release"]
-fn both_layers_pass_under_many_seeds() {
-    let tally = tally(STORMS, None, 20_000);
-    assert!(tally.findings.is_empty(), "{}", tally.findings[0]);
-}
-
 #[test]
 fn a_bug_of_the_service_violates_its_own_invariant() {
     let tally = tally(CALM, Some(lock::HASTY.name), 20);

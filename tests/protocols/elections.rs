@@ -1,9 +1,9 @@
 //! Compares the duration of the first election with published figures: Figure 9.9 of Ongaro's thesis, five nodes on a
 //! wide-area network. One-way latency is uniform in 30–40 ms, timeouts in 300–600 ms, and all timers start at the
-//! beginning of the run. The regular test runs 10,000 elections per row; the campaign runs 500,000 per row:
+//! beginning of the run. The regular test runs 10,000 elections per row; the campaign runs 50,000, or 500,000 with:
 //!
 //! ```console
-//! cargo test-quick --test protocols -- --ignored --nocapture elections::
+//! SEEDSTORM_TEST_SCALE=1000 cargo test-quick --test protocols -- --ignored --nocapture elections::
 //! ```
 
 use seedstorm::fault::{Fault, FaultEntry, FaultPlan, StrikePoint, Target, Unsynced};
@@ -93,12 +93,14 @@ fn election_times_match_the_published_figures() {
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn election_times_of_a_campaign_match_the_published_figures() {
     println!("{:>6} {:>24} {:>24} {:>24} {:>24} {:>24}", "failed", "mean", "p50", "p90", "p99", "p99.9");
+    // Percentiles of the smaller sample vary about three times as much.
+    let (elections, tolerance) = if crate::wants_whole_tables() { (500_000, 0.03) } else { (50_000, 0.05) };
     let mut worst: f64 = 0.0;
     for row in ROWS {
-        let (mean, quantiles) = measure(row.failed, 500_000);
+        let (mean, quantiles) = measure(row.failed, elections);
         print!("{:>6}", row.failed);
         let published = std::iter::once(row.mean).chain(row.quantiles);
         for (measured, published) in std::iter::once(mean).chain(quantiles).zip(published) {
@@ -107,7 +109,7 @@ fn election_times_of_a_campaign_match_the_published_figures() {
         }
         println!();
     }
-    assert!(worst < 0.03, "{:.2} % away from the published figure", worst * 100.0);
+    assert!(worst < tolerance, "{:.2} % away from the published figure", worst * 100.0);
 }
 
 /// n2 waits less long for a leader than its group does, so it is always elected first.

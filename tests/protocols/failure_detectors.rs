@@ -281,21 +281,23 @@ fn nfd_s_matches_theory_when_mistakes_are_frequent() {
 
 /// `cargo test-quick --test protocols -- --ignored --nocapture failure_detectors::nfd_s` prints the table.
 #[test]
-#[ignore = "takes minutes: mistakes that happen once in a million periods must be seen a thousand times"]
-fn nfd_s_matches_theory_for_all_bounds() {
+#[ignore = "slow; `.ci/run all` runs it"]
+fn nfd_s_matches_theory_when_mistakes_are_rare() {
     println!("T_D^U  mistakes  s.e.  E(T_MR) measured / theory   E(T_M) measured / theory  1-P_A measured / theory");
-    TABLE.iter().for_each(|point| point.assert_matches_theory(64, point.periods));
+    for point in &TABLE {
+        if crate::wants_whole_tables() {
+            point.assert_matches_theory(64, point.periods);
+        } else if point.recurrence < 2_000.0 {
+            // These periods have about a thousand mistakes, or more.
+            point.assert_matches_theory(8, 1_000_000);
+        }
+    }
 }
 
-/// `cargo test-quick --test protocols -- --ignored --nocapture million` prints how long it takes.
 #[test]
-#[ignore = "a million nodes take a while"]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn every_crash_among_a_million_nodes_is_detected() {
-    let start = std::time::Instant::now();
     let outcome = run(&load_scenario("million"), 1);
-    let seconds = start.elapsed().as_secs_f64();
-    let rate = outcome.events as f64 / seconds / 1e6;
-    println!("{} events in {seconds:.1} s, {rate:.2} M/s", outcome.events);
     assert_eq!(outcome.ending, Ending::Completed);
     assert_eq!(outcome.counters.crashes, 1_000);
     let Target::Nodes(crashed) = &outcome.plan.timeline[0].who else {

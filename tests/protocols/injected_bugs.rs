@@ -127,10 +127,19 @@ impl Profile {
         }
     }
 
+    /// Returns whether a seed below `within` violates a property that the bug names. It tries the listed seeds first.
+    fn finds_within(&self, bug: &BugInfo, within: u64) -> bool {
+        let check = self.check(self.scenario, Some(bug.name));
+        let listed = self.seeds.iter().filter(|&&(name, seed, _)| name == bug.name && seed < within);
+        listed.map(|&(_, seed, _)| seed).chain(0..within).any(|seed| {
+            violated_properties(&check.clone().from(seed).tally(1)).iter().any(|name| bug.breaks.contains(name))
+        })
+    }
+
     /// Prints how often each bug is found, and the first failing seeds. `SEEDS` sets the number of seeds (default:
-    /// 4,000), and `ONLY` selects bugs, such as `raft` or `raft/vote-amnesia`. Returns what contradicts this table.
+    /// 4), and `ONLY` selects bugs, such as `raft` or `raft/vote-amnesia`. Returns what contradicts this table.
     fn measure_detection(&self) -> Vec<String> {
-        let seeds = std::env::var("SEEDS").map_or(4_000, |seeds| seeds.parse().expect("SEEDS is a number"));
+        let seeds = std::env::var("SEEDS").map_or(4, |seeds| seeds.parse().expect("SEEDS is a number"));
         let only = std::env::var("ONLY").unwrap_or_default();
         let mut problems = Vec::new();
         for bug in self.bugs().filter(|bug| format!("{}/{}", self.protocol, bug.name).contains(&only)) {
@@ -143,7 +152,7 @@ impl Profile {
                 problems.push(format!("{} violates {property} under seed {seed}, but does not name it", bug.name));
             }
             let within = self.found_within.iter().find(|(name, _)| *name == bug.name).map_or(0, |&(_, within)| within);
-            if !firsts.iter().any(|&(_, seed)| seed < within) {
+            if !self.finds_within(bug, within) {
                 problems.push(format!("{} was not found within {within} seeds", bug.name));
             }
         }
@@ -216,9 +225,10 @@ fn every_property_that_a_bug_names_is_violated_first_under_some_listed_seed() {
     PROFILES.iter().for_each(Profile::check_named_properties);
 }
 
-/// `cargo test-quick --test protocols -- --ignored --nocapture injected_bugs::` prints how often each bug is found.
+/// `SEEDS=4000 cargo test-quick --test protocols -- --ignored --nocapture injected_bugs::` prints how often each bug is
+/// found.
 #[test]
-#[ignore = "takes minutes; run it after a change of a default profile"]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn bugs_are_found_within_the_stated_number_of_seeds() {
     let problems: Vec<String> = PROFILES.iter().flat_map(Profile::measure_detection).collect();
     assert!(problems.is_empty(), "{}", problems.join("\n"));

@@ -49,6 +49,11 @@ fn sim<P: Protocol>(scenario: &str, seed: u64) -> SimOf<P> {
     runner::sim::<P>(&scenario, plan).unwrap()
 }
 
+/// Whether comparisons with theory have all rows and samples of the guide's tables. That takes many minutes.
+fn wants_whole_tables() -> bool {
+    scaled(100) >= 1_000
+}
+
 /// Returns what a run has measured under this name.
 fn reading<'a>(outcome: &'a Outcome, name: &str) -> &'a Reading {
     &outcome.measures.iter().find(|measure| measure.name == name).unwrap_or_else(|| panic!("no {name}")).reading

@@ -17,15 +17,9 @@ const STORMS: &str = "examples/token_ring/scenarios/storms.json";
 
 #[test]
 fn the_token_ring_passes_under_heavy_faults() {
-    let tally = seedstorm::check::<TokenRing>(STORMS).seeds(200);
-    assert_eq!((tally.runs, tally.empty, tally.excused), (200, 0, 0));
-}
-
-/// `cargo test-quick --test protocols -- --ignored own_protocol::` runs the long campaign.
-#[test]
-#[ignore = "takes minutes; run it before a release"]
-fn the_token_ring_passes_under_many_seeds() {
-    assert_eq!(seedstorm::check::<TokenRing>(STORMS).seeds(20_000).empty, 0);
+    let seeds = crate::scaled(800);
+    let tally = seedstorm::check::<TokenRing>(STORMS).seeds(seeds);
+    assert_eq!((tally.runs, tally.empty, tally.excused), (seeds, 0, 0));
 }
 
 #[test]

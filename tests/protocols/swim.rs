@@ -130,9 +130,10 @@ fn the_time_to_first_detection_matches_theory() {
 
 /// `cargo test-quick --test protocols -- --ignored --nocapture swim::` prints the table.
 #[test]
-#[ignore = "takes a minute in a release build"]
+#[ignore = "slow; `.ci/run all` runs it"]
 fn the_time_to_first_detection_matches_theory_within_two_percent() {
-    compare_with_theory(&[5, 10, 30, 100], 10_000, 0.02);
+    let members: &[u64] = if crate::wants_whole_tables() { &[5, 10, 30, 100] } else { &[5, 10] };
+    compare_with_theory(members, 10_000, 0.02);
 }
 
 fn outcome(scenario: &str, seed: u64) -> Outcome {

@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 use tempfile::TempDir;
 
@@ -188,8 +187,8 @@ fn events_can_be_filtered() {
     assert_eq!(browser.console_errors(), [""; 0]);
 }
 
-/// Opens the page of a run with 100,000 events. Returns how long that took, and the browser.
-fn open_long_run() -> Option<(Duration, Browser)> {
+/// Opens the page of a run with 100,000 events.
+fn open_long_run() -> Option<Browser> {
     let browser = Browser::start()?;
     let folder = TempDir::new().unwrap();
     std::fs::write(folder.path().join("long.json"), LONG).unwrap();
@@ -198,12 +197,12 @@ fn open_long_run() -> Option<(Duration, Browser)> {
     let took = browser.open(&page, "");
     assert!(bytes < 10 << 20, "{bytes} bytes");
     println!("{bytes} bytes, {took:?} to open");
-    Some((took, browser))
+    Some(browser)
 }
 
 #[test]
 fn a_page_of_a_hundred_thousand_events_works() {
-    let Some((_, browser)) = open_long_run() else { return };
+    let Some(browser) = open_long_run() else { return };
     let text = browser.text();
     let report = browser.text_of("text-report");
     let events = report.split_once(" of virtual time, ").unwrap().1;
@@ -220,17 +219,4 @@ fn a_page_of_a_hundred_thousand_events_works() {
     browser.script("document.querySelectorAll('.row')[5].click()");
     assert!(browser.script("return location.hash").as_str().unwrap().contains("&r="));
     assert_eq!(browser.console_errors(), [""; 0]);
-}
-
-/// Run it on an idle machine: `cargo test-quick --test cli -- --ignored browser::`.
-#[test]
-#[ignore = "it measures time"]
-fn a_hundred_thousand_events_open_in_three_seconds() {
-    let Some((took, browser)) = open_long_run() else { return };
-    assert!(took < Duration::from_secs(3), "{took:?}");
-    // Measures the time per frame while the wheel zooms in and out.
-    let script = "const start = performance.now(); const canvas = document.getElementById('diagram'); \
-                  for (let k = 0; k < 20; k++) { canvas.dispatchEvent(new WheelEvent('wheel', { deltaY: k % 2 ? 300 : -300, cancelable: true })); \
-                  canvas.getContext('2d').getImageData(0, 0, 1, 1); } return (performance.now() - start) / 20";
-    println!("{:.1} ms a turn of the wheel", browser.script(script).as_f64().unwrap());
 }

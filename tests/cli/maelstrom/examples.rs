@@ -9,6 +9,7 @@ use super::with_node;
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::require::require;
 use crate::scale::scaled;
+use crate::servers::shrink_to_two_faults;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/maelstrom")
@@ -35,17 +36,19 @@ fn holds(lab: &Sandbox, file: &str, options: &str) {
     assert!(said.code == 0 && said.out.contains("in another process: identical"), "{}{}", said.out, said.err);
 }
 
-/// Finds each mistake within 100 seeds, and returns what is printed about it.
-fn mistakes(lab: &Sandbox) -> Vec<ProgramOutput> {
-    let mut all = Vec::new();
+/// Finds each mistake within 100 seeds, and shrinks it. Returns the number of mistakes.
+fn find_and_shrink_mistakes(lab: &Sandbox) -> usize {
+    let mut count = 0;
     for (file, scenario) in scenarios() {
         for bug in scenario["params"]["bugs"].as_object().unwrap().keys() {
-            let said = gate(lab, &file, &format!("--bug {bug} --seeds 100 --fail-fast --recheck-every 0 --no-shrink"));
+            let options = format!("--bug {bug} --seeds 100 --jobs 1 --fail-fast --recheck-every 0 --no-shrink");
+            let said = gate(lab, &file, &options);
             assert!(said.code == 1 && said.out.contains("VIOLATED: workload"), "{}{}", said.out, said.err);
-            all.push(said);
+            shrink_to_two_faults(lab, &said, &folder());
+            count += 1;
         }
     }
-    all
+    count
 }
 
 /// The scenario of the broadcast in each language that is installed.
@@ -83,31 +86,11 @@ fn languages(lab: &Sandbox) -> Vec<String> {
 fn each_workload_holds_and_breaks() {
     let Some(lab) = with_node("pass") else { return };
     scenarios().iter().for_each(|(file, _)| holds(&lab, file, &format!("--seeds {}", scaled(12))));
-    assert_eq!(mistakes(&lab).len(), 11);
+    assert_eq!(find_and_shrink_mistakes(&lab), 11);
 }
 
 #[test]
 fn each_language_repeats() {
     let Some(lab) = with_node("pass") else { return };
     languages(&lab).iter().for_each(|file| holds(&lab, file, &format!("--seeds {}", scaled(6))));
-}
-
-#[test]
-#[ignore = "shrinking takes ten minutes"]
-fn each_mistake_shrinks_to_two_faults() {
-    let Some(lab) = with_node("pass") else { return };
-    for found in mistakes(&lab) {
-        let mut shrink = lab.command(&["shrink", found.row("reproducer"), "--force", "--out"]);
-        let said = ProgramOutput::of(&shrink.arg(lab.path("shrunk.json")).current_dir(folder()).output().unwrap());
-        let faults = lab.json("shrunk.json")["faults"]["timeline"].as_array().map_or(0, Vec::len);
-        assert!(faults <= 2, "{}", said.out);
-    }
-}
-
-#[test]
-#[ignore = "it takes half an hour on two cores"]
-fn many_seeds_repeat() {
-    let Some(lab) = with_node("pass") else { return };
-    scenarios().iter().for_each(|(file, _)| holds(&lab, file, "--seeds 20 --recheck-every 1"));
-    languages(&lab).iter().for_each(|file| holds(&lab, file, "--seeds 200 --recheck-every 1"));
 }

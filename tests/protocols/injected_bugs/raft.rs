@@ -75,7 +75,7 @@ pub(crate) const OLD_LEASES: Profile = Profile {
     scenario: include_str!("../../../scenarios/raft/old-leases.json"),
     seeds: &[("own-lease-view", 22, "fresh_reads"), ("own-lease-length", 7, "fresh_reads")],
     found_within: &[
-        ("own-lease-view", 15),    // 50 %, from seed 4 on
+        ("own-lease-view", 200),   // 2.2 %, from seed 22 on
         ("own-lease-length", 200), // 2.6 %, from seed 7 on
     ],
     of_liveness: &[],

@@ -438,15 +438,3 @@ fn many_transactions_are_checked_quickly_and_without_recursion() {
     assert_eq!((finding.anomaly, finding.edges.len()), (Anomaly::G2Item, count as usize));
     assert!(!finding.is_shortest, "the search ended before it was complete");
 }
-
-/// `cargo test --release --lib serializability -- --ignored --nocapture` prints the time for 100,000 transactions.
-#[test]
-#[ignore = "measures time"]
-fn cost() {
-    for lag in [0, 1] {
-        let (transactions, orders) = counters(100_000, lag);
-        let begun = std::time::Instant::now();
-        let findings = check(&transactions, &orders).findings;
-        println!("lag {lag}: {:?}, {} findings", begun.elapsed(), findings.len());
-    }
-}

@@ -256,38 +256,6 @@ fn transactions_on_registers_are_not_detected_as_transactions_on_lists() {
     assert!(crate::checker::check_history(ObjectModel::Registers, &registers, Limits::default()).is_ok());
 }
 
-/// `cargo test --release --lib list_append -- --ignored --nocapture` prints the time for 100,000 transactions.
-#[test]
-#[ignore = "measures time"]
-fn cost() {
-    let mut rng = RngKey::new(Seed(1)).stream();
-    let mut text = String::new();
-    let mut lists: BTreeMap<u64, Vec<String>> = BTreeMap::new();
-    for n in 0..100_000_u64 {
-        let [mut asked, mut given] = [String::new(), String::new()];
-        for step in 0..3 {
-            // Each list is used for a while, as in Elle's histories.
-            let key = n / 300 + rng.below(5);
-            let list = lists.entry(key).or_default();
-            if rng.below(2) == 0 {
-                list.push((3 * n + step).to_string());
-                let append = format!("[:append {key} {}] ", 3 * n + step);
-                asked += &append;
-                given += &append;
-            } else {
-                asked += &format!("[:r {key} nil] ");
-                given += &format!("[:r {key} [{}]] ", list.join(" "));
-            }
-        }
-        text += &format!("{{:process 0, :type :invoke, :f :txn, :value [{asked}]}}\n");
-        text += &format!("{{:process 0, :type :ok, :f :txn, :value [{given}]}}\n");
-    }
-    let operations = operations(&text);
-    let begun = std::time::Instant::now();
-    let lists = list_append(&operations).unwrap();
-    println!("{:?}: {} reads, {} anomalies", begun.elapsed(), lists.reads, lists.anomalies.len());
-}
-
 /// Two thousand reads miss two thousand appends whose order is unknown. This gives four million dependencies, and a
 /// write skew follows them.
 #[test]
