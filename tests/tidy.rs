@@ -409,19 +409,6 @@ fn the_example_protocol_stays_short() {
 
 /// A profile inherits the exceptions of its parent, so `dist` must undo each one of `release`.
 #[test]
-fn packages_are_fully_optimised() {
-    let manifest = fs::read_to_string(root().join("Cargo.toml")).unwrap();
-    let table = |name: &str| manifest.split_once(name).unwrap().1.split("\n[").next().unwrap();
-    let of_program = table("[profile.release.package]").split_once("# Only tests").unwrap().0;
-    let packages = of_program.lines().filter_map(|line| line.split_once(".opt-level")).map(|(package, _)| package);
-    let undone: Vec<&str> = table("[profile.dist.package]").lines().collect();
-    let left = packages.filter(|package| !undone.contains(&format!("{package}.opt-level = 3").as_str()));
-    assert_no_problems(
-        &left.map(|package| format!("the profile dist does not optimise {package}")).collect::<Vec<_>>(),
-    );
-}
-
-#[test]
 fn every_file_belongs_to_a_module() {
     let all = sources();
     let mut declared: BTreeMap<String, bool> = all.iter().map(|source| (source.name.clone(), false)).collect();

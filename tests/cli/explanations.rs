@@ -8,7 +8,8 @@ const FIRST_SENTENCE: &str = "At 0.840s, n0, the leader of term 5, committed ent
 /// Asserts that a text has these parts, in this order.
 #[track_caller]
 fn assert_in_order(text: &str, parts: &[&str]) {
-    let places: Vec<usize> = parts.iter().map(|part| text.find(part).unwrap_or_else(|| panic!("no {part}: {text}"))).collect();
+    let places: Vec<usize> =
+        parts.iter().map(|part| text.find(part).unwrap_or_else(|| panic!("no {part}: {text}"))).collect();
     assert!(places.is_sorted(), "{parts:?} are at {places:?}: {text}");
 }
 

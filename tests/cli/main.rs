@@ -8,6 +8,7 @@ mod clients;
 mod compose;
 #[path = "../examples/mod.rs"]
 mod examples;
+mod explanations;
 mod exported;
 mod figures;
 mod first_steps;

@@ -10,7 +10,7 @@ use seedstorm::scenario::Document;
 
 use crate::book::root;
 
-const LIST: &str = "reports/found/README.md";
+const LIST: &str = "examples/found/README.md";
 
 /// The rows about findings in a page, each with its name, such as `foca/pair-falls-silent`.
 fn rows(page: &str) -> Vec<(String, String)> {
@@ -23,16 +23,34 @@ fn faults() -> Vec<String> {
     rows(LIST).into_iter().map(|(name, _)| name).collect()
 }
 
+/// The path of a finding's report, relative to the list. Consensus crates have example packages of their own.
+fn report_of(finding: &str) -> String {
+    let (software, name) = finding.split_once('/').unwrap();
+    if root().join("examples/found").join(software).is_dir() {
+        format!("{finding}.md")
+    } else {
+        format!("../{}/scenarios/{name}.md", software.replace('-', "_"))
+    }
+}
+
 fn files_in(folder: impl Into<PathBuf>) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(root().join(folder.into())).unwrap().map(|entry| entry.unwrap().path())
 }
 
 #[test]
 fn rows_and_reports_are_about_the_same_faults() {
-    let rows: BTreeSet<String> = faults().iter().map(|fault| fault.replace('/', "-") + ".md").collect();
-    let reports = files_in("reports/found").map(|path| path.file_name().unwrap().to_string_lossy().into_owned());
-    assert_eq!(rows, reports.filter(|name| name != "README.md").collect());
-    assert_eq!(rows.len(), faults().len(), "a fault has two rows");
+    let mut listed = BTreeSet::new();
+    for (name, row) in rows(LIST) {
+        let link = report_of(&name);
+        assert!(row.contains(&format!("]({link})")), "{name} does not link to {link}");
+        let report = root().join("examples/found").join(&link).canonicalize().expect(&link);
+        assert!(report.with_extension("json").is_file(), "{link} has no scenario beside it");
+        assert!(listed.insert(report), "{name} has two rows");
+    }
+    let folders = files_in("examples/found").chain(files_in("examples").map(|example| example.join("scenarios")));
+    let files = folders.filter(|path| path.is_dir()).flat_map(files_in);
+    let reports = files.filter(|path| path.extension().is_some_and(|ending| ending == "md"));
+    assert_eq!(listed, reports.map(|path| path.canonicalize().unwrap()).collect());
 }
 
 #[test]
@@ -40,7 +58,7 @@ fn the_rows_of_the_guide_are_those_of_the_list() {
     let (shown, listed) = (rows("docs/src/explanation/found.md"), rows(LIST));
     assert_eq!(shown.len(), 12, "the page says how many it has");
     for (name, row) in shown {
-        let linked = row.replace(&format!("`{name}`"), &format!("[`{name}`]({}.md)", name.replace('/', "-")));
+        let linked = row.replace(&format!("`{name}`"), &format!("[`{name}`]({})", report_of(&name)));
         assert!(listed.contains(&(name, linked)), "{row}");
     }
 }

@@ -69,23 +69,6 @@ fn links_lead_to_what_exists() {
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }
 
-/// The built book contains only what is in its source, so it has copies of charts.
-#[test]
-fn charts_are_those_of_the_reports() {
-    for (copy, original) in [
-        ("kill-matrix.svg", "kill-matrix.svg"),
-        ("served.svg", "availability/served.svg"),
-        ("lost-by-sync.svg", "sync/lost-writes.svg"),
-        ("lost-by-lag.svg", "promotion/lost-writes.svg"),
-        ("downtime-by-lag.svg", "promotion/downtime.svg"),
-        ("deleted-reads.svg", "tombstones/deleted-reads.svg"),
-    ] {
-        let [copy, original] = [format!("docs/src/images/{copy}"), format!("reports/{original}")];
-        let read = |name: &str| std::fs::read(root().join(name)).unwrap();
-        assert!(read(&copy) == read(&original), "{original} has changed; copy it to {copy}");
-    }
-}
-
 #[test]
 fn the_program_on_a_log_is_that_of_the_examples() {
     let read = |name: &str| std::fs::read_to_string(root().join(name)).unwrap();

@@ -3,7 +3,9 @@
 
 use std::marker::PhantomData;
 
+use crate::explained::explained;
 use seedstorm::campaign::Check;
+use seedstorm::explain::{Explanation, RunRecord};
 use seedstorm::property::{ClusterView, NodeSet, Properties};
 use seedstorm::protocol::kv::check::{Linearizable, SessionOrder};
 use seedstorm::protocol::raft::Raft;
@@ -36,6 +38,10 @@ impl<P: Protocol<Node: Replica>, C: Properties<P::Node> + 'static> Protocol for 
 
     fn config(setup: &Setup<'_, P::Params>) -> Result<ConfigOf<P>, ParamError> {
         P::config(setup)
+    }
+
+    fn explain(run: &RunRecord<'_, P::Node>) -> Option<Explanation> {
+        P::explain(run)
     }
 
     fn core(
@@ -107,4 +113,14 @@ fn client_histories_reveal_commands_that_take_effect_twice() {
         assert!(found.first().is_some_and(|first| first.starts_with(property)), "{found:?}");
         assert_eq!(check_with(None).tally(10).failures(), 0);
     }
+}
+
+#[test]
+fn violations_of_client_histories_are_explained_by_operations() {
+    let explanations = [
+        (ProtocolRunner::<WithProperties<Raft, HistoryProperties>>::NEW, STALE_READS, "local-read"),
+        (ProtocolRunner::<WithProperties<Raft, (SessionOrder,)>>::NEW, APPENDS, "no-dedup"),
+    ]
+    .map(|(runner, scenario, bug)| (0..40).find_map(|seed| explained(runner, scenario, bug, seed)).unwrap());
+    insta::assert_snapshot!(explanations.join("\n"));
 }

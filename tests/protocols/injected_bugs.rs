@@ -8,6 +8,7 @@
 mod checkpoint;
 mod commitment;
 mod coordination;
+mod explanations;
 mod heartbeat;
 mod multi_paxos;
 mod paxos;

@@ -10,6 +10,7 @@ mod compose;
 mod correct_code;
 mod disabled;
 mod elections;
+mod explained;
 mod explore;
 mod failure_detectors;
 mod fault_points;

@@ -4,6 +4,7 @@
 #[path = "../../examples/token_ring/protocol.rs"]
 pub(crate) mod protocol;
 
+use crate::explained::explained;
 use protocol::{Fact, Msg, TokenRing};
 use seedstorm::fault::FaultPlan;
 use seedstorm::process::turn::Input;
@@ -26,6 +27,14 @@ fn the_token_ring_passes_under_heavy_faults() {
 fn injected_bugs_violate_what_their_scenarios_expect() {
     seedstorm::check::<TokenRing>("examples/token_ring/scenarios/duplicate-token.json").seeds(50);
     seedstorm::check::<TokenRing>("examples/token_ring/scenarios/unsynced-token.json").seeds(50);
+}
+
+#[test]
+fn a_protocol_can_explain_its_violations() {
+    let scenario = std::fs::read_to_string(STORMS).unwrap();
+    let explanation =
+        (0..50).find_map(|seed| explained(ProtocolRunner::<TokenRing>::NEW, &scenario, "duplicate-token", seed));
+    insta::assert_snapshot!(explanation.unwrap());
 }
 
 /// Returns a run of three nodes without faults. Messages take 2 ms, and a node stays inside for 10 ms.
