@@ -54,7 +54,9 @@ fn replay_with_page() -> (Sandbox, String, Value) {
 #[test]
 fn a_page_describes_the_violation_and_needs_no_other_files() {
     let (lab, page, run) = replay_with_page();
-    let said = lab.run(&["replay", &format!("failures/{}", lab.files_in("failures")[0])]);
+    let mut said = lab.run(&["replay", &format!("failures/{}", lab.files_in("failures")[0])]);
+    // A line of the explanation may begin with one of these words too.
+    said.out.drain(..said.out.find("property says").unwrap());
     for label in ["property says", "violation", "term", "entry"] {
         let told = said.row(label).split("  ").next().unwrap();
         assert!(page.contains(&format!(">{told}</dd>")), "{label}: {told:?}");

@@ -50,7 +50,7 @@ fn an_excerpt_says_that_a_node_was_down_when_a_message_arrived() {
             "seeds": { "network": "4955949017928981418", "node": "7020249947653992031", "workload": "3489260367041215747" },
             "timeline": [{ "id": "kill-1", "at": "350ms", "lasts": "10ms", "who": 1, "kind": { "kill": {} } }] } }"#;
     lab.write("down.json", scenario);
-    let out = lab.run(&["run", "down.json"]).out;
+    let out = lab.run(&["run", "down.json", "--verbose"]).out;
     let mut rest = out.lines().skip_while(|line| !(line.contains("receives from n0") && line.ends_with("Commit)")));
     assert!(rest.nth(1).is_some_and(|line| line.ends_with("an input is dropped: the node is down")), "{out}");
 }
