@@ -407,7 +407,6 @@ fn the_example_protocol_stays_short() {
     assert!(lines <= 100, "{lines} lines of code");
 }
 
-/// A profile inherits the exceptions of its parent, so `dist` must undo each one of `release`.
 #[test]
 fn every_file_belongs_to_a_module() {
     let all = sources();

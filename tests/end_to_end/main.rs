@@ -7,3 +7,13 @@
 mod programs;
 mod project;
 mod protocols;
+
+/// Shows on other platforms that the tests of Compose files did not run.
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[test]
+fn programs() {
+    #[expect(dead_code, reason = "no file is required")]
+    #[path = "../require/mod.rs"]
+    mod require;
+    assert!(!require::require_that("x86-64 Linux", false));
+}

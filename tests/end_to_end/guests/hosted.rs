@@ -22,7 +22,18 @@ struct EpollEvent {
     data: u64,
 }
 
+/// A `struct flock`. With zeros in the rest, it covers the whole file.
+#[repr(C)]
+struct RecordLock {
+    kind: i16,
+    whence: i16,
+    rest: [i64; 3],
+}
+
 unsafe extern "C" {
+    fn fcntl(fd: i32, command: i32, ...) -> i32;
+    safe fn timerfd_create(clock: i32, flags: i32) -> i32;
+    safe fn timerfd_settime(fd: i32, flags: i32, new: &[i64; 4], old: Option<&mut [i64; 4]>) -> i32;
     safe fn epoll_create1(flags: i32) -> i32;
     safe fn epoll_ctl(epoll: i32, operation: i32, fd: i32, event: &EpollEvent) -> i32;
     fn epoll_wait(epoll: i32, events: *mut EpollEvent, count: i32, timeout_ms: i32) -> i32;
@@ -42,9 +53,10 @@ fn main() -> io::Result<()> {
         println!("{} {}", io::read_to_string(io::stdin())?, parent_id());
         process::exit(7);
     }
-    for check in [file_data, file_names, locks, mappings, tcp, other_sockets, readiness, processes] {
+    for check in [file_data, file_names, locks, record_locks, mappings, tcp, other_sockets, readiness, processes] {
         check()?;
     }
+    timers();
     threads();
     signals();
     Ok(())
@@ -109,6 +121,24 @@ fn locks() -> io::Result<()> {
     assert!(other.try_lock_shared().is_ok() && other.try_lock().is_err());
     drop(one);
     assert!(other.try_lock().is_ok() && File::open("lock")?.try_lock_shared().is_err());
+    Ok(())
+}
+
+fn record_locks() -> io::Result<()> {
+    // Unlike those of `F_SETLK`, these locks conflict within one process too.
+    const OFD_SETLK: i32 = 37;
+    const OFD_SETLKW: i32 = 38;
+    const WRITE: RecordLock = RecordLock { kind: 1, whence: 0, rest: [0; 3] };
+    // SAFETY: both commands take a pointer to a `struct flock`.
+    let lock = |file: &File, command: i32| unsafe { fcntl(file.as_raw_fd(), command, &WRITE) };
+    let (holder, other, began) = (File::create("records")?, File::create("records")?, Instant::now());
+    assert_eq!(lock(&holder, OFD_SETLK), 0);
+    thread::spawn(move || {
+        thread::sleep(TICK);
+        drop(holder);
+    });
+    assert_eq!((lock(&other, OFD_SETLK), io::Error::last_os_error().kind()), (-1, ErrorKind::WouldBlock));
+    assert!(lock(&other, OFD_SETLKW) == 0 && began.elapsed() >= TICK);
     Ok(())
 }
 
@@ -196,6 +226,24 @@ fn processes() -> io::Result<()> {
     assert_eq!(killed.wait()?.signal(), Some(9));
     assert_fails(Command::new("./missing").spawn(), ErrorKind::NotFound);
     Ok(())
+}
+
+/// Setting a timer again discards the expirations that were not read.
+fn timers() {
+    const MONOTONIC: i32 = 1;
+    const NONBLOCK: i32 = 0o4000;
+    let timer = timerfd_create(MONOTONIC, NONBLOCK);
+    let set = |seconds: i64, nanos: i64| assert_eq!(timerfd_settime(timer, 0, &[0, 0, seconds, nanos], None), 0);
+    for (set_again, expected) in [(None, 1), (Some(100), 0), (Some(0), 0)] {
+        set(0, 1_000_000);
+        thread::sleep(TICK);
+        if let Some(seconds) = set_again {
+            set(seconds, 0);
+        }
+        let mut expirations = 0;
+        eventfd_read(timer, &mut expirations);
+        assert_eq!(expirations, expected);
+    }
 }
 
 fn threads() {

@@ -77,6 +77,30 @@ x-seedstorm: {{{settings}}}
 }
 
 #[test]
+fn a_service_with_a_health_check_or_a_dependant_is_no_test_whatever_its_name() {
+    let compose = "
+services:
+  checked-test: {command: ./guest idle, healthcheck: {test: [CMD, ./guest, exit, '0']}}
+  needed-test: {command: ./guest idle}
+  test: {command: ./guest sleep 20, depends_on: [needed-test]}
+";
+    let run = Run::without_faults(Exit::Holds, compose);
+    let tests = Vec::from_iter(run.json["outcome"]["assertions"].as_object().unwrap().keys());
+    assert_eq!(tests, ["test: guest sleep 20"]);
+}
+
+#[test]
+fn the_only_driver_of_a_template_runs_in_every_seed() {
+    let tests = "[{command: ./guest say driver, template: main}]";
+    let project =
+        application(&format!("services:\n  db: {{command: ./guest ready then idle, x-seedstorm: {{tests: {tests}}}}}"));
+    for seed in 0..6 {
+        let run = Run::of(&project, Exit::Holds, &format!("--faults none --seed {seed}"));
+        assert!(run.lines("db").contains(&"driver"), "seed {seed}: {}", run.logs);
+    }
+}
+
+#[test]
 fn tests_wait_for_the_setup_and_run_in_their_phases() {
     let compose = "
 services:
