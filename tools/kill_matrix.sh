@@ -12,8 +12,8 @@ stored=$(python3 -c 'import json, sys
 for profile in json.load(sys.stdin)["profiles"]:
     print(profile["file"])' <reports/kill-matrix.json)
 mapfile -t scenarios <<<"$stored"
-# Exit code 5 means that some bug was not detected, which the last line of the text says.
-text=$(COLUMNS=120 "$program" bugs "${scenarios[@]}" "$@" --seeds "${SEEDS:-1000}" --force \
+# Exit code 5 means that some bug was not detected, which the end of the text says.
+text=$("$program" bugs "${scenarios[@]}" "$@" --seeds "${SEEDS:-1000}" --force \
   --out reports/kill-matrix.json --chart docs/src/images/kill-matrix.svg) || [ $? -eq 5 ]
 printf '%s\n' "$text" >reports/kill-matrix.txt
-tail -n 2 reports/kill-matrix.txt
+echo "${text##*$'\n\n'}"
