@@ -373,6 +373,10 @@ pub(crate) fn read_part(file: &File, offset: u64, most: usize) -> Vec<u8> {
 
 /// Whether seedstorm has written this file, or all that is in this directory.
 fn is_own_output(path: &Path) -> bool {
+    // These are temporary, and are about to be renamed.
+    if path.file_name().is_some_and(|name| name.as_bytes().starts_with(b".seedstorm-")) {
+        return true;
+    }
     let is_output = |path: &Path| {
         let has_suffix = |suffix: &str| path.as_os_str().as_bytes().ends_with(suffix.as_bytes());
         let has_start = |(suffix, start): (&str, &[u8])| {

@@ -19,7 +19,7 @@ use super::shrink::default_output;
 use crate::report::files::{save_if_new, unused_path};
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
-use seedstorm_base::atomic_file::{temporary_file_in, write_atomically};
+use seedstorm_base::atomic_file::{parent_directory, temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
     Artifacts, FailingRun, Finding, GuidedSearch, Job, Nondeterminism, ScenarioResults,
@@ -120,9 +120,13 @@ impl FailureArgs {
     }
 
     pub(super) fn save(&self, job: &Job<'_>, reproducer: Reproducer) -> Result<Saved, CliError> {
-        std::fs::create_dir_all(&self.out).map_err(|error| CliError::unwritable(&self.out, &error))?;
         let stem = scenario_name(job.document.file().unwrap_or_default());
-        let place = self.out.join(format!("{stem}-{}", file_name(&reproducer)));
+        let name = format!("{stem}-{}", file_name(&reproducer));
+        let place = self.out.join(&name);
+        if !self.out.exists() && create_directory_with(&self.out, &name, &reproducer).is_ok() {
+            return Ok(Saved { reproducer, path: place, is_new: true });
+        }
+        std::fs::create_dir_all(&self.out).map_err(|error| CliError::unwritable(&self.out, &error))?;
         let (path, is_new) = save_if_new(&reproducer, &place).map_err(|error| CliError::unwritable(&place, &error))?;
         Ok(Saved { reproducer, path, is_new })
     }
@@ -211,6 +215,15 @@ impl Saved {
         let replay = command(&format!("replay {}", quote(&reproducer)));
         Artifacts { reproducer, replay, ..Artifacts::default() }
     }
+}
+
+/// Creates a directory and its first reproducer in one step. Simulated programs do not see a directory of reproducers,
+/// but they would see it while it is still empty, and other seeds are running meanwhile.
+fn create_directory_with(directory: &Path, name: &str, reproducer: &Reproducer) -> std::io::Result<()> {
+    let staged = parent_directory(directory).join(format!(".seedstorm-{}-{name}", std::process::id()));
+    std::fs::create_dir(&staged)?;
+    let created = reproducer.save(&staged.join(name)).and_then(|()| std::fs::rename(&staged, directory));
+    created.inspect_err(|_| _ = std::fs::remove_dir_all(&staged))
 }
 
 fn panicked_at_start(seed: Seed, panic: &CaughtPanic) -> CliError {
