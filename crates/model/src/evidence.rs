@@ -5,6 +5,9 @@ use std::fmt;
 use seedstorm_base::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
+/// The name of the value that holds the [cause](crate::failure::FailureCause) of a failure. Reports do not show it.
+pub(crate) const CAUSE: &str = "seedstorm.cause";
+
 /// The evidence of a violation. Findings are grouped by the kind and the names of the values; the values distinguish
 /// the violations of one group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,12 +50,23 @@ impl Evidence {
         self.values.push((name.to_owned(), text));
         self
     }
+
+    /// The values that are meant for readers. The others only serve to compare failures.
+    pub fn details(&self) -> impl Iterator<Item = &(String, String)> {
+        self.values.iter().filter(|(name, _)| name != CAUSE)
+    }
+
+    /// The value with this name.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<&str> {
+        self.values.iter().find(|(known, _)| known == name).map(|(_, text)| text.as_str())
+    }
 }
 
 impl fmt::Display for Evidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.kind)?;
-        for (place, (name, value)) in self.values.iter().enumerate() {
+        for (place, (name, value)) in self.details().enumerate() {
             write!(f, "{} {name} {value}", if place == 0 { ":" } else { "," })?;
         }
         Ok(())

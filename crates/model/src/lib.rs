@@ -5,6 +5,7 @@ extern crate self as seedstorm;
 
 mod evidence;
 pub mod explain;
+pub mod failure;
 pub mod fault;
 pub mod orchestrator;
 pub mod process;

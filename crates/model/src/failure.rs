@@ -1,0 +1,65 @@
+//! The identity of a failure: which test or service has failed, and with which assertion or error.
+//!
+//! Two runs show the same bug if they violate one property and have the same [`FailureCause`]. A cause leaves out what
+//! varies between seeds, such as the replica, the time, and the values in a message.
+//!
+//! Files store a failure as [`Evidence`](crate::property::Evidence), with its cause in a value that reports do not
+//! show. No other code reads the sentences of that evidence, so they can be reworded freely.
+
+mod exit;
+mod stored;
+mod test_case;
+
+use serde::{Deserialize, Serialize};
+
+pub use exit::{Exit, signal_number};
+pub use stored::{FailedAssertion, FailedTest, LAST_OUTPUT, NotRecovered, ServiceExit, TestEnd};
+pub use test_case::TestCase;
+
+/// Why a property was violated. The property itself names the test command or the assertion.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FailureCause {
+    /// The program of a service has ended.
+    Exit {
+        /// The name of the service, which its replicas share.
+        service: String,
+        /// How the program has ended.
+        status: Exit,
+        /// False if it exited with an error code before it had answered any request.
+        has_served: bool,
+    },
+    /// A test command has failed.
+    Test {
+        /// How it has ended, or `None` if it has timed out.
+        status: Option<Exit>,
+        /// What has failed, if its output says so.
+        case: Option<TestCase>,
+    },
+    /// An assertion that a program reports through an SDK has failed.
+    Assertion,
+    /// A service has not become ready in time.
+    NotRecovered {
+        /// The name of the service, which its replicas share.
+        service: String,
+        /// What it has failed to do.
+        symptom: Symptom,
+    },
+    /// A check of the protocol has failed.
+    Other {
+        /// The kind of its evidence, without the names of nodes.
+        kind: String,
+    },
+}
+
+/// Why a service does not count as ready.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Symptom {
+    /// It is a job, and has not finished.
+    Unfinished,
+    /// It has not passed its health check.
+    Unhealthy,
+    /// It exits again and again.
+    Unstable,
+}

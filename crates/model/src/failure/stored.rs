@@ -1,0 +1,166 @@
+//! Converts between the cause of a failure and its evidence, which is the form that files store.
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Span;
+
+use super::{Exit, FailureCause, Symptom, TestCase};
+use crate::evidence::{CAUSE, Evidence};
+
+/// The name of the value that holds the last lines that a program has printed.
+pub const LAST_OUTPUT: &str = "last output";
+
+/// The name of the value that marks an exit with an error code before the program has answered any request.
+const BEFORE_SERVING: &str = "exited";
+
+/// The program of a service has ended, although it should run.
+#[derive(Clone, Copy, Debug)]
+pub struct ServiceExit<'a> {
+    /// The name of the service, which its replicas share.
+    pub service: &'a str,
+    /// The name of the replica.
+    pub host: &'a str,
+    /// How the program has ended.
+    pub exit: Exit,
+    /// The name of the program.
+    pub program: &'a str,
+    /// The last lines that it has printed.
+    pub last_output: &'a str,
+    /// Whether it has answered any request. Use `true` if that is not known.
+    pub has_served: bool,
+    /// Advice for the user.
+    pub hint: Option<&'a str>,
+}
+
+impl ServiceExit<'_> {
+    /// Its evidence, without a node.
+    #[must_use]
+    pub fn evidence(&self) -> Evidence {
+        let Self { service, host, exit, program, last_output, has_served, hint } = *self;
+        let mut evidence = Evidence::new(&format!("{host} {exit}")).text(LAST_OUTPUT, or_none(last_output));
+        if let Some(hint) = hint {
+            evidence = evidence.text("hint", hint.to_owned());
+        }
+        evidence = evidence.text("program", program.to_owned());
+        let has_served = has_served || !exit.is_error_code();
+        if !has_served {
+            evidence = evidence.text(BEFORE_SERVING, "before it had answered any request".to_owned());
+        }
+        FailureCause::Exit { service: service.to_owned(), status: exit, has_served }.add_to(evidence)
+    }
+}
+
+/// How a failed test command has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TestEnd {
+    /// It has exited with an error code, or by a signal.
+    Exited(Exit),
+    /// It has not ended within this time.
+    TimedOut(Span),
+}
+
+/// A test command has failed or timed out.
+#[derive(Clone, Copy, Debug)]
+pub struct FailedTest<'a> {
+    /// The node on which it ran.
+    pub node: NodeId,
+    /// How it has ended.
+    pub end: TestEnd,
+    /// The last lines that it has printed.
+    pub last_output: &'a str,
+    /// The result of [`TestCase::in_output`]. It is ignored after a timeout.
+    pub case: Option<&'a TestCase>,
+}
+
+impl FailedTest<'_> {
+    /// Its evidence.
+    #[must_use]
+    pub fn evidence(&self) -> Evidence {
+        let (kind, cause) = match self.end {
+            TestEnd::Exited(exit) => {
+                (format!("the test {exit}"), FailureCause::Test { status: Some(exit), case: self.case.cloned() })
+            }
+            TestEnd::TimedOut(limit) => {
+                (format!("the test did not end within {limit}"), FailureCause::Test { status: None, case: None })
+            }
+        };
+        cause.add_to(Evidence::new(&kind).node(self.node).text(LAST_OUTPUT, or_none(self.last_output)))
+    }
+}
+
+/// A service has not become ready in time.
+#[derive(Clone, Copy, Debug)]
+pub struct NotRecovered<'a> {
+    /// The node of the replica.
+    pub node: NodeId,
+    /// The name of the service, which its replicas share.
+    pub service: &'a str,
+    /// The name of the replica.
+    pub host: &'a str,
+    /// What it has failed to do.
+    pub symptom: Symptom,
+    /// How much time it had.
+    pub within: Span,
+    /// The last output of its health check if it is [unhealthy](Symptom::Unhealthy), and otherwise its last exit.
+    pub detail: &'a str,
+}
+
+impl NotRecovered<'_> {
+    /// Its evidence.
+    #[must_use]
+    pub fn evidence(&self) -> Evidence {
+        let Self { node, service, host, symptom, within, detail } = *self;
+        let (what, label) = match symptom {
+            Symptom::Unfinished => ("has not finished", "last exit"),
+            Symptom::Unhealthy => ("has not passed its health check", LAST_OUTPUT),
+            Symptom::Unstable => ("has not stayed up", "last exit"),
+        };
+        let evidence = Evidence::new(&format!("{host} {what} within {within}")).node(node).text(label, or_none(detail));
+        FailureCause::NotRecovered { service: service.to_owned(), symptom }.add_to(evidence)
+    }
+}
+
+/// An assertion that a program reports through an SDK has failed. Its message is the name of the violated property.
+#[derive(Clone, Copy, Debug)]
+pub struct FailedAssertion<'a> {
+    /// The node of the program.
+    pub node: NodeId,
+    /// Whether it marks code as unreachable, and so has no condition.
+    pub is_unreachable: bool,
+    /// Its place in the source code, or an empty string.
+    pub location: &'a str,
+    /// The details that the program has given, or an empty string.
+    pub details: &'a str,
+}
+
+impl FailedAssertion<'_> {
+    /// Its evidence.
+    #[must_use]
+    pub fn evidence(&self) -> Evidence {
+        let kind =
+            if self.is_unreachable { "code that must be unreachable was reached" } else { "the assertion was false" };
+        let mut evidence = Evidence::new(kind).node(self.node);
+        for (name, text) in [("location", self.location), ("details", self.details)] {
+            if !text.is_empty() {
+                evidence = evidence.text(name, text.to_owned());
+            }
+        }
+        FailureCause::Assertion.add_to(evidence)
+    }
+}
+
+fn or_none(output: &str) -> String {
+    if output.is_empty() { "none" } else { output }.to_owned()
+}
+
+impl FailureCause {
+    /// The cause of the failure that has this evidence.
+    #[must_use]
+    pub fn of(evidence: &Evidence) -> Self {
+        let stated = evidence.get(CAUSE).and_then(|json| serde_json::from_str(json).ok());
+        stated.unwrap_or_else(|| Self::Other { kind: evidence.kind.clone() })
+    }
+
+    fn add_to(&self, evidence: Evidence) -> Evidence {
+        evidence.text(CAUSE, serde_json::to_string(self).expect("a cause has only strings and numbers"))
+    }
+}
