@@ -175,7 +175,7 @@ fn shrink_on(
     (stop, listener): (&AtomicBool, &dyn ShrinkListener),
 ) -> Result<ShrunkScenario, ShrinkError> {
     let failure = reproducer.verdict.as_ref().ok_or(ShrinkError::NoFailure)?;
-    let tries = if search::is_dear(runner) { budget.tries.min(DEAR_TRIES) } else { budget.tries };
+    let tries = if runner.capabilities().has_expensive_runs { budget.tries.min(DEAR_TRIES) } else { budget.tries };
     let budget = ShrinkBudget { tries, ..budget };
     let scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
     let before = Size::of(&scenario, runner.groups());

@@ -91,6 +91,19 @@ pub const KERNEL_PROPERTIES: &[PropertyInfo] = &[
 /// The run of a protocol, with its types.
 pub type SimOf<P> = Sim<<P as Protocol>::Node, <P as Protocol>::Checks, <P as Protocol>::Workload>;
 
+/// The features of a protocol's engine that commands adapt to. State machines have none of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Capabilities {
+    /// Runs take so long that searches take fewer samples, and that shrinking has a time limit.
+    pub has_expensive_runs: bool,
+    /// The state of its nodes cannot be inspected, so only their answers show that they have recovered.
+    pub has_opaque_nodes: bool,
+    /// The story of a run consists of the requests and logs of its nodes, instead of the events of the simulator.
+    pub has_requests_and_logs: bool,
+    /// Its nodes have file systems.
+    pub has_files: bool,
+}
+
 /// A protocol in the form in which commands use it.
 ///
 /// What is known of a protocol is a value, [`info`](Runner::info). An implementation gives either this value or each of
@@ -185,6 +198,17 @@ pub trait Runner: Sync {
     /// How long an event takes, compared with one of a state machine. Searches have budgets of events.
     fn event_cost(&self) -> u64 {
         1
+    }
+
+    /// What its engine can do. By default, that follows from [`event_cost`](Runner::event_cost) and
+    /// [`has_sockets`](Runner::has_sockets).
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            has_expensive_runs: self.event_cost() > 1,
+            has_opaque_nodes: self.event_cost() > 1,
+            has_requests_and_logs: self.has_sockets(),
+            has_files: self.has_sockets(),
+        }
     }
 
     /// What no run of this protocol can show, although one might expect it. `gate` says so in a note.

@@ -209,7 +209,7 @@ impl<'e> Job<'e> {
     /// Whether its runs cost so much that each should be repeated only once.
     #[must_use]
     pub fn is_expensive(&self) -> bool {
-        self.runner.event_cost() > 1
+        self.runner.capabilities().has_expensive_runs
     }
 
     /// The paths of a translated scenario mean nothing to its author.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::elements::{self, Element, keep_clients, set_workload};
-use super::search::{Search, is_dear};
+use super::search::Search;
 use seedstorm_base::ids::{ClientId, NodeId, OpId};
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
@@ -38,8 +38,11 @@ impl Search<'_> {
             shorter.run_for = add_slack(Span(at.0)).min(shorter.run_for);
             shorter.settle = Some(Span::ZERO);
             // The executed plan contains no entry that never started, and all of its targets are bound.
-            let waiting =
-                if is_dear(self.runner) || self.runner.has_anchors() { &shorter.faults.timeline[..] } else { &[] };
+            let waiting = if self.runner.capabilities().has_expensive_runs || self.runner.has_anchors() {
+                &shorter.faults.timeline[..]
+            } else {
+                &[]
+            };
             shorter.faults.timeline = self.best.plan.clone().waiting_as_in(waiting).timeline;
         }
         shorter.faults.timeline.retain(|entry| entry.at.is_none_or(|at| at.0 < shorter.run_for.0));

@@ -1,7 +1,7 @@
 //! Finds the point of no return of a failing run. Until then, most runs with other random draws pass.
 
 use super::pool::Trial;
-use super::search::{Search, Trials, is_dear};
+use super::search::{Search, Trials};
 use crate::chances::{Branch, Chance};
 use seedstorm_base::time::{Span, Time};
 
@@ -42,7 +42,7 @@ impl Search<'_> {
 
     /// Returns the chance that a continuation from an instant fails, or `None` if the budget runs out.
     fn chance_at(&mut self, at: Time) -> Option<Chance> {
-        let runs = CONTINUATIONS[usize::from(is_dear(self.runner))];
+        let runs = CONTINUATIONS[usize::from(self.runner.capabilities().has_expensive_runs)];
         let best = self.best.scenario.clone();
         let trial = |number: u32| Trial { branch: Some(Branch { at, number: number.into() }), ..best.clone().into() };
         let mut trials = Trials::new(0..runs, trial);

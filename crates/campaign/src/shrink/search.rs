@@ -132,7 +132,7 @@ impl<'a> Search<'a> {
             stop,
             listener,
             has_injected_bug: false,
-            redraws_late: is_dear(runner) && runner.has_anchors(),
+            redraws_late: runner.capabilities().has_expensive_runs && runner.has_anchors(),
             fresh: 0,
             runs: 0,
             events: 0,
@@ -261,7 +261,7 @@ impl<'a> Search<'a> {
 
     /// Returns the share of runs of the best case that fail in the same way with other random draws.
     pub(super) fn share_of_failures(&mut self) -> Option<Ratio> {
-        let runs = if is_dear(self.runner) { 20 } else { 50 };
+        let runs = if self.runner.capabilities().has_expensive_runs { 20 } else { 50 };
         if self.runs + u64::from(runs) > self.budget.runs {
             return None;
         }
@@ -369,11 +369,6 @@ fn before_faults(scenario: &Scenario, start: Time) -> Option<Time> {
     let first = scenario.faults.timeline.iter().map(|entry| entry.at.unwrap_or(Time::ZERO)).min()?;
     let is_late = first.0.saturating_sub(start.0) > scenario.run_for.0.saturating_sub(start.0) / 4;
     is_late.then(|| Time(first.0 - 1))
-}
-
-/// Returns whether runs cost so much that a search takes fewer samples.
-pub(super) fn is_dear(runner: &dyn Runner) -> bool {
-    runner.event_cost() >= 50
 }
 
 /// Returns the client settings of a scenario.

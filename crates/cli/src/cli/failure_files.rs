@@ -72,7 +72,7 @@ impl FailureArgs {
 
     /// The time for shrinking all findings of this scenario, if it is limited.
     pub(super) fn shrink_time(&self, job: &Job<'_>) -> Option<Duration> {
-        self.shrink_time.or((job.runner.event_cost() > 1).then_some(SLOW_SHRINK_TIME))
+        self.shrink_time.or(job.is_expensive().then_some(SLOW_SHRINK_TIME))
     }
 
     pub(super) fn folder(&self) -> &Path {
@@ -198,7 +198,9 @@ impl FailureArgs {
             (artifacts.shrunk, artifacts.why) = shrink_failure(job, reproducer, path, time, control)?;
         }
         let took = started.elapsed();
-        if let Some(shrunk) = artifacts.shrunk.as_ref().filter(|_| !self.no_reports && job.runner.has_sockets()) {
+        if let Some(shrunk) =
+            artifacts.shrunk.as_ref().filter(|_| !self.no_reports && job.runner.capabilities().has_requests_and_logs)
+        {
             let why = artifacts.why.as_deref().unwrap_or_default();
             match SavedReport::of_shrunk(job.runner, (Path::new(shrunk), why), (0, control.2), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => {}

@@ -32,7 +32,8 @@ impl Recording {
         let RunRequest { runner, plan, .. } = *request;
         let excerpt =
             outcome.violation.as_ref().map(|it| ExcerptRecorder::new(Some(it), runner.sometimes(), &plan.timeline));
-        let recorders = Rc::new(RefCell::new((excerpt, runner.has_sockets().then(Recorder::default))));
+        let has_account = runner.capabilities().has_requests_and_logs;
+        let recorders = Rc::new(RefCell::new((excerpt, has_account.then(Recorder::default))));
         let (traced, captured) = (Rc::clone(&recorders), Rc::clone(&recorders));
         let tracer: Tracer = Box::new(move |record| {
             let (excerpt, account) = &mut *traced.borrow_mut();
@@ -40,7 +41,7 @@ impl Recording {
             account.iter_mut().for_each(|recorder| recorder.observe(record));
         });
         let capture: Capture = Box::new(move |event| _ = captured.borrow_mut().1.as_mut().map(|it| it.capture(event)));
-        let inspection = Inspection { capture: runner.has_sockets().then_some(capture), ..Inspection::default() };
+        let inspection = Inspection { capture: has_account.then_some(capture), ..Inspection::default() };
         let again = rerun(RunOptions { tracer: Some(tracer), inspection, ..RunOptions::default() })?.outcome;
         let (excerpt, account) = recorders.take();
         let account = account.map(|recorder| recorder.finish_run([plan, &again.plan], &request.names()));

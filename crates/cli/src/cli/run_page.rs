@@ -50,7 +50,7 @@ pub(super) fn page(
     let (layout, excerpt) = (scenario.nodes.layout(runner.groups())?, Excerpt::default());
     let (replay, save_command) = (commands.replay, commands.before);
     let page = Page { run, layout: &layout, outcome, verdict, excerpt: &excerpt, replay, save_command };
-    if has_segments || !runner.has_sockets() {
+    if has_segments || !runner.capabilities().has_requests_and_logs {
         return page_of_events(page, extras, rerun);
     }
     let own = match recording.filter(|it| it.account.is_some()) {

@@ -49,7 +49,7 @@ impl SavedReport {
             (RunRequest { runner: run.runner, scenario: run.scenario, plan: run.plan }, |options: RunOptions<'_>| {
                 run_unless_stopped(run, options, stop)
             });
-        let own = (extras.recording.is_none() && run.runner.has_sockets())
+        let own = (extras.recording.is_none() && run.runner.capabilities().has_requests_and_logs)
             .then(|| Recording::of(&request, outcome, rerun)?.ok_or_else(nondeterminism_error))
             .transpose()?;
         let recording = own.as_ref().or(extras.recording);
@@ -101,7 +101,7 @@ impl SavedReport {
             extras,
             &AtomicBool::new(false),
         )?;
-        saved.story.retain(|_| runner.has_sockets());
+        saved.story.retain(|_| runner.capabilities().has_requests_and_logs);
         Ok(saved)
     }
 }

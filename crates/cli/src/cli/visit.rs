@@ -88,7 +88,7 @@ impl VisitArgs {
             return Err(CliError::input(format!("{option} and {other} cannot be combined; use two commands")));
         }
         let has_programs = request.runner.environment(&[]).is_some();
-        if !(has_programs || self.files.is_some() && request.runner.has_sockets()) {
+        if !(has_programs || self.files.is_some() && request.runner.capabilities().has_files) {
             let (name, instead) = (request.runner.name(), "`replay --until TIME --node NODE` shows their state");
             return Err(CliError::input(format!("{option}: the nodes of {name} are not Linux programs; {instead}")));
         }

@@ -318,7 +318,7 @@ fn reason_not_evaluated(scenario: &Scenario, line: &PropertyCounts) -> String {
 
 /// Whether answers to clients are all that is known of a recovery. The state of a program cannot be inspected.
 fn is_opaque(runner: &dyn Runner, outcome: &Outcome) -> bool {
-    runner.event_cost() > 1 && outcome.answered_after_heal > 0
+    runner.capabilities().has_opaque_nodes && outcome.answered_after_heal > 0
 }
 
 fn liveness_text(runner: &dyn Runner, outcome: &Outcome) -> (TextStyle, String) {

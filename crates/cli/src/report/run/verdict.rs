@@ -122,7 +122,7 @@ fn text_with(
         explanation::add_text(&mut out, explanation);
     }
     if let Some(violation) = &outcome.violation {
-        let most = if runner.has_sockets() { LONGEST_VALUE } else { usize::MAX };
+        let most = if runner.capabilities().has_requests_and_logs { LONGEST_VALUE } else { usize::MAX };
         add_evidence(&mut out, property_description(runner, &violation.property), (violation, most), names);
     }
     out.into_text()
