@@ -1,8 +1,8 @@
 //! The progress of many runs: a bar on a terminal, and progress lines elsewhere.
 
 use std::io::{IsTerminal, Write};
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
@@ -20,6 +20,8 @@ pub(super) struct Progress {
     failed: AtomicU64,
     /// If shrinking is reported in lines of standard error: when the last one was printed.
     last_line: Option<Mutex<Option<Instant>>>,
+    /// How many faults the shrunk scenario has, once shrinking has begun.
+    faults_left: Mutex<Option<usize>>,
     _task: Option<Task>,
 }
 
@@ -55,12 +57,24 @@ impl Progress {
         bar.set_style(style(if runs.is_some() { BAR_TEMPLATE } else { SPINNER_TEMPLATE }));
         bar.enable_steady_tick(Duration::from_millis(100));
         let described = bar.clone();
-        Self { bar, failed: AtomicU64::new(0), last_line: None, _task: Some(Task::begin(move || describe(&described))) }
+        Self {
+            bar,
+            failed: AtomicU64::new(0),
+            last_line: None,
+            faults_left: Mutex::default(),
+            _task: Some(Task::begin(move || describe(&described))),
+        }
     }
 
     /// No bar, but a line each second while a failure is shrunk: for tests, which share their terminal.
     pub(super) fn in_lines() -> Self {
-        Self { bar: ProgressBar::hidden(), failed: AtomicU64::new(0), last_line: Some(Mutex::new(None)), _task: None }
+        Self {
+            bar: ProgressBar::hidden(),
+            failed: AtomicU64::new(0),
+            last_line: Some(Mutex::new(None)),
+            faults_left: Mutex::default(),
+            _task: None,
+        }
     }
 
     /// Counts runs that are no longer needed as done.
@@ -127,22 +141,28 @@ impl engine::SweepListener for Progress {
     }
 }
 
+fn left_text(faults: usize) -> String {
+    format!(", {} left", plural(faults as u64, "fault"))
+}
+
 impl shrink::ShrinkListener for Progress {
     fn run_finished(&self, runs: u64) {
         let Some(Ok(mut last)) = self.last_line.as_ref().map(Mutex::lock) else { return };
         if last.is_none_or(|last| last.elapsed() >= Duration::from_secs(1)) {
             *last = Some(Instant::now());
-            let left = self.bar.message();
-            let left = left.split_once("shrinking").map_or("", |(_, left)| left);
+            let left =
+                self.faults_left.lock().unwrap_or_else(PoisonError::into_inner).map(left_text).unwrap_or_default();
             let _ = writeln!(std::io::stderr(), "  shrinking    {}{left}", plural(runs, "run"));
         }
     }
 
     fn shrunk(&self, faults: usize, _runs: u64) {
-        self.show_activity(&format!("; shrinking, {} left", plural(faults as u64, "fault")));
+        *self.faults_left.lock().unwrap_or_else(PoisonError::into_inner) = Some(faults);
+        self.show_activity(&format!("; shrinking{}", left_text(faults)));
     }
 
     fn over(&self) {
+        *self.faults_left.lock().unwrap_or_else(PoisonError::into_inner) = None;
         self.show_activity("");
     }
 }
