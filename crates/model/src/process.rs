@@ -16,6 +16,7 @@ mod layout;
 pub mod os;
 mod points;
 mod shared;
+pub mod site;
 pub mod turn;
 mod turn_rng;
 

@@ -19,6 +19,7 @@ use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::{NodeEvent, SystemCall};
 use seedstorm_model::process::os::Conditions;
+use seedstorm_model::process::site::Site;
 use seedstorm_supervisor::{COMPUTE_LIMIT, Command, FileLock, Inferior, Limits, Locked, TIMER_SLACK, World};
 
 use crate::crashes;
@@ -364,15 +365,15 @@ impl World for NodeWorld {
         self.log.anchors.watches_streams()
     }
 
-    fn reach_call(&mut self, site: String) {
+    fn reach_call(&mut self, site: &Site) {
         if !self.record(|| Step::Call(site.clone())) {
-            self.log.anchors.reach_call(&site, (Time(self.sockets.now), self.sockets.me()));
+            self.log.anchors.reach_call(site, (Time(self.sockets.now), self.sockets.me()));
         }
     }
 
-    fn reach_return(&mut self, site: String, has_changed_files: bool) {
+    fn reach_return(&mut self, site: &Site, has_changed_files: bool) {
         if !self.record(|| Step::Return(site.clone(), has_changed_files)) {
-            self.log.anchors.reach_return(&site, has_changed_files, (Time(self.sockets.now), self.sockets.me()));
+            self.log.anchors.reach_return(site, has_changed_files, (Time(self.sockets.now), self.sockets.me()));
         }
     }
 

@@ -6,6 +6,7 @@ use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::spec::StrikeSpec;
 use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, StrikePoint};
 use seedstorm_model::process::anchor::Anchor;
+use seedstorm_model::process::site::{Call, Site};
 
 /// Where a kind of fault makes a difference.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,20 +41,22 @@ impl Aim {
         })
     }
 
-    /// Whether a site is such a place. `is_read` says whether the program has the site of a read with this name.
-    pub(crate) fn fits(self, site: &str, changes_files: bool, is_read: impl Fn(&str) -> bool) -> bool {
-        let (call, subject) = site.split_once(' ').unwrap_or((site, ""));
+    /// Whether the fault makes a difference at a site. `is_reached` says whether the program reaches another site.
+    pub(crate) fn fits(self, site: &Site, changes_files: bool, is_reached: impl Fn(&Site) -> bool) -> bool {
+        let call = site.call;
         match self {
-            Self::Effects => changes_files || call == "send",
-            Self::Progress => changes_files || call == "send" || call == "recv",
-            Self::Messages => call == "send" || call == "recv",
-            Self::Syncs => call == "fsync",
-            Self::Changes => changes_files && call != "fsync",
-            Self::Writes => call == "write" || call == "send",
-            Self::Reads => call == "read",
+            Self::Effects => changes_files || call == Call::Send,
+            Self::Progress => changes_files || call.is_message(),
+            Self::Messages => call.is_message(),
+            Self::Syncs => call == Call::Fsync,
+            Self::Changes => changes_files && call != Call::Fsync,
+            Self::Writes => matches!(call, Call::Write | Call::Send),
+            Self::Reads => call == Call::Read,
             // Installed files have no other sites than `open`.
-            Self::Descriptors if call == "open" => changes_files || is_read(&format!("read {subject}")),
-            Self::Descriptors => call == "accept" || call == "connect",
+            Self::Descriptors if call == Call::Open => {
+                changes_files || is_reached(&Site { call: Call::Read, target: site.target.clone() })
+            }
+            Self::Descriptors => matches!(call, Call::Accept | Call::Connect),
         }
     }
 
@@ -62,8 +65,8 @@ impl Aim {
         matches!(self, Self::Effects | Self::Progress | Self::Messages)
     }
 
-    pub(crate) fn anchor(self, site: &str) -> Anchor {
-        if self.is_after() { Anchor::Return(site.to_owned()) } else { Anchor::Call(site.to_owned()) }
+    pub(crate) fn anchor(self, site: &Site) -> Anchor {
+        if self.is_after() { Anchor::Return(site.to_string()) } else { Anchor::Call(site.to_string()) }
     }
 
     /// In how many of eight cases it follows a new line of the log.

@@ -10,13 +10,14 @@ use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::anchor::{Anchor, Mark, Visit, Watch, without_numbers};
 use seedstorm_model::process::os::Condition;
+use seedstorm_model::process::site::{Call, Site};
 
 use crate::route;
 
 /// How many kinds of lines a machine remembers. After these, none is new.
 const MOST_KINDS: usize = 4096;
 
-/// Those of one machine.
+/// The fault triggers that are armed on one machine.
 #[derive(Clone, Debug, Default)]
 pub struct Anchors {
     /// What faults wait for in this turn.
@@ -29,29 +30,11 @@ pub struct Anchors {
     kinds_of_lines: BTreeSet<u64>,
 }
 
-/// How many letters at the start of a message are a part of its site.
-pub const LONGEST_WORD: usize = 16;
-
-/// The site of a call on a socket whose server has this port. A sent message adds the letters with which it begins.
-#[must_use]
-pub fn socket_site(call: &str, port: u16, sent: &[u8]) -> String {
-    let letters = sent.iter().take(LONGEST_WORD).take_while(|byte| byte.is_ascii_alphabetic());
-    let word: String = letters.map(|&letter| char::from(letter)).collect();
-    format!("{call} :{port} {word}").trim_end().to_owned()
-}
-
-/// A site without the numbers in its path.
-fn general(site: &str) -> String {
-    if site.contains(" /") { without_numbers(site) } else { site.to_owned() }
-}
-
 impl Anchors {
     /// Whether a fault waits for more than calls on files.
     #[must_use]
     pub fn watches_streams(&self) -> bool {
-        let is_of_file =
-            |anchor: &Anchor| matches!(anchor, Anchor::Call(site) | Anchor::Return(site) if site.contains(" /"));
-        self.watches.iter().any(|watch| !is_of_file(&watch.anchor))
+        self.watches.iter().any(|watch| !watch.anchor.is_on_file())
     }
 
     fn reach(&mut self, place: &Anchor, changes_files: bool, (at, node): (Time, NodeId)) {
@@ -67,27 +50,28 @@ impl Anchors {
     }
 
     /// A program is about to make a call.
-    pub fn reach_call(&mut self, site: &str, at: (Time, NodeId)) {
-        self.reach(&Anchor::Call(general(site)), false, at);
+    pub fn reach_call(&mut self, site: &Site, at: (Time, NodeId)) {
+        self.reach(&Anchor::Call(site.anchor_text()), false, at);
     }
 
     /// A call has succeeded.
-    pub fn reach_return(&mut self, site: &str, has_changed_files: bool, at: (Time, NodeId)) {
+    pub fn reach_return(&mut self, site: &Site, has_changed_files: bool, at: (Time, NodeId)) {
         // Reading and closing change times, and pass on what was stored through memory.
-        let changes_files = match site.split_once(" /") {
-            Some(("fsync", _)) => true,
-            Some(("read" | "close", _)) | None => false,
-            Some(_) => has_changed_files,
+        let changes_files = match site.call {
+            _ if site.path().is_none() => false,
+            Call::Fsync => true,
+            Call::Read | Call::Close => false,
+            _ => has_changed_files,
         };
-        self.reach(&Anchor::Return(general(site)), changes_files, at);
+        self.reach(&Anchor::Return(site.anchor_text()), changes_files, at);
     }
 
     /// Whether a fault waits for a call at one of these sites, or for a line of this text.
     #[must_use]
-    pub fn awaits_any<'a>(&self, sites: impl Iterator<Item = &'a str>, printed: &[u8]) -> bool {
+    pub fn awaits_any<'a>(&self, sites: impl Iterator<Item = &'a Site>, printed: &[u8]) -> bool {
         // The entry that records a route waits for ever.
         let watches: Vec<&Watch> = self.watches.iter().filter(|watch| watch.remaining <= u32::MAX.into()).collect();
-        let (calls, text) = (sites.map(general), String::from_utf8_lossy(printed));
+        let (calls, text) = (sites.map(Site::anchor_text), String::from_utf8_lossy(printed));
         let calls = calls.flat_map(|site| [Anchor::Call(site.clone()), Anchor::Return(site)]);
         let lines = text.lines().flat_map(|line| [Anchor::NewLine, Anchor::Line(without_numbers(line.trim_end()))]);
         !watches.is_empty() && calls.chain(lines).any(|place| watches.iter().any(|watch| watch.anchor.matches(&place)))

@@ -12,6 +12,7 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{AfterFact, FaultEntry, FaultKind};
 use seedstorm_model::process::anchor::{Anchor, Route};
+use seedstorm_model::process::site::Site;
 
 use crate::aim::{Aim, delay_after_line};
 use crate::branch::{Branch, NearAnchor, pick};
@@ -119,10 +120,10 @@ impl Frontier {
         let branch = Arc::new(branch);
         let mut new = self.sites.moments(&branch, route);
         new.retain(|moment| self.add_moment(moment, &branch, route));
-        let returned =
-            route.anchors.iter().filter_map(|it| if let Anchor::Return(site) = it { Some(&**site) } else { None });
-        let returned: BTreeSet<&str> = returned.collect();
-        new.iter().for_each(|moment| self.add_choices(moment, &branch, (route, &returned)));
+        let returned: BTreeSet<Site> = route.anchors.iter().filter_map(Anchor::returned_site).collect();
+        for moment in &new {
+            self.add_choices(moment, &branch, route, &returned);
+        }
         self.add_marks(&branch, route);
     }
 
@@ -160,19 +161,21 @@ impl Frontier {
     }
 
     /// A moment that follows faults is tried less often than one of a trunk.
-    fn add_choices(&mut self, moment: &Moment, branch: &Branch, (route, returned): (&Route, &BTreeSet<&str>)) {
+    fn add_choices(&mut self, moment: &Moment, branch: &Branch, route: &Route, returned: &BTreeSet<Site>) {
         let (visit, known) = (&route.visits[moment.visit], &self.known[&moment.kind]);
         let seen_on: NodeSet = known.occurrences.iter().map(|occurrence| occurrence.node).collect();
         let (is_frequent, is_late) = (known.count > RARE, known.occurrences[0].faults_before() > 0);
         let own = branch.trunk.faults.iter().filter(|entry| entry.watches(visit.node));
-        let is_read = |read: &str| returned.contains(read);
+        let reached = route.anchor_of(visit);
+        let site = reached.returned_site();
+        let is_reached = |site: &Site| returned.contains(site);
         for kind in own.map(|entry| entry.kind.kind()).collect::<BTreeSet<FaultKind>>() {
-            let (anchor, cost) = match (Aim::of(kind), route.anchor_of(visit)) {
-                (Some(aim), Anchor::Return(site)) if aim.fits(site, visit.changes_files, is_read) => {
+            let (anchor, cost) = match (Aim::of(kind), &site) {
+                (Some(aim), Some(site)) if aim.fits(site, visit.changes_files, is_reached) => {
                     (aim.anchor(site), RARE_CALL)
                 }
-                (Some(aim), line @ Anchor::Line(_)) if aim.lines() > 0 => {
-                    (line.clone(), RARE_LINE * (1 + self.lines / CROWD))
+                (Some(aim), None) if matches!(reached, Anchor::Line(_)) && aim.lines() > 0 => {
+                    (reached.clone(), RARE_LINE * (1 + self.lines / CROWD))
                 }
                 _ => continue,
             };
@@ -253,7 +256,7 @@ impl Occurrence {
         let Some(kind) = fault else { return Some(self.branch.redraw(self.after.0, near, rng)) };
         let (at, mut after) =
             if Aim::of(kind)?.is_after() { (self.after.0, self.after.1.clone()?) } else { self.before.clone()? };
-        if after.fact.starts_with("line ") {
+        if matches!(Anchor::parse(&after.fact), Ok(Some(Anchor::Line(_)))) {
             after.plus = delay_after_line(rng);
         }
         self.branch.strike(kind, (at, self.node), (after, near), rng)

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_model::process::anchor::{Anchor, Route};
+use seedstorm_model::process::site::{Call, Site};
 
 use crate::branch::Branch;
-use crate::profile::{MOST_ALIKE, restarts, widened};
+use crate::profile::{MOST_ALIKE, restarts};
 
 /// A machine has made a call or logged a line.
 pub(crate) struct Moment {
@@ -33,26 +34,30 @@ struct NodeState<'r> {
 
 /// The sites of all runs so far. Beyond a few in one directory or on one port, they count as one.
 #[derive(Debug, Default)]
-pub(crate) struct Sites(BTreeMap<String, BTreeSet<String>>);
+pub(crate) struct Sites(BTreeMap<Site, BTreeSet<Site>>);
 
 impl Sites {
+    /// A hash that is the same for anchors that are alike. It is a hash of their text, and seeds depend on it.
     fn kind_of(&mut self, anchor: &Anchor) -> u64 {
-        match anchor {
-            Anchor::Return(site) => {
-                let (pattern, hash) = (widened(site), content_hash(site));
-                let wide = content_hash(&pattern);
-                let alike = self.0.entry(pattern).or_default();
-                alike.extend((alike.len() < MOST_ALIKE).then(|| site.clone()));
-                if alike.contains(site) { hash } else { wide }
-            }
-            Anchor::Line(text) => content_hash(text),
-            Anchor::Call(_) | Anchor::NewLine => 0,
+        if let Anchor::Line(text) = anchor {
+            return content_hash(text);
         }
+        let Some(site) = anchor.returned_site() else { return 0 };
+        let pattern = site.widened();
+        let alike = self.0.entry(pattern.clone()).or_default();
+        if alike.len() < MOST_ALIKE {
+            alike.insert(site.clone());
+        }
+        let counted = if alike.contains(&site) { site } else { pattern };
+        content_hash(&counted.to_string())
     }
 
     /// The moments of a branch after it has left its parent.
     pub(crate) fn moments(&mut self, branch: &Branch, route: &Route) -> Vec<Moment> {
         let kinds: Vec<u64> = route.anchors.iter().map(|anchor| self.kind_of(anchor)).collect();
+        let ends_recovery =
+            |anchor: &Anchor| anchor.site().is_some_and(|site| matches!(site.call, Call::Accept | Call::Recv));
+        let ends_recovery: Vec<bool> = route.anchors.iter().map(ends_recovery).collect();
         let (mut nodes, mut moments) = (BTreeMap::<NodeId, NodeState<'_>>::new(), Vec::new());
         for (index, visit) in route.visits.iter().enumerate().take_while(|(_, visit)| visit.at < branch.window[1]) {
             let (node, site) = (nodes.entry(visit.node).or_default(), kinds[visit.anchor as usize]);
@@ -66,7 +71,7 @@ impl Sites {
                 Anchor::NewLine => continue,
                 Anchor::Line(_) => None,
                 Anchor::Return(name) => {
-                    if name.starts_with("accept") || name.starts_with("recv") {
+                    if ends_recovery[visit.anchor as usize] {
                         node.recoveries = restarted;
                     }
                     node.calls.get(name.as_str()).copied()

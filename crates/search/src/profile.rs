@@ -16,6 +16,7 @@ use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::fault::{Fault, FaultEntry, StrikePoint, Target};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::anchor::{Anchor, Route};
+use seedstorm_model::process::site::{Call, Site};
 
 /// If a call has more sites than this in one directory or on one port, they become one. Such names are often random.
 pub(crate) const MOST_ALIKE: usize = 8;
@@ -26,7 +27,7 @@ const KEPT: usize = 64;
 
 /// How the busiest node of a group has used a call site.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Site {
+pub(crate) struct Usage {
     /// How often the call has succeeded before the restart, and when it did last.
     pub(crate) count: u64,
     pub(crate) last: Time,
@@ -38,7 +39,8 @@ pub(crate) struct Site {
 /// What the nodes of a group have done.
 #[derive(Debug, Default)]
 pub(crate) struct GroupProfile {
-    pub(crate) sites: BTreeMap<String, Site>,
+    /// In the order of their texts. Which site a seed draws depends on that order.
+    pub(crate) sites: Vec<(Site, Usage)>,
     pub(crate) has_log: bool,
 }
 
@@ -51,50 +53,57 @@ type Pending = Arc<OnceLock<Outcome>>;
 /// The results so far, by their services and scenarios. Threads that need the same one wait for it.
 static PROFILES: Mutex<BTreeMap<(usize, String), Pending>> = Mutex::new(BTreeMap::new());
 
-/// The pattern for a site and those like it.
-pub(crate) fn widened(site: &str) -> String {
-    match site.rfind('/') {
-        Some(slash) => format!("{}*", &site[..=slash]),
-        None => site.splitn(3, ' ').take(2).collect::<Vec<_>>().join(" "),
+/// For each anchor of a route that is a return, the site under which it is counted.
+fn counted_sites(route: &Route) -> Vec<Option<Site>> {
+    let mut sites: Vec<Option<Site>> = route.anchors.iter().map(Anchor::returned_site).collect();
+    let mut alike = BTreeMap::<Site, usize>::new();
+    for site in sites.iter().flatten() {
+        *alike.entry(site.widened()).or_default() += 1;
     }
+    for site in sites.iter_mut().flatten() {
+        let pattern = site.widened();
+        if alike[&pattern] > MOST_ALIKE {
+            *site = pattern;
+        }
+    }
+    sites
 }
 
-/// The name under which each anchor of a route is counted, if it is a return.
-fn names_of_sites(route: &Route) -> Vec<Option<String>> {
-    let sites = || route.anchors.iter().map(|anchor| if let Anchor::Return(site) = anchor { Some(site) } else { None });
-    let mut alike = BTreeMap::<String, usize>::new();
-    sites().flatten().for_each(|site| *alike.entry(widened(site)).or_default() += 1);
-    let name = |site: &String| if alike[&widened(site)] > MOST_ALIKE { widened(site) } else { site.clone() };
-    sites().map(|site| site.map(name)).collect()
-}
-
-fn summarise(route: &Route, layout: &ClusterLayout, (restart, restarted): (Time, &BTreeSet<NodeId>)) -> Profile {
-    let (names, mut recovering) = (names_of_sites(route), restarted.clone());
-    let (mut profile, mut by_node) = (Profile::new(), BTreeMap::<(NodeId, &str), Site>::new());
+/// Counts the visits of a route in which the nodes `restarted` are killed at the time `restart`.
+fn summarise(route: &Route, layout: &ClusterLayout, restart: Time, restarted: &BTreeSet<NodeId>) -> Profile {
+    let sites = counted_sites(route);
+    let mut recovering = restarted.clone();
+    let mut profile = Profile::new();
+    let mut by_node = BTreeMap::<(NodeId, &Site), Usage>::new();
     for visit in &route.visits {
         if matches!(route.anchor_of(visit), Anchor::NewLine) {
             profile.entry(layout.group_of(visit.node)).or_default().has_log = true;
         }
-        let Some(name) = &names[visit.anchor as usize] else { continue };
-        let site = by_node.entry((visit.node, name)).or_default();
-        site.changes_files |= visit.changes_files;
+        let Some(site) = &sites[visit.anchor as usize] else { continue };
+        let usage = by_node.entry((visit.node, site)).or_default();
+        usage.changes_files |= visit.changes_files;
         if visit.at <= restart {
-            (site.count, site.last) = (site.count + 1, visit.at);
-        } else if name.starts_with("accept") {
+            usage.count += 1;
+            usage.last = visit.at;
+        } else if site.call == Call::Accept {
             recovering.remove(&visit.node);
         } else if recovering.contains(&visit.node) {
-            site.in_recovery += 1;
+            usage.in_recovery += 1;
         }
     }
-    for ((node, name), own) in by_node {
-        let group = profile.entry(layout.group_of(node)).or_default();
-        let site = group.sites.entry(name.to_owned()).or_default();
-        *site = Site {
-            count: site.count.max(own.count),
-            last: site.last.max(own.last),
-            in_recovery: site.in_recovery.max(own.in_recovery),
-            changes_files: site.changes_files || own.changes_files,
-        };
+    let mut by_group = BTreeMap::<(usize, &Site), Usage>::new();
+    for ((node, site), own) in by_node {
+        let usage = by_group.entry((layout.group_of(node), site)).or_default();
+        usage.count = usage.count.max(own.count);
+        usage.last = usage.last.max(own.last);
+        usage.in_recovery = usage.in_recovery.max(own.in_recovery);
+        usage.changes_files |= own.changes_files;
+    }
+    for ((group, site), usage) in by_group {
+        profile.entry(group).or_default().sites.push((site.clone(), usage));
+    }
+    for group in profile.values_mut() {
+        group.sites.sort_by_cached_key(|(site, _)| site.to_string());
     }
     profile
 }
@@ -145,7 +154,7 @@ fn measure(runner: &dyn Runner, mut scenario: Scenario, layout: &ClusterLayout) 
         let message = format!("{}; this happened in the run that finds call sites (see \"anchored\")", error.message);
         ScenarioError { message, ..error }
     })?;
-    Ok(Arc::new(summarise(&route, layout, (restart, &restarted))))
+    Ok(Arc::new(summarise(&route, layout, restart, &restarted)))
 }
 
 /// The profile of a scenario. `service` tells apart the protocols that have one name.

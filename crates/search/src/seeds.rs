@@ -12,9 +12,10 @@ use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::{AfterFact, FaultEntry, FaultPlan};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::anchor::Anchor;
+use seedstorm_model::process::site::Site;
 
 use crate::aim::{Aim, delay_after_line, is_free, strike_at_once};
-use crate::profile::{Profile, Site, profile_of, restarts};
+use crate::profile::{Profile, Usage, profile_of, restarts};
 
 /// Of a site that is reached at most this often, each occurrence is equally likely. Of others, the next few are.
 const RARE: u64 = 16;
@@ -25,7 +26,7 @@ const MOST_OVERTAKEN: usize = 16;
 /// The places among which one entry chooses.
 struct Choices<'a> {
     aim: Aim,
-    sites: Vec<(&'a str, &'a Site)>,
+    sites: Vec<(&'a Site, &'a Usage)>,
     has_log: bool,
 }
 
@@ -40,40 +41,44 @@ impl<'a> Choices<'a> {
         let watched = layout.nodes().filter(|&node| entry.watches(node));
         let numbers: BTreeSet<usize> = watched.map(|node| layout.group_of(node)).collect();
         let groups = || numbers.iter().filter_map(|number| profile.get(number));
-        let sites = groups().flat_map(|group| {
-            let is_read = |name: &str| group.sites.contains_key(name);
-            let fitting = group.sites.iter().filter(move |(name, site)| aim.fits(name, site.changes_files, is_read));
-            fitting.map(|(name, site)| (name.as_str(), site))
-        });
-        let choices = Self { aim, sites: sites.collect(), has_log: aim.lines() > 0 && groups().any(|it| it.has_log) };
-        (choices.has_log || choices.sites.iter().any(|(_, site)| site.count > 0)).then_some(choices)
+        let mut sites = Vec::new();
+        for group in groups() {
+            let is_reached = |site: &Site| group.sites.iter().any(|(other, _)| other == site);
+            for (site, usage) in &group.sites {
+                if aim.fits(site, usage.changes_files, is_reached) {
+                    sites.push((site, usage));
+                }
+            }
+        }
+        let has_log = aim.lines() > 0 && groups().any(|group| group.has_log);
+        (has_log || sites.iter().any(|(_, usage)| usage.count > 0)).then_some(Self { aim, sites, has_log })
     }
 
     /// Draws a site. The rarer it is by this count, the more likely it is.
-    fn site(&self, count: fn(&Site) -> u64, rng: &mut Stream) -> Option<(&'a str, &'a Site)> {
-        let weight = |site: &Site| count(site).checked_ilog2().map_or(0, |bits| u64::from(120 / (bits + 2)));
-        let total: u64 = self.sites.iter().map(|(_, site)| weight(site)).sum();
+    fn site(&self, count: fn(&Usage) -> u64, rng: &mut Stream) -> Option<(&'a Site, &'a Usage)> {
+        let weight = |usage: &Usage| count(usage).checked_ilog2().map_or(0, |bits| u64::from(120 / (bits + 2)));
+        let total: u64 = self.sites.iter().map(|(_, usage)| weight(usage)).sum();
         let mut left = (total > 0).then(|| rng.below(total))?;
-        self.sites.iter().copied().find(|(_, site)| left.checked_sub(weight(site)).map(|rest| left = rest).is_none())
+        self.sites.iter().copied().find(|(_, usage)| left.checked_sub(weight(usage)).map(|rest| left = rest).is_none())
     }
 
-    fn after(&self, site: &str, nth: u64) -> AfterFact {
+    fn after(&self, site: &Site, nth: u64) -> AfterFact {
         AfterFact { fact: self.aim.anchor(site).to_string(), plus: Span::ZERO, nth }
     }
 
     /// A place that a node reaches while it recovers.
     fn in_recovery(&self, rng: &mut Stream) -> Option<AfterFact> {
-        let (name, site) = self.site(|site| site.in_recovery, rng)?;
-        Some(self.after(name, 1 + rng.below(site.in_recovery)))
+        let (site, usage) = self.site(|usage| usage.in_recovery, rng)?;
+        Some(self.after(site, 1 + rng.below(usage.in_recovery)))
     }
 
     /// What an entry waits for and from when, if it was drawn for the instant `at` and may wait from `earliest`.
     fn draw(&self, [earliest, at]: [Time; 2], rng: &mut Stream) -> (Time, AfterFact) {
         let follows_line = self.has_log && rng.below(8) < self.aim.lines();
-        match self.site(|site| site.count, rng).filter(|_| !follows_line) {
-            Some((name, site)) if site.count <= RARE => (earliest, self.after(name, 1 + rng.below(site.count))),
-            Some((name, site)) if at <= site.last => (at, self.after(name, small_number(rng))),
-            Some((name, site)) => (earliest, self.after(name, 1 + rng.below(site.count))),
+        match self.site(|usage| usage.count, rng).filter(|_| !follows_line) {
+            Some((site, usage)) if usage.count <= RARE => (earliest, self.after(site, 1 + rng.below(usage.count))),
+            Some((site, usage)) if at <= usage.last => (at, self.after(site, small_number(rng))),
+            Some((site, usage)) => (earliest, self.after(site, 1 + rng.below(usage.count))),
             None => {
                 let plus = delay_after_line(rng);
                 let from = if rng.below(2) == 0 { earliest } else { at };

@@ -8,6 +8,7 @@ use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Tree, inode_of};
 use seedstorm_machine::net::Sockets;
 use seedstorm_model::process::capture::SystemCall;
+use seedstorm_model::process::site::Site;
 
 use crate::inferior::Inferior;
 
@@ -146,10 +147,10 @@ pub trait World {
     }
 
     /// A thread is about to make the call at this site.
-    fn reach_call(&mut self, _site: String) {}
+    fn reach_call(&mut self, _site: &Site) {}
 
     /// The call at this site has succeeded.
-    fn reach_return(&mut self, _site: String, _has_changed_files: bool) {}
+    fn reach_return(&mut self, _site: &Site, _has_changed_files: bool) {}
 
     /// How many changes of files it has been given.
     fn file_changes(&self) -> u64 {

@@ -19,6 +19,7 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use seedstorm::process::site::Call;
 use seedstorm_machine::files::{Change, Data, Last, WHOLE_FILE};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -41,7 +42,7 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
         disk.check_readable(file, WHOLE_FILE)?;
         disk.tree().data.get(&file).map(Data::to_vec).ok_or(libc::EISDIR)
     };
-    match at_site(("read", path), act).await {
+    match at_site((Call::Read, path), act).await {
         Some(done) => done,
         None => tokio::fs::read(path).await,
     }
@@ -145,7 +146,7 @@ pub async fn hard_link(original: impl AsRef<Path>, link: impl AsRef<Path>) -> io
     let act = |disk: Disk<'_>| {
         disk.change(|tree, now| tree.link(&disk.find(original, Last::Link)?, &disk.find(link, Last::Name)?, now))
     };
-    match at_site(("link", original), act).await {
+    match at_site((Call::Link, original), act).await {
         Some(done) => done,
         None => tokio::fs::hard_link(original, link).await,
     }
@@ -161,7 +162,7 @@ pub async fn symlink(original: impl AsRef<Path>, link: impl AsRef<Path>) -> io::
     let act = |disk: Disk<'_>| {
         disk.change(|tree, now| tree.symlink(&original.to_string_lossy(), &disk.find(link, Last::Name)?, now))
     };
-    match at_site(("link", link), act).await {
+    match at_site((Call::Link, link), act).await {
         Some(done) => done,
         None => tokio::fs::symlink(original, link).await,
     }
@@ -187,7 +188,7 @@ pub async fn read_link(path: impl AsRef<Path>) -> io::Result<PathBuf> {
 pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     let act = |disk: Disk<'_>| disk.change(|tree, now| tree.remove(&disk.find(path, Last::Name)?, false, now));
-    match at_site(("unlink", path), act).await {
+    match at_site((Call::Unlink, path), act).await {
         Some(done) => done,
         None => tokio::fs::remove_file(path).await,
     }
@@ -203,7 +204,7 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
     let act = |disk: Disk<'_>| {
         disk.change(|tree, now| tree.rename(&disk.find(from, Last::Name)?, &disk.find(to, Last::Name)?, now))
     };
-    match at_site(("rename", from), act).await {
+    match at_site((Call::Rename, from), act).await {
         Some(done) => done,
         None => tokio::fs::rename(from, to).await,
     }

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use seedstorm::process::site::Site;
 use seedstorm::process::{FaultPoints, Io, NodeId, RandomSource, Ratio};
 use seedstorm::rng::{RngKey, Seed, Stream};
 use seedstorm::runner::panic_text;
@@ -175,18 +176,18 @@ impl Host {
     }
 
     /// The site of a call, if a fault waits for any.
-    pub(crate) fn site(&self, name: impl FnOnce() -> Option<String>) -> Option<String> {
+    pub(crate) fn site(&self, name: impl FnOnce() -> Option<Site>) -> Option<Site> {
         let is_watched = !self.anchors.borrow().watches.is_empty();
         is_watched.then(name).flatten()
     }
 
     /// A task is about to make a call.
-    pub(crate) fn reach_call(&self, site: Option<&String>) {
+    pub(crate) fn reach_call(&self, site: Option<&Site>) {
         site.into_iter().for_each(|site| self.anchors.borrow_mut().reach_call(site, (self.instant.get(), self.me)));
     }
 
     /// A call has succeeded.
-    pub(crate) fn reach_return(&self, site: Option<&String>, has_changed_files: bool) {
+    pub(crate) fn reach_return(&self, site: Option<&Site>, has_changed_files: bool) {
         let at = (self.instant.get(), self.me);
         site.into_iter().for_each(|site| self.anchors.borrow_mut().reach_return(site, has_changed_files, at));
     }

@@ -11,6 +11,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Route, Visit};
+use seedstorm_model::process::site::Call;
 
 /// Under how many other draws a fault must work at a fixed instant to lose its anchor.
 const DRAWS: u32 = 6;
@@ -27,9 +28,11 @@ fn is_anchored(entry: &FaultEntry) -> bool {
 
 /// Whether a visit says something about the state of its program: it changes a file, exchanges a message, or logs.
 fn is_telling(visit: &Visit, route: &Route) -> bool {
-    match route.anchor_of(visit) {
-        Anchor::Call(site) => site.starts_with("fsync"),
-        Anchor::Return(site) => visit.changes_files || site.starts_with("send") || site.starts_with("recv"),
+    let anchor = route.anchor_of(visit);
+    let call = anchor.site().map(|site| site.call);
+    match anchor {
+        Anchor::Call(_) => call == Some(Call::Fsync),
+        Anchor::Return(_) => visit.changes_files || call.is_some_and(Call::is_message),
         Anchor::Line(_) | Anchor::NewLine => true,
     }
 }
@@ -40,10 +43,10 @@ fn without_random_names(route: &Route) -> Route {
     let mut counts = vec![0_usize; route.anchors.len()];
     route.visits.iter().for_each(|visit| counts[visit.anchor as usize] += 1);
     let pattern = |(anchor, &count): (&Anchor, &usize)| {
-        let widened = |site: &str| Some(format!("{}/*", site.rsplit_once('/').filter(|_| count == 1)?.0));
+        let site = anchor.site().filter(|site| count == 1 && site.path().is_some())?;
         match anchor {
-            Anchor::Call(site) => widened(site).map(Anchor::Call),
-            Anchor::Return(site) => widened(site).map(Anchor::Return),
+            Anchor::Call(_) => Some(Anchor::Call(site.widened().to_string())),
+            Anchor::Return(_) => Some(Anchor::Return(site.widened().to_string())),
             Anchor::Line(_) | Anchor::NewLine => None,
         }
     };

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::hosts::Hosts;
+use seedstorm_model::process::site::Site;
 use seedstorm_supervisor::World;
 
 use super::NodeWorld;
@@ -18,8 +19,8 @@ pub(super) enum Step {
     Print(Vec<u8>),
     Report(Vec<u8>),
     Edge(u64),
-    Call(String),
-    Return(String, bool),
+    Call(Site),
+    Return(Site, bool),
 }
 
 /// What a start-up has done so far.
@@ -35,8 +36,7 @@ pub(crate) struct Recording {
 impl Recording {
     fn add(&mut self, step: Step) {
         // The syscall buffer answers some of these without a stop.
-        let is_on_socket = |site: &str| site.starts_with("send :") || site.starts_with("recv :");
-        if !matches!(&step, Step::Call(site) | Step::Return(site, _) if is_on_socket(site)) {
+        if !matches!(&step, Step::Call(site) | Step::Return(site, _) if site.call.is_message()) {
             Rc::make_mut(&mut self.steps).push(step);
         }
     }
@@ -50,9 +50,9 @@ impl Recording {
                 Step::Print(bytes) => world.print(bytes),
                 Step::Report(line) => world.report(line),
                 Step::Edge(edge) => world.report_edge(*edge),
-                Step::Call(site) if has_anchors => world.reach_call(site.clone()),
+                Step::Call(site) if has_anchors => world.reach_call(site),
                 Step::Return(site, has_changed_files) if has_anchors => {
-                    world.reach_return(site.clone(), *has_changed_files);
+                    world.reach_return(site, *has_changed_files);
                 }
                 Step::Call(_) | Step::Return(..) => {}
             }
@@ -61,7 +61,7 @@ impl Recording {
 
     /// Whether a fault waits for a system call or a log line of the start-up.
     pub(crate) fn is_awaited(&self, log: &Log) -> bool {
-        let sites = self.steps.iter().filter_map(|step| if let Step::Call(site) = step { Some(&**site) } else { None });
+        let sites = self.steps.iter().filter_map(|step| if let Step::Call(site) = step { Some(site) } else { None });
         let logged = self.steps.iter().flat_map(|step| match step {
             Step::Print(bytes) => &bytes[..],
             Step::Change(Change::Write { data, .. }) if !log.files.is_empty() => data,

@@ -1,6 +1,7 @@
 //! Describes for reports the system calls that use the simulated disk, and those that a fault has failed.
 
 use seedstorm_model::process::capture::{CallResult, SystemCall};
+use seedstorm_model::process::site::Call;
 use syscalls::Sysno;
 
 use crate::abi::Ptr;
@@ -49,27 +50,28 @@ impl<W: World> Machine<W> {
             _ => return,
         };
         let Some(site) = self.site(thread) else { return };
-        let (name, subject) = site.split_once(' ').unwrap_or((&site, ""));
         let error = value.filter(|&value| value < 0).map(|value| -value as i32);
-        let is_on_disk = self.world.files().at(subject).is_some_and(|file| !self.world.files().is_folder(file));
-        let is_shown = match (name, error) {
+        let files = self.world.files();
+        let is_on_disk = site.path().and_then(|path| files.at(path)).is_some_and(|file| !files.is_folder(file));
+        let is_shown = match (site.call, error) {
             (_, Some(error)) if INJECTED.contains(&error) => true,
-            ("open", Some(libc::ENOENT)) => true,
-            (_, Some(_)) | ("close" | "send" | "recv" | "accept" | "connect", _) => false,
-            ("fsync", _) => true,
+            (Call::Open, Some(libc::ENOENT)) => true,
+            (_, Some(_)) | (Call::Close | Call::Send | Call::Recv | Call::Accept | Call::Connect, _) => false,
+            (Call::Fsync, _) => true,
             _ => self.threads[thread].has_changed_files || is_on_disk,
         };
         if !is_shown {
             return;
         }
         let failed = |error| CallResult::Failed(table::errno_name(error).unwrap_or("an error").to_owned());
+        let target = site.target.to_string();
         // Sites have one name for several calls.
         let (name, subject) = match table::row(self.threads[thread].call_number()).map(|row| row.number) {
             Some(Sysno::sync) => ("sync", ""),
             Some(Sysno::syncfs) => ("syncfs", ""),
-            Some(Sysno::fdatasync) => ("fdatasync", subject),
-            Some(Sysno::symlink | Sysno::symlinkat) => ("symlink", subject),
-            _ => (name, subject),
+            Some(Sysno::fdatasync) => ("fdatasync", target.as_str()),
+            Some(Sysno::symlink | Sysno::symlinkat) => ("symlink", target.as_str()),
+            _ => (site.call.name(), target.as_str()),
         };
         let call = SystemCall {
             thread: self.threads[thread].id,

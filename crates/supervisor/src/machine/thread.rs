@@ -4,6 +4,7 @@ use std::cell::RefCell;
 
 use libc::{pid_t, user_regs_struct};
 use seedstorm_machine::files::FileId;
+use seedstorm_model::process::site::Site;
 
 use super::process::Memory;
 use super::spin::Spin;
@@ -120,7 +121,7 @@ pub(crate) struct Thread {
     pub(crate) remaining_to: Ptr,
     pub(crate) opening: Option<Opening>,
     /// The site of its system call, if a fault may wait for the return from it.
-    pub(super) site: Option<String>,
+    pub(super) site: Option<Site>,
     /// Whether it has blocked since its last return was reported.
     pub(super) has_blocked: bool,
     /// Whether its system call has changed a file.

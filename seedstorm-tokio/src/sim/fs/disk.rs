@@ -8,6 +8,7 @@ use std::pin::pin;
 use std::task::{Context, Poll};
 
 use libc::c_int;
+use seedstorm::process::site::{Call, Site};
 use seedstorm_machine::files::{Change, FileId, FileKind, FileTime, Found, Last, Tree, WHOLE_FILE};
 
 use super::writes;
@@ -78,10 +79,10 @@ pub(super) async fn on_node<T>(act: impl FnOnce(Disk<'_>) -> Result<T, c_int>) -
 
 /// The same for a call at which faults can begin.
 pub(super) async fn at_site<T>(
-    (call, path): (&str, &Path),
+    (call, path): (Call, &Path),
     act: impl FnOnce(Disk<'_>) -> Result<T, c_int>,
 ) -> Option<io::Result<T>> {
-    let name = |host: &Host| Some(format!("{call} {}", Disk(host).find(path, Last::Link).ok()?.path));
+    let name = |host: &Host| Some(Site::on_file(call, Disk(host).find(path, Last::Link).ok()?.path));
     let site = host::with(|host| host.site(|| name(host))).flatten();
     suspend().await;
     anchored(site, act).await
@@ -89,7 +90,7 @@ pub(super) async fn at_site<T>(
 
 /// Calls `act` between the anchors of a site.
 pub(super) async fn anchored<T>(
-    site: Option<String>,
+    site: Option<Site>,
     act: impl FnOnce(Disk<'_>) -> Result<T, c_int>,
 ) -> Option<io::Result<T>> {
     let_fault_begin().await;
@@ -104,8 +105,8 @@ pub(super) async fn anchored<T>(
 }
 
 /// The site of a call on an open file, if a fault waits for any.
-pub(super) fn site_of(host: &Host, call: &str, file: FileId) -> Option<String> {
-    host.site(|| host.files.borrow().names_of(file).next().map(|path| format!("{call} {path}")))
+pub(super) fn site_of(host: &Host, call: Call, file: FileId) -> Option<Site> {
+    host.site(|| host.files.borrow().names_of(file).next().map(|path| Site::on_file(call, path)))
 }
 
 /// Waits for the next turn if a fault is about to begin.
@@ -135,7 +136,7 @@ async fn suspend() {
 pub(super) async fn synced(file: FileId, is_data_only: bool) -> io::Result<()> {
     let sync =
         || if is_data_only { Change::SyncData { file, range: WHOLE_FILE } } else { Change::Sync { file: Some(file) } };
-    let site = host::with(|host| site_of(host, "fsync", file)).flatten();
+    let site = host::with(|host| site_of(host, Call::Fsync, file)).flatten();
     let_fault_begin().await;
     host::with(|host| host.reach_call(site.as_ref()));
     let_fault_begin().await;

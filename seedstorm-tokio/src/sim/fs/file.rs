@@ -13,6 +13,7 @@ use std::task::{Context, Poll, ready};
 use std::time::SystemTime;
 
 use libc::{EBADF, EINVAL, c_int};
+use seedstorm::process::site::Call;
 use seedstorm_machine::files::{Change, DISK, FileId};
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
@@ -84,7 +85,7 @@ impl Handle {
     }
 
     async fn truncate(&self, length: u64) -> io::Result<()> {
-        let site = self.with(|disk, file| Ok(disk::site_of(disk.0, "truncate", file)))?;
+        let site = self.with(|disk, file| Ok(disk::site_of(disk.0, Call::Truncate, file)))?;
         let truncate = |disk: Disk<'_>| match length {
             _ if self.is_only_for(libc::O_RDONLY) => Err(EINVAL),
             0..=DISK => {
@@ -297,7 +298,7 @@ impl AsyncRead for File {
             Kind::Real(file) => return Pin::new(file).poll_read(context, into),
             Kind::Simulated(handle) => handle,
         };
-        let site = handle.with(|disk, file| Ok(disk::site_of(disk.0, "read", file)))?;
+        let site = handle.with(|disk, file| Ok(disk::site_of(disk.0, Call::Read, file)))?;
         if !std::mem::replace(&mut handle.is_reading, true) {
             host::with(|host| host.reach_call(site.as_ref()));
         }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::task::{Context, Poll};
 
 use libc::c_int;
+use seedstorm::process::site::Call;
 use seedstorm_machine::files::{Found, Last, UMASK};
 
 use super::disk::{self, Disk, at_site};
@@ -68,7 +69,7 @@ impl DirBuilder {
 async fn create_one(path: &Path, mode: u32) -> io::Result<()> {
     let act =
         |disk: Disk<'_>| disk.change(|tree, now| tree.make_folder(&disk.find(path, Last::Name)?, mode & !UMASK, now));
-    match at_site(("mkdir", path), act).await {
+    match at_site((Call::Mkdir, path), act).await {
         Some(done) => done,
         None => tokio::fs::DirBuilder::new().mode(mode).create(path).await,
     }
@@ -97,7 +98,7 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
     let act = |disk: Disk<'_>| disk.change(|tree, now| tree.remove(&disk.find(path, Last::Name)?, true, now));
-    match at_site(("unlink", path), act).await {
+    match at_site((Call::Unlink, path), act).await {
         Some(done) => done,
         None => tokio::fs::remove_dir(path).await,
     }
@@ -117,7 +118,7 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
         }
         disk.change(|tree, now| tree.remove(&found, !is_link, now))
     };
-    match at_site(("unlink", path), act).await {
+    match at_site((Call::Unlink, path), act).await {
         Some(done) => done,
         None => tokio::fs::remove_dir_all(path).await,
     }

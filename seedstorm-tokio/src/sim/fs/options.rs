@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use libc::c_int;
+use seedstorm::process::site::Call;
 use seedstorm_machine::files::{Last, UMASK};
 
 use super::disk::{self, Disk, at_site};
@@ -70,7 +71,7 @@ impl OpenOptions {
         let (path, mode) = (path.as_ref(), mode.unwrap_or(0o666));
         if disk::is_simulated() {
             let flags = self.flags().ok_or(ErrorKind::InvalidInput)?;
-            if let Some(opened) = at_site(("open", path), |disk| open(disk, path, flags, mode)).await {
+            if let Some(opened) = at_site((Call::Open, path), |disk| open(disk, path, flags, mode)).await {
                 return opened;
             }
         }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 
 use libc::c_int;
+use seedstorm::process::site::Call;
 use seedstorm_machine::files::{Change, FileId, LARGEST};
 
 use super::disk::{Disk, poll_fault, site_of};
@@ -57,7 +58,7 @@ impl Writes {
 
 /// Accepts a write. The one before has ended.
 pub(super) fn begin(host: &Host, number: FileNumber, write: Write) {
-    host.reach_call(site_of(host, "write", write.file).as_ref());
+    host.reach_call(site_of(host, Call::Write, write.file).as_ref());
     host.writes.borrow_mut().begun.insert(number, write);
 }
 
@@ -72,7 +73,7 @@ pub(super) fn end(host: &Host, number: FileNumber) {
     };
     if fits > 0 {
         host.change(Change::Write { file, at: from, data: data[..fits].into(), time: Disk(host).now() });
-        host.reach_return(site_of(host, "write", file).as_ref(), true);
+        host.reach_return(site_of(host, Call::Write, file).as_ref(), true);
     }
     let mut writes = host.writes.borrow_mut();
     if fits < data.len() {

@@ -10,8 +10,8 @@ use super::address::{read_address, write_address};
 use super::refusals::{IN_PROCESSES, refuse};
 use super::{answer, result};
 use crate::sim::host::{self, Host};
+use seedstorm::process::site::{Call, LONGEST_WORD, Site};
 use seedstorm_machine::net::{Answer, FIRST_DESCRIPTOR, Failure, Family, Sockets};
-use seedstorm_search::anchors::{LONGEST_WORD, socket_site};
 
 /// Calls `act` with the sockets of the current node if this is the descriptor of one.
 fn on_socket(fd: c_int, act: impl FnOnce(&mut Sockets) -> Result<c_int, c_int>) -> Option<c_int> {
@@ -43,11 +43,16 @@ fn waiting(fd: c_int, act: impl FnOnce(&mut Sockets) -> Answer<c_int>) -> Option
 }
 
 /// Makes a call on a socket between its anchors. `sent` is the data that it sends.
-fn anchored(fd: c_int, name: &str, sent: impl Fn() -> Vec<u8>, call: impl FnOnce() -> Option<c_int>) -> Option<c_int> {
+fn anchored(
+    fd: c_int,
+    family: Call,
+    sent: impl Fn() -> Vec<u8>,
+    call: impl FnOnce() -> Option<c_int>,
+) -> Option<c_int> {
     let site = |host: &Host| {
         // The other port is a random one.
         let ends = [false, true].map(|of_peer| host.sockets.borrow_mut().address(fd, of_peer));
-        Some(socket_site(name, ends.into_iter().flatten().map(|address| address.port()).min()?, &sent()))
+        Some(Site::on_socket(family, ends.into_iter().flatten().map(|address| address.port()).min()?, &sent()))
     };
     let site = (fd >= FIRST_DESCRIPTOR).then(|| host::with(|host| host.site(|| site(host)))).flatten().flatten();
     if site.is_none() {
@@ -118,7 +123,9 @@ unsafe fn connect_to(fd: c_int, address: *const sockaddr, length: socklen_t) -> 
     let address = unsafe { read_address(address, length) };
     let mut unknown = None;
     if let Some(address) = address.filter(|_| fd >= FIRST_DESCRIPTOR) {
-        host::with(|host| host.reach_call(host.site(|| Some(socket_site("connect", address.port(), &[]))).as_ref()));
+        host::with(|host| {
+            host.reach_call(host.site(|| Some(Site::on_socket(Call::Connect, address.port(), &[]))).as_ref())
+        });
     }
     let answer = waiting(fd, |sockets| {
         let address = address.ok_or(EINVAL)?;
@@ -158,7 +165,7 @@ pub(super) unsafe fn receive(
         }
         Ok(length as c_int)
     };
-    anchored(fd, "recv", Vec::new, || waiting(fd, read)).map(|answer| answer as ssize_t)
+    anchored(fd, Call::Recv, Vec::new, || waiting(fd, read)).map(|answer| answer as ssize_t)
 }
 
 /// # Safety
@@ -172,7 +179,7 @@ pub(super) unsafe fn send_all(
     // SAFETY: the caller provides the data.
     let from = (fd >= FIRST_DESCRIPTOR).then(|| unsafe { memory(from.cast::<u8>(), length) })?;
     let send = || waiting(fd, |sockets| Ok(sockets.send_to(fd, from, to)? as c_int));
-    anchored(fd, "send", || from[..length.min(LONGEST_WORD)].to_vec(), send).map(|answer| answer as ssize_t)
+    anchored(fd, Call::Send, || from[..length.min(LONGEST_WORD)].to_vec(), send).map(|answer| answer as ssize_t)
 }
 
 /// The buffers of a call that has several; `None` if it does not concern a node.
@@ -287,7 +294,7 @@ answer! {
 
     /// Accepts a connection.
     fn accept4(fd: c_int, address: *mut sockaddr, length: *mut socklen_t, flags: c_int) -> c_int =>
-        anchored(fd, "accept", Vec::new, || waiting(fd, |sockets| {
+        anchored(fd, Call::Accept, Vec::new, || waiting(fd, |sockets| {
             check_descriptor()?;
             let new = new_descriptor();
             let from = sockets.accept(fd, new, flags & libc::SOCK_NONBLOCK == 0)?;
