@@ -114,7 +114,7 @@ impl<W: World> Machine<W> {
     pub(crate) fn call(&mut self, thread: usize) -> Answer {
         let number = self.threads[thread].call_number();
         self.buffering.note_call(number);
-        if let Some(result) = self.world.fixed_result(number) {
+        if let Some(&(_, result)) = self.world.settings().fixed_results.iter().find(|(fixed, _)| *fixed == number) {
             return Answer::Return(result);
         }
         let answer = dispatch(self, thread, number).unwrap_or_else(|errno| Answer::Return(-i64::from(errno)));

@@ -71,4 +71,4 @@ pub use inferior::{Inferior, InferiorThread};
 pub use machine::{Clocks, Helper, Machine, Session, Snapshot, UserCommand};
 pub use root::listing;
 pub use table::{errno_number, reference_page, system_call_number};
-pub use world::{COMPUTE_LIMIT, FileLock, Limits, Locked, TIMER_SLACK, World};
+pub use world::{COMPUTE_LIMIT, FileLock, Limits, Locked, Observer, Settings, TIMER_SLACK, World};

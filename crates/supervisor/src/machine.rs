@@ -220,7 +220,9 @@ impl<W: World> Machine<W> {
                 break;
             }
             if self.now > self.scheduler.turn_ends {
-                if self.now - *self.scheduler.busy_since.get_or_insert(self.now) > BUSY && !self.world.may_stay_busy() {
+                if self.now - *self.scheduler.busy_since.get_or_insert(self.now) > BUSY
+                    && !self.world.settings().may_stay_busy
+                {
                     return Err(format!(
                         "{} is busy-looping, which never ends in virtual time; turn off its busy polling, or look \
                          for an endless loop",

@@ -10,7 +10,7 @@ use crate::guest::{in_memory, path_of};
 
 /// The directory of [`OUTPUT`] and [`STOP_FAULTS`].
 pub const DIRECTORY: &str = "/run/antithesis";
-/// Each line that a program writes to this file is a [report](crate::World::report). It is not on the disk, so neither
+/// Each line that a program writes to this file is a [report](crate::Observer::report). It is not on the disk, so neither
 /// a truncation nor a power failure loses a line.
 pub const OUTPUT: &str = "/run/antithesis/sdk.jsonl";
 /// A command whose argument is a number of seconds without faults.

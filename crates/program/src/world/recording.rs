@@ -5,7 +5,7 @@ use std::rc::Rc;
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_model::process::site::Site;
-use seedstorm_supervisor::World;
+use seedstorm_supervisor::{Observer, World};
 
 use super::NodeWorld;
 use crate::log::Log;

@@ -58,7 +58,9 @@ impl<W: World> Machine<W> {
         self.check_length(thread, length)?;
         let is_committed = protection & libc::PROT_WRITE != 0
             && flags & (libc::MAP_ANONYMOUS | libc::MAP_NORESERVE) == libc::MAP_ANONYMOUS;
-        if flags & libc::MAP_HUGETLB != 0 || is_committed && length > (self.world.limits().memory_mib << 20) + SWAP {
+        if flags & libc::MAP_HUGETLB != 0
+            || is_committed && length > (self.world.settings().limits.memory_mib << 20) + SWAP
+        {
             return Err(libc::ENOMEM);
         }
         let is_bound = flags & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) != 0;

@@ -11,7 +11,7 @@ const NAME: usize = 65;
 impl<W: World> Machine<W> {
     /// How many bytes of memory the machine has.
     pub(super) fn memory_size(&self) -> u64 {
-        self.world.limits().memory_mib << 20
+        self.world.settings().limits.memory_mib << 20
     }
 
     pub(super) fn getrandom(&mut self, thread: usize, to: Ptr, count: u64, flags: i32) -> CallResult {
@@ -23,7 +23,7 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn uname(&mut self, thread: usize, to: Ptr) -> CallResult {
-        let fields = ["Linux", self.world.name(), "6.1.0", "#1", "x86_64", ""]
+        let fields = ["Linux", self.world.settings().name, "6.1.0", "#1", "x86_64", ""]
             .map(|text| text.bytes().take(NAME - 1).chain(std::iter::repeat(0)).take(NAME).collect::<Vec<u8>>());
         self.store(thread, to, &fields.concat()).and(DONE)
     }

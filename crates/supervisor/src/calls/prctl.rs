@@ -43,7 +43,7 @@ impl<W: World> Machine<W> {
                 self.store(thread, Ptr(first), &name)?;
             }
             libc::PR_GET_DUMPABLE => return value(1),
-            libc::PR_GET_TIMERSLACK => return value(self.world.timer_slack().0),
+            libc::PR_GET_TIMERSLACK => return value(self.world.settings().timer_slack.0),
             // Linux 6.1 has no `PR_GET_AUXV`, and may be built without names for anonymous memory.
             libc::PR_SET_VMA | GET_AUXILIARY_VECTOR => return Err(libc::EINVAL),
             libc::PR_SET_PDEATHSIG if first > 64 => return Err(libc::EINVAL),

@@ -36,7 +36,7 @@ impl<W: World> Machine<W> {
 
     /// A bit for each processor of the machine.
     pub(super) fn all_processors(&self) -> u64 {
-        u64::MAX >> (64 - self.world.processors())
+        u64::MAX >> (64 - self.world.settings().processors)
     }
 
     pub(super) fn sched_getaffinity(&mut self, thread: usize, id: i32, size: u32, to: Ptr) -> CallResult {

@@ -37,7 +37,7 @@ impl<W: World> Machine<W> {
     /// Whether a call that may take `timeout` has taken it. The first question starts the clock.
     pub(crate) fn has_expired(&mut self, thread: usize, timeout: Option<u64>) -> bool {
         let deadline = self.threads[thread].deadline.or(timeout.map(|timeout| {
-            let slack = if timeout > 0 { self.world.timer_slack().0 } else { 0 };
+            let slack = if timeout > 0 { self.world.settings().timer_slack.0 } else { 0 };
             self.now.saturating_add(timeout).saturating_add(slack)
         }));
         self.threads[thread].deadline = deadline;

@@ -42,7 +42,7 @@ impl Process {
 impl<W: World> Machine<W> {
     /// Ends the run, because the machine has reached one of its limits.
     fn exceed(&mut self, thread: usize, what: &str, setting: &str) {
-        let (host, name) = (self.world.name(), self.process(thread).name());
+        let (host, name) = (self.world.settings().name, self.process(thread).name());
         self.fatal = Some(format!(
             "{host} has reached its limit of {what} while {name} ran; look for a leak, or raise params.limits.{setting}"
         ));
@@ -67,7 +67,7 @@ impl<W: World> Machine<W> {
         // The fault spares status probes, which are seedstorm's own.
         let is_program = self.process(thread).origin == 0;
         self.world.faults().filter(|_| is_program).map_or(Ok(()), ActiveFaults::check_descriptor)?;
-        let (process, most) = (self.process(thread), self.world.limits().open_files);
+        let (process, most) = (self.process(thread), self.world.settings().limits.open_files);
         let end = process.limit(libc::RLIMIT_NOFILE as _)[0].min(i32::MAX as u64);
         let room = end.saturating_sub(lowest) as usize;
         let taken = || process.descriptors.range(Fd(lowest as i32)..Fd(end as i32)).count();
@@ -89,7 +89,8 @@ impl<W: World> Machine<W> {
     pub(crate) fn check_tasks(&mut self, thread: usize) -> Result<(), Errno> {
         let zombies = self.processes.existing().filter(|&it| self.processes[it].ended.is_some()).count();
         let tasks = (zombies + self.threads.iter().filter(|it| it.state != State::Gone).count()) as u64;
-        let (own, most) = (self.process(thread).limit(libc::RLIMIT_NPROC as _)[0], self.world.limits().processes);
+        let (own, most) =
+            (self.process(thread).limit(libc::RLIMIT_NPROC as _)[0], self.world.settings().limits.processes);
         if tasks >= own && self.credentials(thread).user.real != 0 {
             return Err(libc::EAGAIN);
         }
@@ -108,7 +109,7 @@ impl<W: World> Machine<W> {
         }
         let now = Instant::now();
         if now >= self.usage.next_memory_check {
-            let most = self.world.limits().memory_mib;
+            let most = self.world.settings().limits.memory_mib;
             let is_exceeded = |file: &str, names: [&str; 3]| {
                 let running = self.processes.iter().filter_map(|process| process.threads.first());
                 running.flat_map(|&it| host::memory_use(self.threads[it].real, file, names)).sum::<u64>() >> 20 >= most

@@ -5,7 +5,7 @@ use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
 use seedstorm_base::time::Span;
 use seedstorm_machine::files::{Change, Tree};
 use seedstorm_machine::net::Sockets;
-use seedstorm_supervisor::{COMPUTE_LIMIT, Clocks, Command, Machine, World};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Clocks, Command, Machine, Observer, Settings, World};
 
 #[derive(Clone)]
 pub(crate) struct Alone {
@@ -55,12 +55,14 @@ impl World for Alone {
         Some(0)
     }
 
+    fn settings(&self) -> Settings<'_> {
+        Settings { compute_limit: self.compute_limit, ..Settings::default() }
+    }
+}
+
+impl Observer for Alone {
     fn tolerates(&mut self, _: &str, what: &str) -> bool {
         self.unsupported.as_mut().map(|all| all.push(what.to_owned())).is_some()
-    }
-
-    fn compute_limit(&self) -> Span {
-        self.compute_limit
     }
 
     fn print(&mut self, bytes: &[u8]) {

@@ -181,7 +181,7 @@ impl<W: World> Machine<W> {
     pub(in crate::calls) fn configuration(&self, path: &str) -> Option<String> {
         match path {
             "/etc/hosts" => Some(format!("127.0.0.1 localhost\n::1 ip6-localhost\n{}", self.world.hosts())),
-            "/etc/hostname" | "/proc/sys/kernel/hostname" => Some(format!("{}\n", self.world.name())),
+            "/etc/hostname" | "/proc/sys/kernel/hostname" => Some(format!("{}\n", self.world.settings().name)),
             _ => CONSTANT.iter().find(|(known, _)| *known == path).map(|(_, text)| (*text).to_owned()),
         }
     }
@@ -189,7 +189,7 @@ impl<W: World> Machine<W> {
     /// The content of any other of the [`COMPUTED`] files.
     #[cold]
     pub(super) fn system_file(&mut self, path: &str) -> String {
-        let count = self.world.processors();
+        let count = self.world.settings().processors;
         let each = |text: &dyn Fn(u32) -> String| (0..count).map(text).collect::<String>();
         match path {
             "/proc/cpuinfo" => each(&|number| self.cpu.info(number)),
@@ -208,7 +208,7 @@ impl<W: World> Machine<W> {
             }
             "/proc/uptime" => format!("{}.{:02} 0.00\n", self.boot() / SECOND, self.boot() % SECOND / TICK),
             "/proc/sys/kernel/random/uuid" => self.random_uuid(),
-            "/proc/net/if_inet6" => netlink::addresses6(self.world.node()),
+            "/proc/net/if_inet6" => netlink::addresses6(self.world.settings().node),
             "/proc/net/unix" => self.unix_sockets(),
             _ if path.starts_with("/proc/net/") => self.internet_sockets(path.contains("tcp"), path.ends_with('6')),
             _ if count > 1 => format!("0-{}\n", count - 1),

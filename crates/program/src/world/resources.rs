@@ -1,0 +1,116 @@
+//! Gives the supervisor the settings, the random numbers, the network and the disk of a node.
+
+use std::net::Ipv4Addr;
+
+use seedstorm_base::rng::RandomSource;
+use seedstorm_base::time::Time;
+use seedstorm_machine::faults::ActiveFaults;
+use seedstorm_machine::files::{Change, FileId, Last, Tree};
+use seedstorm_machine::net::Sockets;
+use seedstorm_supervisor::{COMPUTE_LIMIT, FileLock, Locked, Settings, TIMER_SLACK, World};
+
+use super::NodeWorld;
+use super::recording::Step;
+use crate::log::Source;
+
+impl World for NodeWorld {
+    #[inline]
+    fn settings(&self) -> Settings<'_> {
+        Settings {
+            node: self.sockets.me(),
+            name: &self.name,
+            processors: self.processors,
+            may_stay_busy: self.may_stay_busy,
+            fixed_results: &self.rules.fixed,
+            compute_limit: self.rules.compute_limit.unwrap_or(COMPUTE_LIMIT),
+            timer_slack: self.rules.timer_slack.unwrap_or(TIMER_SLACK),
+            limits: self.rules.limits,
+        }
+    }
+
+    fn random(&mut self) -> u64 {
+        self.random.next()
+    }
+
+    fn next_random(&self) -> Option<u64> {
+        Some(self.random.clone().next())
+    }
+
+    fn sockets(&mut self) -> &mut Sockets {
+        &mut self.sockets
+    }
+
+    fn files(&self) -> &Tree {
+        &self.files
+    }
+
+    fn change(&mut self, change: Change) {
+        let at = |path| self.files.resolve("", path, Last::Target, |_| true).ok()?.file;
+        if let Change::Write { file, data, .. } = &change
+            && let Some(index) = self.log.files.iter().position(|path| at(path) == Some(*file))
+        {
+            self.log.add(Source::File(index), data, (Time(self.sockets.now), self.sockets.me()));
+        }
+        self.record(|| Step::Change(change.clone()));
+        self.file_changes += 1;
+        self.files.apply(&change);
+        self.faults.note(&change);
+        self.changes.extend(self.volumes.export(change).map(|change| (change, None)));
+    }
+
+    fn apply_foreign(&mut self, change: Change) {
+        self.files.apply(&change);
+    }
+
+    fn inode(&self, file: FileId) -> u64 {
+        self.volumes.inode(file)
+    }
+
+    fn is_foreign(&self, file: FileId) -> bool {
+        self.volumes.is_foreign(file)
+    }
+
+    fn foreign_locks(&self, on: &Locked) -> Vec<FileLock> {
+        self.volumes.foreign_locks(on)
+    }
+
+    fn sync(&mut self, sync: Change) -> u64 {
+        self.note_obstacle("writes to a file with O_SYNC during its start-up");
+        self.syncs += 1;
+        self.faults.note(&sync);
+        self.changes.push((sync, Some(self.syncs)));
+        self.syncs
+    }
+
+    fn sync_result(&self, sync: u64) -> Option<i32> {
+        self.synced.get(&sync).copied()
+    }
+
+    fn is_full(&mut self) -> bool {
+        self.faults.check_room().is_err()
+    }
+
+    fn faults(&self) -> Option<&ActiveFaults> {
+        Some(&self.faults)
+    }
+
+    fn evict(&mut self, file: FileId, range: [u64; 2]) -> Vec<Change> {
+        self.faults.take_pages(file, range)
+    }
+
+    fn hosts(&self) -> &str {
+        &self.hosts
+    }
+
+    fn file_changes(&self) -> u64 {
+        self.file_changes
+    }
+
+    fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        self.names.static_address(ip)
+    }
+
+    fn network_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
+        self.names.network_address(ip)
+    }
+}

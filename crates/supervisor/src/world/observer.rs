@@ -1,0 +1,86 @@
+//! The interface through which a machine reports what its programs do.
+
+use seedstorm_model::process::capture::SystemCall;
+use seedstorm_model::process::site::Site;
+
+use crate::inferior::Inferior;
+
+/// Receives the output, the system calls and the crashes of a machine's programs, and can stop the machine at them.
+pub trait Observer {
+    /// Whether [`reach_call`](Self::reach_call) and [`reach_return`](Self::reach_return) are of use in this turn.
+    fn has_anchors(&self) -> bool {
+        false
+    }
+
+    /// Whether it is also of use for calls on sockets, or the log is watched. Such calls must then stop their threads.
+    fn has_anchors_on_streams(&self) -> bool {
+        self.has_anchors()
+    }
+
+    /// A thread is about to make the call at this site.
+    fn reach_call(&mut self, _site: &Site) {}
+
+    /// The call at this site has succeeded.
+    fn reach_return(&mut self, _site: &Site, _has_changed_files: bool) {}
+
+    /// Whether a fault is due at what was reached or printed since the last call. The turn then ends at once.
+    fn take_due_fault(&mut self) -> bool {
+        false
+    }
+
+    /// Whether the program starts in advance, on a [preview](seedstorm_machine::files::Tree::preview) of its files. It is asked before each
+    /// system call.
+    fn is_starting_up(&mut self) -> bool {
+        false
+    }
+
+    /// The next system call would use its data or the network. [`take_due_fault`](Self::take_due_fault) can stop it.
+    fn end_start_up(&mut self) {}
+
+    /// Whether [`record_call`](Self::record_call) is of use.
+    fn records_calls(&self) -> bool {
+        false
+    }
+
+    /// A program has made a system call at this time, or has read or written data.
+    fn record_call(&mut self, _now: u64, _call: String) {}
+
+    /// Whether [`capture_call`](Self::capture_call) and [`capture_crash`](Self::capture_crash) are of use.
+    fn is_captured(&self) -> bool {
+        false
+    }
+
+    /// A program has made a system call on a file of the disk, or one that has failed.
+    fn capture_call(&mut self, _call: SystemCall) {}
+
+    /// A thread is about to get a signal that kills its process. A bad memory access comes with its address.
+    fn capture_crash(&mut self, _process: &Inferior, _thread: u32, _signal: (i32, Option<u64>)) {}
+
+    /// For progress reports: a program has made this system call, or has computed for as long as `amount` calls take.
+    fn count_work(&self, _program: &str, _call: Option<&'static str>, _amount: u64) {}
+
+    /// A program has used something that the simulation does not support, such as `the system call acct`. Returns
+    /// whether it gets an error and continues. Otherwise the run ends.
+    fn tolerates(&mut self, _program: &str, _what: &str) -> bool {
+        false
+    }
+
+    /// Whether the user has cancelled the run. A long computation then ends it with an error.
+    fn is_cancelled(&self) -> bool {
+        false
+    }
+
+    /// If what a program prints is a question to the world: the answer, which the system call returns.
+    fn answer(&mut self, _printed: &[u8]) -> Option<usize> {
+        None
+    }
+
+    /// A program has reported a line of JSON through the [files for that](crate::sdk).
+    fn report(&mut self, _line: &[u8]) {}
+
+    /// A process that is instrumented for coverage has passed an edge of its code for the first time.
+    fn report_edge(&mut self, _edge: u64) {}
+
+    /// A program has printed something.
+    fn print(&mut self, bytes: &[u8]);
+}
