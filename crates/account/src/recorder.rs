@@ -4,9 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::sim::{Record, RecordKind};
+use seedstorm_history::operations::Answer;
+use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
 use seedstorm_model::fault::{FaultPlan, Target};
-use seedstorm_model::process::capture::{CallResult, Captured, NodeEvent, SystemCall};
+use seedstorm_model::process::capture::{CallResult, Captured, LifecycleEvent, NodeEvent, SystemCall};
+use seedstorm_model::process::site::Call;
+use seedstorm_model::property::Phase;
 
 use crate::connections::Connections;
 use crate::entry::{Account, Entry, Impact, Kind};
@@ -21,9 +24,8 @@ const LONGEST_LINE: usize = 1_000;
 const ERROR_WORDS: [&str; 9] =
     ["error:", "Error", "ERROR", "Exception", "panic", "PANIC", "fatal", "FATAL", "Traceback"];
 
-/// The facts by which machines talk to the orchestrator of an application.
-const INTERNAL_FACTS: [&str; 7] =
-    ["CommandEnded(", "Assertion(", "UsesSdk", "SetupComplete", "StopFaults(", "Measured(", "VolumeChanged"];
+/// The text of the entry about a crash of a node.
+pub(crate) const IS_DOWN: &str = "is down";
 
 /// Reads or writes that follow each other, and that one entry stands for.
 struct Transfers {
@@ -49,23 +51,24 @@ pub struct Recorder {
     transfers: Option<Transfers>,
     /// The paths that each node has used on its disk.
     paths: BTreeSet<(NodeId, String)>,
+    /// The lifecycle events of each node whose facts are not in the trace yet, each with the detail of its fact.
+    announced: BTreeMap<NodeId, Vec<(String, LifecycleEvent)>>,
 }
 
 impl Recorder {
     /// Records the next trace record.
     pub fn observe(&mut self, record: &Record) {
-        let (place, (id, rest)) = ((record.at, record.node()), record.subject());
+        let (place, (id, _)) = ((record.at, record.node()), record.subject());
         let lifecycle = |text: &str, is_bad| Entry {
             is_bad,
             ..Entry::new(Kind::Lifecycle, place, clipped(text.to_owned(), LONGEST_LINE))
         };
         let entry = match record.what {
             RecordKind::Fault => return self.begin_fault(id, place),
-            RecordKind::End => return self.finish(self.faults.get(id).copied(), record.at, ""),
+            RecordKind::End => return self.finish(self.faults.get(id).copied(), record.at, None),
             RecordKind::Return => {
-                let (operation, answer) =
-                    (self.operations.remove(id), rest.rsplit_once(" after ").map_or(rest, |it| it.0));
-                return self.finish(operation, record.at, answer);
+                let operation = self.operations.remove(id);
+                return self.finish(operation, record.at, record.answer());
             }
             RecordKind::Invoke if !self.operations.contains_key(id) => {
                 let entry = Entry::new(Kind::Operation, place, clipped(record.detail.clone(), LONGEST));
@@ -81,22 +84,28 @@ impl Recorder {
                         .for_each(|call| (call.until, call.outcome) = (Some(record.at), "never returned".to_owned()));
                 }
                 self.calls.retain(|(node, _), _| Some(*node) != place.1);
-                lifecycle("is down", false)
+                self.announced.retain(|node, _| Some(*node) != place.1);
+                lifecycle(IS_DOWN, false)
             }
             RecordKind::Refuse => lifecycle(&record.detail, true),
             RecordKind::Point => lifecycle(&format!("hits the fault point {:?}", record.detail), false),
-            RecordKind::Phase if record.detail.starts_with("liveness") => lifecycle("all faults stop", false),
-            RecordKind::Fact if INTERNAL_FACTS.iter().any(|name| record.detail.starts_with(name)) => return,
-            RecordKind::Fact => match record.detail.strip_prefix("Exited(").and_then(|rest| rest.split(',').next()) {
-                Some(code) if code.starts_with('"') => {
-                    lifecycle(&format!("is ended by {}", code.trim_matches('"')), true)
-                }
-                Some(code) => lifecycle(&format!("exits with code {code}"), code != "0"),
+            RecordKind::Phase if record.phase() == Some(Phase::Liveness) => lifecycle("all faults stop", false),
+            RecordKind::Fact => match self.take_announced(record) {
+                Some(LifecycleEvent::Internal) => return,
+                Some(LifecycleEvent::Killed(signal)) => lifecycle(&format!("is ended by signal {signal}"), true),
+                Some(LifecycleEvent::Exited(code)) => lifecycle(&format!("exits with code {code}"), code != 0),
                 None => Entry::new(Kind::Fact, place, clipped(format!("reports {}", record.detail), LONGEST)),
             },
             _ => return,
         };
         self.timeline.add(entry);
+    }
+
+    /// The lifecycle event that the record of a fact stands for, if its node has announced one.
+    fn take_announced(&mut self, record: &Record) -> Option<LifecycleEvent> {
+        let announced = self.announced.get_mut(&record.node()?)?;
+        let index = announced.iter().position(|(fact, _)| *fact == record.detail)?;
+        Some(announced.remove(index).1)
     }
 
     fn begin_fault(&mut self, id: &str, (at, node): (Time, Option<NodeId>)) {
@@ -111,10 +120,14 @@ impl Recorder {
         }
     }
 
-    fn finish(&mut self, id: Option<EntryId>, at: Time, outcome: &str) {
-        if let Some(entry) = id.and_then(|id| self.timeline.get(id)) {
-            (entry.until, entry.outcome, entry.is_unfinished) = (Some(at), outcome.to_owned(), false);
-            entry.is_bad |= entry.kind == Kind::Operation && !outcome.starts_with("Ok");
+    /// Ends the entry of a fault, or that of an operation with its answer.
+    fn finish(&mut self, id: Option<EntryId>, at: Time, answer: Option<Answer>) {
+        let Some(entry) = id.and_then(|id| self.timeline.get(id)) else { return };
+        entry.until = Some(at);
+        entry.is_unfinished = false;
+        if let Some(answer) = answer {
+            answer_name(answer).clone_into(&mut entry.outcome);
+            entry.is_bad = answer != Answer::Ok;
         }
     }
 
@@ -133,6 +146,8 @@ impl Recorder {
                     .add(Entry { is_bad, ..Entry::new(Kind::Log, (at, Some(node)), clipped(line, LONGEST_LINE)) });
             }
             NodeEvent::Call(call) => self.add_call((at, node), call),
+            NodeEvent::Renamed(path) => _ = self.paths.insert((node, path)),
+            NodeEvent::Lifecycle { fact, event } => self.announced.entry(node).or_default().push((fact, event)),
             NodeEvent::PowerFailure(changes) => {
                 let fault = self.last_fault.get(&node).and_then(|&id| self.timeline.get(id)?.impact.as_mut());
                 fault.into_iter().for_each(|impact| impact.unsynced.push((node, changes.clone())));
@@ -177,8 +192,8 @@ impl Recorder {
 
     fn add_call(&mut self, (at, node): (Time, NodeId), call: SystemCall) {
         let SystemCall { thread, caller, name, subject, arguments, result } = call;
-        let transfer = (["read", "write"].contains(&&*name) && result == CallResult::Done)
-            .then(|| (thread, name.clone(), subject.clone()));
+        let is_transfer = matches!(Call::from_name(&name), Some(Call::Read | Call::Write));
+        let transfer = (is_transfer && result == CallResult::Done).then(|| (thread, name.clone(), subject.clone()));
         if self.join_transfer((at, node), transfer.as_ref(), &arguments) {
             return;
         }
@@ -190,12 +205,7 @@ impl Recorder {
         if is_missing && !self.paths.contains(&(node, subject.clone())) {
             return;
         }
-        let renamed =
-            arguments.strip_prefix("to ").filter(|_| name == "rename").map(|to| match subject.rsplit_once('/') {
-                Some((directory, _)) if !to.starts_with('/') => format!("{directory}/{to}"),
-                _ => to.to_owned(),
-            });
-        self.paths.extend([subject].into_iter().chain(renamed).map(|path| (node, path)));
+        self.paths.insert((node, subject));
         let waiting = self.calls.remove(&(node, thread));
         let id = waiting.unwrap_or_else(|| self.timeline.add(Entry::new(Kind::Call, (at, Some(node)), text)));
         self.transfers = transfer.map(|key| Transfers { entry: id, key, calls: 1, length: 0 });

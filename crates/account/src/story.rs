@@ -13,6 +13,7 @@ use seedstorm_model::process::capture::Survival;
 use seedstorm_model::property::Violation;
 
 use crate::entry::{Account, Entry, Impact, Kind};
+use crate::recorder::IS_DOWN;
 use crate::subject::{self, MOST_FAULTS};
 
 /// How many entries are looked at on either side of a fault.
@@ -143,8 +144,7 @@ impl Selection<'_> {
         let is_affected =
             |entry: &Entry| entry.is_bad || entry.is_unfinished || !impact.stops_nodes && entry.until >= fault.until;
         // An earlier fault may have left a request without an end.
-        let is_down =
-            |entry: &Entry| entry.kind == Kind::Lifecycle && entry.text == "is down" && impact.concerns(entry);
+        let is_down = |entry: &Entry| entry.kind == Kind::Lifecycle && entry.text == IS_DOWN && impact.concerns(entry);
         let before = (0..index).rev().take(REACH).take_while(|&it| !is_down(&entries[it]));
         let mut found: Vec<usize> = before
             .filter(|&it| impact.concerns(&entries[it]) && is_open(&entries[it]) && is_affected(&entries[it]))
@@ -199,7 +199,7 @@ impl Selection<'_> {
             .filter(|&&it| entries[it].exchange.is_some() && concerns(&entries[it]));
         failed.take(3).for_each(|&request| self.add_cause_of(request, rank + 2));
         let goes_on =
-            |entry: &Entry| concerns(entry) && !(entry.is_bad && entry.exchange.is_some()) && entry.text != "is down";
+            |entry: &Entry| concerns(entry) && !(entry.is_bad && entry.exchange.is_some()) && entry.text != IS_DOWN;
         let end = entries.partition_point(|entry| entries[index].until.is_none_or(|until| entry.at < until)).max(index);
         self.add_first(end..entries.len(), rank + 1, goes_on);
         self.add_first(index..end, rank + 2, goes_on);

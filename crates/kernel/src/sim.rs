@@ -97,7 +97,7 @@ use seedstorm_model::workload::{ClientPolicy, Workload};
 pub use standstill::{DIAGNOSIS, LAST_ERROR};
 use trace::EventLog;
 pub(crate) use trace::message_kind;
-pub use trace::{Record, RecordKind, Tracer, Verbatim, kind_of};
+pub use trace::{Record, RecordKind, Tracer, Verbatim, answer_name, kind_of};
 use waits::Waits;
 pub use warnings::{EMPTY_RUN, NO_QUORUM};
 

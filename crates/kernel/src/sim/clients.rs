@@ -15,7 +15,7 @@ use super::config::WorldConfig;
 use super::event::Event;
 use super::measures::messages::IdleTraffic;
 use super::network::{ClientMessage, Envelope, Fate};
-use super::trace::RecordKind;
+use super::trace::{RecordKind, return_detail};
 use seedstorm_base::ids::{ClientId, Endpoint, NodeId, OpId};
 use seedstorm_base::rng::{RngKey, Seed, content_hash};
 use seedstorm_base::time::{Span, Time};
@@ -398,7 +398,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             it.process += number;
         }
         self.log.record(self.now, RecordKind::Return, Self::client_endpoint(id).word(), id.n, answer as u64);
-        self.trace(RecordKind::Return, Self::client_endpoint(id), None, || format!("{id} {answer:?} after {latency}"));
+        self.trace(RecordKind::Return, Self::client_endpoint(id), None, || return_detail(id, answer, Some(latency)));
         self.world_event(&WorldEvent::Return { id, answer });
         self.schedule_next_operation(id.client, answer);
     }

@@ -8,7 +8,7 @@ use super::kinds::KindCounts;
 use super::network::{ActiveLinkFault, LinkEffect, Network};
 use super::node::Status;
 use super::outcome::{Ending, Liveness};
-use super::trace::{RecordKind, Verbatim};
+use super::trace::{RecordKind, Verbatim, phase_name};
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::{Span, Time};
@@ -220,7 +220,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if self.tracer.is_some() {
             let core = self.phase_state.core.as_ref().filter(|_| phase == Phase::Liveness);
             let suffix = core.map_or_else(String::new, |core| format!(" {core}"));
-            self.trace_record(RecordKind::Phase, None, None, &|| format!("{phase:?}{suffix}").to_lowercase(), None);
+            self.trace_record(RecordKind::Phase, None, None, &|| format!("{}{suffix}", phase_name(phase)), None);
         }
         self.world_event(&WorldEvent::Phase(phase));
     }

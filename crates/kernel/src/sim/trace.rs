@@ -7,12 +7,13 @@ use serde::{Deserialize, Serialize};
 use super::Sim;
 use super::event::Event;
 use super::queue::Queue;
-use seedstorm_base::ids::{ClientId, Endpoint, NodeId, NodeSet};
+use seedstorm_base::ids::{ClientId, Endpoint, NodeId, NodeSet, OpId};
 use seedstorm_base::json;
 use seedstorm_base::rng::Digest;
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_history::operations::Answer;
 use seedstorm_model::process::Process;
-use seedstorm_model::property::Properties;
+use seedstorm_model::property::{Phase, Properties};
 use seedstorm_model::workload::Workload;
 
 /// The leading identifier of a `Debug` text.
@@ -171,6 +172,31 @@ pub struct Record {
     pub message: Option<u64>,
 }
 
+/// The detail of a [`RecordKind::Return`]. [`Record::answer`] reads it.
+pub(super) fn return_detail(id: OpId, answer: Answer, latency: Option<Span>) -> String {
+    let latency = latency.map(|latency| format!(" after {latency}")).unwrap_or_default();
+    format!("{id} {}{latency}", answer_name(answer))
+}
+
+/// The name of an answer in traces and reports.
+#[must_use]
+pub fn answer_name(answer: Answer) -> &'static str {
+    match answer {
+        Answer::Ok => "Ok",
+        Answer::Fail => "Fail",
+        Answer::Info => "Info",
+    }
+}
+
+/// The first word in the detail of a [`RecordKind::Phase`]. [`Record::phase`] reads it.
+pub(super) fn phase_name(phase: Phase) -> &'static str {
+    match phase {
+        Phase::Safety => "safety",
+        Phase::Liveness => "liveness",
+        Phase::Over => "over",
+    }
+}
+
 /// What the texts say.
 impl Record {
     /// The node where it happened, if it was one.
@@ -195,6 +221,20 @@ impl Record {
     #[must_use]
     pub fn subject(&self) -> (&str, &str) {
         self.detail.split_once(' ').unwrap_or((&self.detail, ""))
+    }
+
+    /// How an operation has ended, if this is a [`RecordKind::Return`].
+    #[must_use]
+    pub fn answer(&self) -> Option<Answer> {
+        let name = self.detail.split(' ').nth(1).filter(|_| self.what == RecordKind::Return)?;
+        [Answer::Ok, Answer::Fail, Answer::Info].into_iter().find(|&answer| answer_name(answer) == name)
+    }
+
+    /// The phase that begins, if this is a [`RecordKind::Phase`].
+    #[must_use]
+    pub fn phase(&self) -> Option<Phase> {
+        let name = self.detail.split(' ').next().filter(|_| self.what == RecordKind::Phase)?;
+        [Phase::Safety, Phase::Liveness, Phase::Over].into_iter().find(|&phase| phase_name(phase) == name)
     }
 
     /// Whether a message leaves its sender.

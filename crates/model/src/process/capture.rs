@@ -38,6 +38,26 @@ pub enum NodeEvent {
     File(ExportedFile),
     /// An export is complete, or has failed for this reason.
     Exported(Result<(), String>),
+    /// A program has renamed a file to this path.
+    Renamed(String),
+    /// The node is about to report a fact that comes from the simulation, and not from its program.
+    Lifecycle {
+        /// The detail of the fact's record in the trace. That record gives the time, unless a crash prevents it.
+        fact: String,
+        /// What the fact means.
+        event: LifecycleEvent,
+    },
+}
+
+/// What a machine tells the orchestrator of an application.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LifecycleEvent {
+    /// Its program has exited with this code.
+    Exited(i32),
+    /// The signal with this number has ended its program.
+    Killed(i32),
+    /// Something that only the orchestrator needs, such as the end of a health check.
+    Internal,
 }
 
 /// A TCP segment or a UDP datagram.

@@ -6,7 +6,7 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::{activity, capture, logs};
 use seedstorm_model::process::anchor::Mark;
-use seedstorm_model::process::capture::{NodeEvent, SystemCall};
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::site::Site;
 use seedstorm_supervisor::{Inferior, Observer};
 
@@ -110,8 +110,8 @@ impl Observer for NodeWorld {
         capture::is_on() && self.recording.is_none()
     }
 
-    fn capture_call(&mut self, call: SystemCall) {
-        capture::report(|| NodeEvent::Call(call));
+    fn capture(&mut self, event: NodeEvent) {
+        capture::report(|| event);
     }
 
     fn capture_crash(&mut self, process: &Inferior, thread: u32, signal: (i32, Option<u64>)) {

@@ -1,6 +1,7 @@
 //! Describes for reports the system calls that use the simulated disk, and those that a fault has failed.
 
-use seedstorm_model::process::capture::{CallResult, SystemCall};
+use seedstorm_machine::files::folder_of;
+use seedstorm_model::process::capture::{CallResult, NodeEvent, SystemCall};
 use seedstorm_model::process::site::Call;
 use syscalls::Sysno;
 
@@ -81,7 +82,25 @@ impl<W: World> Machine<W> {
             arguments: self.arguments_in_words(thread, value.and_then(|value| value.try_into().ok())),
             result: value.map_or(CallResult::Waiting, |_| error.map_or(CallResult::Done, failed)),
         };
-        self.world.capture_call(call);
+        self.world.capture(NodeEvent::Call(call));
+        if site.call == Call::Rename
+            && let Some(to) = self.second_path(thread)
+        {
+            let path =
+                if to.starts_with('/') { to } else { format!("{}/{to}", folder_of(subject).trim_end_matches('/')) };
+            self.world.capture(NodeEvent::Renamed(path));
+        }
+    }
+
+    /// The second path of a call that renames or links a file, as the program gave it.
+    fn second_path(&self, thread: usize) -> Option<String> {
+        let [_, second, _, fourth, ..] = self.threads[thread].call_arguments();
+        let address = match table::row(self.threads[thread].call_number())?.number {
+            Sysno::rename | Sysno::link => second,
+            Sysno::renameat | Sysno::renameat2 | Sysno::linkat => fourth,
+            _ => return None,
+        };
+        self.load_path(thread, Ptr(address)).ok()
     }
 
     /// Nothing for the first thread of the first process.
@@ -97,7 +116,6 @@ impl<W: World> Machine<W> {
     /// `done` is the result of a call that has succeeded.
     fn arguments_in_words(&self, thread: usize, done: Option<u64>) -> String {
         let [_, second, third, fourth, ..] = self.threads[thread].call_arguments();
-        let path = |address: u64| self.load_path(thread, Ptr(address)).map(|it| format!("to {it}")).unwrap_or_default();
         let data = |offset: Option<u64>, is_write: bool| {
             let length = done.unwrap_or(third);
             let data = self.load(thread, Ptr(second), (length as usize).min(SEARCHED)).ok();
@@ -108,15 +126,13 @@ impl<W: World> Machine<W> {
         match table::row(self.threads[thread].call_number()).map(|row| row.number) {
             Some(Sysno::open) => open_flags(second),
             Some(Sysno::openat) => open_flags(third),
-            Some(Sysno::rename | Sysno::link) => path(second),
-            Some(Sysno::renameat | Sysno::renameat2 | Sysno::linkat) => path(fourth),
             Some(Sysno::truncate | Sysno::ftruncate) => format!("to {second} bytes"),
             Some(call @ (Sysno::read | Sysno::write)) => data(None, call == Sysno::write),
             Some(call @ (Sysno::pread64 | Sysno::pwrite64)) => data(Some(fourth), call == Sysno::pwrite64),
             Some(Sysno::readv | Sysno::writev | Sysno::preadv | Sysno::pwritev) => {
                 done.map(|length| format!("{length} bytes")).unwrap_or_default()
             }
-            _ => String::new(),
+            _ => self.second_path(thread).map(|name| format!("to {name}")).unwrap_or_default(),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The interface through which a machine reports what its programs do.
 
-use seedstorm_model::process::capture::SystemCall;
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::site::Site;
 
 use crate::inferior::Inferior;
@@ -45,13 +45,13 @@ pub trait Observer {
     /// A program has made a system call at this time, or has read or written data.
     fn record_call(&mut self, _now: u64, _call: String) {}
 
-    /// Whether [`capture_call`](Self::capture_call) and [`capture_crash`](Self::capture_crash) are of use.
+    /// Whether [`capture`](Self::capture) and [`capture_crash`](Self::capture_crash) are of use.
     fn is_captured(&self) -> bool {
         false
     }
 
     /// A program has made a system call on a file of the disk, or one that has failed.
-    fn capture_call(&mut self, _call: SystemCall) {}
+    fn capture(&mut self, _event: NodeEvent) {}
 
     /// A thread is about to get a signal that kills its process. A bad memory access comes with its address.
     fn capture_crash(&mut self, _process: &Inferior, _thread: u32, _signal: (i32, Option<u64>)) {}

@@ -1,7 +1,7 @@
 //! Operations that nodes request themselves.
 
 use crate::sim::Sim;
-use crate::sim::trace::RecordKind;
+use crate::sim::trace::{RecordKind, return_detail};
 use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::content_hash;
 use seedstorm_history::operations::{Answer, Operation};
@@ -26,7 +26,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let Some(place) = self.clients.of_nodes.remove(&id) else { return };
         let answer = Answer::Ok;
         self.log.record(self.now, RecordKind::Return, node.0.into(), id.n, answer as u64);
-        self.trace(RecordKind::Return, Endpoint::Node(node), None, || format!("{id} {answer:?}"));
+        self.trace(RecordKind::Return, Endpoint::Node(node), None, || return_detail(id, answer, None));
         self.clients.history.close(place, self.now, answer, Some(reply));
         self.world_event(&WorldEvent::Return { id, answer });
     }
