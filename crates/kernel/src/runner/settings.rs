@@ -30,7 +30,7 @@ impl Settings {
     ) -> Result<(), ScenarioError> {
         let ProtocolInfo { name, roles, facts, messages, .. } = self.info;
         scenario.check_faults(&self.layout, &self.policy, tolerated_losses).map_err(|mut error| {
-            let role = roles.iter().find(|role| error.message.starts_with(&format!("there is no group {role:?}")));
+            let role = roles.iter().find(|role| error.message.starts_with(&draw::no_such("group", role)));
             error.message.extend(role.map(|role| format!("; a role is written {{\"role\": {role:?}}}")));
             error
         })?;

@@ -1,23 +1,32 @@
 //! Error messages for values that can be written in several forms. The parser tries one form after another, so its
 //! error only says that none fits. This module inspects the value and finds the part that is wrong.
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use seedstorm_base::distribution::Distribution;
 use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
+use seedstorm_model::fault::Target;
 
 /// Finds the wrong part of `value`, if `text` is the parser's error that no form fits. Returns its path and the
 /// message.
 pub(super) fn explain(text: &str, value: &Value) -> Option<(String, String)> {
-    if text.starts_with("expected a duration (") {
+    if text == refusal_of::<Distribution>() {
         return Some(explain_distribution(value));
     }
-    if text.starts_with("expected the number or the name of a node") {
+    if text == refusal_of::<Target>() {
         return Some(explain_target(value));
     }
     None
+}
+
+/// The parser's error for a value that has none of the forms of `T`. It ends with what `T` expects, so comparing with it
+/// tells which type has refused a value, whatever the wording.
+fn refusal_of<T: DeserializeOwned>() -> String {
+    json::from_value::<T>(&Value::Null).err().map(|error| error.message).unwrap_or_default()
 }
 
 fn at_value(message: impl Into<String>) -> (String, String) {
@@ -165,10 +174,10 @@ fn explain_target(value: &Value) -> (String, String) {
 pub(super) fn mismatch(found: &str, expected: &str, at: Option<&Value>) -> String {
     let shown = at.map_or_else(|| found.to_owned(), show);
     if let Some(value) = at {
-        if expected.starts_with("a duration") {
+        if refusal_of::<Span>().ends_with(expected) {
             return not_span(value);
         }
-        if expected.starts_with("a probability") {
+        if refusal_of::<Ratio>().ends_with(expected) {
             return not_odds(value);
         }
         if expected == "unit" {

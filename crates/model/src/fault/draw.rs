@@ -29,7 +29,7 @@ pub use bind::Targets;
 pub use futile::RuledOut;
 pub use names::Names;
 pub use swarm::swarm_odds;
-pub use validate::{PlanError, validate};
+pub use validate::{PlanError, no_such, validate};
 
 use swarm::Swarm;
 

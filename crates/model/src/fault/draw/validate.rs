@@ -259,11 +259,17 @@ fn check_client(id: ClientId, clients: u32, path: &str) -> Result<(), PlanError>
     Err(PlanError::new(path, format!("there is no client {}; {}", id.0, describe_numbers("clients", clients))))
 }
 
+/// The start of the message about a name that is not known. `what` is its kind, such as `group`.
+#[must_use]
+pub fn no_such(what: &str, name: &str) -> String {
+    format!("there is no {what} {name:?}")
+}
+
 fn check_name(name: &str, what: &str, known: Vec<&str>, path: &str) -> Result<(), PlanError> {
     if known.contains(&name) {
         return Ok(());
     }
-    Err(PlanError::new(path, unknown_name(&format!("there is no {what} {name:?}"), name, known)))
+    Err(PlanError::new(path, unknown_name(&no_such(what, name), name, known)))
 }
 
 /// A clock may almost stop, but must not run backwards.
