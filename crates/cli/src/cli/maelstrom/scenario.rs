@@ -160,6 +160,17 @@ pub(super) fn blame_option(error: ScenarioError) -> CliError {
     CliError::input(format!("--{}: {}", option.replace('_', "-"), error.message))
 }
 
+#[cfg(unix)]
+fn is_executable(path: &Path) -> bool {
+    use std::os::unix::fs::PermissionsExt;
+    path.metadata().is_ok_and(|metadata| metadata.permissions().mode() & 0o111 != 0)
+}
+
+#[cfg(not(unix))]
+fn is_executable(_: &Path) -> bool {
+    true
+}
+
 impl Nemesis {
     /// Its name in a scenario, and its settings.
     fn fault(self, every: Span) -> (&'static str, Value) {
@@ -190,9 +201,10 @@ impl Test {
     /// The error of a program that can't run, for this reason.
     pub(super) fn refuse_program(&self, why: &str) -> CliError {
         let (bin, is_there) = (&self.bin, Path::new(&self.bin).is_file());
-        CliError::input(if why.contains("\"read_only\"") {
-            format!("--read-only: {}", why.split(", which").next().unwrap_or(why))
-        } else if is_there && why.starts_with("there is no program") {
+        let absent = self.read_only.iter().map(Path::new).find(|path| !path.exists());
+        CliError::input(if let Some(path) = absent {
+            format!("--read-only: there is no {}", std::path::absolute(path).as_deref().unwrap_or(path).display())
+        } else if is_there && !is_executable(Path::new(bin)) {
             format!("--bin: {bin} is not executable; use `chmod +x`")
         } else if is_there {
             format!("--bin: {why}; a script begins with a line such as #!/usr/bin/env python3")
