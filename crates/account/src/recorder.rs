@@ -241,3 +241,37 @@ impl Recorder {
         self.timeline.finish()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn observe(recorder: &mut Recorder, what: RecordKind, detail: &str) {
+        let (on, detail) = (NodeId(0).to_string(), detail.to_owned());
+        recorder.observe(&Record { at: Time(1), what, on, peer: String::new(), detail, message: None });
+    }
+
+    fn announce(recorder: &mut Recorder, fact: &str, event: LifecycleEvent) {
+        let event = NodeEvent::Lifecycle { fact: fact.to_owned(), event };
+        recorder.capture(Captured { at: Time(1), node: NodeId(0), event });
+    }
+
+    #[test]
+    fn only_an_announcement_makes_a_fact_a_lifecycle_event() {
+        let mut recorder = Recorder::default();
+        announce(&mut recorder, "first", LifecycleEvent::Internal);
+        announce(&mut recorder, "second", LifecycleEvent::Exited(3));
+        announce(&mut recorder, "third", LifecycleEvent::Killed(9));
+        announce(&mut recorder, "cut off", LifecycleEvent::Exited(0));
+        for fact in ["first", "Exited(1, 2)", "second", "third"] {
+            observe(&mut recorder, RecordKind::Fact, fact);
+        }
+        observe(&mut recorder, RecordKind::Crash, "");
+        observe(&mut recorder, RecordKind::Fact, "cut off");
+        let texts: Vec<String> = recorder.timeline.finish().entries.into_iter().map(|entry| entry.text).collect();
+        assert_eq!(
+            texts,
+            ["reports Exited(1, 2)", "exits with code 3", "is ended by signal 9", IS_DOWN, "reports cut off"]
+        );
+    }
+}
