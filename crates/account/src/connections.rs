@@ -10,9 +10,9 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::{Packet, PacketContent};
 
 use crate::entry::{Ending, Entry, Exchange, Kind, Response};
-use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
-use crate::wire::{Conversation, Message, Side, Status};
+use seedstorm_wire::{Conversation, Message, Side, Status};
+use seedstorm_wire::{LONGEST, clipped};
 
 /// How many connections that have ended are still followed, since a response may come late.
 const MOST_ENDED: usize = 10_000;

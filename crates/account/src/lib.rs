@@ -11,9 +11,7 @@ mod pcap;
 mod recorder;
 mod story;
 mod subject;
-mod text;
 mod timeline;
-mod wire;
 
 pub use entry::{Account, Entry, Exchange, Impact, Kind, Response};
 pub use pcap::Pcap;

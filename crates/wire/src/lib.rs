@@ -9,6 +9,9 @@ mod postgres;
 mod redis;
 #[cfg(test)]
 mod tests;
+mod text;
+
+pub use text::{LONGEST, clipped};
 
 /// How many bytes may wait for the rest of their message, and how many of a long message are looked at.
 const MOST_BUFFERED: usize = 1 << 20;
@@ -16,14 +19,14 @@ const LOOKED_AT: usize = 16 << 10;
 
 /// Who sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Side {
+pub enum Side {
     Client,
     Server,
 }
 
 /// What a decoder has found. A later message with the same number completes the earlier one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Message {
+pub enum Message {
     Request(u64, String),
     Response(u64, Status, String),
     /// The server sends something that nobody has asked for.
@@ -32,7 +35,7 @@ pub(crate) enum Message {
 
 /// What a response says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Status {
+pub enum Status {
     /// More of it is to come.
     Partial,
     Success,
@@ -41,7 +44,7 @@ pub(crate) enum Status {
 
 /// The stream is not of the decoder's protocol, or no longer. It is shown under this name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Opaque(&'static str);
+struct Opaque(&'static str);
 
 const TCP: Opaque = Opaque("TCP");
 const TLS: Opaque = Opaque("TLS");
@@ -96,7 +99,7 @@ struct Stream {
 
 /// Decodes one connection.
 #[derive(Default)]
-pub(crate) struct Conversation {
+pub struct Conversation {
     decoder: Option<Detected>,
     opaque: Option<Opaque>,
     streams: [Stream; 2],
@@ -104,17 +107,17 @@ pub(crate) struct Conversation {
 
 impl Conversation {
     /// The name of its protocol, as far as that is known.
-    pub(crate) fn protocol(&self) -> &'static str {
+    pub fn protocol(&self) -> &'static str {
         self.opaque.map(|opaque| opaque.0).or(self.decoder.as_ref().map(|(name, _)| *name)).unwrap_or(TCP.0)
     }
 
     /// Whether its bytes are no longer decoded.
-    pub(crate) fn is_opaque(&self) -> bool {
+    pub fn is_opaque(&self) -> bool {
         self.opaque.is_some()
     }
 
     /// Returns the messages that these bytes complete.
-    pub(crate) fn push(&mut self, side: Side, bytes: &[u8]) -> Vec<Message> {
+    pub fn push(&mut self, side: Side, bytes: &[u8]) -> Vec<Message> {
         let mut found = Vec::new();
         if !self.is_opaque()
             && let Err(opaque) = self.decode(side, bytes, &mut found)
@@ -125,7 +128,7 @@ impl Conversation {
     }
 
     /// Returns the messages that the end of the server's stream completes.
-    pub(crate) fn close(&mut self) -> Vec<Message> {
+    pub fn close(&mut self) -> Vec<Message> {
         let mut found = Vec::new();
         self.decoder.iter_mut().for_each(|(_, decoder)| decoder.close(&mut found));
         found
