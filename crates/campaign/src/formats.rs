@@ -4,12 +4,12 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored::{add_project, find_project, include_files};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_compose::{self as compose, Translation, yaml};
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError, unreadable_error};
 use serde_json::{Map, Value};
-
-pub use crate::includes::include_files;
 
 /// More than the YAML reader accepts, so that it can state its limit.
 const MOST_BYTES: u64 = 5 << 20;
@@ -59,7 +59,7 @@ fn load_as_written(path: &Path) -> Result<Document, Vec<ScenarioError>> {
         return without_errors(document, &translation, None);
     };
     let Some(named) = own.value().get("compose") else {
-        add_project(&mut own, path);
+        add_project(&mut own, path, is_yaml(path));
         let found = own.value_mut().get_mut("params").and_then(Value::as_object_mut).map(|it| find_project(it, path));
         found.transpose().map_err(|error| vec![own.add_place(error)])?;
         return Ok(own);
@@ -74,7 +74,7 @@ fn load_as_written(path: &Path) -> Result<Document, Vec<ScenarioError>> {
     let files = files.ok_or_else(|| vec![wrong()])?;
     let mut settings = own.value().as_object().cloned().unwrap_or_default();
     settings.retain(|name, value| {
-        !["seedstorm", "compose"].contains(&&**name) && (name != "protocol" || value != "program")
+        !["seedstorm", "compose"].contains(&&**name) && (name != "protocol" || value != PROTOCOL)
     });
     let (document, translation) = translated(path, &files, &settings, Some(&own))?;
     without_errors(document, &translation, Some(&own))
@@ -151,47 +151,4 @@ pub fn placed(compose::Error { place, key, message }: compose::Error, scenario: 
             ScenarioError { file: Some(place.file).filter(|file| !file.is_empty()), place: position, ..error }
         }
     }
-}
-
-/// Makes the relative paths of programs begin at the scenario's directory. In JSON with the group `server`, they begin
-/// at the working directory.
-fn add_project(document: &mut Document, path: &Path) {
-    let value = document.value();
-    let has_servers = !value["nodes"].is_object() || value["nodes"].get("server").is_some();
-    let has_params = value["params"].is_null() || value["params"].is_object();
-    if document.protocol() == Some("program") && (is_yaml(path) || !has_servers) && has_params {
-        let params = &mut document.value_mut()["params"];
-        if params["project"].is_null() {
-            params["project_file"] = path.file_name().map(|name| name.to_string_lossy()).into();
-        }
-        let project = &mut params["project"];
-        // The files that seedstorm writes are JSON, and state it relative to the working directory.
-        let stated = if project.is_null() { Some("") } else { project.as_str().filter(|_| is_yaml(path)) };
-        if let Some(stated) = stated {
-            let directory: PathBuf = parent_directory(path).join(stated).components().collect();
-            *project = compose::project_path(&directory).into();
-        }
-    }
-}
-
-/// Corrects the setting `project` of a stored file that is used from another directory than it was written in. The
-/// directory is looked for from the working directory, and then from each directory above that file.
-///
-/// # Errors
-/// It is not found.
-pub fn find_project(params: &mut Map<String, Value>, stored: &Path) -> Result<(), ScenarioError> {
-    let text = |name: &str| params.get(name).and_then(Value::as_str);
-    let Some((project, file)) = text("project").zip(text("project_file")) else { return Ok(()) };
-    if Path::new(project).join(file).is_file() {
-        return Ok(());
-    }
-    let stored = std::fs::canonicalize(stored).unwrap_or_default();
-    let places = stored.ancestors().skip(1).flat_map(|above| [above.join(project), above.to_owned()]);
-    let found =
-        places.chain([PathBuf::from(".")]).find(|directory| directory.join(file).is_file()).ok_or_else(|| {
-            let what = format!("there is no {}", Path::new(project).join(file).display());
-            ScenarioError::new("params.project", format!("{what}; run this in the directory of the project"))
-        })?;
-    params.insert("project".to_owned(), compose::project_path(&found.components().collect::<PathBuf>()).into());
-    Ok(())
 }

@@ -5,7 +5,6 @@ pub mod campaign;
 pub mod chances;
 pub mod crash_points;
 pub mod formats;
-mod includes;
 pub mod metrics;
 pub mod recording;
 pub mod revision;

@@ -36,11 +36,12 @@ mod words;
 pub mod yaml;
 
 pub use keys::{IGNORED, SUPPORTED, UNSUPPORTED};
-pub use model::{Attachment, Build, Condition, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
+pub use model::{Attachment, Build, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
 pub use place::{Error, Place, Places};
 pub use project::{FILE_NAMES, load};
 pub use proposal::{POSTGRES_SCRIPT, Proposal};
-pub use scenario::{project_path, translate};
+pub use scenario::translate;
+pub use seedstorm_application::settings::Dependency as Condition;
 pub use selection::{file_in, files_of, own_file};
 pub use settings::{COMMON_KEYS, OWN_KEYS, PROJECT_KEYS, SCENARIO_KEYS};
 pub use translation::Translation;

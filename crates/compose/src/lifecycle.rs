@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_application::settings::{Dependency as Condition, RestartPolicy};
 use seedstorm_base::time::Span;
 
 use crate::field::Field;
-use crate::model::{Condition, Dependency, Healthcheck};
+use crate::model::{Dependency, Healthcheck};
 use crate::words;
 
 /// Reads `command` or `entrypoint`.
@@ -103,23 +104,26 @@ fn test(field: &Field) -> Option<Vec<String>> {
 }
 
 /// Reads the restart policy. `deploy.restart_policy` takes precedence over `restart`.
-pub(crate) fn restart(service: &Field) -> String {
-    let mut restart = service.text_of("restart").unwrap_or_else(|| "no".to_owned());
-    let is_valid = matches!(restart.as_str(), "no" | "always" | "unless-stopped" | "on-failure")
-        || restart.strip_prefix("on-failure:").is_some_and(|count| count.parse::<u32>().is_ok());
-    if matches!(restart.as_str(), "none" | "any") {
-        restart = if restart == "any" { "always" } else { "no" }.to_owned();
-    } else if let (false, Some(field)) = (is_valid, service.get("restart")) {
+pub(crate) fn restart(service: &Field) -> RestartPolicy {
+    let restart = match service.text_of("restart").as_deref() {
+        None | Some("none") => Ok(RestartPolicy::Never),
+        Some("any") => Ok(RestartPolicy::Always),
+        Some(text) => RestartPolicy::try_from(text.to_owned()),
+    };
+    if let (Err(_), Some(field)) = (&restart, service.get("restart")) {
         field.expected("one of no, always, unless-stopped, on-failure, on-failure:N");
     }
-    let Some(policy) = service.get("deploy").and_then(|deploy| deploy.get("restart_policy")) else { return restart };
+    let Some(policy) = service.get("deploy").and_then(|deploy| deploy.get("restart_policy")) else {
+        return restart.unwrap_or_default();
+    };
     policy.check_keys(&["condition", "delay", "max_attempts", "window"]);
     let known = ["none", "no", "on-failure", "any", "always", "unless-stopped"];
-    match (policy.get("condition").and_then(|condition| condition.choice(&known)), policy.count_of("max_attempts")) {
-        (Some("on-failure"), Some(count @ 1..)) => format!("on-failure:{count}"),
-        (Some("any"), _) => "always".to_owned(),
-        (Some("none") | None, _) => "no".to_owned(),
-        (Some(condition), _) => condition.to_owned(),
+    let condition = policy.get("condition").and_then(|condition| condition.choice(&known));
+    let limit = policy.count_of("max_attempts").filter(|&count| count > 0);
+    match condition {
+        Some("on-failure") => RestartPolicy::OnFailure(limit),
+        Some("any" | "always" | "unless-stopped") => RestartPolicy::Always,
+        _ => RestartPolicy::Never,
     }
 }
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use seedstorm_application::settings::{Dependency as Condition, RestartPolicy};
 use seedstorm_base::time::Span;
 use serde_json::Value;
 
@@ -64,8 +65,8 @@ pub struct Service {
     pub depends_on: BTreeMap<String, Dependency>,
     /// Its health check, unless that is absent, disabled or has no `test`.
     pub healthcheck: Option<Healthcheck>,
-    /// The restart policy: `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:N`.
-    pub restart: String,
+    /// What happens when its program exits.
+    pub restart: RestartPolicy,
     /// Whether an init process runs as process 1.
     pub init: bool,
     /// The signal that stops it, as written.
@@ -96,6 +97,14 @@ pub struct Service {
     pub unsupported: Vec<Error>,
 }
 
+impl Service {
+    /// `entrypoint` and `command` together, unless they are missing or only options for the entry point of an image.
+    pub(crate) fn whole_command(&self) -> Option<Vec<String>> {
+        let words: Vec<String> = self.entrypoint.iter().chain(&self.command).flatten().cloned().collect();
+        words.first().is_some_and(|first| !first.starts_with('-')).then_some(words)
+    }
+}
+
 /// The key `build`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Build {
@@ -116,17 +125,6 @@ pub struct Dependency {
     pub condition: Condition,
     /// Whether the service cannot start without it.
     pub is_required: bool,
-}
-
-/// The state that a dependency must reach.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Condition {
-    /// `service_started`.
-    Started,
-    /// `service_healthy`.
-    Healthy,
-    /// `service_completed_successfully`.
-    Completed,
 }
 
 /// A health check, with Docker's defaults filled in.

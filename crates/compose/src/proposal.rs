@@ -97,9 +97,8 @@ impl Proposal {
     #[must_use]
     pub fn of(translation: &Translation, programs: &[PathBuf]) -> Self {
         let (mut proposal, mut services, project) = (Self::default(), String::new(), &translation.project);
-        for name in &translation.running {
-            let has_image = translation.scenario["params_of"][name]["image"].is_string();
-            if let Some(lines) = has_image.then(|| proposal.lines_of(name, translation)).flatten() {
+        for name in &translation.with_image {
+            if let Some(lines) = proposal.lines_of(name, translation) {
                 let _ = write!(services, "  {}:\n{lines}", scalar(name));
             }
         }
@@ -137,18 +136,8 @@ impl Proposal {
             }
             _ => match built_command(service, &translation.project.directory) {
                 Some(words) => Some(command_line(words.iter().map(String::as_str))),
-                None if service
-                    .entrypoint
-                    .iter()
-                    .chain(&service.command)
-                    .flatten()
-                    .next()
-                    .is_none_or(|it| it.starts_with('-')) =>
-                {
-                    None
-                }
                 None => {
-                    self.has_installed = true;
+                    self.has_installed |= service.whole_command().is_some();
                     None
                 }
             },

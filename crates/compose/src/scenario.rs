@@ -1,8 +1,10 @@
 //! Translates a Compose project into a scenario of the protocol `program`, with one group of nodes for each service.
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored::{layer_of, project_path};
 use serde_json::{Map, Value, json};
 
 use crate::machine::Machine;
@@ -10,7 +12,7 @@ use crate::model::{Options, Project};
 use crate::place::Error;
 use crate::project::load;
 use crate::selection;
-use crate::settings::{AllSettings, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting};
+use crate::settings::{AllOverrides, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting};
 use crate::translation::{Translation, as_list};
 
 /// How many containers a project may have.
@@ -26,19 +28,24 @@ pub fn translate(
     environment: BTreeMap<String, String>,
 ) -> Result<Translation, Vec<Error>> {
     let project = load_with_profiles(files, scenario, &environment)?;
-    let mut settings = AllSettings::of(&project, scenario);
+    let mut settings = AllOverrides::of(&project, scenario);
     let tests = selection::tests(&project, &mut settings);
     let stated =
         settings.services.iter().filter(|(_, own)| selection::is_stated_test(own)).map(|(name, _)| name.clone());
     let running = selection::running(&project, &stated.chain(tests.clone()).collect()).map_err(|error| vec![error])?;
-    let file = files.first().and_then(|file| file.file_name()).map(|name| name.to_string_lossy());
-    let params = json!({ "containers": true, "project": project_path(&project.directory), "project_file": file });
+    let params = layer_of(|settings| {
+        settings.containers = true;
+        settings.project = Some(project_path(&project.directory));
+        settings.project_file = files.first().and_then(|file| Some(file.file_name()?.to_string_lossy().into_owned()));
+    });
     let mut translation = Translation {
-        scenario: json!({ "seedstorm": 1, "protocol": "program", "nodes": {}, "params": params }),
+        scenario: json!({ "seedstorm": 1, "protocol": PROTOCOL, "nodes": {}, "params": params }),
         notes: project.warnings.iter().map(Error::to_string).collect(),
         errors: std::mem::take(&mut settings.errors),
         project: project.clone(),
         running: running.clone(),
+        with_image: BTreeSet::new(),
+        noted: BTreeSet::new(),
         keys: [("nodes".to_owned(), (Key::in_compose("services"), true))].into(),
     };
     translation.add_project_settings(&settings);
@@ -57,23 +64,14 @@ fn load_with_profiles(
     environment: &BTreeMap<String, String>,
 ) -> Result<Project, Vec<Error>> {
     let with = |profiles: Vec<String>| load(files, &Options { profiles, environment: environment.clone() });
-    let stated = |project: &Project| AllSettings::of(project, scenario).project.get("profiles")?.names();
+    let stated = |project: &Project| AllOverrides::of(project, scenario).project.get("profiles")?.names();
     let first = with(Vec::new());
     let profiles = first.as_ref().map_or_else(|_| stated(&with(vec!["*".to_owned()]).ok()?), stated);
     profiles.map_or(first, with)
 }
 
-/// A directory as the setting `project`: relative to the working directory if it is inside, so that a reproducer works
-/// in another checkout.
-#[must_use]
-pub fn project_path(directory: &Path) -> String {
-    let here = std::env::current_dir().unwrap_or_default();
-    let path = directory.strip_prefix(here).unwrap_or(directory).to_string_lossy();
-    if path.is_empty() { ".".to_owned() } else { path.into_owned() }
-}
-
 impl Translation {
-    fn add_project_settings(&mut self, settings: &AllSettings) {
+    fn add_project_settings(&mut self, settings: &AllOverrides) {
         self.scenario["params"]["fault_level"] = "default".into();
         // `fault_level` comes after `faults`, so that both can be stated.
         for (name, setting @ Setting { value, key }) in settings.project.iter().rev() {

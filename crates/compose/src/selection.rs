@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use seedstorm_application::roles::has_name_of_test;
+use seedstorm_application::settings::Dependency as Condition;
 use seedstorm_base::suggest::unknown_name;
 
-use crate::model::{Condition, Project, Service};
+use crate::model::{Project, Service};
 use crate::place::Error;
 use crate::project::FILE_NAMES;
-use crate::settings::{AllSettings, Settings};
-
-/// A service is taken for the test if it has one of these names, or if its name ends with one.
-const TEST_NAMES: [&str; 7] = ["test", "tests", "sut", "e2e", "pytest", "tester", "test-runner"];
+use crate::settings::{AllOverrides, Overrides};
 
 /// The Compose file of a directory.
 #[must_use]
@@ -40,21 +39,18 @@ pub fn files_of(file: &Path) -> Vec<PathBuf> {
 }
 
 fn looks_like_test(name: &str, service: &Service, project: &Project) -> bool {
-    let name_with_hyphens = name.replace('_', "-");
-    let is_named =
-        |test: &&str| name_with_hyphens.strip_suffix(test).is_some_and(|it| it.is_empty() || it.ends_with('-'));
     let mut conditions = project.services.values().filter_map(|other| other.depends_on.get(name));
     let is_server = service.healthcheck.is_some() || conditions.any(|it| it.condition != Condition::Completed);
-    TEST_NAMES.iter().any(is_named) && !is_server
+    has_name_of_test(name) && !is_server
 }
 
 /// Whether the settings of a service say that its command is a test.
-pub(crate) fn is_stated_test(own: &Settings) -> bool {
+pub(crate) fn is_stated_test(own: &Overrides) -> bool {
     own.get("test").is_some_and(|test| test.value != false)
 }
 
 /// The services whose commands are tests because the project's setting `test` names them, or else by their names.
-pub(crate) fn tests(project: &Project, settings: &mut AllSettings) -> BTreeSet<String> {
+pub(crate) fn tests(project: &Project, settings: &mut AllOverrides) -> BTreeSet<String> {
     if let Some(stated) = settings.project.get("test") {
         let names = stated.names().ok_or_else(|| "expected the name of a service, or a list of names".to_owned());
         let known = names.and_then(|names| match names.iter().find(|name| !project.services.contains_key(*name)) {

@@ -74,19 +74,20 @@ impl Setting {
     }
 }
 
-pub(crate) type Settings = BTreeMap<String, Setting>;
+/// The entries of one `x-seedstorm`.
+pub(crate) type Overrides = BTreeMap<String, Setting>;
 
 /// The settings of a project and of each service. Those of the scenario replace those of the Compose files, and those
 /// under `services` replace the service's own.
-pub(crate) struct AllSettings {
-    pub(crate) project: Settings,
-    pub(crate) services: BTreeMap<String, Settings>,
+pub(crate) struct AllOverrides {
+    pub(crate) project: Overrides,
+    pub(crate) services: BTreeMap<String, Overrides>,
     pub(crate) errors: Vec<Error>,
 }
 
-impl AllSettings {
+impl AllOverrides {
     pub(crate) fn of(project: &Project, scenario: &Map<String, Value>) -> Self {
-        let mut all = Self { project: Settings::new(), services: BTreeMap::new(), errors: Vec::new() };
+        let mut all = Self { project: Overrides::new(), services: BTreeMap::new(), errors: Vec::new() };
         let of_project = [OWN_KEYS[0], SCENARIO_KEYS, PROJECT_KEYS, COMMON_KEYS].concat();
         let of_service = [OWN_KEYS[1], COMMON_KEYS].concat();
         for (name, service) in &project.services {
@@ -110,11 +111,11 @@ impl AllSettings {
         all
     }
 
-    fn entries(&mut self, (value, key): (&Value, &Key), known: &[&str], project: &Project) -> Settings {
+    fn entries(&mut self, (value, key): (&Value, &Key), known: &[&str], project: &Project) -> Overrides {
         if !value.is_null() && !value.is_object() {
             self.errors.push(key.error(&project.places, "expected a mapping"));
         }
-        let mut settings = Settings::new();
+        let mut settings = Overrides::new();
         for (name, value) in value.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
             let key = key.child(name);
             if known.contains(&name.as_str()) {

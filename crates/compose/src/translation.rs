@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedstorm_application::stored::Layer;
 use serde_json::{Value, json};
 
 use crate::model::Project;
@@ -21,8 +22,21 @@ pub struct Translation {
     pub project: Project,
     /// The services that run.
     pub running: BTreeSet<String>,
+    /// Those of them that run an image, and not an installed program.
+    pub with_image: BTreeSet<String>,
+    /// What the notes have already said.
+    pub(crate) noted: BTreeSet<Topic>,
     /// By paths in the scenario: the key that the user has written, and whether its value has the same structure.
     pub(crate) keys: BTreeMap<String, (Key, bool)>,
+}
+
+/// Something that needs only one note, however many services it concerns.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Topic {
+    /// The volume or bind mount with this name is shared.
+    Shared(String),
+    /// This source of a bind mount does not exist.
+    Missing(String),
 }
 
 impl Translation {
@@ -51,6 +65,47 @@ impl Translation {
 
     pub(crate) fn fail(&mut self, key: &Key, message: impl Into<String>) {
         self.errors.push(key.error(&self.project.places, message));
+    }
+
+    pub(crate) fn note(&mut self, key: &Key, message: String) {
+        self.notes.push(key.error(&self.project.places, message).to_string());
+    }
+
+    pub(crate) fn note_once(&mut self, topic: Topic, key: &Key, message: String) {
+        if self.noted.insert(topic) {
+            self.note(key, message);
+        }
+    }
+
+    /// Adds a group of nodes for the service at `key`.
+    pub(crate) fn add_group(&mut self, name: &str, replicas: u32, key: Key) {
+        self.scenario["nodes"][name] = replicas.into();
+        self.keys.insert(format!("params_of.{name}"), (key, false));
+    }
+
+    /// Adds settings to a group, and remembers the key that they come from. Lists grow, and mappings keep the entries
+    /// that they have. `is_same` says whether the value of the key has the same structure as the settings.
+    pub(crate) fn add_settings(&mut self, group: &str, settings: Layer, key: &Key, is_same: bool) {
+        for (name, value) in settings {
+            let path = format!("params_of.{group}.{name}");
+            match (&mut self.scenario["params_of"][group][name], value) {
+                (Value::Array(known), Value::Array(items)) => {
+                    self.keys.insert(format!("{path}[{}]", known.len()), (key.clone(), false));
+                    known.extend(items);
+                }
+                (Value::Object(known), Value::Object(entries)) => {
+                    for (entry, value) in entries {
+                        let key = if is_same { key.child(&entry) } else { key.clone() };
+                        self.keys.insert(format!("{path}.{entry}"), (key, is_same));
+                        known.entry(entry).or_insert(value);
+                    }
+                }
+                (known, value) => {
+                    *known = value;
+                    self.keys.insert(path, (key.clone(), is_same));
+                }
+            }
+        }
     }
 }
 

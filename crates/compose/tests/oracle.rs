@@ -232,7 +232,8 @@ fn restart(service: &Value) -> Value {
     let name = if policy.is_null() { &service["restart"] } else { &policy["condition"] };
     match (name.as_str(), policy["max_attempts"].as_u64()) {
         (None | Some("none"), _) => json!("no"),
-        (Some("any"), _) => json!("always"),
+        (Some("any" | "unless-stopped"), _) => json!("always"),
+        (Some("on-failure:0"), _) => json!("on-failure"),
         (Some("on-failure"), Some(count @ 1..)) => json!(format!("on-failure:{count}")),
         _ => name.clone(),
     }

@@ -126,8 +126,9 @@ pub struct Conclusion {
 
 /// The orchestrator of one run.
 pub trait Orchestrator<P: Process> {
-    /// A node has reported a fact.
-    fn on_fact(&mut self, at: EventContext, fact: &P::Fact);
+    /// A node has reported a fact. Returns whether the fact was only a message to the orchestrator. The run does not
+    /// count such a fact, and no fault waits for it.
+    fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> bool;
     /// Something has happened to nodes or links, or the phase has changed.
     fn on_world_event(&mut self, now: Time, event: &WorldEvent);
     /// A fault has taken effect.

@@ -7,6 +7,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use seedstorm_application::event::{Event, Order};
 use seedstorm_base::ids::NodeId;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
@@ -17,58 +18,23 @@ use seedstorm_model::process::os::Strike;
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 
-use crate::event::{Event, Order};
+use crate::context::RunContext;
 use crate::exit::ProgramExit;
-use crate::fact::Fact;
-use crate::restarts::{Start, note_start};
-use crate::server::{BootParams, Server, ServerSnapshot, Situation, Written};
+use crate::fact::NodeFact;
+use crate::restarts::Start;
+use crate::server::{BootParams, Server, ServerSnapshot, TurnContext, TurnEffects};
 use crate::slowdowns::note_slowdown;
+use crate::snapshots::{self, Kind, Stored};
 use crate::volumes::{Published, Updates, Volumes};
 
-/// How many snapshots of each node a thread keeps: at the end of a boot, and at later instants.
-const MOST_SNAPSHOTS: [usize; 2] = [3, 20];
-/// How many bytes the snapshots of a thread may have: all together, and those at later instants.
-const MOST_BYTES: [u64; 2] = [4 << 30, 1 << 30];
 /// About what a recorded turn takes.
 const BYTES_OF_TURN: u64 = 1 << 10;
-
-/// What a run may do to be quick.
-#[derive(Clone, Default)]
-pub(crate) struct Shortcuts {
-    /// Whether programs are stopped at each call.
-    pub(crate) is_plain: bool,
-    /// The last instants that the run may have in common with others, in ascending order.
-    pub(crate) forks: Vec<u64>,
-    /// The last instant of the shared boot.
-    pub(crate) boot: Option<u64>,
-}
-
-thread_local! {
-    /// Those of the run on this thread.
-    static SHORTCUTS: RefCell<Shortcuts> = RefCell::default();
-    /// The one that was used last is last.
-    static CHECKPOINTS: RefCell<Vec<Rc<Checkpoint>>> = const { RefCell::new(Vec::new()) };
-}
-
-impl Shortcuts {
-    /// They hold for the runs that `run` makes.
-    pub(crate) fn during<T>(self, run: impl FnOnce() -> T) -> T {
-        let before = SHORTCUTS.replace(self);
-        let result = run();
-        SHORTCUTS.set(before);
-        result
-    }
-
-    pub(crate) fn current() -> Self {
-        SHORTCUTS.with_borrow(Clone::clone)
-    }
-}
 
 /// What happens if there is no snapshot of a shared boot.
 const UNSHARED: &str = "each run boots from scratch";
 
 /// A node that has a server.
-pub(crate) trait Host: Process<Msg = Segment, Disk = Files, Fact = Fact> {
+pub(crate) trait Host: Process<Msg = Segment, Disk = Files, Fact = NodeFact> {
     /// Its timer for all that the server waits for.
     const ALARM: Self::Timer;
 }
@@ -88,7 +54,7 @@ pub(crate) enum Cause {
 #[derive(Clone, PartialEq)]
 struct TurnInput {
     cause: Cause,
-    situation: Situation,
+    situation: TurnContext,
     volumes: Updates,
     /// Decides all that is drawn in it.
     seed: u64,
@@ -97,9 +63,9 @@ struct TurnInput {
 /// All that it does then.
 #[derive(Clone)]
 struct TurnOutput {
-    written: Written,
+    written: TurnEffects,
     volumes: Published,
-    facts: Vec<Fact>,
+    facts: Vec<NodeFact>,
     sent: Sent,
     next_turn: Option<u64>,
     ended: Option<ProgramExit>,
@@ -123,9 +89,18 @@ struct Checkpoint {
     boot_params: BootParams,
     turns: Vec<Rc<Turn>>,
     snapshot: ServerSnapshot,
-    /// Whether it is later than the end of the shared boot.
-    is_late: bool,
+    kind: Kind,
     bytes: u64,
+}
+
+impl Stored for Rc<Checkpoint> {
+    fn kind(&self) -> Kind {
+        self.kind
+    }
+
+    fn bytes(&self) -> u64 {
+        self.bytes
+    }
 }
 
 impl TurnInput {
@@ -150,7 +125,7 @@ impl TurnInput {
         TurnOutput {
             written,
             volumes: server.publish_volumes(),
-            facts: server.take_facts(),
+            facts: server.take_node_facts(),
             sent,
             next_turn,
             ended: server.exit(),
@@ -165,15 +140,17 @@ impl TurnOutput {
     /// It writes before anything is sent, since a crash in the middle of a turn must not lose what an answer promises.
     fn pass_on<P: Host>(self, (alarm, volumes): Outside<'_>, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         let syncs = self.written.pass_on(io);
-        note_start(io.me(), self.start);
+        RunContext::with(|context| context.starts.add(io.me(), self.start));
         if volumes.borrow_mut().publish(io.me(), self.volumes) {
-            io.fact(Event::VolumeChanged.into());
+            NodeFact::Event(Event::VolumeChanged).report(io);
         }
-        self.facts.into_iter().for_each(|fact| io.fact(fact));
+        for fact in self.facts {
+            fact.report(io);
+        }
         alarm.send(self.sent, self.next_turn, P::ALARM, io);
         match self.ended {
             Some(_) if self.is_terminating => io.exit(),
-            Some(exit) => io.refuse(exit.to_string()),
+            Some(exit) => io.refuse(exit.end.to_string()),
             None => {}
         }
         syncs
@@ -201,15 +178,13 @@ impl CachedServer {
     /// If there are forks, the disk is empty.
     pub(crate) fn new(boot_params: BootParams, files: &Tree, mut forks: Vec<u64>) -> Self {
         forks.reverse();
-        let fits = |checkpoint: &&Rc<Checkpoint>| !forks.is_empty() && checkpoint.boot_params == boot_params;
-        let checkpoints: Vec<Rc<Checkpoint>> =
-            CHECKPOINTS.with_borrow(|checkpoints| checkpoints.iter().filter(fits).cloned().collect());
+        let checkpoints = snapshots::find(|it: &Rc<Checkpoint>| !forks.is_empty() && it.boot_params == boot_params);
         let server = checkpoints.is_empty().then(|| Server::switch_on(boot_params.clone(), files.clone()));
         Self { boot_params, server, checkpoints, turns: Vec::new(), forks, fingerprint: 0 }
     }
 
     pub(crate) fn turn<P: Host>(&mut self, cause: Cause, outside: Outside<'_>, io: &mut Io<'_, P>) {
-        let situation = Situation::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
+        let situation = TurnContext::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
         let volumes = outside.1.borrow_mut().take_unseen(io.me());
         let input = TurnInput { cause, situation, volumes, seed: io.choose(u64::MAX) };
         if let Some(turn) = self.play_back(&input) {
@@ -248,13 +223,17 @@ impl CachedServer {
         self.running();
         let passed = std::iter::from_fn(|| self.forks.pop_if(|fork| *fork < now)).min();
         if let Some(fork) = passed.filter(|_| !is_known && !self.turns.is_empty()) {
-            let is_late = Shortcuts::current().boot != Some(fork);
+            let is_boot = RunContext::with(|context| context.boot_ends) == Some(fork);
+            let node = self.boot_params.node();
+            let kind = if is_boot { Kind::Boot(node) } else { Kind::Branch(node) };
             let kept = self.running().snapshot().and_then(|snapshot| {
                 let (boot_params, turns) = (self.boot_params.clone(), self.turns.clone());
                 let bytes = snapshot.bytes() + turns.len() as u64 * BYTES_OF_TURN;
-                keep(Rc::new(Checkpoint { boot_params, turns, snapshot, is_late, bytes }))
+                snapshots::keep(Rc::new(Checkpoint { boot_params, turns, snapshot, kind, bytes }))
             });
-            kept.err().filter(|_| !is_late).into_iter().for_each(|why| note_slowdown(UNSHARED, &why));
+            if is_boot && let Err(why) = kept {
+                note_slowdown(UNSHARED, &why);
+            }
         }
         if self.forks.is_empty() {
             self.turns = Vec::new();
@@ -282,7 +261,7 @@ impl CachedServer {
     pub(crate) fn refusal(&self) -> Option<Evidence> {
         match &self.server {
             Some(server) => server.refusal(),
-            None => self.turns.last()?.output.ended.as_ref().map(ProgramExit::evidence),
+            None => self.turns.last()?.output.ended.as_ref().map(|exit| exit.evidence(&self.boot_params.group)),
         }
     }
 
@@ -305,7 +284,7 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
         .into_iter()
         .filter(|checkpoint| checkpoint.turns.len() <= turns.len())
         .max_by_key(|checkpoint| checkpoint.turns.len());
-    if checkpoint.is_none() && Shortcuts::current().boot.is_some() {
+    if checkpoint.is_none() && RunContext::with(|context| context.boot_ends.is_some()) {
         note_slowdown(
             UNSHARED,
             "the runs already differ during the boot, because of timeline faults, or randomized clocks or settings",
@@ -326,34 +305,10 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
     server
 }
 
-/// The server of a checkpoint. That is the latest from now on, or is forgotten if it has no server any more.
+/// The server of a checkpoint. The checkpoint becomes the latest in the store, or is removed if it cannot be restored.
 fn restore(checkpoint: &Rc<Checkpoint>) -> Option<Server> {
-    CHECKPOINTS.with_borrow_mut(|checkpoints| checkpoints.retain(|known| !Rc::ptr_eq(known, checkpoint)));
+    snapshots::take(|known| Rc::ptr_eq(known, checkpoint));
     let server = checkpoint.snapshot.restore().inspect_err(|why| note_slowdown(UNSHARED, why)).ok()?;
-    keep(Rc::clone(checkpoint)).ok()?;
+    snapshots::keep(Rc::clone(checkpoint)).ok()?;
     Some(server)
-}
-
-/// Keeps a checkpoint as the latest. Those that were not used for the longest time go if there are too many.
-fn keep(new: Rc<Checkpoint>) -> Result<(), String> {
-    let (is_late, node) = (new.is_late, new.boot_params.node());
-    if new.bytes > MOST_BYTES[usize::from(is_late)] {
-        return Err(format!("a snapshot would take more than {} GiB", MOST_BYTES[usize::from(is_late)] >> 30));
-    }
-    CHECKPOINTS.with_borrow_mut(|checkpoints| {
-        checkpoints.push(new);
-        let mut limit = |is_meant: &dyn Fn(&Checkpoint) -> bool, size: fn(&Checkpoint) -> u64, most: u64| {
-            let mut sum: u64 = checkpoints.iter().filter(|it| is_meant(it)).map(|it| size(it)).sum();
-            checkpoints.retain(|it| {
-                let goes = sum > most && is_meant(it);
-                sum -= if goes { size(it) } else { 0 };
-                !goes
-            });
-        };
-        let is_alike = |it: &Checkpoint| (it.is_late, it.boot_params.node()) == (is_late, node);
-        limit(&is_alike, |_| 1, MOST_SNAPSHOTS[usize::from(is_late)] as u64);
-        limit(&|it| it.is_late, |it| it.bytes, MOST_BYTES[1]);
-        limit(&|_| true, |it| it.bytes, MOST_BYTES[0]);
-    });
-    Ok(())
 }

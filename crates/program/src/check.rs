@@ -9,7 +9,8 @@ use seedstorm_model::property::{
     ClusterLayout, Evaluation, EventContext, Evidence, NodeId, Property, Time, WorldEvent,
 };
 
-use crate::fact::{Fact, RESTARTED};
+use crate::declared_facts::values_of;
+use crate::fact::{Fact, NodeFact, RESTARTED};
 use crate::node::{Config, Node};
 
 const ELECTED: &str = "elected";
@@ -46,14 +47,15 @@ impl Property<Node> for ElectionSafety {
     const NEEDS_FACT: &'static str = ELECTED;
 
     fn applies(config: &Config) -> bool {
-        config.settings.values_of(ELECTED) >= 1
+        values_of(&config.settings, ELECTED) >= 1
     }
 
     fn new(_: &Config, layout: &ClusterLayout) -> Self {
         Self { layout: layout.clone(), leaders: BTreeMap::new() }
     }
 
-    fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
+        let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
         let Some(term) = number_of(fact, ELECTED) else { return Evaluation::Skip };
         let first = *self.leaders.entry((self.layout.group_of(at.node), term)).or_insert(at.node);
         if first == at.node {
@@ -81,7 +83,7 @@ impl Property<Node> for MonotoneTerms {
     const NEEDS_FACT: &'static str = TERM;
 
     fn applies(config: &Config) -> bool {
-        config.settings.values_of(TERM) >= 1
+        values_of(&config.settings, TERM) >= 1
     }
 
     fn new(_: &Config, layout: &ClusterLayout) -> Self {
@@ -89,7 +91,8 @@ impl Property<Node> for MonotoneTerms {
         Self(layout.nodes().map(|node| Terms { has_peers: has_peers(node), ..Terms::default() }).collect())
     }
 
-    fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
+        let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
         let known = &mut self.0[at.node.index()];
         known.stored = number_of(fact, ELECTED).filter(|_| known.has_peers).unwrap_or(known.stored);
         if fact.name == RESTARTED {
@@ -125,14 +128,15 @@ impl Property<Node> for LogMatching {
     const NEEDS_FACT: &'static str = ENTRY;
 
     fn applies(config: &Config) -> bool {
-        config.settings.values_of(ENTRY) >= 2
+        values_of(&config.settings, ENTRY) >= 2
     }
 
     fn new(_: &Config, layout: &ClusterLayout) -> Self {
         Self { layout: layout.clone(), entries: BTreeMap::new() }
     }
 
-    fn on_fact(&mut self, at: EventContext, fact: &Fact) -> Evaluation {
+    fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> Evaluation {
+        let NodeFact::Reported(fact) = fact else { return Evaluation::Skip };
         let Some(index) = number_of(fact, ENTRY) else { return Evaluation::Skip };
         let (place, content) = ((self.layout.group_of(at.node), index), &fact.values[1..]);
         match self.entries.get(&place) {

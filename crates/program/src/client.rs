@@ -17,17 +17,15 @@ use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
+use seedstorm_application::settings::{ClientKind, Sql};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::Stream;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Answer, Op, Reply};
 use seedstorm_machine::net::{Segment, Sockets};
-use serde::{Deserialize, Serialize};
 
-pub use http::Requests as HttpRequests;
 use line::{Line, Network};
-pub use sql::Sql;
 
 /// Why an operation has no answer. An error is [`Unclear`](Self::Unclear) unless the documents of its protocol say that
 /// the operation had no effect.
@@ -54,41 +52,8 @@ impl Failed {
 
 const NO_SUCH_OPERATION: Failed = Failed::Refused("the program has no such operation");
 
-/// The protocol that clients use to send their operations to the servers.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum ClientKind {
-    /// The Redis protocol, with the commands `GET`, `SET` and `APPEND`, and a Lua script for `cas`.
-    #[default]
-    Redis,
-    /// The Redis protocol with Redis Sentinel. Clients get the primary's address from the sentinel at `port`, and send
-    /// their commands to that primary.
-    Sentinel {
-        /// How many replicas must acknowledge each operation, including reads. Clients use `WAIT` for this.
-        replicas: u32,
-    },
-    /// etcd's JSON gateway over HTTP. This client does not support `append`.
-    Etcd,
-    /// The ZooKeeper protocol. Each operation reads a znode, and then writes it on the condition that its version has
-    /// not changed. See also `plain_reads`.
-    Zookeeper,
-    /// NATS JetStream, with a stream of up to three replicas. Each operation reads the last message of a subject, and
-    /// then publishes on the condition that no newer message exists. See also `plain_reads`.
-    Nats,
-    /// The PostgreSQL protocol, with the statements under `sql`.
-    Postgres,
-    /// The MariaDB and MySQL protocol, with the statements under `sql`.
-    Mariadb,
-    /// HTTP, with a request template for each operation that the server supports.
-    Http(HttpRequests),
-    /// The command line of your own client program, which runs once for each client. It reads operations as JSON lines
-    /// from standard input, and prints one JSON line with the result of each.
-    Program(String),
-}
-
-/// How clients ask.
-pub(crate) struct Manner {
+/// The settings of the built-in clients.
+pub(crate) struct ClientConfig {
     pub(crate) kind: ClientKind,
     pub(crate) sql: Sql,
     pub(crate) port: u16,
@@ -97,7 +62,7 @@ pub(crate) struct Manner {
     pub(crate) servers: usize,
 }
 
-impl Manner {
+impl ClientConfig {
     async fn ask(&self, network: &Rc<Network>, server: NodeId, op: &Op, random: Stream) -> Result<Answer, Failed> {
         if op.carried().is_some() {
             return Err(NO_SUCH_OPERATION);
@@ -109,10 +74,10 @@ impl Manner {
             ClientKind::Etcd => etcd::ask(&mut line, op).await,
             ClientKind::Zookeeper => zookeeper::ask(&mut line, self.plain_reads, op).await,
             ClientKind::Nats => nats::ask(&mut line, self.servers.min(3), self.plain_reads, op).await,
-            ClientKind::Postgres => self.sql.ask(postgres::Session(&mut line), op).await,
-            ClientKind::Mariadb => self.sql.ask(mariadb::Session(&mut line), op).await,
+            ClientKind::Postgres => sql::ask(&self.sql, postgres::Session(&mut line), op).await,
+            ClientKind::Mariadb => sql::ask(&self.sql, mariadb::Session(&mut line), op).await,
             // Not every server of HTTP allows another request on a connection.
-            ClientKind::Http(requests) => return requests.ask(&mut line, op).await,
+            ClientKind::Http(requests) => return http::ask(requests, &mut line, op).await,
             ClientKind::Program(_) => unreachable!("such clients run on a machine"),
         };
         answer.inspect(|_| line.keep())
@@ -123,7 +88,7 @@ type Conversation = Pin<Box<dyn Future<Output = Result<Answer, Failed>>>>;
 
 /// The clients on a node.
 pub(crate) struct Clients {
-    manner: Rc<Manner>,
+    config: Rc<ClientConfig>,
     network: Rc<Network>,
     /// The operations in progress, each with its kind and its server.
     open: Vec<(OpId, Discriminant<Op>, NodeId, Conversation)>,
@@ -133,8 +98,8 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    pub(crate) fn new(manner: Rc<Manner>, sockets: Sockets) -> Self {
-        Self { manner, network: Rc::new(Network::new(sockets)), open: Vec::new(), answered: Vec::new() }
+    pub(crate) fn new(config: Rc<ClientConfig>, sockets: Sockets) -> Self {
+        Self { config, network: Rc::new(Network::new(sockets)), open: Vec::new(), answered: Vec::new() }
     }
 
     pub(crate) fn sockets(&self) -> RefMut<'_, Sockets> {
@@ -149,12 +114,12 @@ impl Clients {
 
     /// Begins to ask a server.
     pub(crate) fn begin(&mut self, (id, op): (OpId, Op), server: NodeId, random: Stream) {
-        let (manner, network) = (Rc::clone(&self.manner), Rc::clone(&self.network));
+        let (config, network) = (Rc::clone(&self.config), Rc::clone(&self.network));
         self.open.push((
             id,
             discriminant(&op),
             server,
-            Box::pin(async move { manner.ask(&network, server, &op, random).await }),
+            Box::pin(async move { config.ask(&network, server, &op, random).await }),
         ));
     }
 

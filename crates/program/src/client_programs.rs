@@ -54,7 +54,7 @@ impl ClientPrograms {
                         .world()
                         .log
                         .facts
-                        .push(Fact::new(CLIENT_ENDED, vec![id.client.to_string(), why.to_owned()]));
+                        .push(Fact::new(CLIENT_ENDED, vec![id.client.to_string(), why.to_owned()]).into());
                 }
                 busy.into_iter().for_each(|client| client.talker.stop(machine));
                 Talker::start(machine)
@@ -101,7 +101,7 @@ impl ClientPrograms {
                     );
                     give_up(ScenarioError::new("", why));
                 }
-                machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), how]));
+                machine.world().log.facts.push(Fact::new(CLIENT_ENDED, vec![name.to_string(), how]).into());
                 client.talker.stop(machine);
             } else {
                 self.clients.insert(name, client);

@@ -1,9 +1,10 @@
 //! The health checks and the tests that run on a machine beside its program.
 
+use seedstorm_application::event::{CommandEnd, Event, Task};
 use seedstorm_base::time::Time;
+use seedstorm_model::failure::TestCase;
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError};
 
-use crate::event::{Event, Task};
 use crate::log::{Source, last_words};
 use crate::reports::in_output;
 use crate::world::NodeWorld;
@@ -57,8 +58,10 @@ impl Running {
         // The output of a health check is not in the log.
         let lines = self.output.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
-        let output = if exit == Some(Exit::Code(0)) { &[] } else { &self.output[..] };
-        world.log.facts.push(Event::CommandEnded(self.id, exit, why_failed(&String::from_utf8_lossy(output))).into());
+        let output = String::from_utf8_lossy(if exit == Some(Exit::Code(0)) { &[] } else { &self.output });
+        let case = if self.task == Task::Healthcheck { None } else { TestCase::in_output(&output) };
+        let end = CommandEnd { id: self.id, exit, last_output: why_failed(&output), case };
+        world.log.facts.push(Event::CommandEnded(end).into());
     }
 }
 

@@ -1,59 +1,53 @@
 //! Records which installed files a run uses, and describes the real machine for reproducers.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::Read;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seedstorm_base::rng::Digest;
-use seedstorm_kernel::runner::RunResult;
-use seedstorm_kernel::scenario::{Environment, ScenarioError};
+use seedstorm_kernel::scenario::Environment;
+use seedstorm_kernel::sim::Outcome;
 use seedstorm_supervisor::{host_kernel, host_processor, listing, project};
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
 const ENGINE: u32 = 3;
 
+/// Of how many passing runs the files are remembered.
+const RECENT_RUNS: usize = 256;
+
 type Paths = BTreeSet<String>;
-type ByDigest = BTreeMap<String, Arc<Paths>>;
 
-thread_local! {
-    /// Those of the run on this thread, if anybody collects them.
-    static USED: RefCell<Option<Paths>> = RefCell::default();
-    /// Those of the latest run on this thread.
-    static LATEST: RefCell<Option<(Digest, Paths)>> = RefCell::default();
+/// The files that runs have used. Most runs use the same files, and share one set.
+struct UsedFiles {
+    of_failures: BTreeMap<String, Arc<Paths>>,
+    of_recent_runs: VecDeque<(Digest, Arc<Paths>)>,
+    sets: BTreeSet<Arc<Paths>>,
 }
 
-/// Those of the runs that have failed, by their digests. Most runs use the same files, and share one set.
-static OF_FAILURES: Mutex<(ByDigest, BTreeSet<Arc<Paths>>)> = Mutex::new((BTreeMap::new(), BTreeSet::new()));
+static USED: Mutex<UsedFiles> =
+    Mutex::new(UsedFiles { of_failures: BTreeMap::new(), of_recent_runs: VecDeque::new(), sets: BTreeSet::new() });
 
-/// Adds to the files of the current run.
-pub(crate) fn note(paths: Vec<String>) {
-    USED.with_borrow_mut(|all| all.as_mut().map(|all| all.extend(paths)));
-}
-
-/// Makes a run, and remembers its files.
-pub(crate) fn recorded(run: impl FnOnce() -> Result<RunResult, ScenarioError>) -> Result<RunResult, ScenarioError> {
-    let outer = USED.replace(Some(Paths::new()));
-    let (result, used) = (run(), USED.replace(outer).unwrap_or_default());
-    let outcome = &result.as_ref().map_err(Clone::clone)?.outcome;
+/// Remembers the files of a run, for its reproducer.
+pub(crate) fn remember(outcome: &Outcome, files: &Paths) {
+    let mut used = USED.lock().unwrap_or_else(PoisonError::into_inner);
+    let set = used.sets.get(files).cloned().unwrap_or_else(|| Arc::new(files.clone()));
+    used.sets.insert(Arc::clone(&set));
     if outcome.failure().is_some() {
-        let (by_run, sets) = &mut *OF_FAILURES.lock().unwrap_or_else(PoisonError::into_inner);
-        let set = sets.get(&used).cloned().unwrap_or_else(|| Arc::new(used.clone()));
-        by_run.insert(outcome.digest.to_string(), Arc::clone(&set));
-        sets.insert(set);
+        used.of_failures.insert(outcome.digest.to_string(), set);
+        return;
     }
-    LATEST.set(Some((outcome.digest, used)));
-    result
+    used.of_recent_runs.push_front((outcome.digest, set));
+    used.of_recent_runs.truncate(RECENT_RUNS);
+    used.sets.retain(|set| Arc::strong_count(set) > 1);
 }
 
-/// The files of a run that has failed, or of the latest one.
+/// The files of a run that has failed, or of a recent one.
 pub(crate) fn used_by(run: Digest) -> Vec<String> {
-    let failed =
-        OF_FAILURES.lock().unwrap_or_else(PoisonError::into_inner).0.get(&run.to_string()).map(|set| Paths::clone(set));
-    let latest = || LATEST.with_borrow(|latest| latest.clone().filter(|(digest, _)| *digest == run)).map(|it| it.1);
-    failed.or_else(latest).into_iter().flatten().collect()
+    let used = USED.lock().unwrap_or_else(PoisonError::into_inner);
+    let recent = used.of_recent_runs.iter().find(|(digest, _)| *digest == run).map(|(_, set)| set);
+    used.of_failures.get(&run.to_string()).or(recent).map_or_else(Vec::new, |set| set.iter().cloned().collect())
 }
 
 /// The first 16 digits of the SHA-256 of a regular file, or of the names in a directory.

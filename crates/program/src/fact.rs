@@ -1,9 +1,15 @@
 //! Facts about a program, and the patterns that find them in what it says.
 
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 use regex_lite::{Captures, Regex};
+use seedstorm_application::event::{CommandEnd, Evaluation, Event, ProgramEnd};
 use seedstorm_base::rng::content_hash;
+use seedstorm_kernel::capture;
+use seedstorm_model::process::capture::{LifecycleEvent, NodeEvent};
+use seedstorm_model::process::{Io, Process};
+use seedstorm_supervisor::Exit;
 
 /// The fact of a program that was started again on the same machine. If a script does that, a pattern can say so.
 pub(crate) const RESTARTED: &str = "restarted";
@@ -40,6 +46,92 @@ impl fmt::Debug for Fact {
         let shown = |value: &String| if value.parse::<u64>().is_ok() { value.clone() } else { format!("{value:?}") };
         let values: Vec<String> = self.values.iter().map(shown).collect();
         if values.is_empty() { Ok(()) } else { write!(f, "({})", values.join(", ")) }
+    }
+}
+
+/// What a node reports to the scheduler. Events go the same way as facts, so that a crash in the middle of a turn can
+/// lose them, and so that digests and traces have them.
+#[derive(Clone, PartialEq, Eq)]
+pub enum NodeFact {
+    /// A fact of the scenario, which invariants check and faults can wait for.
+    Reported(Fact),
+    /// An event for the lifecycle of the application.
+    Event(Event),
+}
+
+impl NodeFact {
+    /// The form in which digests and traces have it. The name of an event begins with a capital letter, which no fact
+    /// of a scenario does. Nothing reads an event back from this form.
+    pub(crate) fn to_fact(&self) -> Fact {
+        let event = match self {
+            Self::Reported(fact) => return fact.clone(),
+            Self::Event(event) => event.clone(),
+        };
+        let exit_text = |exit: Exit| match exit {
+            Exit::Code(code) => code.to_string(),
+            Exit::Signal(number) => format!("signal {number}"),
+        };
+        let (name, values) = match event {
+            Event::Exited(ProgramEnd { program, exit, last_output }) => {
+                ("Exited", vec![exit_text(exit), program, last_output])
+            }
+            Event::CommandEnded(CommandEnd { id, exit, last_output, .. }) => {
+                ("CommandEnded", vec![id.to_string(), exit.map_or("interrupted".to_owned(), exit_text), last_output])
+            }
+            Event::Assertion(Evaluation { kind, message, condition, location, details }) => {
+                let condition = condition.map_or("declared".to_owned(), |holds| holds.to_string());
+                ("Assertion", vec![message, kind.name().replace(' ', "_"), condition, location, details])
+            }
+            Event::UsesSdk => ("UsesSdk", Vec::new()),
+            Event::SetupComplete => ("SetupComplete", Vec::new()),
+            Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
+            Event::Measured { name, thousandths } => ("Measured", vec![name, thousandths.to_string()]),
+            Event::MalformedReport(why) => ("MalformedReport", vec![why]),
+            Event::VolumeChanged => ("VolumeChanged", Vec::new()),
+        };
+        Fact::new(name, values)
+    }
+
+    /// Reports it to the scheduler. If the run is captured, the account first learns what an event means.
+    pub(crate) fn report<P: Process<Fact = Self>>(self, io: &mut Io<'_, P>) {
+        let meaning = match &self {
+            // The account shows a malformed report like any fact.
+            Self::Reported(_) | Self::Event(Event::MalformedReport(_)) => None,
+            Self::Event(Event::Exited(end)) => Some(match end.exit {
+                Exit::Code(code) => LifecycleEvent::Exited(code),
+                Exit::Signal(signal) => LifecycleEvent::Killed(signal),
+            }),
+            Self::Event(_) => Some(LifecycleEvent::Internal),
+        };
+        if let Some(event) = meaning {
+            capture::report(|| NodeEvent::Lifecycle { fact: format!("{self:?}"), event });
+        }
+        io.fact(self);
+    }
+}
+
+impl From<Fact> for NodeFact {
+    fn from(fact: Fact) -> Self {
+        Self::Reported(fact)
+    }
+}
+
+impl From<Event> for NodeFact {
+    fn from(event: Event) -> Self {
+        Self::Event(event)
+    }
+}
+
+// A derived hash would give the runs in stored reproducers other digests.
+impl Hash for NodeFact {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.to_fact().hash(state);
+    }
+}
+
+impl fmt::Debug for NodeFact {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.to_fact().fmt(f)
     }
 }
 

@@ -2,11 +2,9 @@
 
 use std::sync::Arc;
 
+use seedstorm_application::settings::{ImageDigests, Settings};
 use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
-
-use crate::service::ImageDigests;
-use crate::settings::Settings;
 
 /// Docker's default.
 pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -24,33 +22,38 @@ pub(crate) fn without_credentials(text: &str) -> String {
     text.split(' ').map(word).collect::<Vec<_>>().join(" ")
 }
 
-impl Settings {
-    /// Its image, if it has one. That is pulled or built if necessary.
-    pub(crate) fn image(&self) -> Result<Option<(Arc<Image>, ImageDigests)>, ParamError> {
-        let Some(name) = &self.image else { return Ok(None) };
-        let field = if self.build.is_some() { "build" } else { "image" };
-        self.get_image(name)
-            .map(Some)
-            .map_err(|why| ParamError::new(field, without_credentials(&format!("the image {name:.200}: {why}"))))
-    }
+/// An image, and the digests that pin it.
+pub(crate) struct Found {
+    pub(crate) image: Arc<Image>,
+    pub(crate) digests: ImageDigests,
+}
 
-    #[cfg(feature = "images")]
-    fn get_image(&self, name: &str) -> Result<(Arc<Image>, ImageDigests), String> {
-        use seedstorm_image::{Build, Pin, Request};
-        let pin = self.image_digests.get(name).cloned().map(|ImageDigests { id, manifest }| Pin { id, manifest });
-        let build = self.build.clone().map(|it| {
-            let context = if it.context.contains(':') { it.context.into() } else { self.in_project(&it.context) };
-            Build { context, dockerfile: it.dockerfile, target: it.target, args: it.args }
-        });
-        let (name, sources, directory) = (name.to_owned(), self.image_sources.clone(), self.in_project(""));
-        let (image, Pin { id, manifest }) = seedstorm_image::get(&Request { name, build, pin, sources, directory })?;
-        Ok((image, ImageDigests { id, manifest }))
-    }
+/// The image of a group, if it has one. It is pulled or built if necessary.
+pub(crate) fn get(settings: &Settings) -> Result<Option<Found>, ParamError> {
+    let Some(name) = &settings.image else { return Ok(None) };
+    let field = if settings.build.is_some() { "build" } else { "image" };
+    let error = |why: String| ParamError::new(field, without_credentials(&format!("the image {name:.200}: {why}")));
+    request(settings, name).map(Some).map_err(error)
+}
 
-    #[cfg(not(feature = "images"))]
-    fn get_image(&self, _: &str) -> Result<(Arc<Image>, ImageDigests), String> {
-        Err("it needs seedstorm's feature \"images\", without which this program was built".to_owned())
-    }
+#[cfg(feature = "images")]
+fn request(settings: &Settings, name: &str) -> Result<Found, String> {
+    use seedstorm_image::{Build, Pin, Request};
+    let pin = settings.image_digests.get(name).cloned().map(|ImageDigests { id, manifest }| Pin { id, manifest });
+    let build = settings.build.clone().map(|build| {
+        let is_url = build.context.contains(':');
+        let context = if is_url { build.context.into() } else { settings.in_project(&build.context) };
+        Build { context, dockerfile: build.dockerfile, target: build.target, args: build.args }
+    });
+    let sources = settings.image_sources.clone();
+    let request = Request { name: name.to_owned(), build, pin, sources, directory: settings.in_project("") };
+    let (image, Pin { id, manifest }) = seedstorm_image::get(&request)?;
+    Ok(Found { image, digests: ImageDigests { id, manifest } })
+}
+
+#[cfg(not(feature = "images"))]
+fn request(_: &Settings, _: &str) -> Result<Found, String> {
+    Err("it needs seedstorm's feature \"images\", without which this program was built".to_owned())
 }
 
 /// The lines of a table such as `/etc/passwd`, each split into its fields.

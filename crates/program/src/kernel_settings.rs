@@ -1,77 +1,32 @@
-//! The settings that decide how the kernel of a machine answers: the user, the processor, the limits, and the
-//! results of system calls.
+//! Converts the settings of a machine's kernel for the supervisor: the user, the processor, the limits, and the results
+//! of system calls.
 
 use std::collections::BTreeMap;
 
+use seedstorm_application::settings::{CpuLevel, FixedResult, MachineLimits};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Cpu, Limits, errno_number, system_call_number};
-use serde::{Deserialize, Serialize};
 
 /// The users in `/etc/passwd`. Each has a group with the same number.
 const USERS: [(&str, u32); 4] = [("root", 0), ("user", 1000), ("nobody", 65_534), ("nogroup", 65_534)];
 
-/// The result that a stubbed system call returns, whatever its arguments are.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(untagged)]
-pub enum FixedResult {
-    /// The system call succeeds and returns this value.
-    Value(u32),
-    /// The system call fails with this error, such as `EPERM`.
-    Error(String),
-}
-
-/// The instruction set that programs see, whichever processor the host has.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub enum CpuLevel {
-    /// The x86-64-v2 level, which includes SSE4.2. Use it on hosts without AVX2.
-    #[serde(rename = "x86-64-v2")]
-    V2,
-    /// The x86-64-v3 level, which includes AVX2, plus AES.
-    #[serde(rename = "x86-64-v3")]
-    V3,
-}
-
-impl From<CpuLevel> for Cpu {
-    fn from(level: CpuLevel) -> Self {
-        if level == CpuLevel::V2 { Self::V2 } else { Self::V3 }
+pub(crate) fn cpu(level: CpuLevel) -> Cpu {
+    match level {
+        CpuLevel::V2 => Cpu::V2,
+        CpuLevel::V3 => Cpu::V3,
     }
 }
 
-/// Limits on the resources that all programs of one simulated machine use together.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, default)]
-pub struct MachineLimits {
-    /// The maximum number of open files, sockets and pipes, at least 16. Opening more fails with `ENFILE`.
-    pub open_files: u32,
-    /// The maximum number of processes and threads. Starting more ends the run with an error.
-    pub processes: u32,
-    /// The maximum memory that programs may write to, in MiB and at least 16. Using more ends the run with an error.
-    /// Programs also see this value as the machine's total memory.
-    pub memory_mib: u32,
-}
-
-impl Default for MachineLimits {
-    fn default() -> Self {
-        let Limits { open_files, processes, memory_mib } = Limits::default();
-        Self { open_files: open_files as u32, processes: processes as u32, memory_mib: memory_mib as u32 }
-    }
-}
-
-impl MachineLimits {
-    pub(crate) fn checked(self) -> Result<Limits, ParamError> {
-        let checked = |name: &str, value: u32, least: u32| {
-            let too_low = || ParamError::new(&format!("limits.{name}"), format!("it must be at least {least}"));
-            (value >= least).then_some(u64::from(value)).ok_or_else(too_low)
-        };
-        Ok(Limits {
-            open_files: checked("open_files", self.open_files, 16)?,
-            processes: checked("processes", self.processes, 1)?,
-            memory_mib: checked("memory_mib", self.memory_mib, 16)?,
-        })
-    }
+pub(crate) fn limits(limits: MachineLimits) -> Result<Limits, ParamError> {
+    let checked = |name: &str, value: u32, least: u32| {
+        let too_low = || ParamError::new(&format!("limits.{name}"), format!("it must be at least {least}"));
+        (value >= least).then_some(u64::from(value)).ok_or_else(too_low)
+    };
+    Ok(Limits {
+        open_files: checked("open_files", limits.open_files, 16)?,
+        processes: checked("processes", limits.processes, 1)?,
+        memory_mib: checked("memory_mib", limits.memory_mib, 16)?,
+    })
 }
 
 /// Reads a user as Compose files name one: `USER` or `USER:GROUP`.
@@ -99,4 +54,14 @@ pub(crate) fn fixed_results(calls: &BTreeMap<String, FixedResult>) -> Result<Vec
         both.map_err(|why| ParamError::new(&format!("system_calls.{name}"), why))
     };
     calls.iter().map(fixed).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_documented_limits_are_those_of_the_supervisor() {
+        assert_eq!(limits(MachineLimits::default()).unwrap(), Limits::default());
+    }
 }

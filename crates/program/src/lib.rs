@@ -1,30 +1,22 @@
-//! Clusters of Linux programs as they are installed: each server is a machine of its own, and clients speak the
-//! protocol of the program.
+//! Runs clusters and applications of unmodified Linux binaries. Each node is a simulated machine.
 //!
 //! | what | module |
 //! |---|---|
-//! | what a scenario says about the programs | `settings`, `service`, `parts` |
-//! | how settings become commands | `programs`, `placeholders`, `container`, `missing` |
-//! | the names and the dependencies of all nodes | `cluster` |
-//! | the order of services and tests, and their results | `orchestrator`, `event`, `commands` |
-//! | assertions that programs report | `reports` |
-//! | what a trial run fills in | `trial`, `templates`, `fault_sets` |
-//! | a machine with its program | `server` |
-//! | turns that an earlier run has had, and snapshots | `boot_cache` |
-//! | restarts from a snapshot of the start-up | `restarts`, `warm_start` |
-//! | the installed files that a run uses | `environment` |
-//! | the user, the processor, limits and fixed results of system calls | `kernel_settings` |
-//! | what programs have used although it is not supported | `unsupported` |
-//! | a node: a server, or clients | `node` |
-//! | how clients ask | `client` |
-//! | programs that answer lines, and clients that are such programs | `talker`, `client_programs` |
+//! | the engine as a protocol of seedstorm | `protocol`, `runner` |
+//! | the options of one run, and what it collects | `context`, `run` |
+//! | what is filled into a scenario before its runs | `completion`, `pins`, `templates` |
+//! | how settings become commands | `programs`, `placeholders`, `container`, `kernel_settings`, `missing` |
+//! | the names and the images of all machines | `cluster` |
+//! | the connection to the lifecycle of an application | `orchestrator`, `commands`, `reports` |
+//! | a node, which is a server or runs clients | `node` |
+//! | a machine with its program | `server`, `world` |
+//! | the store of snapshots, and its users | `snapshots`, `boot_cache`, `loading`, `warm_start` |
+//! | the installed files and the unsupported features that a run uses | `environment`, `unsupported` |
+//! | the built-in clients, and clients that are programs | `client`, `talker`, `client_programs` |
 //! | the files of a program that is not installed | `local` |
-//! | facts, from a log and from answers to questions | `fact`, `log`, `status` |
-//! | invariants on them | `check` |
-//! | which servers have served requests | `served` |
+//! | facts, and invariants on them | `fact`, `declared_facts`, `log`, `status`, `check`, `served` |
 //! | the report of a program that has exited or crashed | `exit`, `crashes` |
 //! | a checker in a simulated machine | `confined` |
-//! | the engine as a protocol of seedstorm | `protocol`, `runner` |
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
@@ -34,14 +26,16 @@ mod client;
 mod client_programs;
 mod cluster;
 mod commands;
+mod completion;
 mod confined;
 mod container;
+mod context;
 mod crashes;
+mod declared_facts;
+mod divergence;
 mod environment;
-mod event;
 mod exit;
 mod fact;
-mod fault_sets;
 mod image;
 mod kernel_settings;
 mod loading;
@@ -50,7 +44,6 @@ mod log;
 mod missing;
 mod node;
 mod orchestrator;
-mod parts;
 mod pins;
 mod placeholders;
 mod program;
@@ -59,37 +52,31 @@ mod protocol;
 mod records;
 mod reports;
 mod restarts;
+mod run;
 mod runner;
 mod served;
 mod server;
-mod service;
-mod settings;
 mod slowdowns;
+mod snapshots;
 mod start;
 mod status;
 mod talker;
 mod templates;
-mod trial;
 mod unsupported;
 mod version;
 mod volumes;
 mod warm_start;
 mod world;
 
-pub use client::{ClientKind, HttpRequests, Sql};
 pub use client_programs::ClientPrograms;
 pub use confined::{can_simulate, run_confined};
 pub use fact::Fact;
-pub use kernel_settings::{CpuLevel, MachineLimits};
 pub use node::Node;
-pub use parts::{Parts, joined, texts};
 pub use program::Program;
 pub use protocol::RUNNER;
 pub use runner::{ProgramRunner, all_settings};
+pub use seedstorm_application::settings::*;
 pub use seedstorm_supervisor::Exit;
 pub use server::Server;
-pub use service::{BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, SharedVolume, Test, When};
-pub use settings::{Injected, Settings};
-pub use status::Status;
 pub use talker::Talker;
 pub use world::{POINT_PREFIX, REPORT_PREFIX};

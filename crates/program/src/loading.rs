@@ -1,7 +1,5 @@
 //! Loads a program. One that is started again and again begins from a snapshot in which its libraries are loaded.
 
-use std::cell::RefCell;
-
 use seedstorm_base::ids::NodeId;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
@@ -9,14 +7,24 @@ use seedstorm_machine::files::Tree;
 use seedstorm_supervisor::{Machine, Snapshot};
 
 use crate::program::Program;
+use crate::snapshots::{self, Kind, Stored};
 use crate::world::NodeWorld;
 
-/// How many programs a thread remembers.
-const KEPT: usize = 16;
+/// A program that has been started before. It gets a snapshot at its second start.
+struct Started {
+    program: Program,
+    snapshot: Option<Snapshot<NodeWorld>>,
+    bytes: u64,
+}
 
-thread_local! {
-    /// The programs that were started, the latest last. Each has a snapshot from its second start on.
-    static STARTED: RefCell<Vec<(Program, Option<Snapshot<NodeWorld>>)>> = const { RefCell::new(Vec::new()) };
+impl Stored for Started {
+    fn kind(&self) -> Kind {
+        Kind::Loaded
+    }
+
+    fn bytes(&self) -> u64 {
+        self.bytes
+    }
 }
 
 /// Gives a world the files and the rules of a program.
@@ -41,20 +49,17 @@ fn loaded(program: &Program) -> Machine<NodeWorld> {
 
 /// The same, by a snapshot if there is one.
 fn remembered(program: &Program) -> Machine<NodeWorld> {
-    let known = STARTED.with_borrow_mut(|started| {
-        started.iter().position(|(known, _)| known == program).map(|place| started.remove(place).1)
-    });
-    let is_known = known.is_some();
-    let restored = known.flatten().and_then(|snapshot| Some((snapshot.restore().ok()?, Some(snapshot))));
-    let (machine, snapshot) = restored.unwrap_or_else(|| {
+    let known = snapshots::take(|started: &Started| started.program == *program);
+    let was_started = known.is_some();
+    let restored = known.and_then(|started| Some((started.snapshot.as_ref()?.restore().ok()?, started)));
+    let (machine, started) = restored.unwrap_or_else(|| {
         let mut machine = loaded(program);
-        let snapshot = is_known.then(|| machine.snapshot().ok()).flatten();
-        (machine, snapshot)
+        let snapshot = if was_started { machine.snapshot().ok() } else { None };
+        let bytes = snapshot.as_ref().map_or(0, Snapshot::bytes);
+        (machine, Started { program: program.clone(), snapshot, bytes })
     });
-    STARTED.with_borrow_mut(|started| {
-        started.push((program.clone(), snapshot));
-        started.drain(..started.len().saturating_sub(KEPT));
-    });
+    // A program whose snapshot is too large is loaded each time.
+    let _ = snapshots::keep(started);
     machine
 }
 

@@ -9,7 +9,7 @@ use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::anchors::Anchors;
 
-use crate::fact::{Fact, Pattern};
+use crate::fact::{Fact, NodeFact, Pattern};
 use crate::reports::{self, Reports};
 
 /// Number of bytes at its end that are kept.
@@ -29,7 +29,7 @@ pub(crate) struct Log {
     /// The patterns of facts, with their names.
     pub(crate) patterns: Vec<(String, Pattern)>,
     /// The facts that were found and not taken yet.
-    pub(crate) facts: Vec<Fact>,
+    pub(crate) facts: Vec<NodeFact>,
     /// How many bytes it has had in all.
     pub(crate) length: u64,
     end: VecDeque<u8>,
@@ -91,13 +91,13 @@ impl Log {
         for (name, pattern) in &self.patterns {
             let text = String::from_utf8_lossy(line);
             let found = pattern.matches(text.trim_end_matches(['\r', '\n'])).next();
-            self.facts.extend(found.map(|values| Fact::new(name, values)));
+            self.facts.extend(found.map(|values| Fact::new(name, values).into()));
         }
     }
 
     /// A program has reported a line of JSON.
     pub(crate) fn report(&mut self, line: &[u8], at: Time) {
-        self.facts.extend(self.reports.read(line).into_iter().map(Fact::from));
+        self.facts.extend(self.reports.read(line).into_iter().map(NodeFact::Event));
         if let Some((subject, value)) = self.reports.progress.take() {
             self.anchors.mark(Mark { at, subject, value });
         }

@@ -1,13 +1,11 @@
 //! Finds the programs and the files that a scenario needs and this machine lacks.
 
-use std::collections::BTreeSet;
-
-use seedstorm_base::ids::NodeId;
-use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_application::spec::{Application, Role, Service, StartUp};
+use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_supervisor::{Command, StartError};
 
-use crate::cluster::{Cluster, settings_of_nodes};
 use crate::placeholders::Placement;
+use crate::programs;
 
 /// Why a command cannot start here, if it cannot.
 pub(crate) fn of_command(command: &Command) -> Option<String> {
@@ -26,37 +24,46 @@ fn of_service_command(command: &Command) -> Option<String> {
     }
 }
 
+fn of_service(service: &Service, application: &Application, errors: &mut Vec<ScenarioError>) {
+    let settings = &service.settings;
+    let Ok(program) = programs::of_server(settings, &Placement::first(service.node, &application.layout)) else {
+        return;
+    };
+    let mut add = |field: &str, why: Option<String>| {
+        let error = why.map(|why| ScenarioError::new(service.path(field), why));
+        errors.extend(error.filter(|error| !errors.contains(error)));
+    };
+    for (n, mount) in settings.mounts.iter().enumerate() {
+        let source = settings.in_project(&mount.source);
+        add(&format!("mounts[{n}]"), (!source.exists()).then(|| format!("there is no {}", source.display())));
+    }
+    add("command", of_service_command(&program.command));
+    add("healthcheck", program.healthcheck.as_ref().and_then(of_service_command));
+    for (n, test) in program.tests.iter().skip(usize::from(service.role == Role::Test)).enumerate() {
+        add(&format!("tests[{n}]"), of_service_command(test));
+    }
+}
+
 /// All that the services of an application lack, each with its setting.
-pub(crate) fn of_services(scenario: &Scenario, cluster: &Cluster) -> Vec<ScenarioError> {
-    let mut all = Vec::new();
-    let Some((layout, settings)) = settings_of_nodes(scenario).ok().filter(|_| cluster.is_managed) else { return all };
-    for ((node, member), settings) in (0..).map(NodeId).zip(&cluster.members).zip(&settings) {
-        let program = settings.program(&Placement::first(node, &layout));
-        let Some(program) = program.ok().filter(|_| !member.is_client) else { continue };
-        let listed = program.tests.iter().skip(member.is_test.into()).enumerate();
-        let commands = [("command".to_owned(), &program.command)].into_iter();
-        let commands = commands.chain(program.healthcheck.iter().map(|command| ("healthcheck".to_owned(), command)));
-        let commands = commands.chain(listed.map(|(n, command)| (format!("tests[{n}]"), command)));
-        let of_commands = commands.filter_map(|(field, command)| Some((field, of_service_command(command)?)));
-        let sources = settings.mounts.iter().map(|mount| settings.in_project(&mount.source)).enumerate();
-        let of_mounts = sources.filter(|(_, source)| !source.exists());
-        let of_mounts =
-            of_mounts.map(|(n, source)| (format!("mounts[{n}]"), format!("there is no {}", source.display())));
-        for (field, why) in of_mounts.chain(of_commands) {
-            let error = ScenarioError::new(member.path(&field), why);
-            all.extend((!all.contains(&error)).then_some(error));
+pub(crate) fn of_services(application: &Application) -> Vec<ScenarioError> {
+    let mut errors = Vec::new();
+    if application.start_up == StartUp::Orchestrated {
+        for service in application.services.iter().filter(|service| service.role != Role::Clients) {
+            of_service(service, application, &mut errors);
         }
     }
-    all
+    errors
 }
 
 /// Adds the `install` commands of all groups to the message about something that is missing.
-pub(crate) fn add_install_command(error: &mut ScenarioError, scenario: &Scenario) {
-    let all = settings_of_nodes(scenario).map(|(_, settings)| settings).unwrap_or_default();
-    let mut known = BTreeSet::new();
-    let commands = all.iter().map(|settings| &*settings.install).filter(|it| !it.is_empty() && known.insert(*it));
-    let commands = commands.collect::<Vec<_>>().join(" && ");
+pub(crate) fn add_install_command(error: &mut ScenarioError, application: &Application) {
+    let mut commands: Vec<&str> = Vec::new();
+    for command in application.services.iter().map(|service| service.settings.install.as_str()) {
+        if !command.is_empty() && !commands.contains(&command) {
+            commands.push(command);
+        }
+    }
     if !commands.is_empty() {
-        error.message += &format!("; the scenario installs it with: {commands}");
+        error.message += &format!("; the scenario installs it with: {}", commands.join(" && "));
     }
 }

@@ -4,6 +4,9 @@ use std::cell::RefCell;
 use std::fmt::{self, Debug};
 use std::rc::Rc;
 
+use seedstorm_application::event::Order;
+use seedstorm_application::settings::Settings;
+use seedstorm_application::spec::{self, Naming, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::{RandomSource, content_hash};
 use seedstorm_kernel::runner::give_up;
@@ -22,28 +25,36 @@ use seedstorm_model::protocol::ParamError;
 use seedstorm_operations::{Judged, Judgement};
 use seedstorm_supervisor::Machine;
 
-use crate::boot_cache::{CachedServer, Cause, Host, Shortcuts};
-use crate::client::{Clients, Manner};
+use crate::boot_cache::{CachedServer, Cause, Host};
+use crate::client::{ClientConfig, Clients};
 use crate::client_programs::ClientPrograms;
 use crate::cluster::Cluster;
-use crate::event::Order;
-use crate::fact::Fact;
+use crate::context::RunContext;
+use crate::fact::NodeFact;
 use crate::placeholders::Placement;
 use crate::program::JudgedExits;
+use crate::programs;
 use crate::records::{Record, Records};
-use crate::server::{BootParams, Server, Situation};
-use crate::settings::Settings;
+use crate::server::{BootParams, Server, TurnContext};
 use crate::talker::Talker;
 use crate::volumes::Volumes;
 use crate::world::NodeWorld;
 
-/// What all nodes of a run share.
+/// The configuration of a node.
 #[derive(Debug)]
 pub struct Config {
-    pub(crate) settings: Settings,
+    /// The present settings of the node, which an upgrade may have changed.
+    pub(crate) settings: Rc<Settings>,
     pub(crate) layout: ClusterLayout,
-    pub(crate) cluster: Rc<Cluster>,
+    /// What all nodes share. It is set once all have their settings.
+    pub(crate) cluster: Option<Rc<Cluster>>,
     pub(crate) judgement: Judgement,
+}
+
+impl Config {
+    pub(crate) fn cluster(&self) -> &Cluster {
+        self.cluster.as_ref().expect("configurations are linked before they are used")
+    }
 }
 
 impl Judged for Config {
@@ -87,48 +98,47 @@ fn invalid(why: ParamError) -> ! {
 
 impl Role {
     fn server(disk: &Files, volumes: &mut Volumes, io: &mut Io<'_, Node>) -> Self {
-        let (Config { settings, layout, cluster, .. }, node) = (io.config(), io.me());
+        let (Config { settings, layout, .. }, cluster, node) = (io.config(), io.config().cluster(), io.me());
         let placement = &Placement { node, layout, moves: io.conditions().moves };
-        let mut program = settings.program(placement).unwrap_or_else(|why| invalid(why));
+        let mut program = programs::of_server(settings, placement).unwrap_or_else(|why| invalid(why));
         let unmoved = Placement { node, layout, moves: Moves::default() };
-        let first = (placement.moves != unmoved.moves).then(|| settings.program(&unmoved).ok()).flatten();
+        let first = (placement.moves != unmoved.moves).then(|| programs::of_server(settings, &unmoved).ok()).flatten();
         program.first_identity = Some(first.as_ref().unwrap_or(&program).identity());
-        program.judged_exits = match layout.group_of(node) {
-            _ if cluster.is_managed => JudgedExits::All,
-            1 => JudgedExits::None,
-            _ => JudgedExits::Successes,
+        program.judged_exits = match cluster.application.start_up {
+            StartUp::Orchestrated => JudgedExits::All,
+            StartUp::WithMachine if layout.group_of(node) == SERVER_GROUP => JudgedExits::None,
+            StartUp::WithMachine => JudgedExits::Successes,
         };
-        if settings.has_containers(layout) && !settings.env.contains_key("HOSTNAME") {
+        if cluster.application.naming == Naming::Containers && !settings.env.contains_key("HOSTNAME") {
             let commands = [&mut program.command].into_iter().chain(&mut program.healthcheck).chain(&mut program.tests);
             commands.for_each(|command| command.env.push(format!("HOSTNAME={}", cluster.hosts.name_of(node))));
         }
         let container = &mut program.command.container;
-        container.first_image = cluster.members[node.index()]
-            .image
+        container.first_image = cluster.first_images[node.index()]
             .clone()
             .filter(|first| container.image.as_ref().is_some_and(|image| image != first));
-        let Shortcuts { is_plain, mut forks, .. } = Shortcuts::current();
+        let (is_plain, mut forks) = RunContext::with(|context| (context.is_plain, context.forks.clone()));
         program.is_plain |= is_plain;
         // What a disk has after a crash is rarely the same in two runs.
         forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
         let volumes = volumes.attach(node, &program.command.container.shared);
         let mut params = BootParams::new(program, &cluster.hosts, disk, io);
         params.volumes = volumes;
-        params.choose_slot(Situation::of(io, false));
+        params.choose_slot(TurnContext::of(io, false));
         Self::Server(Box::new(CachedServer::new(params, &disk.seen, forks)))
     }
 
     fn clients(disk: &Files, io: &mut Io<'_, Node>) -> Self {
-        let (Config { settings, layout, cluster, .. }, node) = (io.config(), io.me());
+        let (Config { settings, layout, .. }, cluster, node) = (io.config(), io.config().cluster(), io.me());
         let placement = &Placement { node, layout, moves: io.conditions().moves };
-        if let Some(program) = settings.client_program(placement).unwrap_or_else(|why| invalid(why)) {
+        if let Some(program) = programs::of_clients(settings, placement).unwrap_or_else(|why| invalid(why)) {
             let machine = Talker::machine(program, &cluster.hosts, disk, io);
             return Self::ClientPrograms(Box::new(machine), ClientPrograms::default());
         }
-        let Settings { client, sql, port, plain_reads, .. } = settings.clone();
+        let Settings { client, sql, port, plain_reads, .. } = Settings::clone(settings);
         let servers = settings.server_nodes(layout).len();
-        let manner = Rc::new(Manner { kind: client, sql, port, plain_reads, servers });
-        Self::Clients(Clients::new(manner, Sockets::new(node, layout.len())))
+        let config = Rc::new(ClientConfig { kind: client, sql, port, plain_reads, servers });
+        Self::Clients(Clients::new(config, Sockets::new(node, layout.len())))
     }
 }
 
@@ -180,7 +190,9 @@ impl Node {
         let Role::ClientPrograms(machine, clients) = &mut self.role else { return };
         let wakes_at = machine.turn(io);
         let replies = clients.replies(machine);
-        machine.take_facts().into_iter().for_each(|fact| io.fact(fact));
+        for fact in machine.take_node_facts() {
+            fact.report(io);
+        }
         self.alarm.end_turn(machine.sockets(), wakes_at, Timer::Next, io);
         pass_on(replies, &mut self.records, io);
     }
@@ -213,13 +225,14 @@ impl Process for Node {
     type Disk = Files;
     type Op = Op;
     type Reply = Reply;
-    type Fact = Fact;
+    type Fact = NodeFact;
 
     fn boot(disk: &Files, io: &mut Io<'_, Self>) -> Self {
-        let role = match &io.config().cluster {
-            cluster if cluster.members[io.me().index()].is_client => Role::clients(disk, io),
-            cluster if cluster.is_managed => Role::Waiting,
-            _ => Role::server(disk, &mut Volumes::default(), io),
+        let application = &io.config().cluster().application;
+        let role = match application.start_up {
+            _ if application.service(io.me()).role == spec::Role::Clients => Role::clients(disk, io),
+            StartUp::Orchestrated => Role::Waiting,
+            StartUp::WithMachine => Role::server(disk, &mut Volumes::default(), io),
         };
         let (alarm, records, orders, volumes, has_changed_volume, attempts) = Default::default();
         let mut node = Self { role, alarm, records, orders, volumes, has_changed_volume, attempts };
@@ -240,7 +253,7 @@ impl Process for Node {
         let servers = io.config().settings.server_nodes(&io.config().layout);
         let mut random = self.attempts.random_for(id, io);
         let server = servers[random.below(servers.len() as u64) as usize];
-        self.records.request(id, server, io.config().cluster.hosts.name_of(server));
+        self.records.request(id, server, io.config().cluster().hosts.name_of(server));
         match &mut self.role {
             Role::Clients(clients) => {
                 clients.begin((id, op), server, random);
@@ -279,8 +292,11 @@ impl Process for Node {
         }
     }
 
-    fn fact_kind(fact: &Fact) -> u32 {
-        content_hash(&fact.name) as u32
+    fn fact_kind(fact: &NodeFact) -> u32 {
+        match fact {
+            NodeFact::Reported(fact) => content_hash(&fact.name) as u32,
+            NodeFact::Event(_) => 0,
+        }
     }
 
     const IS_OPAQUE: bool = true;
@@ -350,11 +366,11 @@ impl Process for Node {
         if let Some(server) = running.and_then(Self::running_server) {
             return server.machine().export(directory, each);
         }
-        if config.cluster.members[node.index()].is_client {
+        if config.cluster().application.service(node).role == spec::Role::Clients {
             return disk.seen.export(directory, each);
         }
         let placement = &Placement { node, layout: &config.layout, moves: Moves::default() };
-        let command = config.settings.program(placement).map_err(|why| why.message)?.command;
+        let command = programs::of_server(&config.settings, placement).map_err(|why| why.message)?.command;
         if let Some(volume) = command.container.shared.iter().find(|volume| is_in(directory, &volume.target)) {
             return Err(format!("{} is shared, and only the files of a running service include it", volume.target));
         }

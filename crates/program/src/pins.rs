@@ -2,95 +2,79 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_base::json::to_value;
+use seedstorm_application::settings::{Healthcheck, Settings};
+use seedstorm_application::spec::{Application, Role};
+use seedstorm_application::stored;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_machine::image::ImageHealthcheck;
-use serde_json::{Map, Value};
 
-use crate::cluster::settings_of_nodes;
-use crate::image::without_credentials;
-use crate::service::Healthcheck;
-use crate::settings::Settings;
+use crate::image::{self, without_credentials};
 
-/// The images that upgrades change to.
-fn of_faults<'a>(faults: &'a Value, names: &mut Vec<&'a str>) {
-    names.extend(faults["params"]["image"].as_str());
-    let inner =
-        faults.as_array().into_iter().flatten().chain(faults.as_object().into_iter().flat_map(|it| it.values()));
-    inner.for_each(|value| of_faults(value, names));
-}
+/// Parts of the names of build arguments that are taken for secrets.
+const SECRETS: [&str; 6] = ["TOKEN", "SECRET", "PASS", "KEY", "AUTH", "CREDENTIAL"];
 
+/// The health check of an image. Docker takes zero to mean the default.
 fn healthcheck(check: &ImageHealthcheck) -> Healthcheck {
     let or_default = |span: Span| if span == Span::ZERO { Span::secs(30) } else { span };
-    let (interval, retries) = (or_default(check.interval), if check.retries == 0 { 3 } else { check.retries });
-    let within = Span(check.start_period.0.saturating_add(interval.0.saturating_mul(retries.saturating_add(1))));
+    let retries = if check.retries == 0 { 3 } else { check.retries };
     let command = shlex::try_join(check.command.iter().map(String::as_str)).unwrap_or_default();
-    Healthcheck {
-        command,
-        interval,
-        timeout: or_default(check.timeout),
-        within: within.max(Healthcheck::default().within),
-    }
+    Healthcheck::of_docker(command, or_default(check.interval), or_default(check.timeout), retries, check.start_period)
 }
 
 /// A reproducer does not build, so it needs no secrets for that. A later build takes them from the environment.
-fn remove_secrets(settings: &mut Map<String, Value>) {
-    const SECRETS: [&str; 6] = ["TOKEN", "SECRET", "PASS", "KEY", "AUTH", "CREDENTIAL"];
-    let clean = |text: &mut Value| *text = text.as_str().map_or(text.clone(), |it| without_credentials(it).into());
-    settings
-        .get_mut("image_sources")
-        .and_then(Value::as_object_mut)
-        .into_iter()
-        .flat_map(Map::values_mut)
-        .for_each(clean);
-    let Some(build) = settings.get_mut("build") else { return };
-    build.get_mut("context").into_iter().for_each(clean);
-    for (name, value) in build.get_mut("args").and_then(Value::as_object_mut).into_iter().flatten() {
+fn remove_secrets(settings: &mut Settings) {
+    for source in settings.image_sources.values_mut() {
+        *source = without_credentials(source);
+    }
+    let Some(build) = &mut settings.build else { return };
+    build.context = without_credentials(&build.context);
+    for (name, value) in &mut build.args {
         let is_secret = SECRETS.iter().any(|part| name.to_uppercase().contains(part));
-        if is_secret || value.as_str().is_some_and(|text| without_credentials(text) != text) {
-            *value = Value::Null;
-        }
+        value.take_if(|text| is_secret || without_credentials(text) != *text);
     }
 }
 
-/// Also gives each group the health check of its image, unless it has its own. Returns whether there are any images.
-pub(crate) fn pin_images(scenario: &mut Scenario) -> Result<bool, Vec<ScenarioError>> {
-    let (layout, all) = settings_of_nodes(scenario).map_err(|error| vec![error])?;
-    let (mut pins, mut errors) = (BTreeMap::new(), Vec::new());
-    let mut get = |settings: &Settings, path: String| {
-        let found =
-            settings.image().map_err(|it| errors.push(ScenarioError::new(format!("{path}.{}", it.field), it.message)));
-        let (image, pin) = found.ok().flatten()?;
-        pins.extend(settings.image.clone().map(|name| (name, pin)));
-        Some(image)
+/// Pins the images of an application, in its scenario and in its model. Each group also gets the health check of its
+/// image, unless it has its own. Returns whether there are any images.
+pub(crate) fn pin_images(scenario: &mut Scenario, application: &mut Application) -> Result<bool, Vec<ScenarioError>> {
+    let mut pins = BTreeMap::new();
+    let mut errors = Vec::new();
+    let mut pin = |settings: &Settings, path: &str| match image::get(settings) {
+        Ok(found) => {
+            let found = found?;
+            pins.insert(settings.image.clone()?, found.digests);
+            Some(found.image)
+        }
+        Err(error) => {
+            errors.push(ScenarioError::new(format!("{path}.{}", error.field), error.message));
+            None
+        }
     };
-    for (node, settings) in layout.nodes().zip(&all) {
-        let group = &layout.groups()[layout.group_of(node)].name;
-        if layout.group_of(node) == 0 && settings.has_clients(&layout) {
-            continue;
-        }
-        let has = |field: &str| scenario.params_of.get(group).is_some_and(|own| own.contains_key(field));
-        let image = get(settings, if has("image") { format!("params_of.{group}") } else { "params".to_owned() });
-        let is_stated = has("healthcheck") || scenario.params.contains_key("healthcheck");
-        if let Some(check) = image.as_ref().and_then(|image| image.config.healthcheck.as_ref()).filter(|_| !is_stated) {
-            scenario
-                .params_of
-                .entry(group.clone())
-                .or_default()
-                .insert("healthcheck".to_owned(), to_value(&healthcheck(check)));
+    for service in application.services.iter().filter(|service| service.role != Role::Clients) {
+        if let Some(image) = pin(&service.settings, &stored::path_of_image(scenario, &service.group))
+            && let Some(check) = &image.config.healthcheck
+            && !stored::states_healthcheck(scenario, &service.group)
+        {
+            stored::edit_group(scenario, &service.group, |settings| settings.healthcheck = Some(healthcheck(check)))
+                .map_err(|error| vec![error])?;
         }
     }
-    let (faults, mut later) = (to_value(&scenario.faults), Vec::new());
-    of_faults(&faults, &mut later);
-    for (name, settings) in later.into_iter().zip(std::iter::repeat(&all[0])) {
-        get(
-            &Settings { image: Some(name.to_owned()), build: None, ..settings.clone() },
-            "faults.upgrade.params".to_owned(),
-        );
+    for name in stored::images_of_upgrades(scenario) {
+        let upgraded =
+            Settings { image: Some(name), build: None, ..Settings::clone(&application.services[0].settings) };
+        pin(&upgraded, "faults.upgrade.params");
     }
+    let has_images = !pins.is_empty();
+    let mut store = || {
+        stored::edit_all(scenario, remove_secrets)?;
+        if has_images {
+            stored::edit(&mut scenario.params, |settings| settings.image_digests = std::mem::take(&mut pins))?;
+            *application = Application::of(scenario)?;
+        }
+        Ok(())
+    };
+    errors.extend(store().err());
     errors.dedup();
-    scenario.params_of.values_mut().chain([&mut scenario.params]).for_each(remove_secrets);
-    scenario.params.extend((!pins.is_empty()).then(|| ("image_digests".to_owned(), to_value(&pins))));
-    if errors.is_empty() { Ok(!pins.is_empty()) } else { Err(errors) }
+    if errors.is_empty() { Ok(has_images) } else { Err(errors) }
 }

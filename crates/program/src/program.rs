@@ -3,18 +3,15 @@
 use std::fmt;
 use std::path::Path;
 
+use seedstorm_application::settings::{CpuLevel, MachineLimits, PROCESSORS};
 use seedstorm_base::rng::content_hash;
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::Command;
 
 use crate::fact::Pattern;
-use crate::kernel_settings::{CpuLevel, MachineLimits};
-use crate::local;
 use crate::status::{Question, Way};
 use crate::world::KernelRules;
-
-/// How many processors programs see, unless told otherwise. With one, many runtimes would start one thread only.
-pub(crate) const PROCESSORS: u32 = 2;
+use crate::{kernel_settings, local};
 
 /// What a server runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,7 +144,7 @@ impl Program {
     /// Sets the instruction set that it sees.
     #[must_use]
     pub fn cpu(mut self, level: CpuLevel) -> Self {
-        self.command.cpu = level.into();
+        self.command.cpu = kernel_settings::cpu(level);
         self
     }
 
@@ -156,7 +153,7 @@ impl Program {
     /// # Errors
     /// A limit is too low for any program.
     pub fn limits(mut self, limits: MachineLimits) -> Result<Self, ParamError> {
-        self.rules.limits = limits.checked()?;
+        self.rules.limits = kernel_settings::limits(limits)?;
         Ok(self)
     }
 

@@ -2,6 +2,8 @@
 
 use std::rc::Rc;
 
+use seedstorm_application::settings::{ClientKind, Settings};
+use seedstorm_application::spec::{Application, CLIENT_GROUP, GROUPS, Naming, PROTOCOL, Role, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
@@ -17,18 +19,17 @@ use seedstorm_model::protocol::{HealedTiming, OwnFact, ParamError, Protocol, Set
 use seedstorm_operations::{Judgement, Linearizable, Params, Requests, ValidHistory};
 
 use crate::check::{ElectionSafety, LogMatching, MonotoneTerms};
-use crate::client::ClientKind;
-use crate::cluster::{Cluster, GROUPS};
+use crate::cluster::Cluster;
 use crate::confined::run_confined;
 use crate::node::{Config, Node};
-use crate::orchestrator::{Application, Recovery};
+use crate::orchestrator::{ProgramOrchestrator, Recovery};
 use crate::placeholders::Placement;
 use crate::program::Program;
 use crate::runner::{ProgramRunner, all_settings};
 use crate::served::AllServersServe;
-use crate::settings::Settings;
+use crate::{declared_facts, programs};
 
-/// Programs as they are installed, for seedstorm's commands.
+/// Unmodified binaries, for seedstorm's commands.
 ///
 /// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
 pub static RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs).of_applications();
@@ -42,7 +43,7 @@ impl Protocol for AnyProgram {
     type Workload = Requests;
     type Params = Settings;
 
-    const NAME: &'static str = "program";
+    const NAME: &'static str = PROTOCOL;
     const ABOUT: &'static str = "Unmodified Linux binaries, such as Redis or etcd";
     const GROUPS: &'static [&'static str] = GROUPS;
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
@@ -57,7 +58,7 @@ impl Protocol for AnyProgram {
     }
 
     fn own_facts(config: &Config) -> Vec<OwnFact> {
-        config.settings.own_facts()
+        declared_facts::kinds(&config.settings)
     }
 
     fn voters(_: &Node) -> Option<Voters> {
@@ -75,30 +76,35 @@ impl Protocol for AnyProgram {
             return Err(ParamError::new("processors", "a machine has from 1 to 64 processors"));
         }
         Hosts::check_names(&settings.names)?;
-        if !settings.has_containers(&layout) && !settings.lacks_image() {
+        if settings.naming(&layout) == Naming::Cluster && !settings.lacks_image() {
             for server in settings.server_nodes(&layout) {
-                settings.program(&Placement::first(server, &layout))?;
+                programs::of_server(&settings, &Placement::first(server, &layout))?;
             }
         }
-        Ok(Config { cluster: Rc::default(), settings, layout, judgement: Judgement::default() })
+        Ok(Config { cluster: None, settings: Rc::new(settings), layout, judgement: Judgement::default() })
     }
 
     fn link_configs(all: &mut [&mut Config], place_of: &dyn Fn(NodeId) -> usize) -> Result<(), ParamError> {
         let Config { layout, settings: shared, .. } = &*all[0];
-        let of_nodes: Vec<&Settings> = layout.nodes().map(|node| &all[place_of(node)].settings).collect();
-        let cluster = Rc::new(Cluster::new(layout, shared, &of_nodes)?);
-        for ((node, settings), member) in layout.nodes().zip(of_nodes).zip(&cluster.members) {
-            if !member.is_client && settings.has_containers(layout) && !settings.lacks_image() {
-                let program = settings.program(&Placement::first(node, layout));
-                program.map_err(|error| ParamError::new(&member.path(&error.field), error.message))?;
+        let of_nodes = layout.nodes().map(|node| Rc::clone(&all[place_of(node)].settings)).collect();
+        let cluster = Rc::new(Cluster::new(Application::new(layout, of_nodes)?, &shared.names)?);
+        // The shared settings of containers need not be a program by themselves, so `config` has not checked them.
+        if cluster.application.naming == Naming::Containers {
+            for service in &cluster.application.services {
+                if service.role != Role::Clients && !service.settings.lacks_image() {
+                    let program = programs::of_server(&service.settings, &Placement::first(service.node, layout));
+                    program.map_err(|error| service.error(&error.field, error.message))?;
+                }
             }
         }
-        all.iter_mut().for_each(|config| config.cluster = Rc::clone(&cluster));
+        for config in all {
+            config.cluster = Some(Rc::clone(&cluster));
+        }
         Ok(())
     }
 
     fn orchestrator(config: &Config, plan: &FaultPlan) -> Option<Box<dyn Orchestrator<Node>>> {
-        Some(Box::new(Application::new(Rc::clone(&config.cluster), plan)))
+        Some(Box::new(ProgramOrchestrator::new(config.cluster(), plan)))
     }
 
     fn adopt_workload(config: &mut Config, workload: &Params) -> Result<(), ParamError> {
@@ -127,9 +133,10 @@ impl Protocol for AnyProgram {
             group.members.is_empty() || healed * 2 > group.members.len()
         };
         let layout = &config.layout;
-        let clients = &layout.groups()[0].members;
+        let clients = &layout.groups()[CLIENT_GROUP].members;
         let has_client = clients.is_empty() || candidates.iter().any(|node| clients.contains(&node.0));
-        (config.cluster.is_managed || has_client && layout.groups()[1..].iter().all(has_majority))
+        let is_orchestrated = config.cluster().application.start_up == StartUp::Orchestrated;
+        (is_orchestrated || (has_client && layout.groups()[SERVER_GROUP..].iter().all(has_majority)))
             .then(|| candidates.clone())
     }
 
@@ -139,14 +146,12 @@ impl Protocol for AnyProgram {
 }
 
 fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), ParamError> {
+    let has_containers = settings.naming(layout) == Naming::Containers;
     let is_numbered = |name: &str| name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-' || byte == b'_');
-    let is_valid = |name: &str| is_host_name(name) && (settings.has_containers(layout) || is_numbered(name));
+    let is_valid = |name: &str| is_host_name(name) && (has_containers || is_numbered(name));
     if let Some(Group { name, .. }) = layout.groups().iter().find(|group| !is_valid(&group.name)) {
-        let allowed = if settings.has_containers(layout) {
-            "a letter, and otherwise letters, digits, - and _"
-        } else {
-            "letters a to z, - and _"
-        };
+        let allowed =
+            if has_containers { "a letter, and otherwise letters, digits, - and _" } else { "letters a to z, - and _" };
         return Err(ParamError::new(
             "",
             format!("the group name {name:?} is used in host names, so it must have {allowed} only"),
@@ -163,7 +168,7 @@ fn check_groups(settings: &Settings, layout: &ClusterLayout) -> Result<(), Param
             None => ParamError::new("", "clients need servers, such as { \"client\": 1, \"server\": 3 }"),
         });
     }
-    if settings.client_program(&Placement::first(NodeId(0), layout))?.is_none() && settings.port == 0 {
+    if programs::of_clients(settings, &Placement::first(NodeId(0), layout))?.is_none() && settings.port == 0 {
         return Err(ParamError::new("port", "set the port that clients connect to, such as 6379"));
     }
     Ok(())
@@ -174,8 +179,10 @@ fn programs(scenario: &Scenario) -> Vec<Program> {
     let Ok(layout) = scenario.nodes.layout(AnyProgram::GROUPS) else { return Vec::new() };
     let programs = |settings: Settings| {
         let node = settings.server_nodes(&layout).first().copied().unwrap_or_default();
-        let of_server = settings.program(&Placement::first(node, &layout)).ok();
-        of_server.into_iter().chain(settings.client_program(&Placement::first(NodeId(0), &layout)).ok().flatten())
+        let of_server = programs::of_server(&settings, &Placement::first(node, &layout)).ok();
+        of_server
+            .into_iter()
+            .chain(programs::of_clients(&settings, &Placement::first(NodeId(0), &layout)).ok().flatten())
     };
     all_settings(scenario).flat_map(programs).collect()
 }

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use seedstorm_application::event::{Evaluation, Event};
 use seedstorm_base::rng::content_hash;
 use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_operations::excerpt;
 use serde_json::{Map, Value};
 
-use crate::event::{Evaluation, Event};
 use crate::fact::shortened;
 
 /// How many different reports a machine passes on, and how many malformed ones.
@@ -165,7 +165,7 @@ fn own_event(report: &Value) -> Result<Event, String> {
         let name = name.ok_or("\"measure\" must be a name of up to 40 letters, digits and underscores")?;
         let value = report["value"].as_f64().filter(|value| (0.0..=1e12).contains(value));
         let value = value.ok_or("\"value\" must be a number from 0 to 1e12")?;
-        return Ok(Event::Measured(name.to_owned(), (value * 1000.0).round() as u64));
+        return Ok(Event::Measured { name: name.to_owned(), thousandths: (value * 1000.0).round() as u64 });
     }
     if has("stop_faults") {
         let span = report["stop_faults"].as_str().and_then(|span| span.parse().ok());
@@ -199,7 +199,6 @@ fn sdk_assertion(report: &Value) -> Result<Event, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fact::Fact;
 
     #[test]
     fn only_the_first_pass_and_the_first_failure_are_events() {
@@ -210,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn every_event_survives_as_a_fact() {
+    fn each_kind_of_report_is_an_event() {
         let lines = [
             r#"{"antithesis_assert": {"message": "m", "assert_type": "always", "must_hit": false, "hit": false,
                 "location": {"file": "a.go", "begin_line": 7, "function": "f"}}}"#,
@@ -222,10 +221,9 @@ mod tests {
         let mut reports = Reports::default();
         let events: Vec<Event> = lines.iter().flat_map(|line| reports.read(line.as_bytes())).collect();
         assert!(matches!(&events[1], Event::Assertion(it) if it.location == "a.go:7 in f" && it.condition.is_none()));
-        assert_eq!(events.len(), 6);
-        for event in events {
-            assert_eq!(Event::of(&Fact::from(event.clone())), Some(event));
-        }
+        let measured = Event::Measured { name: "lost".to_owned(), thousandths: 1500 };
+        assert_eq!(events[2..5], [Event::SetupComplete, measured, Event::StopFaults("1.5s".parse().unwrap())]);
+        assert!(matches!(events[..], [Event::UsesSdk, _, _, _, _, Event::MalformedReport(_)]));
     }
 
     #[test]

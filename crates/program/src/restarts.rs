@@ -4,14 +4,12 @@
 //! A restart uses the latest slot, if that is later than the node's previous start. So a node uses no slot twice in a
 //! run, and the times at which its programs start still increase.
 
-use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
-use seedstorm_kernel::runner::RunResult;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
 
@@ -63,9 +61,9 @@ impl Schedule {
         Ok(())
     }
 
-    /// That of the run on this thread, once its shared boot is over.
-    pub(crate) fn at(now: u64) -> Option<Self> {
-        SCHEDULE.get().filter(|schedule| now > schedule.after)
+    /// Whether the shared boot is over, so that slots can be used.
+    pub(crate) fn has_begun(self, now: u64) -> bool {
+        now > self.after
     }
 
     pub(crate) fn of(scenario: &Scenario, plan: &FaultPlan) -> Option<Self> {
@@ -84,51 +82,32 @@ impl Schedule {
     }
 }
 
-thread_local! {
-    /// That of the run on this thread.
-    static SCHEDULE: Cell<Option<Schedule>> = const { Cell::new(None) };
-    /// For each node of the run on this thread: its latest start, the longest jump, and the latest listener.
-    static STARTS: RefCell<BTreeMap<NodeId, Start>> = const { RefCell::new(BTreeMap::new()) };
-}
+/// For each node of a run: its latest start, its longest jump, and the latest program that has listened.
+#[derive(Default)]
+pub(crate) struct Starts(BTreeMap<NodeId, Start>);
 
-/// When the latest program of a node has started.
-pub(crate) fn last_start(node: NodeId) -> Option<u64> {
-    STARTS.with_borrow(|starts| starts.get(&node).map(|start| start.at))
-}
-
-/// The identity of the latest program of a node that has listened on the client port.
-pub(crate) fn last_listener(node: NodeId) -> Option<u64> {
-    STARTS.with_borrow(|starts| starts.get(&node)?.listener)
-}
-
-pub(crate) fn note_start(node: NodeId, start: Start) {
-    STARTS.with_borrow_mut(|starts| {
-        let known = starts.entry(node).or_insert(start);
-        *known = Start { at: start.at, jump: known.jump.max(start.jump), listener: start.listener.or(known.listener) };
-    });
-}
-
-/// Makes a run with these slots. If it fails, a note names the programs whose clocks have jumped.
-pub(crate) fn scheduled(
-    schedule: Option<Schedule>,
-    names: impl FnOnce() -> NodeNames,
-    run: impl FnOnce() -> Result<RunResult, ScenarioError>,
-) -> Result<RunResult, ScenarioError> {
-    let outer = (STARTS.take(), SCHEDULE.replace(schedule));
-    let (mut result, mut starts) = (run(), STARTS.replace(outer.0));
-    SCHEDULE.set(outer.1);
-    starts.retain(|_, start| start.jump > 0);
-    if let Ok(RunResult { outcome, .. }) = &mut result
-        && outcome.failure().is_some()
-        && !starts.is_empty()
-    {
-        let nodes = names().replace_in(&starts.keys().map(NodeId::to_string).collect::<Vec<_>>().join(", "));
-        outcome.report.notes.push(format!(
-            "{nodes} restarted from a snapshot, in which the clocks were behind; `shrink` tries the failure with full \
-             restarts, and so does \"snapshot_every\": \"0s\" in \"boot\""
-        ));
+impl Starts {
+    pub(crate) fn of(&self, node: NodeId) -> Option<Start> {
+        self.0.get(&node).copied()
     }
-    result
+
+    pub(crate) fn add(&mut self, node: NodeId, start: Start) {
+        let known = self.0.entry(node).or_insert(start);
+        *known = Start { at: start.at, jump: known.jump.max(start.jump), listener: start.listener.or(known.listener) };
+    }
+
+    /// A note that names the programs whose clocks have jumped, if there are any.
+    pub(crate) fn note_on_jumps(&self, names: &dyn Fn() -> NodeNames) -> Option<String> {
+        let nodes: Vec<String> =
+            self.0.iter().filter(|(_, start)| start.jump > 0).map(|(node, _)| node.to_string()).collect();
+        (!nodes.is_empty()).then(|| {
+            format!(
+                "{} restarted from a snapshot, in which the clocks were behind; `shrink` tries the failure with full \
+                 restarts, and so does \"snapshot_every\": \"0s\" in \"boot\"",
+                names().replace_in(&nodes.join(", "))
+            )
+        })
+    }
 }
 
 #[cfg(test)]

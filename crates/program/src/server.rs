@@ -8,6 +8,7 @@ mod volumes;
 
 use std::fmt;
 
+use seedstorm_application::event::{Order, ProgramEnd};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::activity;
@@ -24,16 +25,14 @@ use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand
 
 pub(crate) use self::boot::BootParams;
 use crate::commands::Commands;
-use crate::environment;
-use crate::event::Order;
+use crate::context::{RunContext, Unsupported};
 use crate::exit::ProgramExit;
-use crate::fact::{Fact, RESTARTED};
+use crate::fact::{Fact, NodeFact, RESTARTED};
 use crate::log::{MOST_FACTS, last_words, reason};
 use crate::program::{JudgedExits, Program};
 use crate::restarts::{Schedule, Start};
 use crate::start::start;
 use crate::status::Inquiry;
-use crate::unsupported::{self, Unsupported};
 use crate::world::{NodeWorld, START, UPTIME};
 
 /// Ends the run, which says nothing about the program.
@@ -41,9 +40,9 @@ fn end_run(why: impl Into<String>) -> ! {
     give_up(ScenarioError::new("", why))
 }
 
-/// How things are in a turn.
+/// What the scheduler tells a machine in each turn.
 #[derive(Clone, PartialEq)]
-pub(crate) struct Situation {
+pub(crate) struct TurnContext {
     pub(crate) now: u64,
     wall: u64,
     pub(crate) conditions: Conditions,
@@ -52,19 +51,20 @@ pub(crate) struct Situation {
     restarts: Option<Schedule>,
 }
 
-impl Situation {
+impl TurnContext {
     /// `may_have_lost` says whether the disk may have lost pages that the machine does not know of.
     pub(crate) fn of<P: Process<Disk = Files>>(io: &Io<'_, P>, may_have_lost: bool) -> Self {
         let lost_pages = io.disk().filter(|_| may_have_lost).map(Files::lost_pages).unwrap_or_default();
         let (now, wall) = (io.now().0, START.saturating_add_signed(io.wall().0));
-        let restarts = Schedule::at(now).filter(|_| wall == START + now);
+        let schedule = RunContext::with(|context| context.restart_schedule);
+        let restarts = schedule.filter(|schedule| schedule.has_begun(now) && wall == START + now);
         Self { now, wall, conditions: io.conditions(), lost_pages, restarts }
     }
 }
 
 /// What programs have done to the disk in a turn.
 #[derive(Clone, Default)]
-pub(crate) struct Written {
+pub(crate) struct TurnEffects {
     /// The conditions that have given them errors.
     noticed: Vec<Condition>,
     /// Of a sync, also its number.
@@ -75,11 +75,13 @@ pub(crate) struct Written {
     used_files: Vec<String>,
 }
 
-impl Written {
+impl TurnEffects {
     /// Passes it on to the disk. Returns the syncs, each with its write.
     pub(crate) fn pass_on<P: Process<Disk = Files>>(self, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
-        unsupported::note(self.unsupported);
-        environment::note(self.used_files);
+        RunContext::with(|context| {
+            context.add_unsupported(self.unsupported);
+            context.used_files.extend(self.used_files);
+        });
         self.noticed.into_iter().for_each(|condition| io.affected(condition));
         self.changes.into_iter().filter_map(|(change, sync)| Some(io.write(change)).zip(sync)).collect()
     }
@@ -89,6 +91,8 @@ impl Written {
 #[derive(Clone)]
 struct ServerState {
     program: Program,
+    /// The name of its group of nodes.
+    group: String,
     start: Start,
     /// The syncs that the disk has not finished.
     syncs: Syncs<u64>,
@@ -182,19 +186,19 @@ impl Server {
 
     /// Lets its program run, and passes on what that has written. Returns when it goes on by itself.
     pub fn turn<P: Process<Disk = Files>>(&mut self, io: &mut Io<'_, P>) -> Option<u64> {
-        let (written, wakes_at) = self.work(Situation::of(io, self.state.may_have_lost), io.points());
+        let (written, wakes_at) = self.work(TurnContext::of(io, self.state.may_have_lost), io.points());
         self.await_syncs(&written.pass_on(io));
         wakes_at
     }
 
     /// Lets its program run. Returns what that has written, and when it goes on by itself.
-    pub(crate) fn work(&mut self, situation: Situation, points: &mut FaultPoints) -> (Written, Option<u64>) {
-        let Situation { now, wall, conditions, lost_pages, restarts } = situation;
+    pub(crate) fn work(&mut self, situation: TurnContext, points: &mut FaultPoints) -> (TurnEffects, Option<u64>) {
+        let TurnContext { now, wall, conditions, lost_pages, restarts } = situation;
         activity::check_cancelled();
         activity::reach(Time(now));
         self.machine.world.begin_turn(now, &conditions);
         if conditions.paused.is_some() {
-            return (Written::default(), None);
+            return (TurnEffects::default(), None);
         }
         self.lose_pages(&lost_pages, now);
         if self.state.restarts_at.is_some_and(|at| at <= now) {
@@ -233,19 +237,19 @@ impl Server {
         let used_files = self.machine.take_used_files();
         let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
         let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
-        (Written { noticed, changes, unsupported, used_files }, wakes_at)
+        (TurnEffects { noticed, changes, unsupported, used_files }, wakes_at)
     }
 
     fn check_facts(&self) {
-        if let Some(Fact { name, .. }) = self.machine.world.log.facts.get(MOST_FACTS) {
-            end_run(if name.starts_with(char::is_uppercase) {
-                let host = &self.machine.world.name;
-                format!("{host} reports more than {MOST_FACTS} assertions and numbers at once; report totals instead")
-            } else {
-                format!(
-                    "a server reports more than {MOST_FACTS} facts at once; make the pattern of {name} more specific"
-                )
-            });
+        match self.machine.world.log.facts.get(MOST_FACTS) {
+            Some(NodeFact::Event(_)) => end_run(format!(
+                "{} reports more than {MOST_FACTS} assertions and numbers at once; report totals instead",
+                self.machine.world.name
+            )),
+            Some(NodeFact::Reported(Fact { name, .. })) => end_run(format!(
+                "a server reports more than {MOST_FACTS} facts at once; make the pattern of {name} more specific"
+            )),
+            None => {}
         }
     }
 
@@ -305,7 +309,7 @@ impl Server {
     /// Ends the run, since the machine can't go on.
     fn end_for(&self, why: &str) -> ! {
         activity::check_cancelled();
-        unsupported::note(self.machine.world.unsupported.clone());
+        RunContext::with(|context| context.add_unsupported(self.machine.world.unsupported.clone()));
         let last = self.last_words();
         let last = if last.is_empty() { last } else { format!("; its last lines{last}") };
         end_run(if self.state.program.judged_exits == JudgedExits::All {
@@ -326,7 +330,7 @@ impl Server {
     pub fn finish<P: Process>(&mut self, io: &mut Io<'_, P>) {
         match self.exit() {
             Some(_) if self.is_terminating() => io.exit(),
-            Some(exit) => io.refuse(exit.to_string()),
+            Some(exit) => io.refuse(exit.end.to_string()),
             None => {}
         }
     }
@@ -340,15 +344,15 @@ impl Server {
     /// How its program has ended in the last turn, if it has.
     pub(crate) fn exit(&self) -> Option<ProgramExit> {
         let (exit, world) = (self.state.ended?, &self.machine.world);
-        let (host, program) = (world.name.clone(), self.state.program.command.program.clone());
-        let (last_output, has_served) = (last_words(&self.printed()), world.sockets.has_served());
-        Some(ProgramExit { host, program, exit, last_output, has_served })
+        let program = self.state.program.command.program.clone();
+        let end = ProgramEnd { program, exit, last_output: last_words(&self.printed()) };
+        Some(ProgramExit { host: world.name.clone(), end, has_served: world.sockets.has_served() })
     }
 
     /// The evidence of [such an end](Process::refusal).
     #[must_use]
     pub fn refusal(&self) -> Option<Evidence> {
-        self.exit().map(|exit| exit.evidence())
+        self.exit().map(|exit| exit.evidence(&self.state.group))
     }
 
     /// The last error in its log, or else the last line, with the name of its machine.
@@ -371,7 +375,7 @@ impl Server {
         let slot = restarts.and_then(|it| it.slot(node, times, self.machine.fingerprint()));
         (self.machine, self.state.start) = start(&self.state.program, world, slot, now);
         if !self.state.program.facts.is_empty() || !self.state.inquiries.is_empty() {
-            self.machine.world.log.facts.push(Fact::new(RESTARTED, Vec::new()));
+            self.machine.world.log.facts.push(Fact::new(RESTARTED, Vec::new()).into());
         }
         (self.state.restarts_at, self.state.syncs, self.state.has_restarted) = (None, Syncs::default(), true);
     }
@@ -415,6 +419,11 @@ impl Server {
 
     /// The facts that were found since the last call.
     pub fn take_facts(&mut self) -> Vec<Fact> {
+        self.take_node_facts().iter().map(NodeFact::to_fact).collect()
+    }
+
+    /// The same, with the events for the lifecycle as such.
+    pub(crate) fn take_node_facts(&mut self) -> Vec<NodeFact> {
         std::mem::take(&mut self.machine.world.log.facts)
     }
 

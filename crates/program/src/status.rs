@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 
+use seedstorm_application::settings::Status;
 use seedstorm_base::time::Span;
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family};
 use seedstorm_model::protocol::ParamError;
 use seedstorm_supervisor::{Command, Helper, Machine, StartError, World};
-use serde::{Deserialize, Serialize};
 
 use crate::client::http;
 use crate::fact::{Fact, Pattern, shortened, unanswered};
@@ -18,43 +18,6 @@ use crate::world::NodeWorld;
 const LONGEST: usize = 1 << 20;
 /// The shortest time between two questions.
 const SHORTEST: Span = Span::ms(10);
-
-/// A probe that seedstorm polls on each server. It needs exactly one of `http`, `send` and `command`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, default)]
-pub struct Status {
-    /// An HTTP request, written as the method, the path and an optional body, such as `GET /health`. The probe's
-    /// response is the body, whatever the status code.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub http: Option<String>,
-    /// A string to send over TCP, such as "srvr". The probe's response is everything that the server sends until it
-    /// closes the connection.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub send: Option<String>,
-    /// A command to run on the server's machine. If it succeeds, the probe's response is its standard output.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub command: Option<String>,
-    /// The port that `http` and `send` connect to. Default: the `port` that clients use.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub port: Option<u16>,
-    /// A regular expression that extracts the server's state from the response. Each match is one part of the state,
-    /// with the capture groups as its values. By default, the whole response is the state.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub pattern: Option<String>,
-    /// The delay before the next probe, counted from the previous response or from the start of the program. It must be
-    /// at least 10ms.
-    pub every: Span,
-    /// How long to wait for a response before reporting the fact `NAME_unanswered`. It must be at least 10ms.
-    pub timeout: Span,
-}
-
-impl Default for Status {
-    fn default() -> Self {
-        let (every, timeout) = (Span::secs(1), Span::secs(1));
-        Self { http: None, send: None, command: None, port: None, pattern: None, every, timeout }
-    }
-}
 
 /// How a question is asked.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -241,7 +204,7 @@ impl Inquiry {
         let state =
             if is_answered { self.question.state_in(&answer) } else { vec![Fact::new(&unanswered(name), Vec::new())] };
         let mut known: BTreeSet<&Fact> = self.state.iter().collect();
-        machine.world.log.facts.extend(state.iter().filter(|fact| known.insert(fact)).cloned());
+        machine.world.log.facts.extend(state.iter().filter(|fact| known.insert(fact)).map(|fact| fact.clone().into()));
         (self.state, self.due) = (state, now.saturating_add(every.0));
     }
 

@@ -6,7 +6,7 @@ use seedstorm_model::process::{Io, Process};
 use seedstorm_operations::excerpt;
 use seedstorm_supervisor::{Exit, Session};
 
-use crate::boot_cache::Shortcuts;
+use crate::context::RunContext;
 use crate::log::reason;
 use crate::program::Program;
 use crate::server::Server;
@@ -26,7 +26,7 @@ impl Talker {
     /// Switches a machine on, on which the program does not run yet.
     pub fn machine<P: Process>(mut program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Server {
         program.is_idle = true;
-        program.is_plain |= Shortcuts::current().is_plain;
+        program.is_plain |= RunContext::with(|context| context.is_plain);
         let mut server = Server::boot(program, hosts, disk, io);
         // Programs make identifiers and seeds of their process ids.
         server.machine().number_from(1_000 + io.me().0 % 400 * 10_000 + io.choose(5_000) as u32);

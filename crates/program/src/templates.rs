@@ -3,16 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 
+use seedstorm_application::settings::{TEMPLATES, Test, When};
+use seedstorm_application::spec::Application;
+use seedstorm_application::stored;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_machine::files::is_in;
 use seedstorm_supervisor::Container;
-use serde_json::Value;
 
-use crate::cluster::settings_of_nodes;
 use crate::local::entries;
-use crate::service::{Test, When};
-
-const TEMPLATES: &str = "/opt/antithesis/test/v1";
+use crate::{container, image};
 
 const PREFIXES: [(&str, When); 7] = [
     ("first_", When::First),
@@ -79,34 +78,42 @@ fn commands(container: &Container) -> Result<Vec<Test>, String> {
     Ok(tests)
 }
 
-/// Adds them to the tests of their groups, unless the scenario lists commands of templates itself. Returns whether it
-/// has added any.
-pub(crate) fn add_templates(scenario: &mut Scenario) -> Result<bool, ScenarioError> {
-    let (layout, all) = settings_of_nodes(scenario)?;
-    if all.iter().flat_map(|settings| &settings.tests).any(|test| test.template.is_some()) {
-        return Ok(false);
+/// What is known about a template, whose commands may be in several services.
+struct Template {
+    /// The path of the setting through which it was found first.
+    path: String,
+    /// Whether it has a command for the time with faults.
+    has_driver: bool,
+}
+
+/// Adds the commands of templates to the tests of their groups, in the scenario and in its model, unless the scenario
+/// lists such commands itself.
+pub(crate) fn add_templates(scenario: &mut Scenario, application: &mut Application) -> Result<(), ScenarioError> {
+    if application.services.iter().flat_map(|service| &service.settings.tests).any(|test| test.template.is_some()) {
+        return Ok(());
     }
-    // For each template: where it was found first, and whether it has a command for the time with faults.
-    let mut found: BTreeMap<String, (String, bool)> = BTreeMap::new();
-    for group in layout.groups().iter().filter(|group| !group.members.is_empty()) {
-        let (settings, path) = (&all[group.members.start as usize], format!("params_of.{}.mounts", group.name));
-        let image = settings.image().ok().flatten().map(|(image, _)| image);
-        let Some(container) = settings.container(false, image.as_ref()).ok() else { continue };
+    let mut templates: BTreeMap<String, Template> = BTreeMap::new();
+    for service in application.first_of_groups().filter(|service| !application.layout.is_spare(service.node)) {
+        let path = service.path("mounts");
+        let image = image::get(&service.settings).ok().flatten().map(|found| found.image);
+        let Ok(container) = container::of(&service.settings, false, image.as_ref()) else { continue };
         let tests = commands(&container).map_err(|why| ScenarioError::new(&path, why))?;
         for test in &tests {
-            let (_, has_driver) =
-                found.entry(test.template.clone().unwrap_or_default()).or_insert((path.clone(), false));
-            *has_driver |= ![When::First, When::Eventually, When::Finally].contains(&test.when);
+            let new = || Template { path: path.clone(), has_driver: false };
+            let template = templates.entry(test.template.clone().unwrap_or_default()).or_insert_with(new);
+            template.has_driver |= !matches!(test.when, When::First | When::Eventually | When::Finally);
         }
         if !tests.is_empty() {
-            let tests: Value = seedstorm_base::json::to_value(&[settings.tests.clone(), tests].concat());
-            scenario.params_of.entry(group.name.clone()).or_default().insert("tests".to_owned(), tests);
+            let all = [service.settings.tests.clone(), tests].concat();
+            stored::edit_group(scenario, &service.group, |settings| settings.tests = all)?;
         }
     }
-    match found.iter().find(|(_, (_, has_driver))| !has_driver) {
-        Some((name, (path, _))) => {
-            Err(ScenarioError::new(path, format!("the test template {name} needs a driver or an anytime_ command")))
-        }
-        None => Ok(!found.is_empty()),
+    if let Some((name, Template { path, .. })) = templates.iter().find(|(_, template)| !template.has_driver) {
+        let message = format!("the test template {name} needs a driver or an anytime_ command");
+        return Err(ScenarioError::new(path, message));
     }
+    if !templates.is_empty() {
+        *application = Application::of(scenario)?;
+    }
+    Ok(())
 }

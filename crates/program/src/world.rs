@@ -19,11 +19,11 @@ use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{Command, Limits, World};
 
+use crate::context::Unsupported;
 use crate::log::Log;
-use crate::unsupported::Unsupported;
 use crate::volumes::Replica;
+pub(crate) use observer::excerpt;
 pub use observer::{POINT_PREFIX, REPORT_PREFIX};
-pub(crate) use observer::{are_calls_recorded, excerpt, recorded};
 use recording::Recording;
 pub(crate) use recording::USES_DATA;
 

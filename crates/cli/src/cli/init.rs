@@ -11,6 +11,9 @@ use super::scenario_files::note_origin;
 use super::shell::{command, quote};
 use crate::report::run::{services, verdict};
 use crate::report::terminal::visible;
+use seedstorm_application::settings::FaultLevel;
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored::set_fault_level;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::formats::{load_compose, placed};
@@ -34,7 +37,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let runner = runners.iter().find(|runner| runner.name() == "program");
+    let runner = runners.iter().find(|runner| runner.name() == PROTOCOL);
     let runner = *runner.ok_or_else(|| {
         CliError::input("init needs a build of seedstorm that runs unmodified binaries (x86-64 Linux)")
     })?;
@@ -44,16 +47,13 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let unusable = || Job { runner, document }.all_missing().into_iter().find(is_of_image);
     let unusable = (!args.installed).then(unusable).flatten();
     unusable.iter().for_each(|error| console.print_note(&format!("{error}; looking for installed programs instead")));
-    let has_images =
-        translation.running.iter().any(|name| translation.scenario["params_of"][name]["image"].is_string());
-    let keeps_images = has_images && !args.installed && unusable.is_none();
+    let keeps_images = !translation.with_image.is_empty() && !args.installed && unusable.is_none();
     let mut errors = if keeps_images { Vec::new() } else { propose(&file, &translation, console)? };
     let (mut document, translation) = load_compose(&file)?;
     note_origin(&document, console);
     errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));
     errors.extend(translation.errors.is_empty().then(|| runner_for(&[runner], &document).err()).flatten());
-    document.value_mut()["params"]["fault_level"] = "none".into();
-    document.value_mut().as_object_mut().and_then(|fields| fields.remove("faults"));
+    set_fault_level(&mut document, FaultLevel::None);
     let job = Job { runner, document };
     errors.extend(job.all_missing());
     if !errors.is_empty() {

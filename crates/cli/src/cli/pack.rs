@@ -4,8 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 
-use serde_json::{Map, Value};
-
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
@@ -16,9 +14,12 @@ use super::shrink::with_ending;
 use crate::report::run::changes::Changes;
 use crate::report::run::json;
 use crate::report::terminal::{plural, visible};
+use seedstorm_application::settings::BindMount;
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_campaign::runner::Runner;
-use seedstorm_kernel::scenario::{Reproducer, Scenario};
+use seedstorm_kernel::scenario::{Reproducer, Scenario, ScenarioError};
 
 /// Pack a reproducer with its container images and mounted files into a tar archive
 ///
@@ -49,41 +50,47 @@ struct Contents {
 
 impl Contents {
     /// Collects what a scenario needs, and changes it so that it finds all that in the archive.
-    fn of(scenario: &mut Scenario) -> Self {
-        let (mut contents, Scenario { params, params_of, .. }) = (Self::default(), scenario);
-        let project = PathBuf::from(params.get("project").and_then(Value::as_str).unwrap_or("."));
-        let marker = params.get("project_file").and_then(Value::as_str).unwrap_or("../index.json").to_owned();
-        let has_image = |own: &Map<String, Value>| own.contains_key("image") || params.contains_key("image");
-        let is_whole = params.contains_key("project_file") && !params_of.values().all(has_image);
-        let own = if is_whole { "" } else { &marker };
-        contents.files.extend(params.get("project_file").map(|_| (Path::new("project").join(own), project.join(own))));
-        let mounts = params_of.values_mut().chain([&mut *params]).filter_map(|it| it.get_mut("mounts")?.as_array_mut());
-        for source in mounts.flatten().filter_map(|mount| mount.get_mut("source")) {
-            let path = PathBuf::from(source.as_str().unwrap_or_default());
-            let is_plain = path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
-            let has_link = || path.ancestors().any(|it| it.file_name().is_some() && project.join(it).is_symlink());
-            let is_inside = is_plain && !has_link();
-            let place = if is_inside {
-                Path::new("project").join(&path)
-            } else {
-                format!("mounts/{}", contents.files.len()).into()
-            };
-            if !is_inside {
-                *source = format!("../{}", place.display()).into();
+    fn of(scenario: &mut Scenario) -> Result<Self, ScenarioError> {
+        let mut contents = Self::default();
+        let shared = stored::read(&scenario.params)?;
+        let project = PathBuf::from(shared.project.as_deref().unwrap_or("."));
+        if let Some(file) = &shared.project_file {
+            // Installed programs start in the project directory, and may use any of its files.
+            let mut groups = scenario.params_of.values().flat_map(stored::read);
+            let has_installed = shared.image.is_none() && groups.any(|group| group.image.is_none());
+            let needed = if has_installed { "" } else { file };
+            contents.files.insert(Path::new("project").join(needed), project.join(needed));
+        }
+        stored::edit_all(scenario, |settings| {
+            for mount in &mut settings.mounts {
+                contents.add_mount(mount, &project);
             }
-            contents.files.insert(place.components().collect(), project.join(path));
-        }
-        let mut sources = Map::new();
-        for (name, pin) in params.get("image_digests").and_then(Value::as_object).into_iter().flatten() {
-            let id = pin["id"].as_str().unwrap_or_default();
-            sources.insert(name.clone(), format!("oci:..:{}", id.trim_start_matches("sha256:")).into());
-            contents.images.insert(id.to_owned());
-        }
-        params.extend(
-            [("project", "project".into()), ("project_file", marker.into()), ("image_sources", sources.into())]
-                .map(|(name, value): (&str, Value)| (name.to_owned(), value)),
-        );
-        contents
+        })?;
+        stored::edit(&mut scenario.params, |settings| {
+            settings.project = Some("project".to_owned());
+            settings.project_file.get_or_insert_with(|| "../index.json".to_owned());
+            settings.image_sources.clear();
+            for (name, pin) in &settings.image_digests {
+                settings.image_sources.insert(name.clone(), format!("oci:..:{}", pin.id.trim_start_matches("sha256:")));
+                contents.images.insert(pin.id.clone());
+            }
+        })?;
+        Ok(contents)
+    }
+
+    /// Adds the source of a bind mount. One that is outside of the project gets a new path.
+    fn add_mount(&mut self, mount: &mut BindMount, project: &Path) {
+        let path = PathBuf::from(&mount.source);
+        let is_plain = path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
+        let has_link = || path.ancestors().any(|it| it.file_name().is_some() && project.join(it).is_symlink());
+        let place = if is_plain && !has_link() {
+            Path::new("project").join(&path)
+        } else {
+            let place = format!("mounts/{}", self.files.len());
+            mount.source = format!("../{place}");
+            place.into()
+        };
+        self.files.insert(place.components().collect(), project.join(path));
     }
 
     fn write(&self, reproducer: &Reproducer, (top, out): (&Path, &Path), file: impl Write) -> io::Result<()> {
@@ -127,11 +134,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let out = args.out.clone().unwrap_or_else(|| with_ending(&args.file, ".tar"));
     check_overwrite(&out, "--out", args.force)?;
     let (mut reproducer, runner, _) = load_to_run(&args.file, runners, console)?;
-    if runner.name() != "program" {
+    if runner.name() != PROTOCOL {
         return Err(CliError::input("this reproducer needs no images and no files; send it as it is"));
     }
     runner.missing(&reproducer.scenario).map_or(Ok(()), |why| Err(CliError::input(why)))?;
-    let (contents, top) = (Contents::of(&mut reproducer.scenario), PathBuf::from(out.file_stem().unwrap_or_default()));
+    let (contents, top) = (Contents::of(&mut reproducer.scenario)?, PathBuf::from(out.file_stem().unwrap_or_default()));
     let changes = Changes::since(&reproducer, runner).likely;
     if !changes.is_empty() && !args.force {
         let remedy = "the archive might not reproduce the run; undo that, or add --force";

@@ -26,7 +26,7 @@ use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, nodes, summary};
-use seedstorm_campaign::formats::find_project;
+use seedstorm_application::stored::find_project;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::json;

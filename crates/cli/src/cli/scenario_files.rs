@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use super::console::Console;
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::sweep::is_sweep;
+use seedstorm_application::roles;
+use seedstorm_application::stored::include_files;
 use seedstorm_campaign::campaign::{FREQUENCIES_FILE, UnusableFile};
-use seedstorm_campaign::formats::{has_version_line, include_files, is_yaml, is_yaml_scenario};
+use seedstorm_campaign::formats::{has_version_line, is_yaml, is_yaml_scenario};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 
@@ -57,15 +59,10 @@ pub(super) fn note_origin(document: &Document, console: &Console) {
     document.origin().into_iter().flat_map(|origin| &origin.notes).for_each(|note| console.print_note(note));
 }
 
-/// Says which services the trial run has taken for jobs or tests, because they exited with 0.
+/// Says which roles of services were inferred.
 pub(super) fn note_roles(document: &Document, completed: &Scenario, console: &Console) {
-    for (name, own) in &completed.params_of {
-        let is_new = |role: &&str| own.contains_key(*role) && document.value()["params_of"][name].get(*role).is_none();
-        for role in ["job", "test"].into_iter().filter(is_new).filter(|_| completed.protocol == "program") {
-            console.print_note(&format!(
-                "{name} exits with 0, so it is treated as a {role}; set `job: false` to prevent that"
-            ));
-        }
+    for note in roles::notes(document.value(), completed) {
+        console.print_note(&note);
     }
 }
 

@@ -11,6 +11,7 @@ use super::chart_spec::{ChartSpec, Kind};
 use super::node_settings::{inherit, own_setting};
 use super::precision::PrecisionTarget;
 use super::sample::{VIOLATIONS, Wanted};
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_base::suggest::closest_name;
@@ -284,7 +285,7 @@ impl Design {
         }
         substitute_variables(&mut scenario, &named);
         // An anchored fault may never begin, so the rate of faults would not be the stated one.
-        if scenario["protocol"] == "program"
+        if scenario["protocol"] == PROTOCOL
             && let Some(faults) = scenario.get_mut("faults").and_then(Value::as_object_mut)
         {
             faults.entry("anchored").or_insert("0%".into());

@@ -81,7 +81,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             self.record_fact(at, fact);
         }
         self.properties.on_fact(at, fact, &mut self.property_results);
-        self.tell_orchestrator(|it| it.on_fact(at, fact));
+        self.log.record(self.now, RecordKind::Fact, node.0.into(), content_hash(fact), 0);
+        self.trace(RecordKind::Fact, Endpoint::Node(node), None, || format!("{fact:?}"));
+        let mut is_for_orchestrator = false;
+        self.tell_orchestrator(|orchestrator| is_for_orchestrator = orchestrator.on_fact(at, fact));
+        if is_for_orchestrator {
+            return;
+        }
         let place = self.facts.count(fact, P::fact_kind(fact), node, || kind_of(fact));
         let kind = self.facts.counts.name(place).0;
         if self.leadership.leader() == Some(node) && kind == self.hooks.committed_fact {
@@ -91,8 +97,6 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             self.leadership.elected(self.now, node, !self.hooks.committed_fact.is_empty());
             self.clients.stats.service.repair(self.now);
         }
-        self.log.record(self.now, RecordKind::Fact, node.0.into(), content_hash(fact), 0);
-        self.trace(RecordKind::Fact, Endpoint::Node(node), None, || format!("{fact:?}"));
         if self.faults.is_waiting_for_facts() {
             self.start_after_fact(place);
         }

@@ -87,6 +87,8 @@ impl Outcome {
     /// Adds what the orchestrator has found.
     pub(super) fn conclude(&mut self, conclusion: Conclusion, all: NodeSet) {
         let Conclusion { violation, assertions, recovery, measures, notes } = conclusion;
+        // Without clients, a run that has ended early shows no recovery.
+        let recovery = recovery.filter(|_| self.ending == Ending::Completed || self.operations > 0);
         if let Some(violation) = violation.filter(|_| self.ending != Ending::Panicked) {
             (self.ending, self.violation) = (Ending::Safety, Some(violation));
         }

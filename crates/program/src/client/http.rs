@@ -2,31 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_application::settings::HttpRequests;
 use seedstorm_kv::kv::{Answer, Op};
-use serde::{Deserialize, Serialize};
 
 use super::line::{Line, Parsed};
 use super::{Failed, NO_SUCH_OPERATION, request_for};
-
-/// The HTTP request for each operation, written as the method, the path and an optional body. The placeholders `{key}`,
-/// `{value}`, `{old}` and `{new}` are filled in.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, default)]
-pub struct Requests {
-    /// The request that reads a key, such as `GET /kv/{key}`. The response body is the value. Status 404 means that the
-    /// key has no value.
-    pub get: String,
-    /// The request that sets a key, such as `PUT /kv/{key} {value}`.
-    pub put: String,
-    /// The request that appends `{value}` to a key. The response body must be the new length.
-    pub append: String,
-    /// The compare-and-set request, such as `PUT /kv/{key}?if={old} {new}`. Status 409 or 412 means that the key did
-    /// not have the old value, and seedstorm checks that claim like a read.
-    pub cas: String,
-    /// HTTP headers to send with every request, as a map from name to value.
-    pub headers: BTreeMap<String, String>,
-}
 
 /// A whole request.
 pub(super) fn request(method: &str, path: &str, headers: &BTreeMap<String, String>, body: &str) -> Vec<u8> {
@@ -91,24 +71,22 @@ fn whole_chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, ()> {
     }
 }
 
-impl Requests {
-    pub(super) async fn ask(&self, line: &mut Line, op: &Op) -> Result<Answer, Failed> {
-        let text = request_for(op, [&self.get, &self.put, &self.append, &self.cas], str::to_owned)?;
-        line.send(&single_request(&text, &self.headers).ok_or(NO_SUCH_OPERATION)?).await?;
-        let (status, body) = line.receive(response).await?;
-        let text = String::from_utf8_lossy(&body).trim_end_matches('\n').to_owned();
-        Ok(match (status, op) {
-            (404, Op::Get(_)) => Answer::Value(None),
-            // The server has accepted the request, and may carry it out later or never.
-            (202, _) => return Err(failure(line, status, &text)),
-            (200..300, Op::Get(_)) => Answer::Value(Some(text.into())),
-            (200..300, Op::Put(..)) => Answer::Done,
-            (200..300, Op::Cas { .. }) => Answer::Swapped,
-            (200..300, Op::Append(..)) => Answer::Length(text.trim().parse().map_err(|_| Failed::Unclear)?),
-            (409 | 412, Op::Cas { .. }) => Answer::Mismatch,
-            _ => return Err(failure(line, status, &text)),
-        })
-    }
+pub(super) async fn ask(requests: &HttpRequests, line: &mut Line, op: &Op) -> Result<Answer, Failed> {
+    let text = request_for(op, [&requests.get, &requests.put, &requests.append, &requests.cas], str::to_owned)?;
+    line.send(&single_request(&text, &requests.headers).ok_or(NO_SUCH_OPERATION)?).await?;
+    let (status, body) = line.receive(response).await?;
+    let text = String::from_utf8_lossy(&body).trim_end_matches('\n').to_owned();
+    Ok(match (status, op) {
+        (404, Op::Get(_)) => Answer::Value(None),
+        // The server has accepted the request, and may carry it out later or never.
+        (202, _) => return Err(failure(line, status, &text)),
+        (200..300, Op::Get(_)) => Answer::Value(Some(text.into())),
+        (200..300, Op::Put(..)) => Answer::Done,
+        (200..300, Op::Cas { .. }) => Answer::Swapped,
+        (200..300, Op::Append(..)) => Answer::Length(text.trim().parse().map_err(|_| Failed::Unclear)?),
+        (409 | 412, Op::Cas { .. }) => Answer::Mismatch,
+        _ => return Err(failure(line, status, &text)),
+    })
 }
 
 /// The statuses with which a server refuses to carry out a request (RFC 9110, section 15.5, and RFC 6585). Among the

@@ -1,39 +1,9 @@
 //! Operations as statements of SQL, for any database.
 
+use seedstorm_application::settings::Sql;
 use seedstorm_kv::kv::{Answer, Op, Value};
-use serde::{Deserialize, Serialize};
 
 use super::{Failed, request_for};
-
-/// The user and the statements of SQL clients. Each has a default for the database. In statements, `{key}` becomes a
-/// number, and `{value}`, `{old}` and `{new}` become quoted strings.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, default)]
-pub struct Sql {
-    /// The database user, who must be able to log in without a password. Default: `postgres` for PostgreSQL, and `root`
-    /// for MariaDB.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub user: Option<String>,
-    /// The statements that each new connection runs first. They may fail, for example because another client ran them
-    /// first. The default creates the table `seedstorm` (PostgreSQL) or `seedstorm.kv` (MariaDB), with the columns `k`,
-    /// `v` and `was`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub setup: Option<Vec<String>>,
-    /// The statement that returns the value of `{key}`. If the key has no value, it returns `NULL` or no row.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub get: Option<String>,
-    /// The statement that sets `{key}` to `{value}`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub put: Option<String>,
-    /// The statement that appends `{value}` to the value of `{key}`, and returns the new length.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub append: Option<String>,
-    /// The compare-and-set statement, which sets `{key}` to `{new}` if its value is `{old}`. In either case, it returns
-    /// the value that the key had before.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub cas: Option<String>,
-}
 
 /// The defaults of a database.
 pub(super) struct Dialect {
@@ -66,42 +36,36 @@ pub(super) fn locked_out(message: &str, remedy: &str) -> Failed {
     Failed::Setting("sql.user", format!("the database rejects the login: {message:?}; {remedy}"))
 }
 
-impl Sql {
-    pub(crate) fn is_default(&self) -> bool {
-        *self == Self::default()
+async fn prepare<D: Database>(sql: &Sql, database: &mut D) -> Result<(), Failed> {
+    if !database.log_in(sql.user.as_deref().unwrap_or(D::DIALECT.user)).await? {
+        return Ok(());
     }
-
-    async fn prepare<D: Database>(&self, database: &mut D) -> Result<(), Failed> {
-        if !database.log_in(self.user.as_deref().unwrap_or(D::DIALECT.user)).await? {
-            return Ok(());
+    let own = sql.setup.as_ref().map(|own| own.iter().map(String::as_str).collect());
+    for statement in own.unwrap_or_else(|| D::DIALECT.setup.to_vec()) {
+        match database.query(statement).await {
+            // Another client may have been first.
+            Ok(_) | Err(Failed::Busy) => {}
+            Err(Failed::Statement(field, why)) => return Err(Failed::Setting(field, why)),
+            Err(failed) => return Err(failed),
         }
-        let own = self.setup.as_ref().map(|own| own.iter().map(String::as_str).collect());
-        for statement in own.unwrap_or_else(|| D::DIALECT.setup.to_vec()) {
-            match database.query(statement).await {
-                // Another client may have been first.
-                Ok(_) | Err(Failed::Busy) => {}
-                Err(Failed::Statement(field, why)) => return Err(Failed::Setting(field, why)),
-                Err(failed) => return Err(failed),
-            }
-        }
-        Ok(())
     }
+    Ok(())
+}
 
-    pub(super) async fn ask<D: Database>(&self, mut database: D, op: &Op) -> Result<Answer, Failed> {
-        let own = [&self.get, &self.put, &self.append, &self.cas];
-        let statements = std::array::from_fn(|kind| own[kind].as_deref().unwrap_or(D::DIALECT.statements[kind]));
-        let statement = request_for(op, statements, D::quote)?;
-        self.prepare(&mut database).await.map_err(Failed::harmless)?;
-        let value = database.query(&statement).await?.map(Value::from);
-        Ok(match op {
-            Op::Get(_) => Answer::Value(value),
-            Op::Put(..) => Answer::Done,
-            Op::Append(..) => {
-                let why = || Failed::Statement("sql.append", format!("{statement:?} must return the new length"));
-                Answer::Length(value.and_then(|length| length.text().parse().ok()).ok_or_else(why)?)
-            }
-            Op::Cas { old, .. } if value.as_ref() == Some(old) => Answer::Swapped,
-            Op::Cas { .. } => Answer::Differs(value),
-        })
-    }
+pub(super) async fn ask<D: Database>(sql: &Sql, mut database: D, op: &Op) -> Result<Answer, Failed> {
+    let own = [&sql.get, &sql.put, &sql.append, &sql.cas];
+    let statements = std::array::from_fn(|kind| own[kind].as_deref().unwrap_or(D::DIALECT.statements[kind]));
+    let statement = request_for(op, statements, D::quote)?;
+    prepare(sql, &mut database).await.map_err(Failed::harmless)?;
+    let value = database.query(&statement).await?.map(Value::from);
+    Ok(match op {
+        Op::Get(_) => Answer::Value(value),
+        Op::Put(..) => Answer::Done,
+        Op::Append(..) => {
+            let why = || Failed::Statement("sql.append", format!("{statement:?} must return the new length"));
+            Answer::Length(value.and_then(|length| length.text().parse().ok()).ok_or_else(why)?)
+        }
+        Op::Cas { old, .. } if value.as_ref() == Some(old) => Answer::Swapped,
+        Op::Cas { .. } => Answer::Differs(value),
+    })
 }

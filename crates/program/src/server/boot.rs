@@ -8,10 +8,11 @@ use seedstorm_machine::syncs::Syncs;
 use seedstorm_model::process::os::Conditions;
 use seedstorm_model::process::{Io, Process};
 
-use super::{Server, ServerState, Situation};
+use super::{Server, ServerState, TurnContext};
 use crate::commands::Commands;
+use crate::context::RunContext;
 use crate::program::Program;
-use crate::restarts::{Slot, last_listener, last_start};
+use crate::restarts::Slot;
 use crate::start::start;
 use crate::status::Inquiry;
 use crate::world::NodeWorld;
@@ -23,6 +24,8 @@ const LISTENS_WITHIN: u64 = 40_000_000_000;
 #[derive(Clone, PartialEq)]
 pub(crate) struct BootParams {
     program: Program,
+    /// The name of its group of nodes.
+    pub(crate) group: String,
     /// Its node, and how many there are.
     place: (NodeId, u32),
     hosts: Hosts,
@@ -41,15 +44,20 @@ impl BootParams {
     pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
         let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
         let (seed, now) = (io.choose(u64::MAX), io.now().0);
-        let has_listened = last_listener(place.0).is_some_and(|listener| listener == program.identity());
-        Self { program, place, hosts, held_ports, volumes: Vec::new(), seed, now, slot: None, has_listened }
+        let last_listener = RunContext::with(|context| context.starts.of(io.me())?.listener);
+        let has_listened = last_listener.is_some_and(|listener| listener == program.identity());
+        let group = io.layout().groups()[io.layout().group_of(io.me())].name.clone();
+        Self { program, group, place, hosts, held_ports, volumes: Vec::new(), seed, now, slot: None, has_listened }
     }
 
     /// Lets the program restart from a snapshot, if its node has a slot for that now.
-    pub(crate) fn choose_slot(&mut self, situation: Situation) {
-        let (node, known) = (self.node(), situation.restarts.zip(last_start(self.node())));
-        let slot = known.and_then(|(schedule, last)| schedule.slot(node, [last, self.now], self.seed));
-        self.slot = slot.map(|slot| (slot, situation.conditions));
+    pub(crate) fn choose_slot(&mut self, turn: TurnContext) {
+        if let Some(schedule) = turn.restarts
+            && let Some(last) = RunContext::with(|context| context.starts.of(self.node()))
+            && let Some(slot) = schedule.slot(self.node(), [last.at, self.now], self.seed)
+        {
+            self.slot = Some((slot, turn.conditions));
+        }
     }
 
     pub(crate) fn node(&self) -> NodeId {
@@ -64,7 +72,7 @@ impl Server {
     }
 
     pub(crate) fn switch_on(params: BootParams, files: Tree) -> Self {
-        let BootParams { program, place, hosts, held_ports, volumes, seed, now, slot, has_listened } = params;
+        let BootParams { program, group, place, hosts, held_ports, volumes, seed, now, slot, has_listened } = params;
         let mut world = NodeWorld::new(place, seed, files);
         world.set_names(hosts);
         world.mount(&program.command, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
@@ -77,6 +85,7 @@ impl Server {
             machine,
             state: ServerState {
                 program,
+                group,
                 start,
                 syncs,
                 restarts_at: None,

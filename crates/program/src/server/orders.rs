@@ -1,9 +1,9 @@
 //! Carries out the instructions of the orchestrator, and reports the exits that it judges.
 
+use seedstorm_application::event::{CommandEnd, Event, Order, Task};
 use seedstorm_supervisor::Exit;
 
 use super::{Server, end_run};
-use crate::event::{Event, Order, Task};
 use crate::program::JudgedExits;
 use crate::restarts::Schedule;
 
@@ -22,7 +22,8 @@ impl Server {
                 Order::Start if self.state.is_stopped => self.restart(now, restarts),
                 Order::Start => {}
                 Order::Run(id, _) if self.state.is_stopped => {
-                    self.machine.world.log.facts.push(Event::CommandEnded(id, None, String::new()).into());
+                    let end = CommandEnd { id, exit: None, last_output: String::new(), case: None };
+                    self.machine.world.log.facts.push(Event::CommandEnded(end).into());
                 }
                 Order::Run(id, task) => self.run_command(id, task),
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
@@ -48,14 +49,14 @@ impl Server {
             JudgedExits::Successes => exit == Exit::Code(0),
             JudgedExits::All => !exit.is_crash(false),
         };
-        let Some(ended) = self.exit().filter(|ended| is_judged(ended.exit) && !self.state.is_terminating) else {
+        let Some(ended) = self.exit().filter(|ended| is_judged(ended.end.exit) && !self.state.is_terminating) else {
             return false;
         };
         self.state.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
         self.state.commands.kill(None, &mut self.machine);
         self.machine.kill();
         (self.state.ended, self.state.is_stopped) = (None, true);
-        self.machine.world.log.facts.push(Event::Exited(ended.exit, ended.program, ended.last_output).into());
+        self.machine.world.log.facts.push(Event::Exited(ended.end).into());
         true
     }
 }

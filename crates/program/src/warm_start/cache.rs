@@ -1,20 +1,17 @@
-//! Keeps one snapshot for each node and slot, on each thread.
-
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+//! Keeps one snapshot of a start-up for each node and slot.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::{Observations, Tree};
 use seedstorm_machine::hosts::Hosts;
 use seedstorm_supervisor::{Machine, Snapshot};
 
+use crate::context::RunContext;
 use crate::program::Program;
 use crate::restarts::Slot;
 use crate::slowdowns::note_slowdown;
-use crate::world::{NodeWorld, are_calls_recorded};
+use crate::snapshots::{self, Kind, Stored};
+use crate::world::NodeWorld;
 
-/// How many bytes the snapshots of a thread may have.
-const MOST_BYTES: u64 = 1 << 30;
 /// After how many misses in a row an entry is replaced.
 const MISSES: u32 = 2;
 
@@ -31,6 +28,7 @@ enum Known {
 }
 
 struct Entry {
+    node: NodeId,
     program: Program,
     slot: Slot,
     /// Besides its files, a program sees the names and the number of all machines.
@@ -40,17 +38,25 @@ struct Entry {
     misses: u32,
 }
 
-thread_local! {
-    static ENTRIES: RefCell<BTreeMap<(NodeId, u32), Entry>> = const { RefCell::new(BTreeMap::new()) };
+impl Stored for Entry {
+    fn kind(&self) -> Kind {
+        Kind::StartUp
+    }
+
+    fn bytes(&self) -> u64 {
+        if let Known::Copied(_, bytes) = self.known { bytes } else { 0 }
+    }
 }
 
 fn copy(machine: &mut Machine<NodeWorld>) -> Known {
-    let bytes = |entry: &Entry| if let Known::Copied(_, bytes) = entry.known { bytes } else { 0 };
-    let room = MOST_BYTES.saturating_sub(ENTRIES.with_borrow(|entries| entries.values().map(bytes).sum()));
+    // Runs use the slots in turn, so a snapshot that replaced another would be replaced before its next use.
+    let room = snapshots::room_for(Kind::StartUp);
     let copied = machine.snapshot().and_then(|mut snapshot| {
         snapshot.compress();
         match snapshot.bytes() {
-            bytes if bytes > room => Err(format!("the snapshots would take more than {} GiB", MOST_BYTES >> 30)),
+            bytes if bytes > room => {
+                Err(format!("the snapshots would take more than {} GiB", Kind::StartUp.most_bytes() >> 30))
+            }
             bytes => Ok(Known::Copied(Box::new(snapshot), bytes)),
         }
     });
@@ -64,11 +70,11 @@ pub(super) fn machine(
     run: impl FnOnce() -> (Observations, Option<Machine<NodeWorld>>),
     fits: impl Fn(&NodeWorld) -> bool,
 ) -> Option<Machine<NodeWorld>> {
-    if program.is_plain || program.rules.is_traced || are_calls_recorded() {
+    if program.is_plain || program.rules.is_traced || RunContext::with(|context| context.calls.is_some()) {
         return run().1.filter(|machine| fits(&machine.world));
     }
-    let (key, hosts) = ((world.sockets.me(), slot.number), world.view_of_cluster());
-    let mut entry = ENTRIES.with_borrow_mut(|entries| entries.remove(&key));
+    let (node, hosts) = (world.sockets.me(), world.view_of_cluster());
+    let mut entry = snapshots::take(|entry: &Entry| entry.node == node && entry.slot.number == slot.number);
     let is_same =
         |it: &Entry| (it.slot, &it.hosts, &it.program) == (slot, &hosts, program) && it.observations.hold_for(files);
     entry.iter_mut().for_each(|entry| entry.misses = if is_same(entry) { 0 } else { entry.misses + 1 });
@@ -87,10 +93,12 @@ pub(super) fn machine(
         let (observations, mut machine) = run();
         entry.get_or_insert_with(|| {
             let known = machine.as_mut().map_or(Known::Unusable, copy);
-            Entry { program: program.clone(), slot, hosts, observations, known, misses: 0 }
+            Entry { node, program: program.clone(), slot, hosts, observations, known, misses: 0 }
         });
         machine.filter(|machine| fits(&machine.world))
     });
-    ENTRIES.with_borrow_mut(|entries| entries.extend(entry.map(|entry| (key, entry))));
+    if let Some(Err(why)) = entry.map(snapshots::keep) {
+        note_slowdown(UNCOPIED, &why);
+    }
     machine
 }

@@ -1,7 +1,5 @@
 //! Passes what the programs of a node do to its log, its anchors, the reports and the trace of system calls.
 
-use std::cell::RefCell;
-
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::{activity, capture, logs};
@@ -12,6 +10,7 @@ use seedstorm_supervisor::{Inferior, Observer};
 
 use super::NodeWorld;
 use super::recording::{Step, USES_DATA};
+use crate::context::{RecordedCall, RunContext};
 use crate::log::Source;
 use crate::{crashes, unsupported};
 
@@ -21,25 +20,6 @@ pub const REPORT_PREFIX: &[u8] = b"\0seedstorm ";
 /// A program has reached a fault point if it prints these bytes, the odds, a space and the point's name. The system
 /// call returns 1 if the point is hit, and otherwise 0.
 pub const POINT_PREFIX: &[u8] = b"\0maybe ";
-
-/// System calls, each with its time.
-pub(crate) type Calls = Vec<(u64, String)>;
-
-thread_local! {
-    /// The system calls of a run on this thread, if they are recorded.
-    static CALLS: RefCell<Option<Calls>> = const { RefCell::new(None) };
-}
-
-/// Records all system calls while `run` runs.
-pub(crate) fn recorded(run: impl FnOnce()) -> Calls {
-    CALLS.set(Some(Vec::new()));
-    run();
-    CALLS.take().unwrap_or_default()
-}
-
-pub(crate) fn are_calls_recorded() -> bool {
-    CALLS.with_borrow(Option::is_some)
-}
 
 /// A recorded call or its data, shortened to its start and what is around the character with this index.
 pub(crate) fn excerpt(call: &str, around: usize) -> String {
@@ -93,7 +73,7 @@ impl Observer for NodeWorld {
     }
 
     fn records_calls(&self) -> bool {
-        self.rules.is_traced && logs::reader().is_some() || are_calls_recorded()
+        (self.rules.is_traced && logs::reader().is_some()) || RunContext::with(|context| context.calls.is_some())
     }
 
     fn record_call(&mut self, now: u64, call: String) {
@@ -103,7 +83,11 @@ impl Observer for NodeWorld {
         {
             read(Time(now), me, &excerpt(&call, 0));
         }
-        CALLS.with_borrow_mut(|calls| calls.iter_mut().for_each(|calls| calls.push((now, format!("{me} {call}")))));
+        RunContext::with(|context| {
+            if let Some(calls) = &mut context.calls {
+                calls.push(RecordedCall { at: Time(now), text: format!("{me} {call}") });
+            }
+        });
     }
 
     fn is_captured(&self) -> bool {
@@ -123,7 +107,8 @@ impl Observer for NodeWorld {
     }
 
     fn tolerates(&mut self, program: &str, what: &str) -> bool {
-        let tolerates = !self.rules.is_strict && unsupported::are_collected();
+        // Without a context, nothing would report the feature.
+        let tolerates = !self.rules.is_strict && RunContext::is_entered();
         if tolerates && self.unsupported.len() < unsupported::MOST {
             self.unsupported.entry(what.to_owned()).or_insert_with(|| program.to_owned());
         }

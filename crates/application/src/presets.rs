@@ -1,4 +1,4 @@
-//! The sets of faults for applications, and the services that faults spare.
+//! The presets of faults for applications, and the services that faults spare.
 
 use seedstorm_base::json;
 use seedstorm_base::time::Span;
@@ -7,18 +7,19 @@ use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::fault::{Fault, FaultKind, FaultPlan, Target};
 use serde_json::{Map, Value, json};
 
-use crate::cluster::{Cluster, Member};
-use crate::service::FaultLevel;
+use crate::settings::FaultLevel;
+use crate::spec::{Application, Role, Service};
 
-/// The kinds that end a program.
+/// The kinds of fault that end a program.
 const KILLS: [&str; 9] =
     ["kill", "crash", "power", "wipe", "damage", "terminate", "kill_child", "new_address", "retire"];
+/// The kinds of fault that affect the network.
 const OF_LINKS: [&str; 6] = ["partition", "clog", "loss", "delay", "duplicate", "reset"];
 
 /// The grace period of `terminate` that a service's own replaces.
 const DEFAULT_GRACE: Span = Span::secs(10);
 
-/// The kinds of a level, for faults that go on for `window`. Each kind strikes a few times in it.
+/// The faults of a level, if faults go on for `window`. Each kind strikes a few times in it.
 fn kinds_of(level: FaultLevel, window: Span) -> Value {
     let part = |divisor: u64, most: Span| Span((window.0 / divisor / 1_000).max(1) * 1_000).min(most);
     let lasting = |most: Span| [part(40, Span(most.0 / 10)), part(4, most)];
@@ -47,24 +48,28 @@ fn kinds_of(level: FaultLevel, window: Span) -> Value {
     kinds
 }
 
-/// Whether a kind of fault strikes this node unless it is told whom to strike. A test is only affected through its
-/// links.
-pub(crate) fn is_exposed(member: &Member, kind: &str) -> bool {
-    let is_exempt = |name: &String| name == "all" || name == kind || name == "kill" && KILLS.contains(&kind);
-    let has_service =
-        !member.is_job && !member.is_late && (!member.is_test && !member.is_client || OF_LINKS.contains(&kind));
-    has_service && !member.exempt.iter().any(is_exempt)
+/// Whether a kind of fault can strike this node if the scenario names no target. Tests and clients are only affected
+/// through their links.
+#[must_use]
+pub fn is_exposed(service: &Service, kind: &str) -> bool {
+    let is_exempt = |name: &String| name == "all" || name == kind || (name == "kill" && KILLS.contains(&kind));
+    let fits_role = match service.role {
+        Role::Server => true,
+        Role::Test | Role::Clients => OF_LINKS.contains(&kind),
+        Role::Job => false,
+    };
+    fits_role && !service.is_late && !service.settings.exempt.iter().any(is_exempt)
 }
 
 /// Gives a target to the kinds that have none. Those that would find no node are removed.
-fn aim(kinds: &mut Map<String, Value>, cluster: &Cluster) {
+fn aim(kinds: &mut Map<String, Value>, application: &Application) {
     kinds.retain(|kind, spec| {
         let is_kind = FaultKind::ALL.iter().any(|known| known.name() == kind) && kind != "start";
         if !is_kind || spec.get("who").is_some() {
             return true;
         }
-        let exposed = cluster.members.iter().filter(|member| is_exposed(member, kind));
-        let mut groups: Vec<&str> = exposed.map(|member| member.group.as_str()).collect();
+        let exposed = application.services.iter().filter(|service| is_exposed(service, kind));
+        let mut groups: Vec<&str> = exposed.map(|service| service.group.as_str()).collect();
         groups.dedup();
         spec["who"] = json!({ "group": groups });
         !groups.is_empty()
@@ -76,27 +81,30 @@ pub(crate) fn completed(
     faults: &Faults,
     level: Option<FaultLevel>,
     window: Span,
-    cluster: &Cluster,
+    application: &Application,
 ) -> Result<Faults, ScenarioError> {
     let Value::Object(mut all) = json::to_value(faults) else { return Ok(faults.clone()) };
     if let Some(Value::Object(mut kinds)) = level.map(|level| kinds_of(level, window)) {
-        let has_links = cluster.members.iter().filter(|member| !member.is_job).count() > 1;
+        let has_links = application.services.iter().filter(|service| service.role != Role::Job).count() > 1;
         kinds.retain(|kind, _| !all.contains_key(kind) && (has_links || !OF_LINKS.contains(&kind.as_str())));
         all.extend(kinds);
     }
-    aim(&mut all, cluster);
-    let further = all.get_mut("also").and_then(Value::as_array_mut).into_iter().flatten();
-    further.filter_map(Value::as_object_mut).for_each(|kinds| aim(kinds, cluster));
+    aim(&mut all, application);
+    if let Some(Value::Array(further)) = all.get_mut("also") {
+        for kinds in further.iter_mut().filter_map(Value::as_object_mut) {
+            aim(kinds, application);
+        }
+    }
     parse_settings(&Value::Object(all), "faults")
 }
 
 /// Gives each stop signal the grace period of its service, unless the scenario has stated another.
-pub(crate) fn apply_grace_periods(plan: &mut FaultPlan, cluster: &Cluster) {
+pub fn apply_grace_periods(plan: &mut FaultPlan, application: &Application) {
     for entry in &mut plan.timeline {
         if let (Fault::Terminate { grace: grace @ DEFAULT_GRACE }, Target::Nodes(nodes)) = (&mut entry.kind, &entry.who)
         {
-            *grace =
-                nodes.iter().filter_map(|node| cluster.members[node.index()].stop_grace_period).max().unwrap_or(*grace);
+            let own = nodes.iter().filter_map(|node| application.service(node).settings.stop_grace_period);
+            *grace = own.max().unwrap_or(*grace);
         }
     }
 }

@@ -5,16 +5,15 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seeds, Stream};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::property::Evidence;
-use seedstorm_supervisor::Exit;
+use seedstorm_model::failure::{Exit, FailedTest, TestEnd};
 
-use super::agenda::{Agenda, or_none};
-use super::assertions::Findings;
+use super::agenda::Agenda;
+use super::assertions::Reports;
 use super::selection::{PlannedTest, select};
 use super::services::Services;
-use crate::cluster::Cluster;
-use crate::event::{Order, Task};
-use crate::service::When;
+use crate::event::{CommandEnd, CommandId, Order, Task};
+use crate::settings::When;
+use crate::spec::Application;
 
 /// How many copies of parallel commands run at most.
 const MOST_COPIES: u64 = 4;
@@ -39,7 +38,7 @@ struct Running {
     test: usize,
     since: Time,
     lane: Option<usize>,
-    /// Why the orchestrator has killed it, if it has.
+    /// Why the lifecycle has killed it, if it has.
     killed: Option<Killed>,
 }
 
@@ -52,33 +51,33 @@ enum Killed {
 pub(super) struct TestRuns {
     tests: Vec<PlannedTest>,
     fallback: Option<PlannedTest>,
-    /// Those that run once, and have not started.
+    /// The tests that run once, and have not started.
     pending: Vec<usize>,
     lanes: Vec<Lane>,
-    running: BTreeMap<u32, Running>,
+    running: BTreeMap<CommandId, Running>,
     rng: Stream,
-    /// When a command has ended last, and whether a fault has ever killed one.
+    /// When a command has ended last.
     last_end: Time,
+    /// Whether a fault has ever killed a command.
     was_interrupted: bool,
-    longest: Option<Span>,
     skipped: Vec<String>,
 }
 
 impl TestRuns {
-    pub(super) fn new(cluster: &Cluster, seeds: Seeds) -> Self {
+    pub(super) fn new(application: &Application, seeds: Seeds) -> Self {
         // Shrinking keeps the seed of the plan, and so keeps the choice.
         let mut choices = RngKey::new(seeds.plan).fold_in_str("tests").stream();
-        let (tests, fallback) = select(cluster, &mut choices);
-        let those =
+        let (tests, fallback) = select(application, &mut choices);
+        let of_kinds =
             |kinds: &[When]| -> Vec<usize> { (0..tests.len()).filter(|&it| kinds.contains(&tests[it].when)).collect() };
-        let drivers = those(&[When::Parallel, When::Serial]);
-        let copies = match those(&[When::Parallel]).len() {
+        let drivers = of_kinds(&[When::Parallel, When::Serial]);
+        let copies = match of_kinds(&[When::Parallel]).len() {
             0 => drivers.len().min(1),
             _ => 1 + choices.below(MOST_COPIES) as usize,
         };
-        let lanes = those(&[When::Repeat]).into_iter().map(|test| vec![test]).chain(vec![drivers; copies]);
+        let lanes = of_kinds(&[When::Repeat]).into_iter().map(|test| vec![test]).chain(vec![drivers; copies]);
         Self {
-            pending: those(&[When::First, When::Once, When::Eventually, When::Finally]),
+            pending: of_kinds(&[When::First, When::Once, When::Eventually, When::Finally]),
             lanes: lanes.map(|choices| Lane { choices, next: None, has_run: false }).collect(),
             tests,
             fallback,
@@ -86,7 +85,6 @@ impl TestRuns {
             rng: RngKey::new(seeds.workload).fold_in_str("tests").stream(),
             last_end: Time::ZERO,
             was_interrupted: false,
-            longest: None,
             skipped: Vec::new(),
         }
     }
@@ -95,17 +93,12 @@ impl TestRuns {
         self.running.values().any(|it| self.tests[it.test].node == node)
     }
 
-    /// The time of the longest test that runs once during the faults.
-    pub(super) fn longest(&self) -> Option<Span> {
-        self.longest
-    }
-
     pub(super) fn notes(&self) -> impl Iterator<Item = String> {
         self.skipped.iter().map(|name| format!("a test did not run, because its service was not up: {name}"))
     }
 
     /// Starts a test if its service is up. Returns whether it need not be tried again.
-    fn start(&mut self, (test, lane): (usize, Option<usize>), services: &Services, agenda: &mut Agenda) -> bool {
+    fn start(&mut self, test: usize, lane: Option<usize>, services: &Services, agenda: &mut Agenda) -> bool {
         let PlannedTest { node, index, ref name, .. } = self.tests[test];
         if services.is_running(node) {
             let id = agenda.run(node, Task::Test(index));
@@ -116,7 +109,9 @@ impl TestRuns {
         }
         let since = agenda.healed.filter(|_| self.running.is_empty()).map(|healed| healed.max(self.last_end));
         let is_hopeless = since.is_some_and(|since| agenda.has_come(since + STARTS_WITHIN));
-        self.skipped.extend(is_hopeless.then(|| name.clone()));
+        if is_hopeless {
+            self.skipped.push(name.clone());
+        }
         is_hopeless
     }
 
@@ -133,7 +128,7 @@ impl TestRuns {
             let Some(next) = meant().min_by_key(|&test| !services.is_running(self.tests[test].node)) else {
                 return true;
             };
-            if !self.start((next, None), services, agenda) {
+            if !self.start(next, None, services, agenda) {
                 break;
             }
             self.pending.retain(|&test| test != next);
@@ -150,8 +145,10 @@ impl TestRuns {
             |test: &PlannedTest| self.was_interrupted && test.when == When::Finally && test.template.is_some();
         if let Some(place) = self.pending.iter().position(|&test| is_skipped(&self.tests[test])) {
             self.pending.remove(place);
-            self.pending.extend(self.fallback.as_ref().map(|_| self.tests.len()));
-            self.tests.extend(self.fallback.take());
+            if let Some(fallback) = self.fallback.take() {
+                self.pending.push(self.tests.len());
+                self.tests.push(fallback);
+            }
         }
         let may_begin = self.pending.is_empty() || agenda.healed.is_some_and(|healed| agenda.has_come(healed + SETTLE));
         may_begin && self.run_in_order(&|_| true, services, agenda)
@@ -160,7 +157,7 @@ impl TestRuns {
     /// Runs the tests of the time with faults. Returns whether the faults have stopped and all these tests have ended.
     pub(super) fn drive(&mut self, services: &Services, agenda: &mut Agenda) -> bool {
         for test in self.pending.clone() {
-            if self.tests[test].when == When::Once && self.start((test, None), services, agenda) {
+            if self.tests[test].when == When::Once && self.start(test, None, services, agenda) {
                 self.pending.retain(|&other| other != test);
             }
         }
@@ -176,8 +173,8 @@ impl TestRuns {
         for (&id, it) in self.running.iter_mut().filter(|(_, it)| ends_commands && it.killed.is_none()) {
             // A run waits for the scenario's own tests that run once, and a trial run also for singletons.
             let test = &self.tests[it.test];
-            let is_awaited = test.when == When::Once && (test.template.is_none() || agenda.is_trial);
-            if !is_awaited && (!agenda.is_trial || agenda.has_come(it.since + TRIED_FOR)) {
+            let is_awaited = test.when == When::Once && (test.template.is_none() || agenda.is_trial());
+            if !is_awaited && (!agenda.is_trial() || agenda.has_come(it.since + TRIED_FOR)) {
                 agenda.order(test.node, Order::Kill(id));
                 it.killed = Some(Killed::ForEventually);
             }
@@ -204,8 +201,9 @@ impl TestRuns {
             When::Parallel => is_running(When::Serial) || due.any(|(other, _)| when(other) == When::Serial),
             _ => false,
         };
-        if agenda.has_come(at) && !is_blocked && self.start((test, Some(number)), services, agenda) {
-            (self.lanes[number].next, self.lanes[number].has_run) = (None, true);
+        if agenda.has_come(at) && !is_blocked && self.start(test, Some(number), services, agenda) {
+            self.lanes[number].next = None;
+            self.lanes[number].has_run = true;
         }
     }
 
@@ -227,47 +225,46 @@ impl TestRuns {
         let before = self.running.len();
         self.running.retain(|_, it| self.tests[it.test].node != node);
         if self.running.len() < before {
-            (self.was_interrupted, self.last_end) = (true, now);
+            self.was_interrupted = true;
+            self.last_end = now;
         }
     }
 
     /// A command has ended. Returns whether it is the command of its service, and has passed.
-    pub(super) fn on_end(
-        &mut self,
-        id: u32,
-        (exit, output): (Option<Exit>, &str),
-        findings: &mut Findings,
-        agenda: &mut Agenda,
-    ) -> bool {
-        let Some(Running { test, since, killed, .. }) = self.running.remove(&id) else { return false };
-        let (test, took) = (&self.tests[test], agenda.now.since(since));
-        let evidence = |what: &str| {
-            Evidence::new(&format!("the test {what}")).node(test.node).text("last output", or_none(output))
-        };
+    pub(super) fn on_end(&mut self, end: &CommandEnd, reports: &mut Reports, agenda: &mut Agenda) -> bool {
+        let Some(Running { test, since, killed, .. }) = self.running.remove(&end.id) else { return false };
+        let test = &self.tests[test];
         self.last_end = agenda.now;
-        self.longest = self.longest.max(Some(took).filter(|_| test.when == When::Once));
-        let has_passed = exit == Some(Exit::Code(0));
-        match exit {
+        if test.when == When::Once {
+            agenda.report.test_time = agenda.report.test_time.max(Some(agenda.now.since(since)));
+        }
+        if test.is_main && end.exit.is_some() {
+            agenda.report.exited.insert(test.node);
+        }
+        let evidence = |how: TestEnd| {
+            FailedTest { node: test.node, end: how, last_output: &end.last_output, case: end.case.as_ref() }.evidence()
+        };
+        match end.exit {
             Some(Exit::Code(0)) => {}
-            Some(exit) if agenda.is_trial && test.has_not_started(exit, output) => {
+            Some(exit) if agenda.is_trial() && test.has_not_started(exit, &end.last_output) => {
                 let remedy = format!("check that the programs and files in `{}` exist", test.name);
-                agenda.give_up(&test.name, evidence(&exit.to_string()), (test.path.clone(), &remedy));
+                agenda.give_up(&test.name, evidence(TestEnd::Exited(exit)), &test.path, &remedy);
             }
-            Some(exit) => agenda.violate(&test.name, evidence(&exit.to_string())),
+            Some(exit) => agenda.violate(&test.name, evidence(TestEnd::Exited(exit))),
             None if killed == Some(Killed::ForTimeout) => {
                 let other =
                     if test.is_main { "; if this service is not a test, name the test under `test`" } else { "" };
                 let remedy = format!("make `{}` finish, or raise test_timeout{other}", test.name);
-                let evidence = evidence(&format!("did not end within {}", test.timeout));
-                agenda.give_up(&test.name, evidence, (test.path.clone(), &remedy));
+                agenda.give_up(&test.name, evidence(TestEnd::TimedOut(test.timeout)), &test.path, &remedy);
             }
             None => {
                 self.was_interrupted = true;
-                findings.add_test(&test.name, None);
+                reports.add_test(&test.name, None);
                 return false;
             }
         }
-        findings.add_test(&test.name, Some(has_passed));
+        let has_passed = end.exit == Some(Exit::Code(0));
+        reports.add_test(&test.name, Some(has_passed));
         has_passed && test.is_main
     }
 }

@@ -6,8 +6,11 @@ use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
 #[cfg(feature = "schema")]
-use crate::parts::Parts;
-use crate::parts::joined;
+use super::parts::Parts;
+use super::parts::joined;
+
+/// The directory of a machine in which Antithesis, and so seedstorm, looks for test templates.
+pub const TEMPLATES: &str = "/opt/antithesis/test/v1";
 
 /// A command that exits with code 0 when its service is ready. seedstorm runs it until it passes, both at the start and
 /// after the faults have stopped.
@@ -30,6 +33,17 @@ pub struct Healthcheck {
 impl Default for Healthcheck {
     fn default() -> Self {
         Self { command: String::new(), interval: Span::secs(1), timeout: Span::secs(30), within: Span::secs(60) }
+    }
+}
+
+impl Healthcheck {
+    /// The check for Docker's settings. The service gets the time after which Docker would call it unhealthy, but at
+    /// least the default.
+    #[must_use]
+    pub fn of_docker(command: String, interval: Span, timeout: Span, retries: u64, start_period: Span) -> Self {
+        let attempts = interval.0.saturating_mul(retries.saturating_add(1));
+        let within = Span(start_period.0.saturating_add(attempts)).max(Self::default().within);
+        Self { command, interval, timeout, within }
     }
 }
 
@@ -169,24 +183,43 @@ pub enum FaultLevel {
 }
 
 /// What happens when the program of a service exits by itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RestartPolicy {
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum RestartPolicy {
+    /// The program is not restarted.
+    #[default]
     Never,
+    /// The program is restarted after every exit.
     Always,
-    /// It restarts after an error, at most this often.
-    OnFailure(u32),
+    /// The program is restarted after an error, at most this often if there is a limit.
+    OnFailure(Option<u32>),
 }
 
-impl RestartPolicy {
-    pub(crate) fn parse(text: Option<&str>) -> Result<Self, String> {
-        let limited = |text: &str| text.strip_prefix("on-failure:")?.parse().ok().map(Self::OnFailure);
-        match text.unwrap_or("no") {
+impl TryFrom<String> for RestartPolicy {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        match text.as_str() {
             "no" => Ok(Self::Never),
             "always" | "unless-stopped" => Ok(Self::Always),
-            "on-failure" | "on-failure:0" => Ok(Self::OnFailure(u32::MAX)),
-            other => limited(other).ok_or_else(|| {
-                format!(r#"{other:?} is not a restart policy; write "no", "always", "on-failure" or "on-failure:3""#)
-            }),
+            "on-failure" | "on-failure:0" => Ok(Self::OnFailure(None)),
+            other => match other.strip_prefix("on-failure:").map(str::parse) {
+                Some(Ok(limit)) => Ok(Self::OnFailure(Some(limit))),
+                _ => Err(format!(
+                    r#"{other:?} is not a restart policy; write "no", "always", "on-failure" or "on-failure:3""#
+                )),
+            },
+        }
+    }
+}
+
+impl From<RestartPolicy> for String {
+    fn from(policy: RestartPolicy) -> Self {
+        match policy {
+            RestartPolicy::Never => "no".to_owned(),
+            RestartPolicy::Always => "always".to_owned(),
+            RestartPolicy::OnFailure(None) => "on-failure".to_owned(),
+            RestartPolicy::OnFailure(Some(limit)) => format!("on-failure:{limit}"),
         }
     }
 }

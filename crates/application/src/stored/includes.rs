@@ -8,6 +8,8 @@ use std::path::Path;
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 use serde_json::Value;
 
+use crate::spec::PROTOCOL;
+
 /// How many bytes all included files of a scenario may have together.
 const MOST_BYTES: u64 = 4 << 20;
 
@@ -18,9 +20,8 @@ const MOST_BYTES: u64 = 4 << 20;
 pub fn include_files(mut document: Document, directory: &Path) -> Result<Document, ScenarioError> {
     let mut bytes_left = MOST_BYTES;
     // A sweep can contain its scenario.
-    if document.protocol() == Some("program") || document.value()["scenario"]["protocol"] == "program" {
-        let included =
-            visit(document.value_mut(), ("", false), &mut |name| read(&directory.join(name), &mut bytes_left));
+    if document.protocol() == Some(PROTOCOL) || document.value()["scenario"]["protocol"] == PROTOCOL {
+        let included = visit(document.value_mut(), "", false, &mut |name| read(&directory.join(name), &mut bytes_left));
         included.map_err(|error| document.add_place(error))?;
     }
     Ok(document)
@@ -42,12 +43,12 @@ fn read(file: &Path, bytes_left: &mut u64) -> Result<String, String> {
 type Reader<'a> = &'a mut dyn FnMut(&str) -> Result<String, String>;
 
 /// `files` can be under `params`, `params_of` and upgrades, and in alternatives of each.
-fn visit(value: &mut Value, (path, is_in_files): (&str, bool), read: Reader<'_>) -> Result<(), ScenarioError> {
+fn visit(value: &mut Value, path: &str, is_in_files: bool, read: Reader<'_>) -> Result<(), ScenarioError> {
     match value {
         Value::Array(items) => items
             .iter_mut()
             .enumerate()
-            .try_for_each(|(n, item)| visit(item, (&format!("{path}[{n}]"), is_in_files), read)),
+            .try_for_each(|(n, item)| visit(item, &format!("{path}[{n}]"), is_in_files, read)),
         Value::Object(fields) if is_in_files && fields.contains_key("from") => {
             let name = fields["from"].as_str().filter(|_| fields.len() == 1);
             let name = name.ok_or_else(|| r#"expected only a path, as in {"from": "app.conf"}"#.to_owned());
@@ -57,7 +58,7 @@ fn visit(value: &mut Value, (path, is_in_files): (&str, bool), read: Reader<'_>)
         Value::Object(fields) => fields.iter_mut().try_for_each(|(name, field)| {
             let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
             let is_files = name == "files" && !path.starts_with("workload") && path != "params_of.files";
-            visit(field, (&path, is_in_files || is_files), read)
+            visit(field, &path, is_in_files || is_files, read)
         }),
         _ => Ok(()),
     }

@@ -1,29 +1,28 @@
-//! What a scenario says about the programs.
+//! The settings of a group of nodes that run programs, in the form in which a scenario stores them.
+//!
+//! The comments on the fields are also the reference in the guide.
+
+mod clients;
+mod kernel;
+mod parts;
+mod service;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
-use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
-use seedstorm_model::process::ClusterLayout;
-use seedstorm_model::protocol::{OwnFact, ParamError};
 use serde::{Deserialize, Serialize};
 
-use crate::client::{ClientKind, Sql};
-use crate::fact::{CLIENT_ENDED, Pattern, RESTARTED, unanswered};
-use crate::kernel_settings::{CpuLevel, FixedResult, MachineLimits};
+pub use clients::{ClientKind, HttpRequests, Sql, Status};
+pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
 #[cfg(feature = "schema")]
-use crate::parts::{FileText, Parts};
-use crate::parts::{joined, texts};
-use crate::program::PROCESSORS;
-use crate::service::{
-    BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, SharedVolume, Test, When,
+use parts::FileText;
+pub use parts::{Parts, joined, texts};
+pub use service::{
+    BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, RestartPolicy, SharedVolume, TEMPLATES,
+    Test, When,
 };
-use crate::status::Status;
-
-/// How many kinds of facts a scenario may have.
-const MOST_FACTS: usize = 100;
 
 /// The settings under `params`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,7 +152,8 @@ pub struct Settings {
     /// "on-failure:N" for at most N restarts. An exit without a restart violates the property `clean_boot`. A crash
     /// violates it under every policy.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub restart: Option<String>,
+    #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]
+    pub restart: Option<RestartPolicy>,
     /// Makes `command` a test, which passes if it exits with code 0. The value says when the test runs: "first" (before
     /// faults begin), "once" (when faults begin), "repeat", "parallel" or "serial" (repeatedly during the faults), or
     /// "eventually" or "finally" (after the faults have stopped).
@@ -274,7 +274,7 @@ pub struct Settings {
 }
 
 impl Default for Settings {
-    #[rustfmt::skip]
+    // Long function: it has one line for each setting.
     fn default() -> Self {
         Self {
             command: String::new(),
@@ -332,8 +332,11 @@ impl Default for Settings {
             extra_hosts: BTreeMap::new(),
             shared_volumes: Vec::new(),
             group_add: Vec::new(),
-            image: None, entrypoint: None, build: None,
-            image_sources: BTreeMap::new(), image_digests: BTreeMap::new(),
+            image: None,
+            entrypoint: None,
+            build: None,
+            image_sources: BTreeMap::new(),
+            image_digests: BTreeMap::new(),
         }
     }
 }
@@ -354,7 +357,8 @@ pub struct Injected {
 
 impl Settings {
     /// The settings while this bug is injected.
-    pub(crate) fn with_bug(mut self, bug: Option<&str>) -> Self {
+    #[must_use]
+    pub fn with_bug(mut self, bug: Option<&str>) -> Self {
         if let Some(Injected { args, env, client }) = bug.and_then(|bug| self.bugs.get(bug)).cloned() {
             self.command = format!("{} {args}", self.command);
             self.env.extend(env);
@@ -363,79 +367,15 @@ impl Settings {
         self
     }
 
-    /// The facts that it declares.
-    pub(crate) fn own_facts(&self) -> Vec<OwnFact> {
-        let declared =
-            self.facts.keys().chain(self.status.keys()).map(|name| OwnFact { name: name.clone(), is_expected: true });
-        let others = self
-            .status
-            .keys()
-            .map(|name| unanswered(name))
-            .chain((!self.facts.contains_key(RESTARTED)).then(|| RESTARTED.to_owned()))
-            .chain(matches!(self.client, ClientKind::Program(_)).then(|| CLIENT_ENDED.to_owned()));
-        declared.chain(others.map(|name| OwnFact { name, is_expected: false })).collect()
-    }
-
-    /// How many values the facts of this name have.
-    pub(crate) fn values_of(&self, name: &str) -> usize {
-        let groups = |pattern: &String| Pattern::new(pattern).map_or(0, |pattern| pattern.groups());
-        let of_status = self.status.get(name).map(|status| status.pattern.as_ref().map_or(1, groups));
-        of_status.or_else(|| self.facts.get(name).map(groups)).unwrap_or(0)
-    }
-
-    pub(crate) fn check_names(&self) -> Result<(), ParamError> {
-        let all = self.own_facts();
-        if all.len() > MOST_FACTS {
-            return Err(ParamError::new("facts", format!("there may be at most {MOST_FACTS} kinds of facts")));
-        }
-        let names =
-            self.facts.keys().map(|name| ("facts", name)).chain(self.status.keys().map(|name| ("status", name)));
-        for (field, name) in names {
-            let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
-            let why = if !name.starts_with(|first: char| first.is_ascii_lowercase())
-                || !name.bytes().all(is_plain)
-                || name.len() > 40
-            {
-                "a name has up to 40 letters a to z, digits and underscores, and begins with a letter"
-            } else if all.iter().filter(|fact| fact.name == *name).count() > 1 {
-                "another fact has this name; choose a new one"
-            } else {
-                continue;
-            };
-            return Err(ParamError::new(&format!("{field}.{name}"), why));
-        }
-        Ok(())
-    }
-
-    /// Whether machines are named and set up as Compose does it.
-    pub(crate) fn has_containers(&self, layout: &ClusterLayout) -> bool {
-        self.containers || layout.groups().get(1).is_some_and(|servers| servers.members.is_empty())
-    }
-
-    /// Whether the group `client` runs clients. In a Compose file, it may be a service.
-    pub(crate) fn has_clients(&self, layout: &ClusterLayout) -> bool {
-        !layout.groups()[0].members.is_empty() && (!self.containers || self.servers.is_some())
-    }
-
-    /// The nodes that clients send requests to, in order.
-    pub(crate) fn server_nodes(&self, layout: &ClusterLayout) -> Vec<NodeId> {
-        let group = layout.named(self.servers.as_deref().unwrap_or("server"));
-        group.map_or(0..0, |group| group.members.clone()).map(NodeId).collect()
-    }
-
-    /// Whether it has an image that nobody has looked for yet. Checking a scenario neither pulls nor builds one.
-    pub(crate) fn lacks_image(&self) -> bool {
+    /// Whether the group has an image that has not been looked up yet. Checking a scenario neither pulls nor builds one.
+    #[must_use]
+    pub fn lacks_image(&self) -> bool {
         self.image.as_ref().is_some_and(|name| !self.image_digests.contains_key(name))
     }
 
-    /// All tests: first the command itself, if it is one.
-    pub(crate) fn all_tests(&self) -> Vec<Test> {
-        let own = self.test.map(|when| Test { command: self.command.clone(), when, template: None });
-        own.into_iter().chain(self.tests.iter().cloned()).collect()
-    }
-
-    /// The path on the host of what a setting names.
-    pub(crate) fn in_project(&self, path: &str) -> PathBuf {
+    /// The path on the host of a file that a setting names.
+    #[must_use]
+    pub fn in_project(&self, path: &str) -> PathBuf {
         Path::new(self.project.as_deref().unwrap_or_default()).join(path)
     }
 }

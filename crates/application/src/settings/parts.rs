@@ -20,7 +20,7 @@ pub enum Parts {
 #[derive(schemars::JsonSchema)]
 #[serde(untagged, deny_unknown_fields)]
 #[expect(dead_code, reason = "it only describes the schema: a scenario's loader replaces `from` by the text")]
-pub(crate) enum FileText {
+pub(super) enum FileText {
     /// The content itself, as a string or a list of lines.
     Stated(Parts),
     /// The content of a file on the host.

@@ -1,43 +1,45 @@
-//! What the orchestrator has decided to do, and when it has to look again.
+//! What the lifecycle has decided to do, and when it has to act again.
 
 use std::collections::BTreeMap;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
-use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::orchestrator::Action;
 use seedstorm_model::property::{Evidence, Violation};
 
-use crate::event::{Order, Task};
+use super::{Purpose, TrialReport};
+use crate::event::{CommandId, Order, Task};
 
+#[derive(Default)]
 pub(super) struct Agenda {
+    purpose: Purpose,
     pub(super) now: Time,
     /// When the faults have stopped.
     pub(super) healed: Option<Time>,
-    pub(super) is_trial: bool,
     pub(super) due: Option<Time>,
     pub(super) actions: Vec<Action>,
+    /// The first mistake in the scenario that a trial run has shown.
+    pub(super) mistake: Option<ScenarioError>,
+    pub(super) report: TrialReport,
     orders: BTreeMap<NodeId, Vec<Order>>,
-    last_command: u32,
-}
-
-/// A program's last output, for evidence.
-pub(super) fn or_none(output: &str) -> String {
-    if output.is_empty() { "none" } else { output }.to_owned()
+    last_command: CommandId,
 }
 
 impl Agenda {
-    pub(super) fn new(is_trial: bool) -> Self {
-        let (healed, due, actions, orders, last_command) = Default::default();
-        Self { now: Time::ZERO, healed, is_trial, due, actions, orders, last_command }
+    pub(super) fn new(purpose: Purpose) -> Self {
+        Self { purpose, ..Self::default() }
+    }
+
+    pub(super) fn is_trial(&self) -> bool {
+        self.purpose == Purpose::Trial
     }
 
     pub(super) fn wake(&mut self, at: Time) {
         self.due = Some(self.due.map_or(at, |due| due.min(at)));
     }
 
-    /// Whether this instant has come. If not, the orchestrator acts again then.
+    /// Whether this instant has come. If not, the lifecycle acts again then.
     pub(super) fn has_come(&mut self, at: Time) -> bool {
         if at > self.now {
             self.wake(at);
@@ -47,12 +49,14 @@ impl Agenda {
 
     pub(super) fn order(&mut self, node: NodeId, order: Order) {
         let waiting = self.orders.entry(node).or_default();
-        self.actions.extend(waiting.is_empty().then_some(Action::Instruct(node)));
+        if waiting.is_empty() {
+            self.actions.push(Action::Instruct(node));
+        }
         waiting.push(order);
     }
 
-    /// Starts a command, and returns its number.
-    pub(super) fn run(&mut self, node: NodeId, task: Task) -> u32 {
+    /// Starts a command, and returns its id.
+    pub(super) fn run(&mut self, node: NodeId, task: Task) -> CommandId {
         self.last_command += 1;
         self.order(node, Order::Run(self.last_command, task));
         self.last_command
@@ -68,11 +72,13 @@ impl Agenda {
 
     /// Ends the run because something has not happened in time. In a trial run, that is a mistake in the setting at
     /// this path, with this remedy.
-    pub(super) fn give_up(&mut self, property: &str, evidence: Evidence, (path, remedy): (String, &str)) {
-        if self.is_trial {
-            let details: String = evidence.values.iter().map(|(name, text)| format!("; {name}: {text}")).collect();
-            give_up(ScenarioError::new(path, format!("without any fault, {}; {remedy}{details}", evidence.kind)));
+    pub(super) fn give_up(&mut self, property: &str, evidence: Evidence, path: &str, remedy: &str) {
+        if self.is_trial() {
+            let details: String = evidence.details().map(|(name, text)| format!("; {name}: {text}")).collect();
+            let message = format!("without any fault, {}; {remedy}{details}", evidence.kind);
+            self.mistake.get_or_insert(ScenarioError::new(path, message));
+        } else {
+            self.actions.push(Action::GiveUp(Violation { property: property.to_owned(), at: self.now, evidence }));
         }
-        self.actions.push(Action::GiveUp(Violation { property: property.to_owned(), at: self.now, evidence }));
     }
 }

@@ -1,0 +1,104 @@
+//! The events that machines report to the [lifecycle](crate::lifecycle), and the orders that they get from it.
+
+use std::fmt;
+
+use seedstorm_base::time::Span;
+use seedstorm_model::failure::{Exit, TestCase};
+use seedstorm_model::orchestrator::AssertionKind;
+
+/// Identifies a command that the lifecycle has started.
+pub type CommandId = u32;
+
+/// A command that runs beside the program of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Task {
+    /// The health check of the service.
+    Healthcheck,
+    /// The test with this index among those of the service.
+    Test(usize),
+}
+
+/// An instruction for a machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Order {
+    /// Starts the program, or restarts it.
+    Start,
+    /// Starts a command.
+    Run(CommandId, Task),
+    /// Kills a command, with all processes that it has started.
+    Kill(CommandId),
+}
+
+/// The program of a service has exited.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProgramEnd {
+    /// The name of the program.
+    pub program: String,
+    /// How it has ended.
+    pub exit: Exit,
+    /// The last lines that it has printed.
+    pub last_output: String,
+}
+
+impl fmt::Display for ProgramEnd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { program, exit, last_output } = self;
+        write!(f, "{program} {exit}{}{last_output}", if last_output.is_empty() { "" } else { ": " })
+    }
+}
+
+/// A health check or a test has ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CommandEnd {
+    /// The command.
+    pub id: CommandId,
+    /// How it has ended, or `None` if it was killed by an order or together with the program of its service.
+    pub exit: Option<Exit>,
+    /// The lines of its output that say why it has failed.
+    pub last_output: String,
+    /// The assertion or error that has made a test fail, if its output shows one.
+    pub case: Option<TestCase>,
+}
+
+/// One report about an assertion.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Evaluation {
+    /// What the assertion claims.
+    pub kind: AssertionKind,
+    /// The message, which identifies the assertion.
+    pub message: String,
+    /// Its condition, or `None` in an entry of a catalog, which only says that the assertion exists.
+    pub condition: Option<bool>,
+    /// Its place in the source code, or an empty string.
+    pub location: String,
+    /// The details that the program has given, or an empty string.
+    pub details: String,
+}
+
+/// Something that has happened on a machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// The program has exited.
+    Exited(ProgramEnd),
+    /// A command has ended.
+    CommandEnded(CommandEnd),
+    /// A program has evaluated or declared an assertion.
+    Assertion(Evaluation),
+    /// A program uses an SDK of Antithesis, or its format.
+    UsesSdk,
+    /// A program reports that the setup is complete.
+    SetupComplete,
+    /// A program asks for a period without faults.
+    StopFaults(Span),
+    /// A program reports a metric for sweeps.
+    Measured {
+        /// The name of the metric.
+        name: String,
+        /// Its value.
+        thousandths: u64,
+    },
+    /// A program has printed a report that cannot be read, for this reason.
+    MalformedReport(String),
+    /// The machine has changed a shared volume, and another one waits for that.
+    VolumeChanged,
+}

@@ -1,0 +1,320 @@
+//! Starts services in the order of their dependencies, runs the tests, and collects assertions.
+//!
+//! A [`Lifecycle`] is a state machine: it gets [events](Event) and returns [orders](Order). A run has these stages:
+//!
+//! 1. Services start, until all are ready and all jobs have finished. The tests for `first` run.
+//! 2. The shared boot ends. The `first_` command of a test template runs.
+//! 3. Faults begin, and with them the other tests.
+//! 4. The faults stop. The running tests end, and the services must recover.
+//! 5. The final tests run.
+
+mod agenda;
+mod assertions;
+mod selection;
+mod services;
+mod test_runs;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::orchestrator::{Action, Conclusion};
+use seedstorm_model::property::measure::{Measure, Reading};
+use seedstorm_model::property::{Phase, WorldEvent};
+
+use crate::event::{Event, Order, ProgramEnd};
+use crate::spec::{Application, Role, StartUp};
+use agenda::Agenda;
+use assertions::Reports;
+pub use services::RECOVERY;
+use services::Services;
+use test_runs::TestRuns;
+
+/// How long programs may take to report that the setup is complete, once all services are ready.
+const SETUP_WITHIN: Span = Span::secs(60);
+/// How long it takes until a program that waits for a change in a shared volume runs.
+const VOLUME_CHANGE_NOTICED_AFTER: Span = Span(20_000);
+/// How long a trial run watches services that are ready, because some turn out to be jobs.
+const WATCHED_FOR_JOBS: Span = Span::secs(5);
+/// How long it watches them if nothing checks the application, because one may turn out to be the test.
+const WATCHED_FOR_TEST: Span = Span::secs(60);
+
+/// Why a run is made.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Purpose {
+    /// To check the application's properties.
+    #[default]
+    Check,
+    /// To learn how the application behaves without faults. What does not finish in time is a mistake in the scenario.
+    Trial,
+}
+
+/// What a trial run has shown about an application.
+#[derive(Clone, Debug, Default)]
+pub struct TrialReport {
+    /// When the services were ready and the tests for `first` had run.
+    pub ready: Option<Time>,
+    /// When faults could begin.
+    pub faults_begin: Option<Time>,
+    /// How long the longest test took that runs once.
+    pub test_time: Option<Span>,
+    /// Whether a program has reported that the setup is complete.
+    pub is_set_up: bool,
+    /// Whether a service that is not a test uses an SDK, through which it may report that.
+    pub uses_sdk: bool,
+    /// The first exit that neither the role of its service nor a restart policy allows.
+    pub unexpected_exit: Option<(NodeId, ProgramEnd)>,
+    /// The nodes whose own command has exited.
+    pub exited: BTreeSet<NodeId>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Starting,
+    First,
+    Booted,
+    FirstOfTemplate,
+    Faults,
+    Final,
+    Done,
+}
+
+/// The progress of an application in one run.
+pub struct Lifecycle {
+    application: Rc<Application>,
+    agenda: Agenda,
+    services: Services,
+    tests: TestRuns,
+    reports: Reports,
+    stage: Stage,
+    boot_ends: Time,
+    services_ready: Option<Time>,
+    /// Until when a test has asked for no faults.
+    quiet_until: Time,
+    has_had_faults: bool,
+}
+
+impl Lifecycle {
+    /// The lifecycle at the start of the run of this plan.
+    #[must_use]
+    pub fn new(application: Rc<Application>, plan: &FaultPlan, purpose: Purpose) -> Self {
+        Self {
+            agenda: Agenda::new(purpose),
+            services: Services::new(Rc::clone(&application)),
+            tests: TestRuns::new(&application, plan.seeds),
+            reports: Reports::new(&application, plan.seeds.plan),
+            stage: match application.start_up {
+                StartUp::Orchestrated => Stage::Starting,
+                StartUp::WithMachine => Stage::Done,
+            },
+            boot_ends: plan.start(),
+            services_ready: None,
+            quiet_until: Time::ZERO,
+            has_had_faults: false,
+            application,
+        }
+    }
+
+    fn is_orchestrated(&self) -> bool {
+        self.application.start_up == StartUp::Orchestrated
+    }
+
+    /// A machine has reported an event.
+    pub fn on_event(&mut self, now: Time, node: NodeId, event: &Event) {
+        self.agenda.now = now;
+        match event {
+            Event::Exited(end) => {
+                let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
+                let may_be_job = is_early && !self.agenda.is_trial();
+                self.services.on_exit(node, end, may_be_job, &mut self.agenda);
+            }
+            Event::CommandEnded(end) => {
+                self.services.on_command_end(node, end, now);
+                if self.tests.on_end(end, &mut self.reports, &mut self.agenda) {
+                    self.services.complete(node);
+                }
+            }
+            // Tests wait for the setup, so the report of a test does not count.
+            Event::SetupComplete if self.is_orchestrated() && !self.tests.runs_on(node) => {
+                self.agenda.report.is_set_up = true;
+            }
+            Event::StopFaults(span) => {
+                self.quiet_until = self.quiet_until.max(now + *span);
+                if self.agenda.healed.is_none() {
+                    self.agenda.actions.push(Action::EndFaults);
+                }
+            }
+            Event::VolumeChanged => return self.agenda.wake(now + VOLUME_CHANGE_NOTICED_AFTER),
+            event => return self.reports.add(now, node, event),
+        }
+        self.agenda.wake(now);
+    }
+
+    /// A machine has booted or gone down, or the phase of the run has changed.
+    pub fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
+        if !self.is_orchestrated() {
+            return;
+        }
+        self.agenda.now = now;
+        // A machine can still go down and boot after the last stage, for example at the end of a grace period.
+        match *event {
+            WorldEvent::Boot { node, .. } => self.services.on_boot(node),
+            WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
+                self.agenda.take_orders(node);
+                self.services.on_down(node, !matches!(event, WorldEvent::Crash { .. }));
+                self.tests.on_down(node, now);
+            }
+            WorldEvent::Phase(Phase::Liveness) if self.stage != Stage::Done => {
+                self.agenda.healed = Some(now);
+                self.services.on_heal(now);
+            }
+            _ => return,
+        }
+        self.agenda.wake(now);
+    }
+
+    /// A fault has taken effect.
+    pub fn on_fault(&mut self) {
+        self.has_had_faults = true;
+    }
+
+    /// When [`act`](Self::act) has to be called next, if ever.
+    #[must_use]
+    pub fn due(&self) -> Option<Time> {
+        self.agenda.due
+    }
+
+    /// Makes the next call of [`act`](Self::act) give a machine a turn, even if it has no orders.
+    pub fn wake_machine(&mut self, node: NodeId) {
+        self.agenda.actions.push(Action::Instruct(node));
+    }
+
+    /// Decides what happens now.
+    ///
+    /// # Errors
+    /// A trial run has shown a mistake in the scenario.
+    pub fn act(&mut self, now: Time) -> Result<Vec<Action>, ScenarioError> {
+        self.agenda.now = now;
+        self.agenda.due = None;
+        // Clients may still wait after the last stage, so restart policies apply until the run ends.
+        self.services.work(&mut self.agenda);
+        if self.stage != Stage::Done {
+            self.tests.check_timeouts(&mut self.agenda);
+        }
+        while let Some(next) = self.work_on_stage() {
+            if next == Stage::FirstOfTemplate {
+                // A machine takes its snapshot in its first turn after the boot, which an idle one would never have.
+                self.agenda.actions.extend(self.services.completed().map(Action::Instruct));
+            }
+            self.stage = next;
+        }
+        match self.agenda.mistake.take() {
+            Some(mistake) => Err(mistake),
+            None => Ok(std::mem::take(&mut self.agenda.actions)),
+        }
+    }
+
+    /// Does what is due in the present stage. Returns the next stage if this one is over.
+    fn work_on_stage(&mut self) -> Option<Stage> {
+        let now = self.agenda.now;
+        match self.stage {
+            Stage::Starting => self.is_set_up().then_some(Stage::First),
+            Stage::First => {
+                let have_run = self.tests.run_first(false, &self.services, &mut self.agenda);
+                // Services may have waited for these tests.
+                let needs_grace = !self.agenda.report.is_set_up;
+                (have_run && self.services.are_ready(needs_grace, &mut self.agenda)).then_some(Stage::Booted)
+            }
+            Stage::Booted => {
+                self.agenda.report.ready.get_or_insert(now);
+                self.agenda.has_come(self.boot_ends + Span(1)).then_some(Stage::FirstOfTemplate)
+            }
+            Stage::FirstOfTemplate => {
+                self.tests.run_first(true, &self.services, &mut self.agenda).then_some(Stage::Faults)
+            }
+            Stage::Faults => {
+                let since = *self.agenda.report.faults_begin.get_or_insert(now);
+                let are_done = self.tests.drive(&self.services, &mut self.agenda);
+                let may_end = are_done && (!self.agenda.is_trial() || self.has_watched_since(since));
+                (may_end && self.services.have_recovered(&mut self.agenda)).then_some(Stage::Final)
+            }
+            Stage::Final => {
+                let are_done = self.tests.run_final(&self.services, &mut self.agenda);
+                (are_done && self.services.have_recovered(&mut self.agenda)).then_some(Stage::Done)
+            }
+            Stage::Done => None,
+        }
+    }
+
+    fn is_set_up(&mut self) -> bool {
+        let is_reported = self.application.waits_for_setup && self.agenda.report.is_set_up;
+        if !self.services.are_ready(!is_reported, &mut self.agenda) {
+            return false;
+        }
+        let since = *self.services_ready.get_or_insert(self.agenda.now);
+        !self.application.waits_for_setup || is_reported || self.agenda.has_come(since + SETUP_WITHIN)
+    }
+
+    /// Whether a trial run has waited long enough for services that exit by themselves.
+    fn has_watched_since(&mut self, since: Time) -> bool {
+        let has_clients = self.application.services.iter().any(|service| service.role == Role::Clients);
+        let is_checked = self.application.has_tests() || has_clients || self.reports.has_assertions();
+        self.agenda.has_come(since + if is_checked { WATCHED_FOR_JOBS } else { WATCHED_FOR_TEST })
+    }
+
+    /// Takes the orders that wait for a machine.
+    pub fn take_orders(&mut self, node: NodeId) -> Vec<Order> {
+        self.agenda.take_orders(node)
+    }
+
+    /// Why no fault may begin now, if none may.
+    #[must_use]
+    pub fn holds_faults_back(&self, now: Time) -> Option<&'static str> {
+        if self.stage < Stage::Faults {
+            return Some("the application is not ready");
+        }
+        (now < self.quiet_until).then_some("a test has requested a period without faults")
+    }
+
+    /// Whether the run must go on.
+    #[must_use]
+    pub fn is_busy(&self) -> bool {
+        self.stage != Stage::Done
+    }
+
+    /// What the run has shown so far about the behaviour of the application.
+    #[must_use]
+    pub fn trial_report(&self) -> TrialReport {
+        let is_service = |&node: &NodeId| self.application.service(node).role != Role::Test;
+        TrialReport { uses_sdk: self.reports.with_sdk.iter().any(is_service), ..self.agenda.report.clone() }
+    }
+
+    /// The results of the run so far.
+    #[must_use]
+    pub fn conclusion(&self) -> Conclusion {
+        let mut conclusion = self.reports.conclusion();
+        if self.agenda.is_trial() {
+            // A failed assertion would hide how the run has ended.
+            conclusion.violation = None;
+        }
+        if self.application.has_healthchecks() && self.stage == Stage::Done {
+            conclusion.recovery = self.services.recovery();
+        }
+        conclusion.notes.extend(self.tests.notes());
+        let TrialReport { ready, test_time, .. } = self.agenda.report;
+        if self.is_orchestrated() {
+            let times = Reading::Times(Vec::from_iter(ready.map(|at| at.since(Time::ZERO))));
+            conclusion.measures.push(Measure::new("time_to_ready", "the time until all services were ready", times));
+        }
+        if self.application.has_tests() {
+            let times = Reading::Times(Vec::from_iter(test_time));
+            conclusion.measures.push(Measure::new("test_time", "the time of the longest test that runs once", times));
+        }
+        conclusion
+    }
+}

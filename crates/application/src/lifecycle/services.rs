@@ -1,0 +1,358 @@
+//! The life of each service: it waits for its dependencies, starts, becomes healthy, exits and restarts.
+
+use std::rc::Rc;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::failure::{Exit, NotRecovered, ServiceExit, Symptom};
+
+use super::agenda::Agenda;
+use crate::event::{CommandEnd, CommandId, Order, ProgramEnd, Task};
+use crate::settings::{Dependency, RestartPolicy};
+use crate::spec::{Application, Role, Service, StartUp};
+
+/// The name of the property that services are ready again after the faults.
+pub const RECOVERY: &str = "recovery";
+
+/// How long a program without a health check must have run to count as ready.
+const GRACE: Span = Span::secs(1);
+const GRACE_AFTER_RESTART: Span = Span::secs(2);
+/// How long a service must run after a restart to have recovered.
+const STABLE_AFTER: Span = Span::secs(5);
+/// The same if the service has ever exited with an error.
+const STABLE_AFTER_FAILURE: Span = Span::secs(15);
+/// How long a service may take to stay up.
+const STABLE_WITHIN: Span = Span::secs(120);
+/// How long a job may take to finish.
+const JOB_WITHIN: Span = Span::secs(600);
+/// Docker's delay before a restart doubles from the first value to the longest.
+const FIRST_BACKOFF: Span = Span::ms(100);
+const LONGEST_BACKOFF: Span = Span::secs(60);
+/// How long a program must run for that delay to be reset.
+const BACKOFF_RESET_AFTER: Span = Span::secs(10);
+/// The shortest time between two attempts of a health check, unless its interval is shorter.
+const FIRST_PROBE: Span = Span::ms(250);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    /// The machine is off.
+    #[default]
+    Down,
+    /// The machine has booted, and the program waits for its dependencies.
+    Waiting,
+    Running {
+        since: Time,
+    },
+    Restarting {
+        at: Time,
+    },
+    /// The program is a job that has exited with 0, or the machine has stopped for good.
+    Finished,
+}
+
+/// An attempt of a health check that is running.
+#[derive(Clone, Copy)]
+struct Probe {
+    id: CommandId,
+    deadline: Time,
+}
+
+/// What has happened to one service so far.
+#[derive(Default)]
+struct Progress {
+    state: State,
+    first_start: Option<Time>,
+    /// Whether it has exited with 0, as a job or a test.
+    is_completed: bool,
+    /// Whether it has ever passed its health check.
+    was_healthy: bool,
+    /// When it passed its health check, if it has since it last started or the faults stopped.
+    healthy_since: Option<Time>,
+    probe: Option<Probe>,
+    probed_since: Time,
+    next_probe: Time,
+    /// The output of the last health check, and the last exit of the program, for reports.
+    last_probe: String,
+    last_exit: String,
+    restarts: u32,
+    backoff: Span,
+    /// Whether it has ever exited with an error.
+    has_failed: bool,
+}
+
+pub(super) struct Services {
+    application: Rc<Application>,
+    /// The progress of each node.
+    all: Vec<Progress>,
+    healed: Time,
+    /// Since when the run has been waiting for a recovery.
+    awaited_since: Option<Time>,
+}
+
+impl Progress {
+    fn is_running(&self) -> bool {
+        matches!(self.state, State::Running { .. })
+    }
+
+    fn expect_health(&mut self, now: Time) {
+        self.healthy_since = None;
+        self.probed_since = now;
+        self.next_probe = now + FIRST_PROBE;
+    }
+
+    /// Runs the health check until it passes, less and less often.
+    fn check_health(&mut self, service: &Service, agenda: &mut Agenda) {
+        let is_needed = self.healthy_since.is_none() && (!self.was_healthy || agenda.healed.is_some());
+        let Some(check) = service.healthcheck.as_ref().filter(|_| is_needed) else { return };
+        match &mut self.probe {
+            Some(probe) if agenda.has_come(probe.deadline) => {
+                agenda.order(service.node, Order::Kill(probe.id));
+                probe.deadline = Time::MAX;
+            }
+            None if agenda.has_come(self.next_probe) => {
+                let deadline = agenda.now + check.timeout;
+                self.probe = Some(Probe { id: agenda.run(service.node, Task::Healthcheck), deadline });
+                agenda.wake(deadline);
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether the service works. `grace` is how long it must have run if it has no health check.
+    fn is_ready(&self, service: &Service, grace: Span, agenda: &mut Agenda) -> bool {
+        let State::Running { since } = self.state else { return self.state == State::Finished };
+        match service.role {
+            Role::Job => false,
+            Role::Test => true,
+            _ if service.healthcheck.is_some() => self.healthy_since.is_some(),
+            _ => agenda.has_come(since + if self.restarts > 0 { GRACE_AFTER_RESTART } else { grace }),
+        }
+    }
+
+    /// Whether the service has run for long enough since a restart to show that it is not in a crash loop.
+    fn is_stable(&self, agenda: &mut Agenda) -> bool {
+        let State::Running { since } = self.state else { return true };
+        let needed = if self.has_failed { STABLE_AFTER_FAILURE } else { STABLE_AFTER };
+        self.first_start == Some(since) || agenda.has_come(since + needed)
+    }
+
+    /// Ends the run if the service is not ready in time, counted from `since`.
+    fn check_deadline(&self, service: &Service, since: Time, agenda: &mut Agenda) {
+        let is_in_crash_loop = self.restarts >= 3 || (self.restarts > 0 && !self.is_running());
+        let (symptom, within) = match &service.healthcheck {
+            _ if service.role == Role::Job => (Symptom::Unfinished, JOB_WITHIN),
+            Some(check) if self.healthy_since.is_none() && !is_in_crash_loop => (Symptom::Unhealthy, check.within),
+            _ => (Symptom::Unstable, STABLE_WITHIN),
+        };
+        if !agenda.has_come(since + within) {
+            return;
+        }
+        let (setting, remedy) = match symptom {
+            Symptom::Unfinished => ("command", "a job must exit with 0"),
+            Symptom::Unhealthy => ("healthcheck", "check its command and the service"),
+            Symptom::Unstable => ("command", "check its command, or set `job: true` if it is meant to exit"),
+        };
+        let detail = if symptom == Symptom::Unhealthy { &self.last_probe } else { &self.last_exit };
+        let failure =
+            NotRecovered { node: service.node, service: &service.group, host: &service.name, symptom, within, detail };
+        agenda.give_up(RECOVERY, failure.evidence(), &service.path(setting), remedy);
+    }
+
+    fn schedule_restart(&mut self, now: Time) {
+        self.backoff = match self.state {
+            State::Running { since } if now.since(since) >= BACKOFF_RESET_AFTER => FIRST_BACKOFF,
+            _ => self.backoff.times(2).clamp(FIRST_BACKOFF, LONGEST_BACKOFF),
+        };
+        self.state = State::Restarting { at: now + self.backoff };
+        self.restarts += 1;
+    }
+}
+
+impl Services {
+    pub(super) fn new(application: Rc<Application>) -> Self {
+        let at_start = |service: &Service| {
+            let state = if service.role == Role::Clients { State::Finished } else { State::Down };
+            Progress { state, ..Progress::default() }
+        };
+        let all = application.services.iter().map(at_start).collect();
+        Self { application, all, healed: Time::ZERO, awaited_since: None }
+    }
+
+    /// Whether a service runs, and has passed its health check at some time.
+    pub(super) fn is_running(&self, node: NodeId) -> bool {
+        let progress = &self.all[node.index()];
+        progress.is_running() && (progress.was_healthy || self.application.service(node).healthcheck.is_none())
+    }
+
+    /// The jobs and tests that have exited with 0.
+    pub(super) fn completed(&self) -> impl Iterator<Item = NodeId> {
+        self.application.layout.nodes().filter(|node| self.all[node.index()].is_completed)
+    }
+
+    fn may_start(&self, service: &Service) -> bool {
+        service.depends_on.iter().all(|prerequisite| {
+            prerequisite.nodes.clone().map(|node| &self.all[node as usize]).all(|other| match prerequisite.condition {
+                Dependency::Started => other.first_start.is_some() || other.state == State::Finished,
+                Dependency::Healthy => other.was_healthy,
+                Dependency::Completed => other.is_completed,
+            })
+        })
+    }
+
+    /// Starts the programs and the health checks that are due.
+    pub(super) fn work(&mut self, agenda: &mut Agenda) {
+        for service in &self.application.services {
+            let starts = match self.all[service.node.index()] {
+                Progress { state: State::Waiting, first_start, .. } => first_start.is_some() || self.may_start(service),
+                Progress { state: State::Restarting { at }, .. } => agenda.has_come(at),
+                _ => false,
+            };
+            let progress = &mut self.all[service.node.index()];
+            if starts {
+                agenda.order(service.node, Order::Start);
+                progress.state = State::Running { since: agenda.now };
+                progress.first_start.get_or_insert(agenda.now);
+                progress.expect_health(agenda.now);
+                // Others may wait for this one.
+                agenda.wake(agenda.now);
+            }
+            if progress.is_running() {
+                progress.check_health(service, agenda);
+            }
+        }
+    }
+
+    /// Whether faults may begin. Ends the run if a service takes too long.
+    pub(super) fn are_ready(&self, needs_grace: bool, agenda: &mut Agenda) -> bool {
+        let grace = if needs_grace { GRACE } else { Span::ZERO };
+        let mut are_ready = true;
+        for (service, progress) in self.application.services.iter().zip(&self.all) {
+            let waits_for_test = service.is_late && progress.first_start.is_none();
+            // A spare node is down until a fault starts it.
+            let is_spare = progress.state == State::Down && agenda.now > Time::ZERO;
+            if waits_for_test || is_spare || progress.is_ready(service, grace, agenda) {
+                continue;
+            }
+            are_ready = false;
+            if let Some(since) = progress.first_start {
+                progress.check_deadline(service, since, agenda);
+            }
+        }
+        are_ready
+    }
+
+    /// Whether all services that have started work again. Ends the run if one takes too long.
+    pub(super) fn have_recovered(&mut self, agenda: &mut Agenda) -> bool {
+        let since = *self.awaited_since.get_or_insert(agenda.now);
+        let mut have_recovered = true;
+        for (service, progress) in self.application.services.iter().zip(&self.all) {
+            let works = progress.is_ready(service, GRACE, agenda) && progress.is_stable(agenda);
+            if !works && let Some(start) = progress.first_start {
+                have_recovered = false;
+                progress.check_deadline(service, since.max(start), agenda);
+            }
+        }
+        if have_recovered {
+            self.awaited_since = None;
+        }
+        have_recovered
+    }
+
+    /// How long after the faults the last health check has passed.
+    pub(super) fn recovery(&self) -> Option<Span> {
+        self.all.iter().filter_map(|progress| progress.healthy_since).max().map(|at| at.since(self.healed))
+    }
+
+    pub(super) fn on_boot(&mut self, node: NodeId) {
+        let progress = &mut self.all[node.index()];
+        if progress.state == State::Down {
+            progress.state = State::Waiting;
+        }
+    }
+
+    pub(super) fn on_down(&mut self, node: NodeId, is_for_good: bool) {
+        let progress = &mut self.all[node.index()];
+        let is_finished = is_for_good || progress.state == State::Finished;
+        progress.state = if is_finished { State::Finished } else { State::Down };
+        progress.probe = None;
+    }
+
+    pub(super) fn on_heal(&mut self, now: Time) {
+        self.healed = now;
+        for progress in self.all.iter_mut().filter(|it| it.was_healthy && it.state != State::Finished) {
+            progress.expect_health(now);
+            progress.next_probe = now;
+        }
+    }
+
+    /// The test that is the command of this node has passed.
+    pub(super) fn complete(&mut self, node: NodeId) {
+        self.all[node.index()].is_completed = true;
+    }
+
+    pub(super) fn on_command_end(&mut self, node: NodeId, end: &CommandEnd, now: Time) {
+        let progress = &mut self.all[node.index()];
+        let Some(check) = &self.application.service(node).healthcheck else { return };
+        if progress.probe.take_if(|probe| probe.id == end.id).is_none() {
+            return;
+        }
+        if end.exit == Some(Exit::Code(0)) {
+            progress.was_healthy = true;
+            progress.healthy_since = Some(now);
+        }
+        let how = match end.exit {
+            Some(exit) => format!("it {exit}"),
+            None => format!("it did not end within {}", check.timeout),
+        };
+        let output = &end.last_output;
+        progress.last_probe = if output.is_empty() { format!("none; {how}") } else { format!("{output} ({how})") };
+        let delay = FIRST_PROBE.max(Span(now.since(progress.probed_since).0 / 4));
+        progress.next_probe = now + delay.min(check.interval);
+    }
+
+    /// A program has exited. With code 0, it has finished if it is a job, or if it `may_be_job`.
+    pub(super) fn on_exit(&mut self, node: NodeId, end: &ProgramEnd, may_be_job: bool, agenda: &mut Agenda) {
+        let service = self.application.service(node);
+        let progress = &mut self.all[node.index()];
+        let has_failed = end.exit != Exit::Code(0);
+        let restarts = match service.settings.restart.unwrap_or_default() {
+            RestartPolicy::Never => false,
+            RestartPolicy::Always => has_failed || service.role != Role::Job,
+            RestartPolicy::OnFailure(limit) => has_failed && limit.is_none_or(|limit| progress.restarts < limit),
+        };
+        agenda.report.exited.insert(node);
+        progress.has_failed |= has_failed;
+        progress.last_exit = end.to_string();
+        if restarts {
+            progress.schedule_restart(agenda.now);
+        } else if !has_failed && (service.role == Role::Job || may_be_job || progress.is_completed) {
+            progress.state = State::Finished;
+            progress.is_completed = true;
+            // Otherwise those that wait for its health would wait for ever.
+            progress.was_healthy = true;
+        } else {
+            self.report_unexpected_exit(service, end, agenda);
+        }
+    }
+
+    fn report_unexpected_exit(&self, service: &Service, end: &ProgramEnd, agenda: &mut Agenda) {
+        let is_orchestrated = self.application.start_up == StartUp::Orchestrated;
+        let host = if is_orchestrated || service.name != service.group {
+            service.name.clone()
+        } else {
+            service.settings.hostname.clone().unwrap_or_else(|| self.application.host_name(service))
+        };
+        let may_have_role = is_orchestrated && end.exit == Exit::Code(0);
+        let failure = ServiceExit {
+            service: &service.group,
+            host: &host,
+            exit: end.exit,
+            program: &end.program,
+            last_output: &end.last_output,
+            has_served: true,
+            hint: may_have_role.then_some("if it is a test or a job, set `test` or `job`"),
+        };
+        agenda.violate("clean_boot", failure.evidence().node(service.node));
+        agenda.report.unexpected_exit.get_or_insert_with(|| (service.node, end.clone()));
+    }
+}

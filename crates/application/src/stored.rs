@@ -1,0 +1,212 @@
+//! Reads and changes the JSON in which a scenario stores an application.
+//!
+//! A node's settings come in layers: `params` for all nodes, then `params_of` for its group, then `params_of` for the
+//! node itself. Each layer states only some settings. Other crates change a layer through the typed [`Settings`], so
+//! they need not know the names of its keys.
+
+mod includes;
+mod project;
+
+use std::rc::Rc;
+
+use seedstorm_base::json;
+use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError, parse_settings};
+use serde_json::{Map, Value};
+
+use crate::settings::{FaultLevel, Settings};
+use crate::spec::{Application, GROUPS, PROTOCOL};
+pub use includes::include_files;
+pub use project::{add_project, find_project, project_path};
+
+/// The settings that one layer states, by their names.
+pub type Layer = Map<String, Value>;
+
+impl Application {
+    /// Builds the model of a concrete scenario.
+    ///
+    /// # Errors
+    /// A setting is invalid.
+    pub fn of(scenario: &Scenario) -> Result<Self, ScenarioError> {
+        let layout = scenario.nodes.layout(GROUPS)?;
+        let mut of_nodes = Vec::new();
+        for node in layout.nodes() {
+            let mut merged = scenario.params.clone();
+            let group = &layout.groups()[layout.group_of(node)].name;
+            merged.extend(scenario.params_of.get(group).cloned().unwrap_or_default());
+            for (name, layer) in &scenario.params_of {
+                let is_named =
+                    layout.named(name).is_none() && layout.nodes_named(name).is_some_and(|it| it.start == node.0);
+                if is_named || *name == node.0.to_string() {
+                    merged.extend(layer.clone());
+                }
+            }
+            of_nodes.push(Rc::new(read(&merged)?));
+        }
+        Self::new(&layout, of_nodes).map_err(|error| ScenarioError::new(error.field, error.message))
+    }
+}
+
+/// The settings of one layer. Those that it does not state have their defaults.
+///
+/// # Errors
+/// A setting is unknown, or has the wrong type.
+pub fn read(layer: &Layer) -> Result<Settings, ScenarioError> {
+    parse_settings(&Value::Object(layer.clone()), "params")
+}
+
+fn to_layer(settings: &Settings) -> Layer {
+    match json::to_value(settings) {
+        Value::Object(layer) => layer,
+        _ => unreachable!("a struct is written as an object"),
+    }
+}
+
+/// Changes a layer. The settings that `change` leaves alone stay as they are written.
+///
+/// # Errors
+/// The layer cannot be [`read`].
+pub fn edit(layer: &mut Layer, change: impl FnOnce(&mut Settings)) -> Result<(), ScenarioError> {
+    let before = read(layer)?;
+    let mut after = before.clone();
+    change(&mut after);
+    write_changes(layer, &before, &after);
+    Ok(())
+}
+
+/// A layer that states only what `change` does to the default settings.
+pub fn layer_of(change: impl FnOnce(&mut Settings)) -> Layer {
+    let mut layer = Layer::new();
+    let mut settings = Settings::default();
+    change(&mut settings);
+    write_changes(&mut layer, &Settings::default(), &settings);
+    layer
+}
+
+fn write_changes(layer: &mut Layer, before: &Settings, after: &Settings) {
+    if before == after {
+        return;
+    }
+    let (before, after) = (to_layer(before), to_layer(after));
+    layer.retain(|name, _| after.contains_key(name) || !before.contains_key(name));
+    layer.extend(after.into_iter().filter(|(name, value)| before.get(name) != Some(value)));
+}
+
+/// Changes the layer of a group.
+///
+/// # Errors
+/// The layer cannot be [`read`].
+pub fn edit_group(
+    scenario: &mut Scenario,
+    group: &str,
+    change: impl FnOnce(&mut Settings),
+) -> Result<(), ScenarioError> {
+    edit(scenario.params_of.entry(group.to_owned()).or_default(), change)
+}
+
+/// Changes every layer of a scenario.
+///
+/// # Errors
+/// A layer cannot be [`read`].
+pub fn edit_all(scenario: &mut Scenario, mut change: impl FnMut(&mut Settings)) -> Result<(), ScenarioError> {
+    scenario.params_of.values_mut().chain([&mut scenario.params]).try_for_each(|layer| edit(layer, &mut change))
+}
+
+/// A layer that turns off the health check of an image.
+#[must_use]
+pub fn without_healthcheck() -> Layer {
+    Layer::from_iter([("healthcheck".to_owned(), Value::Null)])
+}
+
+/// Whether a scenario gives a group a health check, or turns off that of its image.
+#[must_use]
+pub fn states_healthcheck(scenario: &Scenario, group: &str) -> bool {
+    states(scenario, group, "healthcheck") || scenario.params.contains_key("healthcheck")
+}
+
+/// Whether a scenario says that a group is a job, or that it is none.
+#[must_use]
+pub fn states_job(scenario: &Scenario, group: &str) -> bool {
+    states(scenario, group, "job")
+}
+
+/// The path of the layer from which a group has its image.
+#[must_use]
+pub fn path_of_image(scenario: &Scenario, group: &str) -> String {
+    if states(scenario, group, "image") { format!("params_of.{group}") } else { "params".to_owned() }
+}
+
+fn states(scenario: &Scenario, group: &str, setting: &str) -> bool {
+    scenario.params_of.get(group).is_some_and(|layer| layer.contains_key(setting))
+}
+
+/// The images that the upgrades of a scenario change to.
+#[must_use]
+pub fn images_of_upgrades(scenario: &Scenario) -> Vec<String> {
+    fn collect(value: &Value, images: &mut Vec<String>) {
+        images.extend(value["params"]["image"].as_str().map(str::to_owned));
+        match value {
+            Value::Array(items) => items.iter().for_each(|item| collect(item, images)),
+            Value::Object(fields) => fields.values().for_each(|field| collect(field, images)),
+            _ => {}
+        }
+    }
+    let mut images = Vec::new();
+    collect(&json::to_value(&scenario.faults), &mut images);
+    images
+}
+
+// The functions below work on JSON that may not be valid yet, such as a reproducer of a later version, or a file with
+// randomized settings.
+
+/// Removes the digests of images, so that their names stand for whatever they name today.
+pub fn unpin_images(params: &mut Layer) {
+    params.remove("image_digests");
+}
+
+/// Whether running a scenario would build an image, because the scenario does not pin it.
+#[must_use]
+pub fn would_build(Scenario { params, params_of, .. }: &Scenario) -> bool {
+    params_of.values().chain([params]).any(|layer| {
+        let [build, image] = ["build", "image"].map(|name| layer.get(name).or(params.get(name)));
+        let is_pinned = |name: &str| params.get("image_digests").is_some_and(|pins| pins.get(name).is_some());
+        build.is_some_and(Value::is_object) && image.and_then(Value::as_str).is_some_and(|name| !is_pinned(name))
+    })
+}
+
+/// Whether a file is the scenario of an application, and has `params` that settings can be added to.
+#[must_use]
+pub fn is_application(document: &Document) -> bool {
+    document.protocol() == Some(PROTOCOL) && matches!(document.value()["params"], Value::Null | Value::Object(_))
+}
+
+/// Replaces the faults of [an application](is_application) with a preset.
+pub fn set_fault_level(document: &mut Document, level: FaultLevel) {
+    let scenario = document.value_mut();
+    scenario["params"]["fault_level"] = json::to_value(&level);
+    if let Some(fields) = scenario.as_object_mut() {
+        fields.remove("faults");
+    }
+}
+
+/// The name of the preset of faults, if a file has no other faults.
+#[must_use]
+pub fn only_fault_level(document: &Document) -> Option<&str> {
+    document.value()["params"]["fault_level"].as_str().filter(|_| document.value().get("faults").is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_edit_changes_only_what_it_sets() {
+        let stated = json!({ "command": ["a", "b"], "job": false, "healthcheck": null, "strict": true });
+        let mut layer = stated.as_object().unwrap().clone();
+        let change = |settings: &mut Settings| (settings.strict, settings.port) = (false, 80);
+        edit(&mut layer, change).unwrap();
+        assert_eq!(Value::from(layer), json!({ "command": ["a", "b"], "job": false, "healthcheck": null, "port": 80 }));
+        assert_eq!(Value::from(layer_of(change)), json!({ "port": 80 }));
+    }
+}

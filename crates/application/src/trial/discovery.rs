@@ -1,0 +1,181 @@
+//! Repeats the trial run until it is known which services are jobs or tests, and whether a program reports its setup.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use seedstorm_base::json;
+use seedstorm_base::rng::{Ratio, Seed};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::logs;
+use seedstorm_kernel::scenario::{Expect, OnViolation, Scenario, ScenarioError};
+use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::failure::Exit;
+use seedstorm_model::fault::spec::Faults;
+use serde_json::Map;
+
+use crate::event::ProgramEnd;
+use crate::lifecycle::TrialReport;
+use crate::roles::role_after_success;
+use crate::settings::{FaultLevel, When};
+use crate::spec::{Application, Role, Service};
+use crate::stored;
+
+/// Under how many seeds a program must fail to start before that counts as a mistake in the scenario.
+const TRIES: u64 = 3;
+/// How many results are remembered.
+const KEPT: usize = 256;
+
+/// The results so far, by their scenarios. Threads that need the same one wait for it.
+static KNOWN: Mutex<BTreeMap<String, Result<Discovery, ScenarioError>>> = Mutex::new(BTreeMap::new());
+
+/// The engine that runs the programs of an application.
+pub trait TrialRunner {
+    /// Checks that this machine has the programs and files of an application.
+    ///
+    /// # Errors
+    /// The first one that is missing.
+    fn check_installed(&self, application: &Application) -> Result<(), ScenarioError>;
+
+    /// Runs a scenario without faults, as a [trial](crate::lifecycle::Purpose::Trial).
+    fn run_trial(&self, scenario: &Scenario, seed: Seed) -> TrialRun;
+}
+
+/// The result of one trial run.
+pub struct TrialRun {
+    /// How the run has ended, or the mistake that has stopped it.
+    pub outcome: Result<Outcome, ScenarioError>,
+    /// What it has shown until then.
+    pub report: TrialReport,
+}
+
+/// What the trial runs have found out about an application.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Discovery {
+    /// The groups that have another role than the scenario gives them.
+    roles: BTreeMap<String, Role>,
+    pub(super) waits_for_setup: bool,
+    pub(super) ready: Time,
+    pub(super) faults_begin: Time,
+    pub(super) test_time: Option<Span>,
+    pub(super) has_assertions: bool,
+}
+
+/// How far it is known whether faults should wait for a program to report that the setup is complete.
+#[derive(Clone, Copy, PartialEq)]
+enum Setup {
+    Unknown,
+    /// The last run has failed or used an SDK, so this one waits to see whether a report comes.
+    Trying,
+    Known,
+}
+
+impl Discovery {
+    pub(super) fn of(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Self, ScenarioError> {
+        let scenario = without_faults(scenario)?;
+        let key = json::to_string(&scenario);
+        let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        // A failure is repeated for a user who reads the logs to see its reason.
+        if let Some(result) = known.get(&key).filter(|result| result.is_ok() || logs::reader().is_none()) {
+            return result.clone();
+        }
+        let result = discover(runner, scenario);
+        if known.len() >= KEPT {
+            known.clear();
+        }
+        known.insert(key, result.clone());
+        result
+    }
+
+    /// States the findings in a scenario, and returns its new model.
+    pub(super) fn apply(&self, scenario: &mut Scenario) -> Result<Application, ScenarioError> {
+        for (group, role) in &self.roles {
+            stored::edit_group(scenario, group, |settings| {
+                settings.job = *role == Role::Job;
+                settings.test = (*role == Role::Test).then_some(When::Once);
+            })?;
+        }
+        stored::edit(&mut scenario.params, |settings| settings.wait_for_setup = self.waits_for_setup)?;
+        Application::of(scenario)
+    }
+}
+
+fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
+    let mut calm = Scenario {
+        faults: Faults::default(),
+        workload: Map::new(),
+        clock: Default::default(),
+        run_for: Span(1),
+        boot: None,
+        settle: None,
+        expect: Expect::Holds,
+        on_violation: OnViolation::Stop,
+        checks: Vec::new(),
+        never: Vec::new(),
+        ..scenario.clone()
+    };
+    calm.network.loss = Ratio::NEVER;
+    calm.network.duplicate = Ratio::NEVER;
+    stored::edit(&mut calm.params, |settings| settings.fault_level = Some(FaultLevel::None))?;
+    Ok(calm)
+}
+
+fn discover(runner: &dyn TrialRunner, mut scenario: Scenario) -> Result<Discovery, ScenarioError> {
+    let stated = Application::of(&scenario)?;
+    let has_templates = stated.tests().any(|test| test.template.is_some());
+    let mut found = Discovery { waits_for_setup: stated.waits_for_setup || has_templates, ..Discovery::default() };
+    let mut setup = if stated.waits_for_setup { Setup::Known } else { Setup::Unknown };
+    let mut failed_starts = 0;
+    loop {
+        let application = found.apply(&mut scenario)?;
+        let TrialRun { outcome, report } = runner.run_trial(&scenario, Seed(failed_starts));
+        let outcome = outcome?;
+        let violation = outcome.violation.as_ref();
+        let stopped = violation.filter(|it| it.property == "clean_boot").and_then(|it| it.evidence.nodes.first());
+        // A program that has crashed has stopped without such an exit.
+        let exit = report.unexpected_exit.as_ref().filter(|(node, _)| Some(node) == stopped);
+        let exit = exit.map(|(node, end)| (application.service(*node), end));
+        let has_failed_assertion = outcome.assertions.values().any(|assertion| assertion.failed > 0);
+        let may_need_setup = report.uses_sdk || (violation.is_some() && stopped.is_none());
+
+        if let Some((service, end)) = exit
+            && end.exit == Exit::Code(0)
+            && service.healthcheck.is_none()
+            && !stored::states_job(&scenario, &service.group)
+        {
+            found.roles.insert(service.group.clone(), role_after_success(service, &application));
+        } else if stopped.is_some() && setup == Setup::Trying && !report.is_set_up {
+            found.waits_for_setup = false;
+            setup = Setup::Known;
+        } else if let Some((service, end @ ProgramEnd { exit: Exit::Code(_), .. })) = exit
+            && report.ready.is_none()
+            && !has_failed_assertion
+        {
+            failed_starts += 1;
+            if failed_starts == TRIES {
+                return Err(cannot_start(service, end));
+            }
+        } else if setup == Setup::Unknown && may_need_setup && !report.is_set_up && !found.waits_for_setup {
+            found.waits_for_setup = true;
+            setup = Setup::Trying;
+        } else if setup != Setup::Known && report.is_set_up != found.waits_for_setup && report.ready.is_some() {
+            found.waits_for_setup = report.is_set_up;
+            setup = Setup::Known;
+        } else {
+            found.ready = report.ready.unwrap_or(outcome.ended_at);
+            found.faults_begin = report.faults_begin.unwrap_or(found.ready);
+            found.test_time = report.test_time;
+            found.has_assertions = !outcome.assertions.is_empty();
+            return Ok(found);
+        }
+    }
+}
+
+fn cannot_start(service: &Service, ProgramEnd { exit, last_output, .. }: &ProgramEnd) -> ScenarioError {
+    let message = format!(
+        "{} {exit} before the application was ready, without any fault and under {TRIES} seeds; check its command and \
+         its files; last output: {}",
+        service.name,
+        if last_output.is_empty() { "none" } else { last_output }
+    );
+    ScenarioError::new(service.path("command"), message)
+}

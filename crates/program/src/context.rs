@@ -1,0 +1,71 @@
+//! The options of one run of programs, and what the run collects besides its outcome.
+//!
+//! The scheduler creates nodes through [`Process::boot`](seedstorm_model::process::Process::boot), which has no
+//! parameter for this, so a scoped thread-local carries the context. Services on tokio start programs without one.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_application::lifecycle::{Purpose, TrialReport};
+use seedstorm_base::time::Time;
+
+use crate::restarts::{Schedule, Starts};
+
+scoped_tls::scoped_thread_local!(static CURRENT: RefCell<RunContext>);
+
+/// Features that the simulation lacks, such as `the system call acct`, each with the first program that has used it.
+pub(crate) type Unsupported = BTreeMap<String, String>;
+
+/// A system call, as `strace` would print it.
+#[derive(PartialEq)]
+pub(crate) struct RecordedCall {
+    pub(crate) at: Time,
+    pub(crate) text: String,
+}
+
+#[derive(Default)]
+pub(crate) struct RunContext {
+    pub(crate) purpose: Purpose,
+    /// Whether programs are stopped at each system call, and no snapshots are used.
+    pub(crate) is_plain: bool,
+    /// The last instants that the run may have in common with others, in ascending order. Servers take snapshots there.
+    pub(crate) forks: Vec<u64>,
+    /// The last instant of the shared boot.
+    pub(crate) boot_ends: Option<u64>,
+    /// The slots from whose snapshots programs may restart.
+    pub(crate) restart_schedule: Option<Schedule>,
+
+    pub(crate) starts: Starts,
+    /// The installed files that programs have used.
+    pub(crate) used_files: BTreeSet<String>,
+    pub(crate) unsupported: Unsupported,
+    /// All system calls, if the run records them.
+    pub(crate) calls: Option<Vec<RecordedCall>>,
+    /// The result of a trial run.
+    pub(crate) trial: TrialReport,
+}
+
+impl RunContext {
+    /// Calls `run` with this as the current context. Returns its result, and the context with what it has collected.
+    pub(crate) fn enter<T>(self, run: impl FnOnce() -> T) -> (T, Self) {
+        let context = RefCell::new(self);
+        let result = CURRENT.set(&context, run);
+        (result, context.into_inner())
+    }
+
+    /// Whether there is a current context.
+    pub(crate) fn is_entered() -> bool {
+        CURRENT.is_set()
+    }
+
+    /// Calls `access` with the current context. Without one, it returns the default.
+    pub(crate) fn with<T: Default>(access: impl FnOnce(&mut Self) -> T) -> T {
+        if Self::is_entered() { CURRENT.with(|context| access(&mut context.borrow_mut())) } else { T::default() }
+    }
+
+    pub(crate) fn add_unsupported(&mut self, used: Unsupported) {
+        for (feature, program) in used {
+            self.unsupported.entry(feature).or_insert(program);
+        }
+    }
+}

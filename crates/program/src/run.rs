@@ -1,0 +1,51 @@
+//! Prepares the context of one run, and adds to the result what the run has collected there.
+
+use seedstorm_base::ids::NodeNames;
+use seedstorm_kernel::logs;
+use seedstorm_kernel::runner::{RunOptions, RunResult};
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_model::fault::FaultPlan;
+
+use crate::context::RunContext;
+use crate::restarts::Schedule;
+use crate::{environment, unsupported};
+
+/// The context for the run of a plan.
+pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOptions<'_>) -> RunContext {
+    let boot_ends = plan.boot.map(|boot| boot.until.0);
+    let branches_at = plan.reseed.map(|reseed| reseed.at).or(options.shared_until).map(|at| at.0);
+    // A server that is played back has no state to show, and prints nothing.
+    let is_observed = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
+    let is_inspected = options.inspection.capture.is_some() || options.inspection.visitor.is_some();
+    let mut forks = Vec::new();
+    if !is_observed && !is_inspected {
+        forks.extend(boot_ends);
+        forks.extend(branches_at.filter(|&at| Some(at) > boot_ends));
+    }
+    let restart_schedule = Schedule::of(scenario, plan);
+    RunContext { is_plain: options.plain, forks, boot_ends, restart_schedule, ..RunContext::default() }
+}
+
+/// Adds notes to the result of a run, or the names of nodes to its error, and remembers the files that it has used.
+pub(crate) fn add_findings(
+    context: &RunContext,
+    result: &mut Result<RunResult, ScenarioError>,
+    names: &dyn Fn() -> NodeNames,
+) {
+    if let Ok(RunResult { outcome, .. }) = result {
+        if outcome.failure().is_some() {
+            outcome.report.notes.extend(context.starts.note_on_jumps(names));
+        }
+        environment::remember(outcome, &context.used_files);
+    }
+    unsupported::report(&context.unsupported, result);
+    if let Err(error) = result {
+        error.message = with_names(&error.message, &names());
+    }
+}
+
+/// Puts the names of nodes into a message, up to where it may quote a program.
+pub(crate) fn with_names(message: &str, names: &NodeNames) -> String {
+    let (own, rest) = message.split_at(message.find([':', '"', '(']).unwrap_or(message.len()));
+    names.replace_in(own) + rest
+}
