@@ -163,14 +163,20 @@ pub fn unpin_images(params: &mut Layer) {
     params.remove("image_digests");
 }
 
-/// Whether running a scenario would build an image, because the scenario does not pin it.
-#[must_use]
-pub fn would_build(Scenario { params, params_of, .. }: &Scenario) -> bool {
-    params_of.values().chain([params]).any(|layer| {
+/// Checks that running a scenario builds no image.
+///
+/// # Errors
+/// It does not pin an image that it can build.
+pub fn check_builds_nothing(Scenario { params, params_of, .. }: &Scenario) -> Result<(), ScenarioError> {
+    let is_pinned = |name: &str| params.get("image_digests").is_some_and(|pins| pins.get(name).is_some());
+    for layer in params_of.values().chain([params]) {
         let [build, image] = ["build", "image"].map(|name| layer.get(name).or(params.get(name)));
-        let is_pinned = |name: &str| params.get("image_digests").is_some_and(|pins| pins.get(name).is_some());
-        build.is_some_and(Value::is_object) && image.and_then(Value::as_str).is_some_and(|name| !is_pinned(name))
-    })
+        if build.is_some_and(Value::is_object) && image.and_then(Value::as_str).is_some_and(|name| !is_pinned(name)) {
+            let message = "an image has no digest, and a replay builds nothing; run the scenario instead";
+            return Err(ScenarioError::new("params.image_digests", message));
+        }
+    }
+    Ok(())
 }
 
 /// Whether a file is the scenario of an application, and has `params` that settings can be added to.

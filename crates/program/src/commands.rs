@@ -59,7 +59,8 @@ impl Running {
         let lines = self.output.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
         let output = String::from_utf8_lossy(if exit == Some(Exit::Code(0)) { &[] } else { &self.output });
-        let case = if self.task == Task::Healthcheck { None } else { TestCase::in_output(&output) };
+        let is_failed_test = self.task != Task::Healthcheck && exit.is_some() && !output.is_empty();
+        let case = if is_failed_test { TestCase::in_output(&output) } else { None };
         let end = CommandEnd { id: self.id, exit, last_output: why_failed(&output), case };
         world.log.facts.push(Event::CommandEnded(end).into());
     }

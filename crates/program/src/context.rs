@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::lifecycle::{Purpose, TrialReport};
 use seedstorm_base::time::Time;
+use seedstorm_search::route::Recorder;
 
 use crate::restarts::{Schedule, Starts};
 
@@ -41,6 +42,8 @@ pub(crate) struct RunContext {
     pub(crate) unsupported: Unsupported,
     /// All system calls, if the run records them.
     pub(crate) calls: Option<Vec<RecordedCall>>,
+    /// The anchors that programs have reached, if the run records them.
+    pub(crate) route: Option<Recorder>,
     /// The result of a trial run.
     pub(crate) trial: TrialReport,
 }

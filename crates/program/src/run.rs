@@ -5,6 +5,7 @@ use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::{RunOptions, RunResult};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
+use seedstorm_search::route::{self, Recorder};
 
 use crate::context::RunContext;
 use crate::restarts::Schedule;
@@ -23,7 +24,8 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
         forks.extend(branches_at.filter(|&at| Some(at) > boot_ends));
     }
     let restart_schedule = Schedule::of(scenario, plan);
-    RunContext { is_plain: options.plain, forks, boot_ends, restart_schedule, ..RunContext::default() }
+    let route = route::is_requested(plan).then(Recorder::default);
+    RunContext { is_plain: options.plain, forks, boot_ends, restart_schedule, route, ..RunContext::default() }
 }
 
 /// Adds notes to the result of a run, or the names of nodes to its error, and remembers the files that it has used.

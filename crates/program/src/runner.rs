@@ -1,6 +1,6 @@
 //! Runs a protocol whose nodes are programs.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
 use seedstorm_application::presets::{apply_grace_periods, is_exposed};
@@ -73,8 +73,9 @@ impl ProgramRunner {
         scenario: &Scenario,
         plan: FaultPlan,
         options: RunOptions<'_>,
-    ) -> Result<RunResult, ScenarioError> {
+    ) -> Result<(RunResult, Route), ScenarioError> {
         let prepared = Cell::new(prepared);
+        let first_route = OnceCell::new();
         // If a program cannot start, this is called again with other plans.
         let run_once = |plan: FaultPlan, options: RunOptions<'_>| {
             let (mut result, context) = run::context_for(scenario, &plan, &options).enter(|| match prepared.take() {
@@ -82,13 +83,14 @@ impl ProgramRunner {
                 None => self.typed.run(scenario, plan, options),
             });
             run::add_findings(&context, &mut result, &|| self.node_names(scenario));
+            first_route.get_or_init(|| context.route.unwrap_or_default().finish());
             result
         };
         let stated = anchors::stated(scenario, &plan);
         let mut result = run_checked((scenario, self.groups()), plan, options, &run_once)?;
         let warnings = anchors::unreached(stated, &result.outcome);
         result.outcome.report.notes.extend(warnings);
-        Ok(result)
+        Ok((result, first_route.into_inner().unwrap_or_default()))
     }
 }
 
@@ -109,7 +111,7 @@ impl TypedScenario for PreparedScenario<'_> {
         plan: FaultPlan,
         options: RunOptions<'_>,
     ) -> Result<RunResult, ScenarioError> {
-        self.runner.run_prepared(Some(self.typed), scenario, plan, options)
+        self.runner.run_prepared(Some(self.typed), scenario, plan, options).map(|(result, _)| result)
     }
 }
 
@@ -234,15 +236,14 @@ impl Runner for ProgramRunner {
             return Ok((self.run(scenario, plan, options)?, Route::default()));
         };
         route::request(&mut plan, options.shared_until);
-        route::begin();
-        let (result, mut route) = (self.run(scenario, plan, options), route::finish().unwrap_or_default());
+        let (result, mut route) = self.run_prepared(None, scenario, plan, options)?;
         let spared = application.services.iter().filter(|service| !is_exposed(service, FaultKind::Crash.name()));
         route.spared = spared.map(|service| service.node).collect();
-        Ok((result?, route))
+        Ok((result, route))
     }
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
-        self.run_prepared(None, scenario, plan, options)
+        self.run_prepared(None, scenario, plan, options).map(|(result, _)| result)
     }
 
     fn used_files(&self, run: Digest) -> Vec<String> {

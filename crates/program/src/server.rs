@@ -21,6 +21,7 @@ use seedstorm_model::process::os::{Condition, Conditions, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
+use seedstorm_search::route::Passage;
 use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand};
 
 pub(crate) use self::boot::BootParams;
@@ -234,6 +235,12 @@ impl Server {
         if self.report_exit() {
             wakes_at = None;
         }
+        RunContext::with(|context| {
+            let passages = self.take_passages();
+            if let Some(route) = &mut context.route {
+                route.add(passages);
+            }
+        });
         let used_files = self.machine.take_used_files();
         let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
         let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
@@ -415,6 +422,11 @@ impl Server {
     /// [`REPORT_PREFIX`](crate::REPORT_PREFIX).
     pub fn take_reports(&mut self) -> Vec<Vec<u8>> {
         std::mem::take(&mut self.machine.world.reports)
+    }
+
+    /// What its programs have passed since the last call, for a caller that records the route of the run itself.
+    pub fn take_passages(&mut self) -> Vec<Passage> {
+        std::mem::take(&mut self.machine.world.log.anchors.passed)
     }
 
     /// The facts that were found since the last call.

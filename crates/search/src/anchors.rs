@@ -8,11 +8,11 @@ use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{Ending, Outcome};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_model::process::anchor::{Anchor, Mark, Visit, Watch, without_numbers};
+use seedstorm_model::process::anchor::{Anchor, Mark, Route, Watch, without_numbers};
 use seedstorm_model::process::os::Condition;
 use seedstorm_model::process::site::{Call, Site};
 
-use crate::route;
+use crate::route::Passage;
 
 /// How many kinds of lines a machine remembers. After these, none is new.
 const MOST_KINDS: usize = 4096;
@@ -24,6 +24,8 @@ pub struct Anchors {
     pub watches: Vec<Watch>,
     /// What the simulator has to be told at the end of the turn.
     pub reached: Vec<Condition>,
+    /// What the machine has passed in this turn, for the route of the run.
+    pub passed: Vec<Passage>,
     /// Whether the machine has to stop, because a fault begins.
     pub is_due: bool,
     /// The hashes of its lines, without their numbers.
@@ -37,21 +39,26 @@ impl Anchors {
         self.watches.iter().any(|watch| !watch.anchor.is_on_file())
     }
 
-    fn reach(&mut self, place: &Anchor, changes_files: bool, (at, node): (Time, NodeId)) {
-        if !self.watches.is_empty() {
-            route::record(place, |anchor| Visit { at, node, anchor, changes_files });
-        }
-        for watch in self.watches.iter_mut().filter(|watch| watch.anchor.matches(place)) {
+    fn reach(&mut self, anchor: Anchor, changes_files: bool, (at, node): (Time, NodeId)) {
+        for watch in self.watches.iter_mut().filter(|watch| watch.anchor.matches(&anchor)) {
             // The simulator may let it wait for a further one.
             self.is_due |= watch.remaining <= 1 && watch.is_immediate;
             watch.remaining = watch.remaining.saturating_sub(1);
             self.reached.push(Condition::Anchor(watch.entry));
         }
+        self.pass(Passage::Anchor { anchor, at, node, changes_files });
+    }
+
+    fn pass(&mut self, passage: Passage) {
+        // A route has no room for more visits and marks than this.
+        if !self.watches.is_empty() && self.passed.len() <= 2 * Route::MOST_VISITS {
+            self.passed.push(passage);
+        }
     }
 
     /// A program is about to make a call.
     pub fn reach_call(&mut self, site: &Site, at: (Time, NodeId)) {
-        self.reach(&Anchor::Call(site.anchor_text()), false, at);
+        self.reach(Anchor::Call(site.anchor_text()), false, at);
     }
 
     /// A call has succeeded.
@@ -63,7 +70,7 @@ impl Anchors {
             Call::Read | Call::Close => false,
             _ => has_changed_files,
         };
-        self.reach(&Anchor::Return(site.anchor_text()), changes_files, at);
+        self.reach(Anchor::Return(site.anchor_text()), changes_files, at);
     }
 
     /// Whether a fault waits for a call at one of these sites, or for a line of this text.
@@ -78,20 +85,18 @@ impl Anchors {
     }
 
     /// A program has reported progress.
-    pub fn mark(&self, mark: Mark) {
-        if !self.watches.is_empty() {
-            route::mark(mark);
-        }
+    pub fn mark(&mut self, mark: Mark) {
+        self.pass(Passage::Mark(mark));
     }
 
     /// A program has logged a line.
     pub fn reach_line(&mut self, line: &[u8], at: (Time, NodeId)) {
         let line = without_numbers(String::from_utf8_lossy(line).trim_end());
         if self.kinds_of_lines.len() < MOST_KINDS && self.kinds_of_lines.insert(content_hash(&line)) {
-            self.reach(&Anchor::NewLine, false, at);
+            self.reach(Anchor::NewLine, false, at);
         }
         if !line.is_empty() {
-            self.reach(&Anchor::Line(line), false, at);
+            self.reach(Anchor::Line(line), false, at);
         }
     }
 }

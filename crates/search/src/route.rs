@@ -1,19 +1,14 @@
 //! Records the anchors that the programs of a run reach.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, FaultPlan, Target};
 use seedstorm_model::process::anchor::{Anchor, Mark, Route, Visit};
 
 /// How many different anchors are recorded at most.
 const MOST_ANCHORS: usize = 100_000;
-
-thread_local! {
-    /// That of the run on this thread if it is recorded, with the index of each anchor.
-    static ROUTE: RefCell<Option<(Route, BTreeMap<Anchor, u32>)>> = const { RefCell::new(None) };
-}
 
 /// The name of the entry that makes machines report their anchors.
 const ENTRY: &str = "(route)";
@@ -37,39 +32,57 @@ pub fn is_requested(plan: &FaultPlan) -> bool {
     plan.timeline.last().is_some_and(|entry| entry.id == ENTRY)
 }
 
-/// Begins to record the route of the run on this thread.
-pub fn begin() {
-    ROUTE.set(Some(Default::default()));
+/// Something on the route of one machine.
+#[derive(Clone, Debug)]
+pub enum Passage {
+    /// A program has reached an anchor.
+    Anchor {
+        /// The anchor.
+        anchor: Anchor,
+        /// When it was reached.
+        at: Time,
+        /// The node of the machine.
+        node: NodeId,
+        /// Whether the call has changed files.
+        changes_files: bool,
+    },
+    /// A program has reported progress.
+    Mark(Mark),
 }
 
-/// Ends that, and returns the route if it was recorded.
-#[must_use]
-pub fn finish() -> Option<Route> {
-    ROUTE.take().map(|(route, _)| route)
+/// Joins the passages of all machines into the route of a run.
+#[derive(Debug, Default)]
+pub struct Recorder {
+    route: Route,
+    /// The index of each anchor in the route.
+    indices: BTreeMap<Anchor, u32>,
 }
 
-/// Adds a mark, if the run is recorded.
-pub(crate) fn mark(mark: Mark) {
-    ROUTE.with_borrow_mut(|recording| {
-        if let Some((route, _)) = recording.as_mut().filter(|(route, _)| route.marks.len() < Route::MOST_VISITS) {
-            route.marks.push(mark);
+impl Recorder {
+    /// Adds the passages of one turn.
+    pub fn add(&mut self, passages: Vec<Passage>) {
+        let Self { route, indices } = self;
+        for passage in passages {
+            match passage {
+                Passage::Mark(mark) if route.marks.len() < Route::MOST_VISITS => route.marks.push(mark),
+                Passage::Mark(_) => {}
+                Passage::Anchor { .. } if route.visits.len() == Route::MOST_VISITS || indices.len() == MOST_ANCHORS => {
+                    route.is_cut = true;
+                }
+                Passage::Anchor { anchor, at, node, changes_files } => {
+                    let anchor = *indices.entry(anchor).or_insert_with_key(|anchor| {
+                        route.anchors.push(anchor.clone());
+                        route.anchors.len() as u32 - 1
+                    });
+                    route.visits.push(Visit { at, node, anchor, changes_files });
+                }
+            }
         }
-    });
-}
+    }
 
-/// Adds a visit, if the run is recorded. `visit` gets the index of the anchor.
-pub(crate) fn record(anchor: &Anchor, visit: impl FnOnce(u32) -> Visit) {
-    ROUTE.with_borrow_mut(|recording| {
-        let Some((route, indices)) = recording else { return };
-        route.is_cut |= route.visits.len() == Route::MOST_VISITS || route.anchors.len() == MOST_ANCHORS;
-        if route.is_cut {
-            return;
-        }
-        let index = indices.get(anchor).copied().unwrap_or_else(|| {
-            indices.insert(anchor.clone(), route.anchors.len() as u32);
-            route.anchors.push(anchor.clone());
-            route.anchors.len() as u32 - 1
-        });
-        route.visits.push(visit(index));
-    });
+    /// The route so far.
+    #[must_use]
+    pub fn finish(self) -> Route {
+        self.route
+    }
 }

@@ -13,8 +13,8 @@ use seedstorm_program::{ClientPrograms, Server, Talker};
 
 use crate::sim::node::{Fact, Node, Resident, Shown};
 use crate::sim::own::{self, Report};
-use crate::sim::protocol;
 use crate::sim::service::Cluster;
+use crate::sim::{process, protocol};
 
 pub(crate) struct Installed {
     server: Server,
@@ -88,6 +88,7 @@ impl Resident for Installed {
 
     fn turn(&mut self, shown: &mut Shown, io: &mut Io<'_, Node>) -> Option<u64> {
         let wakes_at = self.server.turn(io);
+        process::record_passages(self.server.take_passages());
         self.replies = self.clients.replies(&mut self.server);
         if self.server.take_restart() {
             *shown = Shown::new(io.config());

@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::sim::service::Service;
 pub(crate) use progress::{begin_turn, end_run, end_turn};
-pub(crate) use worker::draw;
+pub(crate) use worker::{draw, record_passages};
 
 /// How long a run may take to stop before its process is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(2);

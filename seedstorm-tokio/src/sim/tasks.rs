@@ -151,6 +151,7 @@ impl Tasks {
             }
         }
         self.host.anchors.borrow_mut().reached.drain(..).for_each(|anchor| io.affected(anchor));
+        process::record_passages(std::mem::take(&mut self.host.anchors.borrow_mut().passed));
         let faults = self.host.faults.borrow();
         for condition in faults.take_noticed() {
             if faults.gives_errors(condition) {

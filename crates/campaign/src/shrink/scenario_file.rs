@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 
+use seedstorm_application::stored::unpin_images;
 use seedstorm_base::json::to_value;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::config::{ClockConfig, DiskConfig, EventBudget, NetworkConfig, NodeConfig, Outside};
@@ -37,7 +38,9 @@ pub fn text(scenario: &Scenario) -> String {
         ("budget", to_value(&EventBudget::default())),
     ];
     // As a regression test, it must use the images that have the fix.
-    value.get_mut("params").and_then(Value::as_object_mut).and_then(|params| params.remove("image_digests"));
+    if let Some(Value::Object(params)) = value.get_mut("params") {
+        unpin_images(params);
+    }
     let Some(fields) = value.as_object_mut() else { return String::new() };
     for (name, plain) in plain {
         let Some(own) = fields.get_mut(name) else { continue };

@@ -26,7 +26,7 @@ use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, nodes, summary};
-use seedstorm_application::stored::find_project;
+use seedstorm_application::stored::{self, find_project};
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::json;
@@ -198,15 +198,8 @@ fn prepare_to_run<'e>(
 }
 
 /// A reproducer may come from a stranger, and a build would run outside of the simulation.
-fn refuse_builds(Scenario { params, params_of, .. }: &Scenario, file: &Path) -> Result<(), CliError> {
-    let would_build = params_of.values().chain([params]).any(|own| {
-        let [build, image] = ["build", "image"].map(|field| own.get(field).or(params.get(field)));
-        let is_pinned = |name: &str| params.get("image_digests").is_some_and(|pins| pins.get(name).is_some());
-        build.is_some_and(Value::is_object) && image.and_then(Value::as_str).is_some_and(|name| !is_pinned(name))
-    });
-    let message = "an image has no digest, and a replay builds nothing; run the scenario instead";
-    let error = || locate_error(file, ScenarioError::new("scenario.params.image_digests", message));
-    if would_build { Err(error().into()) } else { Ok(()) }
+fn refuse_builds(scenario: &Scenario, file: &Path) -> Result<(), CliError> {
+    stored::check_builds_nothing(scenario).map_err(|error| locate_error(file, error.under("scenario")).into())
 }
 
 /// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
@@ -217,9 +210,10 @@ fn load_checked<'e>(
     keeps_images: bool,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     let LoadedReproducer { mut reproducer, mut notes } = Reproducer::load(file)?;
-    reproducer.scenario.params.retain(|name, _| keeps_images || name != "image_digests");
     if keeps_images {
         refuse_builds(&reproducer.scenario, file)?;
+    } else {
+        stored::unpin_images(&mut reproducer.scenario.params);
     }
     find_project(&mut reproducer.scenario.params, file).map_err(|error| locate_error(file, error.under("scenario")))?;
     loop {

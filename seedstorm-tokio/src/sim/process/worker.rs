@@ -5,11 +5,12 @@ use std::io::{self, BufWriter, Write};
 use std::mem::ManuallyDrop;
 use std::os::fd::FromRawFd;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use libc::{c_char, c_int, c_void};
 use seedstorm::rng::{RngKey, Seed};
 use seedstorm::runner::remote::{RunMessage, RunRequest};
-use seedstorm_search::route;
+use seedstorm_search::route::{self, Passage, Recorder};
 
 use super::{Answer, ServiceAddress, progress, receive, send};
 #[cfg(feature = "programs")]
@@ -193,6 +194,22 @@ fn socket() -> ManuallyDrop<File> {
     ManuallyDrop::new(unsafe { File::from_raw_fd(SOCKET) })
 }
 
+/// The route of the run in this process, if the run records it.
+static ROUTE: Mutex<Option<Recorder>> = Mutex::new(None);
+
+fn lock_route() -> MutexGuard<'static, Option<Recorder>> {
+    ROUTE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Adds what a node has passed in one turn to the route.
+pub(crate) fn record_passages(passages: Vec<Passage>) {
+    if !passages.is_empty()
+        && let Some(route) = &mut *lock_route()
+    {
+        route.add(passages);
+    }
+}
+
 /// Runs one run, in a process of its own.
 fn run() -> ! {
     let (address, request): (ServiceAddress, RunRequest) =
@@ -220,7 +237,7 @@ fn run() -> ! {
     let mut out = BufWriter::with_capacity(64 << 10, ManuallyDrop::into_inner(socket()));
     let answer = move |message: &RunMessage| {
         let is_last = matches!(message, RunMessage::Done(_) | RunMessage::Invalid(..));
-        let route = is_last.then(route::finish).flatten();
+        let route = is_last.then(|| lock_route().take().map(Recorder::finish)).flatten();
         let sent = route.map_or(Ok(()), |route| send(&mut out, &Answer::<()>::Route(route)));
         let sent = sent.and_then(|()| send(&mut out, &Answer::Run(message)));
         if sent.and_then(|()| if is_last { out.flush() } else { Ok(()) }).is_err() {
@@ -230,7 +247,7 @@ fn run() -> ! {
         }
     };
     if route::is_requested(request.plan()) {
-        route::begin();
+        *lock_route() = Some(Recorder::default());
     }
     protocol::serve(address.service(), request, &STOP, answer);
     progress::finish();

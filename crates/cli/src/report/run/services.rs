@@ -1,9 +1,9 @@
 //! What a run without faults has shown about the services of an application.
 
-use serde_json::{Map, Value};
-
 use crate::report::assertions;
 use crate::report::terminal::{Table, TextFormat, TextReport, TextStyle, clipped, short_duration};
+use seedstorm_application::settings::Settings;
+use seedstorm_application::spec::{Application, Role, Service};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 
@@ -11,21 +11,24 @@ use seedstorm_kernel::sim::Outcome;
 pub(crate) fn text(scenario: &Scenario, outcome: &Outcome, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
     out.heading("A run without faults");
-    let is = |own: &Map<String, Value>, field: &str| own.get(field).is_some_and(|it| !it.is_null() && it != false);
-    let is_awaited = |name: &str| {
-        scenario.params_of.values().any(|own| own.get("depends_on").is_some_and(|it| it[name] == "completed"))
-    };
     let mut table = Table::new(&["<name", "<role", "<command"]);
-    for (name, own) in &scenario.params_of {
-        let role = match () {
-            () if is(own, "test") => "test",
-            () if is(own, "job") || is_awaited(name) => "job",
-            () => "service",
+    let application = Application::of(scenario).ok();
+    let mut services: Vec<&Service> = application.iter().flat_map(Application::first_of_groups).collect();
+    services.sort_by_key(|service| &service.group);
+    for service in services {
+        let role = match service.role {
+            Role::Server => "service",
+            Role::Job => "job",
+            Role::Test => "test",
+            Role::Clients => continue,
         };
-        let [image, entrypoint, command] = ["image", "entrypoint", "command"].map(|it| own.get(it)?.as_str());
-        let of_image = image.filter(|_| entrypoint.or(command).is_none()).map(|image| format!("default of {image}"));
-        let command = of_image.unwrap_or_else(|| entrypoint.into_iter().chain(command).collect::<Vec<_>>().join(" "));
-        table.row(TextStyle::Plain, vec![name.clone(), role.to_owned(), clipped(&command, 100)]);
+        let Settings { image, entrypoint, command, .. } = &*service.settings;
+        let command = match (image, entrypoint) {
+            (_, Some(entrypoint)) => format!("{entrypoint} {command}"),
+            (Some(image), None) if command.is_empty() => format!("default of {image}"),
+            (_, None) => command.clone(),
+        };
+        table.row(TextStyle::Plain, vec![service.group.clone(), role.to_owned(), clipped(command.trim_end(), 100)]);
     }
     out.table("services", &table);
     if let Some(boot) = scenario.boot {

@@ -6,6 +6,9 @@ use serde_json::{Map, Value};
 
 use crate::report::phrases;
 use crate::report::terminal::{Table, TextFormat, TextReport, TextStyle, plural};
+use seedstorm_application::settings::Settings;
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{ClientId, NodeId, NodeNames};
 use seedstorm_base::rng::Seed;
@@ -104,12 +107,13 @@ impl RunSetup<'_> {
         let layout = self.scenario.nodes.layout(self.runner.groups()).unwrap_or_default();
         out.row(&format!("nodes{}", self.drawn_marker("nodes")), &layout_text(&layout, &self.names()));
         let Ok(Value::Object(settings)) = self.runner.params(self.scenario) else { return };
+        let typed = (self.scenario.protocol == PROTOCOL).then(|| stored::read(&settings).ok()).flatten();
+        let Settings { containers, image_digests, .. } = typed.unwrap_or_default();
         // The defaults are about clients and servers, which a Compose file need not have.
-        let mut settings = if settings.contains_key("containers") { self.scenario.params.clone() } else { settings };
-        let pins = settings.remove("image_digests").unwrap_or_default();
+        let mut settings = if containers { self.scenario.params.clone() } else { settings };
+        stored::unpin_images(&mut settings);
         out.row("settings", &self.settings("params", &settings));
-        let short = |(name, pin): (&String, &Value)| format!("{name} ({:.19})", pin["id"].as_str().unwrap_or_default());
-        let images: Vec<String> = pins.as_object().into_iter().flatten().map(short).collect();
+        let images: Vec<String> = image_digests.iter().map(|(name, pin)| format!("{name} ({:.19})", pin.id)).collect();
         if !images.is_empty() {
             out.row("images", &images.join(", "));
         }

@@ -179,7 +179,7 @@ class Diagram {
       else if (band.kind === "pause") this.draw_dots(left, top, wide, tall);
       else { c.setLineDash([5, 4]); c.strokeRect(left + 1, top + 1, wide - 2, tall - 2); c.setLineDash([]); }
       c.globalAlpha = 1;
-      const label = band.kind === "down" ? (band.text.startsWith("retired") ? "retired" : "down") : band.kind === "pause" ? "paused" : band.kind.replace("_", " ");
+      const label = band.kind === "down" ? (band.is_retired ? "retired" : "down") : band.kind === "pause" ? "paused" : band.kind.replace("_", " ");
       if (wide > 60) this.labels.add("fault", { text: label, x: Math.max(left, GUTTER) + 6, y, colour: paint, ground: this.colour.page });
       c.restore();
       this.hit_areas.push({ left, right: left + wide, top, bottom: top + tall, text: `${run.lane_name(band.lane)} ${label}: ${band.text}`, record: band.record });

@@ -216,7 +216,7 @@ class Run {
           this.node_faults.push(band);
           list.push(band);
         } else if (entry.kind === "retire" && lane >= 0) {
-          this.node_faults.push({ ...about, lane, kind: "down", text: `retired: ${detail}` });
+          this.node_faults.push({ ...about, lane, kind: "down", is_retired: true, text: `retired: ${detail}` });
         }
       } else if (what === "flap" && on.has(id)) {
         const list = on.get(id), last = list.at(-1);
