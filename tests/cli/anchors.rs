@@ -103,6 +103,53 @@ fn a_message_leaves_before_a_kill_at_its_return() {
 }
 
 #[test]
+fn both_sides_name_a_call_by_the_port_of_the_server() {
+    if !require("/usr/bin/python3") {
+        return;
+    }
+    let program = r#"
+import socket, sys, time
+role, kind, server_port, client_port = sys.argv[1], getattr(socket, sys.argv[2]), int(sys.argv[3]), int(sys.argv[4])
+own, server = socket.socket(type=kind), ("server", server_port)
+own.bind(("", server_port if role == "server" else client_port))
+if role == "client":
+    time.sleep(2)
+    if kind == socket.SOCK_STREAM or client_port:
+        own.connect(server)
+elif kind == socket.SOCK_STREAM:
+    own.listen()
+    own = own.accept()[0]
+# So many calls go through the syscall buffer, unless a fault waits for them.
+for number in range(99):
+    if role == "server":
+        client = own.recvfrom(9)[1]
+        own.sendmsg([b"PONG"], [], 0, client) if client else own.send(b"PONG")
+    else:
+        own.sendto(b"PING", server) if number % 2 else own.sendmsg([b"PING"], [], 0, server)
+        own.recv(9)
+    print("round", number, flush=True)
+time.sleep(99)
+"#;
+    for sockets in ["SOCK_STREAM 50051 0", "SOCK_STREAM 50051 700", "SOCK_DGRAM 50051 0", "SOCK_DGRAM 50051 700"] {
+        for (who, anchor) in [("server", "return send :50051 PONG"), ("client", "return send :50051 PING")] {
+            let service = |role: &str| json!({ "command": format!("/usr/bin/python3 -S ping.py {role} {sockets}") });
+            let compose = json!({
+                "x-seedstorm": { "run_for": "4s", "settle": "0s", "faults": { "timeline": [
+                    { "id": "k", "who": who, "lasts": "9s", "kind": { "pause": {} }, "after": { "fact": anchor, "nth": 90 } },
+                ] } },
+                "services": { "server": service("server"), "client": service("client") },
+            });
+            let lab = Sandbox::new();
+            lab.write("ping.py", program);
+            lab.write("compose.yaml", &compose.to_string());
+            let said = lab.run(&["run", "compose.yaml", "--logs"]);
+            let context = format!("{sockets}, {anchor}: {}{}", said.out, said.err);
+            assert!(said.err.contains("round 88") && !said.unwrapped().contains("did not begin"), "{context}");
+        }
+    }
+}
+
+#[test]
 fn drawn_faults_wait_too_and_shrinking_keeps_what_they_wait_for() {
     let pause = json!({ "every": "50ms", "lasts": "20ms", "who": 1 });
     let kill = json!({ "every": "300ms", "down": "0s", "who": 1, "after": { "fact": "call rename /var/lib/new" } });

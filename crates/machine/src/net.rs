@@ -16,6 +16,7 @@ mod options;
 mod outgoing;
 mod round_trip;
 mod segment;
+mod sites;
 mod socket;
 #[cfg(test)]
 mod tests;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use seedstorm_tokio::{Cluster, Service, fact, fs};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::time::sleep;
 
 use super::lab::facts;
@@ -14,6 +14,7 @@ use super::lab::facts;
 enum Event {
     Found(String),
     Failed(Option<i32>),
+    Started,
     Swapped,
     Got(String),
 }
@@ -110,6 +111,67 @@ fn an_error_reaches_the_call_that_it_waits_for() {
     let got: Vec<bool> =
         facts.iter().filter(|fact| fact.starts_with("n2")).map(|fact| fact.contains("reset")).collect();
     assert_eq!(got, [false, true, false], "{facts:?}");
+}
+
+/// The second server answers three messages of the first, on a port above those that the kernel gives to clients.
+async fn ping_pong(cluster: Cluster, is_udp: bool) -> std::io::Result<()> {
+    let second = cluster.servers(61_051)[1];
+    let mut message = [0; 4];
+    if cluster.index() == 0 {
+        sleep(Duration::from_millis(100)).await;
+    }
+    for _ in 0..3 {
+        match (cluster.index(), is_udp) {
+            (0, false) => {
+                let mut stream = TcpStream::connect(second).await?;
+                stream.write_all(b"ping").await?;
+                stream.read_exact(&mut message).await?;
+                sleep(Duration::from_millis(10)).await;
+            }
+            (0, true) => {
+                let socket = UdpSocket::bind("0.0.0.0:0").await?;
+                socket.send_to(b"ping", second).await?;
+                socket.recv(&mut message).await?;
+                sleep(Duration::from_millis(10)).await;
+            }
+            (_, false) => {
+                let (mut stream, _) = TcpListener::bind(second).await?.accept().await?;
+                stream.read_exact(&mut message).await?;
+                stream.write_all(b"pong").await?;
+            }
+            (_, true) => {
+                let socket = UdpSocket::bind(second).await?;
+                let (_, client) = socket.recv_from(&mut message).await?;
+                socket.send_to(b"pong", client).await?;
+            }
+        }
+    }
+    std::future::pending().await
+}
+
+#[test]
+fn both_sides_name_a_call_by_the_port_of_the_server() {
+    async fn server<const IS_UDP: bool>(cluster: Cluster) -> std::io::Result<()> {
+        fact(Event::Started);
+        // The restarted side may find that the other one has finished.
+        let _ = ping_pong(cluster, IS_UDP).await;
+        std::future::pending().await
+    }
+    let services: [fn() -> Service; 2] = [
+        || Service::new("test", "uses TCP").server(server::<false>),
+        || Service::new("test", "uses UDP").server(server::<true>),
+    ];
+    for service in services {
+        for (who, anchor) in [(1, "send :61051 ping"), (1, "recv :61051"), (2, "send :61051 pong"), (2, "recv :61051")]
+        {
+            let after = format!(r#"{{ "fact": "return {anchor}", "nth": 2 }}"#);
+            let entry =
+                format!(r#""id": "f", "who": {who}, "lasts": "1ms", "kind": {{ "kill": {{}} }}, "after": {after}"#);
+            let facts = facts(service, &format!(r#""faults": {{ "timeline": [{{ {entry} }}] }}"#), 0);
+            let starts = facts.iter().filter(|fact| **fact == format!("n{who}: Started")).count();
+            assert_eq!(starts, 2, "{anchor}: {facts:?}");
+        }
+    }
 }
 
 #[test]

@@ -109,7 +109,10 @@ impl Sockets {
         let socket = self.socket(fd)?;
         socket.address = address;
         match &mut socket.kind {
-            Kind::Datagrams(it) => it.port = Some(port),
+            Kind::Datagrams(it) => {
+                it.port = Some(port);
+                it.has_chosen_port = to.port() != 0;
+            }
             kind => *kind = Kind::Idle(Some(port)),
         }
         Ok(())

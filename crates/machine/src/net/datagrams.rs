@@ -47,6 +47,7 @@ impl Sockets {
         };
         if socket.waiting.len() < DATAGRAMS_WAITING {
             socket.waiting.push_back((address, bytes));
+            socket.has_received_first |= socket.contacted_port.is_none();
             self.note_news(fd);
             if !self.has_served
                 && self.requesters.len() < DATAGRAMS_WAITING
@@ -79,12 +80,14 @@ impl Sockets {
     /// Says where datagrams go that are sent without an address.
     pub(super) fn connect_datagrams(&mut self, fd: c_int, to: SocketAddr, place: NodeId) -> Result<(), c_int> {
         self.datagrams(fd)?.peer = Some(Way::to(to.ip()).address(place, to.port()));
-        self.bind_datagrams(fd).map(|_| ())
+        self.contact(fd, to).map(|_| ())
     }
 
-    /// The port of a socket for datagrams. It gets one if it has none.
-    fn bind_datagrams(&mut self, fd: c_int) -> Result<u16, c_int> {
-        if let Some(port) = self.datagrams(fd)?.port {
+    /// Notes that a socket for datagrams connects or sends to an address. Returns its port, and binds it if it has none.
+    fn contact(&mut self, fd: c_int, to: SocketAddr) -> Result<u16, c_int> {
+        let socket = self.datagrams(fd)?;
+        socket.contacted_port = Some(to.port());
+        if let Some(port) = socket.port {
             return Ok(port);
         }
         let port = self.free_port(false);
@@ -158,7 +161,7 @@ impl Sockets {
         if !self.sockets[&fd].reaches(node == Some(self.me)) {
             return Err(EINVAL);
         }
-        let port = self.bind_datagrams(fd)?;
+        let port = self.contact(fd, to)?;
         if let Some(node) = node {
             let (ports, way) = ([port, to.port()], Way::to(to.ip()));
             self.sent.push((node, Segment::Datagram { ports, way, bytes: Bytes(from.into()) }));

@@ -15,7 +15,13 @@ use super::segment::Bytes;
 #[derive(Clone, Default)]
 pub(super) struct Datagrams {
     pub(super) port: Option<u16>,
+    /// Whether the program has chosen that port, and not the kernel.
+    pub(super) has_chosen_port: bool,
     pub(super) peer: Option<SocketAddr>,
+    /// The port that it has last connected or sent to.
+    pub(super) contacted_port: Option<u16>,
+    /// Whether a datagram arrived before it connected or sent one.
+    pub(super) has_received_first: bool,
     pub(super) waiting: VecDeque<(SocketAddr, Bytes)>,
     /// The error that the program was not told yet.
     pub(super) error: Option<c_int>,

@@ -1,6 +1,7 @@
 //! Two nodes with a bad network between them.
 
 mod patience;
+mod sites;
 mod streams;
 
 use libc::{

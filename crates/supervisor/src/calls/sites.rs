@@ -1,5 +1,7 @@
 //! Names the system calls at which a fault can begin, by their family and by the file or the port that they act on.
 
+use std::net::SocketAddr;
+
 use seedstorm_machine::image::without_links;
 use seedstorm_model::process::site::{Call, LONGEST_WORD, Site};
 use syscalls::Sysno;
@@ -69,14 +71,27 @@ impl<W: World> Machine<W> {
         match self.objects[object].kind {
             Kind::File(_) | Kind::Directory(_) => Some(Site::on_file(of_file, self.path_of(object)?)),
             Kind::Socket => {
-                // The other port is a random one.
-                let ends = [false, true].map(|of_peer| self.world.sockets().address(socket_of(object), of_peer));
-                let port = ends.into_iter().flatten().map(|address| address.port()).min()?;
                 let sent = self.start_of_message(thread, call, data, count).unwrap_or_default();
-                Some(Site::on_socket(of_socket, port, &sent))
+                let has_datagrams = self.world.sockets().has_datagrams(socket_of(object));
+                let to = if has_datagrams { self.destination(thread, call) } else { None };
+                self.world.sockets().site(socket_of(object), of_socket, &sent, to)
             }
             _ => None,
         }
+    }
+
+    /// The address to which a call sends a datagram, if it names one.
+    fn destination(&self, thread: usize, call: Sysno) -> Option<SocketAddr> {
+        let [_, message, _, _, address, length] = self.threads[thread].call_arguments();
+        let (address, length) = match call {
+            Sysno::sendto => (address, length as u32),
+            // A `msghdr` begins with the address and its length.
+            Sysno::sendmsg => {
+                (self.load_u64(thread, Ptr(message)).ok()?, self.load_u32(thread, Ptr(message).plus(8)).ok()?)
+            }
+            _ => return None,
+        };
+        self.load_address(thread, (Ptr(address), length)).ok()
     }
 
     /// The first bytes of the data that a call sends.

@@ -10,7 +10,7 @@ use super::address::{read_address, write_address};
 use super::refusals::{IN_PROCESSES, refuse};
 use super::{answer, result};
 use crate::sim::host::{self, Host};
-use seedstorm::process::site::{Call, LONGEST_WORD, Site};
+use seedstorm::process::site::{Call, Site};
 use seedstorm_machine::net::{Answer, FIRST_DESCRIPTOR, Failure, Family, Sockets};
 
 /// Calls `act` with the sockets of the current node if this is the descriptor of one.
@@ -42,18 +42,15 @@ fn waiting(fd: c_int, act: impl FnOnce(&mut Sockets) -> Answer<c_int>) -> Option
     answer
 }
 
-/// Makes a call on a socket between its anchors. `sent` is the data that it sends.
+/// Makes a call on a socket between its anchors. `sent` is the data that it sends, and `to` the address that it names.
 fn anchored(
     fd: c_int,
     family: Call,
-    sent: impl Fn() -> Vec<u8>,
+    sent: &[u8],
+    to: Option<SocketAddr>,
     call: impl FnOnce() -> Option<c_int>,
 ) -> Option<c_int> {
-    let site = |host: &Host| {
-        // The other port is a random one.
-        let ends = [false, true].map(|of_peer| host.sockets.borrow_mut().address(fd, of_peer));
-        Some(Site::on_socket(family, ends.into_iter().flatten().map(|address| address.port()).min()?, &sent()))
-    };
+    let site = |host: &Host| host.sockets.borrow().site(fd, family, sent, to);
     let site = (fd >= FIRST_DESCRIPTOR).then(|| host::with(|host| host.site(|| site(host)))).flatten().flatten();
     if site.is_none() {
         return call();
@@ -165,7 +162,7 @@ pub(super) unsafe fn receive(
         }
         Ok(length as c_int)
     };
-    anchored(fd, Call::Recv, Vec::new, || waiting(fd, read)).map(|answer| answer as ssize_t)
+    anchored(fd, Call::Recv, &[], None, || waiting(fd, read)).map(|answer| answer as ssize_t)
 }
 
 /// # Safety
@@ -179,7 +176,7 @@ pub(super) unsafe fn send_all(
     // SAFETY: the caller provides the data.
     let from = (fd >= FIRST_DESCRIPTOR).then(|| unsafe { memory(from.cast::<u8>(), length) })?;
     let send = || waiting(fd, |sockets| Ok(sockets.send_to(fd, from, to)? as c_int));
-    anchored(fd, Call::Send, || from[..length.min(LONGEST_WORD)].to_vec(), send).map(|answer| answer as ssize_t)
+    anchored(fd, Call::Send, from, to, send).map(|answer| answer as ssize_t)
 }
 
 /// The buffers of a call that has several; `None` if it does not concern a node.
@@ -294,7 +291,7 @@ answer! {
 
     /// Accepts a connection.
     fn accept4(fd: c_int, address: *mut sockaddr, length: *mut socklen_t, flags: c_int) -> c_int =>
-        anchored(fd, Call::Accept, Vec::new, || waiting(fd, |sockets| {
+        anchored(fd, Call::Accept, &[], None, || waiting(fd, |sockets| {
             check_descriptor()?;
             let new = new_descriptor();
             let from = sockets.accept(fd, new, flags & libc::SOCK_NONBLOCK == 0)?;
