@@ -10,8 +10,8 @@ use crate::guest::{in_memory, path_of};
 
 /// The directory of [`OUTPUT`] and [`STOP_FAULTS`].
 pub const DIRECTORY: &str = "/run/antithesis";
-/// Each line that a program writes to this file is a [report](crate::Observer::report). It is not on the disk, so neither
-/// a truncation nor a power failure loses a line.
+/// Each line that a program writes to this file is a [report](crate::Observer::report). It is not on the disk, so
+/// neither a truncation nor a power failure loses a line.
 pub const OUTPUT: &str = "/run/antithesis/sdk.jsonl";
 /// A command whose argument is a number of seconds without faults.
 pub const STOP_FAULTS: &str = "/run/antithesis/stop_faults";

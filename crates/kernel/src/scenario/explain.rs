@@ -23,8 +23,8 @@ pub(super) fn explain(text: &str, value: &Value) -> Option<(String, String)> {
     None
 }
 
-/// The parser's error for a value that has none of the forms of `T`. It ends with what `T` expects, so comparing with it
-/// tells which type has refused a value, whatever the wording.
+/// The parser's error for a value that has none of the forms of `T`. It ends with what `T` expects, so comparing with
+/// it tells which type has refused a value, whatever the wording.
 fn refusal_of<T: DeserializeOwned>() -> String {
     json::from_value::<T>(&Value::Null).err().map(|error| error.message).unwrap_or_default()
 }

@@ -83,7 +83,7 @@ impl Sockets {
         self.contact(fd, to).map(|_| ())
     }
 
-    /// Notes that a socket for datagrams connects or sends to an address. Returns its port, and binds it if it has none.
+    /// Notes that a UDP socket connects or sends to an address. Returns its port, and binds it if it has none.
     fn contact(&mut self, fd: c_int, to: SocketAddr) -> Result<u16, c_int> {
         let socket = self.datagrams(fd)?;
         socket.contacted_port = Some(to.port());

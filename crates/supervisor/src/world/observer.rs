@@ -28,8 +28,8 @@ pub trait Observer {
         false
     }
 
-    /// Whether the program starts in advance, on a [preview](seedstorm_machine::files::Tree::preview) of its files. It is asked before each
-    /// system call.
+    /// Whether the program starts in advance, on a [preview](seedstorm_machine::files::Tree::preview) of its files.
+    /// It is asked before each system call.
     fn is_starting_up(&mut self) -> bool {
         false
     }
