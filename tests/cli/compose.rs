@@ -5,6 +5,7 @@
 mod assertions;
 mod commands;
 mod files;
+mod identity;
 mod images;
 mod init;
 mod input;

@@ -28,7 +28,7 @@ fn identifiers(text: &str) -> impl Iterator<Item = &str> {
 pub(crate) fn mentions<'a>(evidence: &'a Evidence, entries: &[Entry]) -> BTreeMap<&'a str, Vec<usize>> {
     // How often each word is in each value.
     let mut counts: BTreeMap<&str, BTreeMap<&str, usize>> = BTreeMap::new();
-    for (name, text) in evidence.values.iter().filter(|(name, _)| !IGNORED.contains(&name.as_str())) {
+    for (name, text) in evidence.details().filter(|(name, _)| !IGNORED.contains(&name.as_str())) {
         identifiers(text).for_each(|word| *counts.entry(word).or_default().entry(name).or_default() += 1);
     }
     // What a result has as often as it was expected is not what is wrong with it.

@@ -1,7 +1,7 @@
 //! Runs many seeds of many scenarios on all cores, as CI does.
 //!
 //! A campaign without failures is only worth something if it shows what was tested. Besides the failures
-//! ([`Finding`]s: failing runs with the same signature form one finding) it records coverage ([`Tally`]), and compares
+//! ([`Finding`]s: failing runs with the same identity form one finding) it records coverage ([`Tally`]), and compares
 //! it with what is required and with what is usual ([`Coverage`], [`Frequencies`]). It re-runs a sample of the seeds to
 //! check determinism ([`DeterminismCheck`]). The [`Results`] are plain data and do not depend on the number of cores.
 //! The results of all shards merge into those of the whole campaign.
@@ -31,7 +31,6 @@ pub use engine::{
     CampaignOptions, CampaignOutcome, ProgressListener, Recheck, StopReason, run, run_guided, run_rechecking,
 };
 pub use explored::Explored;
-pub(crate) use finding::BACKGROUND;
 pub use finding::{Artifacts, FailingRun, FailingSeed, FailureSignature, Finding};
 pub use frequencies::{FREQUENCIES_FILE, Frequencies, Share};
 pub use guided::{GuidedResults, GuidedSearch};

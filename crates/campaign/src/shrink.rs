@@ -2,7 +2,7 @@
 //!
 //! Removing a fault changes every later random draw. A violation can therefore disappear even if that fault did not
 //! cause it, and removing parts one by one would stop early. So a candidate counts if it violates the same property,
-//! with the same kind of evidence, under *any* of many fresh seeds of the network, the nodes or the workload. The
+//! for the same cause, under *any* of many fresh seeds of the network, the nodes or the workload. The
 //! passes are:
 //!
 //! 1. Cut off the run after the violation. Tie each fault of a program to the system call or log line before it.

@@ -78,7 +78,8 @@ use network::{Network, Ordinals};
 use node::{Slot, Table};
 use orchestration::Orchestration;
 pub use outcome::{
-    Counters, ENDLESS, Ending, Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC, PropertyCounts,
+    Counters, ENDLESS, Ending, Failure, FailureIdentity, FailureKind, Liveness, OperationCounts, Outcome, PANIC,
+    PropertyCounts,
 };
 use phases::PhaseState;
 use queue::Queue;

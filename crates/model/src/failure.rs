@@ -4,17 +4,24 @@
 //! varies between seeds, such as the replica, the time, and the values in a message.
 //!
 //! Files store a failure as [`Evidence`](crate::property::Evidence), with its cause in a value that reports do not
-//! show. No other code reads the sentences of that evidence, so they can be reworded freely.
+//! show. `write` has the sentences of that evidence, which can be reworded freely. `read` gets the cause back, and alone
+//! knows the sentences of versions 0.3 and 0.4, which stored no cause.
 
 mod exit;
-mod stored;
+mod read;
 mod test_case;
+mod write;
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 pub use exit::{Exit, signal_number};
-pub use stored::{FailedAssertion, FailedTest, LAST_OUTPUT, NotRecovered, ServiceExit, TestEnd};
+pub use read::{BACKGROUND, LAST_ERROR, has_wording_of_0_3};
 pub use test_case::TestCase;
+pub use write::{
+    BEFORE_SERVING, FailedAssertion, FailedTest, LAST_OUTPUT, NotRecovered, ServiceExit, TestEnd, before_serving,
+};
 
 /// Why a property was violated. The property itself names the test command or the assertion.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -28,6 +35,8 @@ pub enum FailureCause {
         status: Exit,
         /// False if it exited with an error code before it had answered any request.
         has_served: bool,
+        /// The panic or the uncaught exception in its last output, if there is one.
+        case: Option<TestCase>,
     },
     /// A test command has failed.
     Test {
@@ -45,10 +54,14 @@ pub enum FailureCause {
         /// What it has failed to do.
         symptom: Symptom,
     },
+    /// A protocol or a tokio service has panicked.
+    Panic(TestCase),
     /// A check of the protocol has failed.
     Other {
         /// The kind of its evidence, without the names of nodes.
         kind: String,
+        /// The names of the values in its evidence, likewise.
+        names: BTreeSet<String>,
     },
 }
 

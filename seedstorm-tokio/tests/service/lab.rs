@@ -11,7 +11,7 @@ use seedstorm_tokio::seedstorm::scenario::Document;
 use seedstorm_tokio::seedstorm::sim::{Failure, Record, RecordKind};
 
 /// One client and two servers, without faults. `more` adds sections.
-fn scenario(more: &str) -> Document {
+pub(crate) fn scenario(more: &str) -> Document {
     let comma = if more.is_empty() { "" } else { "," };
     let network = if more.contains("network") { "" } else { r#""network": { "latency": "1ms" },"# };
     let text = format!(

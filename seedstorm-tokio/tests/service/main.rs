@@ -9,6 +9,7 @@ mod crashes;
 mod disks;
 mod files;
 mod grpc;
+mod identity;
 #[cfg(feature = "programs")]
 mod installed;
 mod lab;

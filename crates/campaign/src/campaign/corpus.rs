@@ -74,6 +74,9 @@ impl fmt::Display for CorpusCase {
                 }
             }
             CorpusStatus::Broken { property, .. } => f.write_str(property),
+            CorpusStatus::Other { property, .. } if property == was => {
+                write!(f, "{property}, with another assertion or error than the saved one")
+            }
             CorpusStatus::Other { property, .. } => write!(f, "{property} instead of {was}"),
             CorpusStatus::Unusable { error } => f.write_str(error),
         }

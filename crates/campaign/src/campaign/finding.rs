@@ -1,6 +1,5 @@
-//! Groups failing runs: runs with the same signature form one finding.
+//! Groups failing runs: runs with the same identity form one finding.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -8,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::run::{SeedResult, SeedVerdict};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::Time;
-use seedstorm_kernel::sim::{Failure, FailureKind, LAST_ERROR};
+use seedstorm_kernel::sim::{Failure, FailureIdentity, FailureKind};
 use seedstorm_model::explain::Explanation;
+use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::Evidence;
 
 /// The signature of a failure: what went wrong, without details of a single run.
@@ -27,7 +27,7 @@ pub struct FailureSignature {
     pub names: Vec<String>,
 }
 
-/// All failing runs of a campaign with the same signature, whichever nodes it names.
+/// All failing runs of a campaign with the same [identity](Finding::identity).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Finding {
@@ -67,7 +67,7 @@ const LONGEST_REASON: usize = 400;
 
 impl FailingSeed {
     fn new(seed: Seed, evidence: &Evidence) -> Self {
-        let reason = match evidence.values.as_slice() {
+        let reason = match evidence.details().collect::<Vec<_>>().as_slice() {
             [] => evidence.kind.clone(),
             [(name, text)] if name == "why" => text.clone(),
             values => values.iter().map(|(name, text)| format!("{name} {text}")).collect::<Vec<_>>().join(", "),
@@ -143,56 +143,31 @@ impl FailureSignature {
     #[must_use]
     pub fn of(failure: &Failure) -> Self {
         let Failure { property, kind, evidence, .. } = failure;
-        let names = evidence.values.iter().map(|(name, _)| name.clone()).collect();
+        let names = evidence.details().map(|(name, _)| name.clone()).collect();
         Self { fault: *kind, property: property.clone(), kind: evidence.kind.clone(), names }
     }
 
-    /// The signature without the names of nodes and clients. It is the same wherever one bug strikes.
+    /// The signature without the names of nodes and clients. It does not tell the assertions of one test apart, as
+    /// [`Finding::identity`] does.
     #[must_use]
     pub fn anonymous(&self) -> Self {
-        let names = self.names.iter().filter(|name| !BACKGROUND.contains(&name.as_str()));
-        let names: BTreeSet<String> = names.map(|name| without_nodes(name)).collect();
-        // A checker has named the rule, and `c1` in that name is no client.
-        if self.property == "valid_history" && self.kind.starts_with("the checker ") {
-            return self.clone();
-        }
-        let kind = match self.kind.split_once(' ') {
-            // It begins with the name of a machine, which is that of its group and a number.
-            Some((host, rest)) if self.property == "clean_boot" => {
-                format!("{} {rest}", host.trim_end_matches(|char: char| char.is_ascii_digit()).trim_end_matches('-'))
-            }
-            _ => self.kind.clone(),
-        };
-        Self { kind: without_nodes(&kind), names: names.into_iter().collect(), ..self.clone() }
-    }
-}
-
-/// The values of evidence that only give background. Whether a failure has them does not make it another one.
-pub(crate) const BACKGROUND: [&str; 2] = [LAST_ERROR, "unsupported"];
-
-/// Takes the numbers out of `n3`, `c0`, `NodeId(3)` and `node 3`. A list of nodes becomes one.
-fn without_nodes(text: &str) -> String {
-    let is_number = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
-    let mut words: Vec<&str> = Vec::new();
-    // What separates names, or the nodes of a list.
-    for word in text.split(|c: char| c.is_whitespace() || "_,:.'\"()[]{}".contains(c)).filter(|word| !word.is_empty()) {
-        let last = words.last().copied().unwrap_or_default();
-        let are_all = |letter: &&str| {
-            word.split(['-', '>'])
-                .filter(|name| !name.is_empty())
-                .map(|name| name.strip_prefix(*letter))
-                .all(|number| number.is_some_and(is_number))
-        };
-        match ["n", "c"].into_iter().filter(|_| word.starts_with(['n', 'c'])).find(are_all) {
-            Some(letter) => words.extend((last != letter).then_some(letter)),
-            None if is_number(word) && ["node", "NodeId", "client", "ClientId"].contains(&last) => {}
-            None => words.push(word),
+        let values = self.names.iter().map(|name| (name.clone(), String::new())).collect();
+        match FailureCause::of(&Evidence { values, ..Evidence::new(&self.kind) }) {
+            FailureCause::Other { kind, names } => Self { kind, names: names.into_iter().collect(), ..self.clone() },
+            FailureCause::Exit { service, status, .. } => Self { kind: format!("{service} {status}"), ..self.clone() },
+            _ => self.clone(),
         }
     }
-    words.join(" ")
 }
 
 impl Finding {
+    /// What all of its runs have in common.
+    #[must_use]
+    pub fn identity(&self) -> FailureIdentity {
+        let cause = FailureCause::of(&self.first.evidence);
+        FailureIdentity { kind: self.shape.fault, property: self.shape.property.clone(), cause }
+    }
+
     /// The protocol's explanation of the cheapest run, if one was saved.
     #[must_use]
     pub fn explanation(&self) -> Option<&Explanation> {
@@ -234,7 +209,7 @@ impl Finding {
         Self { count: 0, branches: 1, failing_seeds: Vec::new(), ..self }
     }
 
-    /// Adds other runs with the same signature.
+    /// Adds other runs with the same identity.
     pub fn add(&mut self, other: Self) {
         self.count += other.count;
         self.branches += other.branches;
@@ -264,14 +239,14 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Merges findings into others, and sorts them by signature.
+/// Merges findings into others, and sorts them by identity.
 pub(super) fn merge(into: &mut Vec<Finding>, more: Vec<Finding>) {
     if more.is_empty() {
         return;
     }
     // Stored results may have been grouped by another rule.
     for finding in std::mem::take(into).into_iter().chain(more) {
-        match into.binary_search_by_key(&finding.shape.anonymous(), |known| known.shape.anonymous()) {
+        match into.binary_search_by_key(&finding.identity(), Finding::identity) {
             Ok(place) => into[place].add(finding),
             Err(place) => into.insert(place, finding),
         }
@@ -284,8 +259,8 @@ mod tests {
 
     fn finding(seed: u64, kind: &str, names: &[&str]) -> Finding {
         let [property, kind] = ["agreement", kind].map(str::to_owned);
+        let evidence = names.iter().fold(Evidence::new(&kind), |evidence, name| evidence.value(name, 0));
         let names = names.iter().map(|&name| name.to_owned()).collect();
-        let evidence = Evidence::new(&kind);
         let first = FailingRun {
             seed: Seed(seed),
             branch: None,

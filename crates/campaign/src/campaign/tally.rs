@@ -66,7 +66,7 @@ pub struct Tally {
     pub together: Together,
     /// The runs with the violation that the scenario expects, if it expects one.
     pub expected: Option<Finding>,
-    /// The runs that failed, grouped by signature.
+    /// The runs that failed, grouped by identity.
     pub findings: Vec<Finding>,
 }
 
@@ -184,7 +184,7 @@ impl Tally {
         self.slowest = self.slowest.into_iter().chain(other).max_by_key(key);
     }
 
-    /// Merges expected violations into one finding, whatever their signatures.
+    /// Merges expected violations into one finding, whatever their identities.
     fn merge_expected(&mut self, other: Option<Finding>) {
         match (&mut self.expected, other) {
             (Some(known), Some(other)) => known.add(other),

@@ -5,58 +5,27 @@ use std::collections::BTreeSet;
 
 use super::Element;
 use super::search::{Search, Trials, with_fresh_seeds};
-use crate::campaign::BACKGROUND;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{DIAGNOSIS, Failure, FailureKind};
+use seedstorm_model::failure::{BACKGROUND, FailureCause, has_wording_of_0_3};
 
-/// Evidence in the words of version 0.3, and in today's.
-const REWORDED: [[&str; 2]; 5] = [
-    [
-        "the healed core did not converge within the bound",
-        "the system did not recover in time after the faults stopped",
-    ],
-    [
-        "the healed core did not stay converged",
-        "the system recovered after the faults stopped, but not for long enough",
-    ],
-    ["the healed core had no stable leader", "there was no stable leader"],
-    ["clients wait for an answer from the healed core", "an answer for the waiting clients"],
-    ["a node refused to run", "a node stopped with an error"],
-];
-
-/// A stored failure in today's words, so that new runs can be compared with it.
-pub(super) fn reworded(failure: &Failure) -> Failure {
-    let mut failure = failure.clone();
-    let values = failure.evidence.values.iter_mut().map(|(_, text)| text);
-    for text in values.chain([&mut failure.evidence.kind]) {
-        for [old, new] in REWORDED {
-            *text = text.replace(old, new);
-        }
-    }
-    failure
+/// Whether a run shows the failure of a reproducer, which may come from another version of seedstorm or of the program.
+pub(super) fn is_stored_failure(now: &Failure, stored: &Failure) -> bool {
+    let identity = now.identity();
+    // A protocol's check can fail in several ways, and only its words tell them apart.
+    let is_other_check = matches!(identity.cause, FailureCause::Other { .. }) && identity != stored.identity();
+    stored.recurs_as(now) && !is_other_check && (has_same_reason(now, stored) || has_wording_of_0_3(&stored.evidence))
 }
 
-/// Whether `now` is a failure that version 0.3 described as `stored`. That version gave every exit of a program one
-/// signature, so any exit matches. It also did not say that the operations that clients waited for were final ones.
-pub(super) fn has_more_detail(now: &Failure, stored: &Failure) -> bool {
-    let mentions =
-        |failure: &Failure, words: &str| failure.evidence.values.iter().any(|(_, text)| text.contains(words));
-    let is_exit = stored.evidence.kind.starts_with("a node refused to run");
-    let is_wait = mentions(stored, "wait for an answer from the healed core")
-        && mentions(now, "wait for a final operation")
-        && now.evidence.kind == reworded(stored).evidence.kind;
-    now.property == stored.property && (is_exit || is_wait)
-}
-
-/// Whether two failures with one signature say the same about what is missing, apart from nodes and numbers. Whatever
-/// keeps a cluster from converging has the same signature.
+/// Whether two failures with one identity say the same about what is missing, apart from nodes and numbers. Whatever
+/// keeps a cluster from converging has the same identity.
 pub(super) fn has_same_reason(one: &Failure, other: &Failure) -> bool {
     one.kind != FailureKind::Liveness || words(one) == words(other)
 }
 
 fn words(failure: &Failure) -> BTreeSet<&str> {
     let is_reason = |name: &str| !DIAGNOSIS.contains(&name) && !BACKGROUND.contains(&name);
-    let reasons = failure.evidence.values.iter().filter(|(name, _)| is_reason(name));
+    let reasons = failure.evidence.details().filter(|(name, _)| is_reason(name));
     let words = reasons.flat_map(|(_, text)| text.split(|char: char| !char.is_alphanumeric()));
     words.filter(|word| !word.is_empty() && word.chars().all(char::is_alphabetic)).collect()
 }

@@ -8,7 +8,6 @@ use super::cause;
 use super::limits::Limits;
 use super::pool::{Finished, Pool, Started, Trial};
 use super::{Element, ShrinkBudget, ShrinkError, ShrinkListener};
-use crate::campaign::FailureSignature;
 use crate::runner::{Runner, runner_for};
 use seedstorm_base::ddmin::ddmin;
 use seedstorm_base::json;
@@ -23,8 +22,6 @@ use seedstorm_model::workload::ClientPolicy;
 pub(super) struct Search<'a> {
     pub(super) runner: &'a dyn Runner,
     pool: &'a Pool,
-    /// The failure signature that a candidate has to reproduce.
-    signature: FailureSignature,
     /// The failure as it was stored, until a run has reproduced it.
     stored: Option<Failure>,
     pub(super) best: Case,
@@ -110,11 +107,9 @@ impl<'a> Search<'a> {
         (stop, listener): (&'a AtomicBool, &'a dyn ShrinkListener),
     ) -> Result<Self, ShrinkError> {
         let stored = Some(failure.clone());
-        let failure = &cause::reworded(failure);
         let mut search = Self {
             runner,
             pool,
-            signature: FailureSignature::of(failure).anonymous(),
             stored,
             best: Case {
                 scenario: scenario.clone(),
@@ -142,9 +137,9 @@ impl<'a> Search<'a> {
         let first = search.run(&scenario);
         let goes_on = first.as_ref().is_some_and(|first| first.ended_at > Time::ZERO + scenario.run_for);
         // An older version may have described the evidence in other words.
-        if let Some(same) = first.as_ref().and_then(Outcome::failure).filter(|now| now.is_same(failure)) {
-            search.signature = FailureSignature::of(&same).anonymous();
-            search.best.failure = same;
+        let is_recorded = |now: &Failure| now.is_same(failure) && failure.recurs_as(now);
+        if let Some(same) = first.as_ref().and_then(Outcome::failure).filter(is_recorded) {
+            search.stored = Some(same);
         }
         match first {
             Some(outcome) if search.reproduces(&outcome) => search.set_best(scenario.clone(), outcome),
@@ -156,7 +151,6 @@ impl<'a> Search<'a> {
             _ => {}
         }
         search.stored = None;
-        search.signature = FailureSignature::of(&search.best.failure).anonymous();
         search.longest = failure.at.max(Time::ZERO + scenario.run_for);
         search.longest_faults = (goes_on && !search.is_liveness_failure()).then_some(scenario.run_for);
         search.has_injected_bug = scenario.bug.is_some() && search.correct_code_passes(&scenario);
@@ -294,13 +288,14 @@ impl<'a> Search<'a> {
         self.listener.shrunk(self.best.scenario.faults.timeline.len(), self.runs);
     }
 
-    /// Returns whether a run fails with the required signature.
+    /// Returns whether a run shows the failure that is being shrunk.
     pub(super) fn reproduces(&self, outcome: &Outcome) -> bool {
-        outcome.failure().is_some_and(|failure| {
-            let is_same = FailureSignature::of(&failure).anonymous() == self.signature
-                && cause::has_same_reason(&failure, &self.best.failure);
-            is_same || self.stored.as_ref().is_some_and(|stored| cause::has_more_detail(&failure, stored))
-        })
+        let Some(failure) = outcome.failure() else { return false };
+        let best = &self.best.failure;
+        match &self.stored {
+            Some(stored) => cause::is_stored_failure(&failure, stored),
+            None => failure.identity() == best.identity() && cause::has_same_reason(&failure, best),
+        }
     }
 
     /// Runs a scenario. Returns `None` if it cannot be run, or if the budget [is spent](Self::is_spent).
@@ -334,7 +329,7 @@ impl<'a> Search<'a> {
 
     /// Returns whether the failure is a liveness violation. Such a failure does not happen at a particular instant.
     pub(super) fn is_liveness_failure(&self) -> bool {
-        self.signature.fault == FailureKind::Liveness
+        self.best.failure.kind == FailureKind::Liveness
     }
 
     /// Returns the client settings of the best case.

@@ -57,8 +57,8 @@ struct SavedCase<'a> {
     runner: &'a dyn Runner,
     scenario: Scenario,
     plan: FaultPlan,
-    /// The property, if the file names one.
-    was: Option<String>,
+    /// The failure, if the file has one.
+    was: Option<Failure>,
     /// The digest of the run that violated it.
     digest: Option<Digest>,
     /// The violation that the scenario expects, which is therefore no failure.
@@ -83,10 +83,12 @@ impl<'a> SavedCase<'a> {
             return Ok(Self { runner, scenario, plan, was: None, digest: None, expected });
         }
         let (reproducer, runner, _) = replay::load_with_current_images(file, runners, console)?;
-        let was = reproducer.verdict.map(|verdict| verdict.property);
+        let was = reproducer.verdict;
         // Other runs of the scenario may show the violation that it expects. That is a failure only if it is this case.
         let expected = match &reproducer.scenario.expect {
-            Expect::Violates(property) if was.as_ref() != Some(property) => Some(property.clone()),
+            Expect::Violates(property) if was.as_ref().is_none_or(|was| was.property != *property) => {
+                Some(property.clone())
+            }
             _ => None,
         };
         let digest = reproducer.digest.filter(|_| was.is_some());
@@ -97,6 +99,7 @@ impl<'a> SavedCase<'a> {
     /// seeds can lead to another run, in which the bug does not show. Returns the property that it violated, and
     /// `None` for the status if interrupted.
     fn check(self, file: &Path, console: &Console) -> Result<(Option<String>, Option<CorpusStatus>), CliError> {
+        let was = self.was.as_ref().map(|failure| failure.property.clone());
         let (mut tries, mut events) = (0, 0);
         while tries == 0 || (tries <= TRIES && events < EVENTS) {
             let mut plan = self.plan.clone();
@@ -109,7 +112,7 @@ impl<'a> SavedCase<'a> {
             let options = RunOptions { stop: Some(interrupt::stop_flag()), ..RunOptions::default() };
             let result = self.runner.run(&self.scenario, plan, options)?;
             if result.interrupted {
-                return Ok((self.was, None));
+                return Ok((was, None));
             }
             if tries == 0 {
                 // Parts of the saved plan may no longer take effect.
@@ -121,21 +124,20 @@ impl<'a> SavedCase<'a> {
                 }
             }
             let failure = result.outcome.failure();
-            if let Some(Failure { property, kind, .. }) =
-                failure.filter(|failure| self.expected.as_ref() != Some(&failure.property))
-            {
-                let is_same = self.was.as_ref().is_none_or(|was| *was == property);
+            if let Some(failure) = failure.filter(|failure| self.expected.as_ref() != Some(&failure.property)) {
+                let is_same = self.was.as_ref().is_none_or(|was| was.recurs_as(&failure));
+                let Failure { property, kind, .. } = failure;
                 let now = if is_same {
                     CorpusStatus::Broken { property, kind }
                 } else {
                     CorpusStatus::Other { property, kind }
                 };
-                return Ok((self.was, Some(now)));
+                return Ok((was, Some(now)));
             }
             tries += 1;
             events += result.outcome.events;
         }
         let broke_in = self.scenario.broke_in;
-        Ok((self.was, Some(CorpusStatus::NotReproduced { tries: tries - 1, broke_in })))
+        Ok((was, Some(CorpusStatus::NotReproduced { tries: tries - 1, broke_in })))
     }
 }

@@ -23,11 +23,11 @@ use crate::report::campaign::crashes::{self, CrashFinding, CrashResults, TriedPo
 use crate::report::run::verdict::{absences, run_verdict};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
-use seedstorm_campaign::campaign::{FailureSignature, Job, ProgressListener};
+use seedstorm_campaign::campaign::{Job, ProgressListener};
 use seedstorm_campaign::crash_points::{CrashOptions, CrashPoint, points_of};
 use seedstorm_campaign::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::{Expect, FORMAT, Scenario, ScenarioError};
-use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::sim::{FailureIdentity, Outcome};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::anchor::Route;
@@ -98,7 +98,7 @@ struct Failed {
 struct Tally {
     /// How many crashes took place at each point.
     tried: BTreeMap<usize, usize>,
-    failed: BTreeMap<FailureSignature, Failed>,
+    failed: BTreeMap<FailureIdentity, Failed>,
     /// Whether a run has evaluated an invariant or an assertion.
     has_checked: bool,
     error: Option<ScenarioError>,
@@ -109,12 +109,12 @@ impl Tally {
         *self.tried.entry(crash.0).or_default() += usize::from(!outcome.plan.timeline.is_empty());
         self.has_checked |= !outcome.assertions.is_empty() || outcome.properties.iter().any(|line| line.evaluated > 0);
         let Some(failure) = outcome.failure() else { return };
-        let signature = FailureSignature::of(&failure).anonymous();
+        let identity = failure.identity();
         let mut failed =
-            self.failed.remove(&signature).unwrap_or(Failed { crashes: Vec::new(), first: outcome.clone() });
+            self.failed.remove(&identity).unwrap_or(Failed { crashes: Vec::new(), first: outcome.clone() });
         let place = failed.crashes.partition_point(|&other| other < crash);
         failed.crashes.insert(place, crash);
-        self.failed.insert(signature, if place == 0 { Failed { first: outcome, ..failed } } else { failed });
+        self.failed.insert(identity, if place == 0 { Failed { first: outcome, ..failed } } else { failed });
     }
 }
 

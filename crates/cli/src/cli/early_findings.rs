@@ -9,9 +9,8 @@ use super::failure_files::{FailureArgs, Runs};
 use super::progress::Progress;
 use super::scenario_campaign::scenario_path;
 use crate::report::terminal::clipped;
-use seedstorm_campaign::campaign::{
-    FailureSignature, Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult,
-};
+use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
+use seedstorm_kernel::sim::FailureIdentity;
 
 /// Listens to a campaign.
 pub(super) struct EarlyFindings<'a> {
@@ -19,7 +18,7 @@ pub(super) struct EarlyFindings<'a> {
     guided: Option<&'a GuidedSearch>,
     failures: &'a FailureArgs,
     progress: &'a Progress,
-    reported: Mutex<BTreeSet<FailureSignature>>,
+    reported: Mutex<BTreeSet<FailureIdentity>>,
     /// The reproducers that it has written and that were not there before.
     written: Mutex<Vec<PathBuf>>,
 }
@@ -59,7 +58,7 @@ impl ProgressListener for EarlyFindings<'_> {
 
 impl EarlyFindings<'_> {
     fn report(&self, finding: &Finding) {
-        if !self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(finding.shape.anonymous()) {
+        if !self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(finding.identity()) {
             return;
         }
         let evidence = clipped(&finding.first.evidence.to_string(), 300);

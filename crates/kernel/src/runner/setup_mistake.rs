@@ -6,23 +6,16 @@ use crate::sim::Outcome;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{Ratio, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_model::failure::BEFORE_SERVING;
+pub use seedstorm_model::failure::before_serving;
 use seedstorm_model::fault::{FaultPlan, Noise, SharedBoot};
 use seedstorm_model::property::{Evidence, Violation};
-
-/// The value of the evidence that marks an exit with an error before the program has served anything.
-const MARK: (&str, &str) = ("exited", "before it had answered any request");
 
 /// The seeds of the runs that must fail in the same way.
 const OTHER_SEEDS: [u64; 3] = [0x5e70_0001, 0x5e70_0002, 0x5e70_0003];
 
 /// The delay of each message in those runs, if the network must not lose any.
 const CALM_DELAY: Span = Span::ms(1);
-
-/// Marks the evidence of a program that exited with an error before it had served anything.
-#[must_use]
-pub fn before_serving(evidence: Evidence) -> Evidence {
-    evidence.text(MARK.0, MARK.1.to_owned())
-}
 
 /// Runs a plan with `run`. `groups` are those of the protocol; clients send their requests to the first two.
 ///
@@ -68,13 +61,13 @@ pub fn run_checked(
 fn is_suspect(outcome: &Outcome, scenario: &Scenario, groups: &[&str]) -> bool {
     let Some(Violation { evidence, .. }) = &outcome.violation else { return false };
     let is_asked = |node: &NodeId| scenario.nodes.layout(groups).is_ok_and(|layout| layout.group_of(*node) <= 1);
-    evidence.values.iter().any(|(name, text)| (name.as_str(), text.as_str()) == MARK)
+    evidence.get(BEFORE_SERVING.0) == Some(BEFORE_SERVING.1)
         && (!outcome.has_faults() && evidence.nodes.iter().all(is_asked)
             || outcome.by_operation.values().all(|counts| counts.ok == 0))
 }
 
 fn error(evidence: &Evidence) -> ScenarioError {
-    let details = evidence.values.iter().filter(|(name, _)| name != MARK.0);
+    let details = evidence.details().filter(|(name, _)| name != BEFORE_SERVING.0);
     let details: Vec<String> = details.map(|(name, text)| format!("{name}: {text}")).collect();
     let message = format!(
         "{}; {}. The program exits before it answers any request, also without faults under {} other seeds, so check \

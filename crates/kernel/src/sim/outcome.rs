@@ -16,6 +16,7 @@ use seedstorm_base::ids::{NodeSet, OpId};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::Answer;
+use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
 use seedstorm_model::orchestrator::Assertions;
@@ -160,6 +161,29 @@ impl Failure {
     pub fn is_same(&self, other: &Self) -> bool {
         (&self.property, self.kind, self.at) == (&other.property, other.kind, other.at)
     }
+
+    /// What this failure has in common with the other failures of the same bug in the same code.
+    #[must_use]
+    pub fn identity(&self) -> FailureIdentity {
+        FailureIdentity { kind: self.kind, property: self.property.clone(), cause: FailureCause::of(&self.evidence) }
+    }
+
+    /// Whether `now` shows this stored failure [again](FailureCause::recurs), possibly in edited code.
+    #[must_use]
+    pub fn recurs_as(&self, now: &Self) -> bool {
+        self.kind == now.kind && self.property == now.property && FailureCause::recurs(&self.evidence, &now.evidence)
+    }
+}
+
+/// Which bug a failure shows. Failures with one identity form one finding.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FailureIdentity {
+    /// The way in which the run failed.
+    pub kind: FailureKind,
+    /// The name of the violated property.
+    pub property: String,
+    /// Why it was violated.
+    pub cause: FailureCause,
 }
 
 impl Outcome {

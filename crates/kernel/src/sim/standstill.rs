@@ -3,6 +3,7 @@
 use super::Sim;
 use super::kinds::KindCounts;
 use seedstorm_base::ids::{NodeId, NodeSet};
+pub use seedstorm_model::failure::LAST_ERROR;
 use seedstorm_model::process::{NodeStatus, Process};
 use seedstorm_model::property::{ClusterView, Evidence, Properties};
 use seedstorm_model::workload::Workload;
@@ -10,9 +11,6 @@ use seedstorm_model::workload::Workload;
 /// The names of the values that the kernel adds to the evidence of such a failure. They describe the run, and can
 /// differ between runs that fail for one reason.
 pub const DIAGNOSIS: [&str; 3] = ["first wrong step", "since the heal", "nodes"];
-
-/// The name of one more such value, which only nodes with a [last error](Process::last_error) have.
-pub const LAST_ERROR: &str = "last error";
 
 /// At most this many nodes are described.
 const LISTED: usize = 7;

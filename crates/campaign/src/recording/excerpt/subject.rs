@@ -47,7 +47,7 @@ type Stamped = (KeptRecord, u32);
 
 impl SubjectRecorder {
     pub(super) fn new(evidence: Option<&Evidence>) -> Self {
-        let values = evidence.into_iter().flat_map(|evidence| &evidence.values);
+        let values = evidence.into_iter().flat_map(Evidence::details);
         let mut names: Vec<Name> = Vec::new();
         for name in values.flat_map(|(name, value)| names_in(name, value)) {
             if !names.contains(&name) {

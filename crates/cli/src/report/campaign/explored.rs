@@ -18,7 +18,7 @@ pub(super) fn details(scenario: &ScenarioResults, explored: &Explored, format: T
     add_story(&mut out, explored);
     if let Some(finding) = finding(scenario) {
         out.row_in(TextStyle::Bad, "violation", &finding.shape.kind);
-        for (name, value) in &finding.first.evidence.values {
+        for (name, value) in finding.first.evidence.details() {
             out.row("", &format!("{name} {}", clipped(value, 400)));
         }
         finding.kept.iter().for_each(|artifacts| add_artifacts(&mut out, artifacts));

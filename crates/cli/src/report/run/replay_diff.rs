@@ -7,6 +7,7 @@ use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural};
 use seedstorm_campaign::revision::revision;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
+use seedstorm_model::failure::FailureCause;
 
 /// The differences between a replay and its reproducer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -30,10 +31,12 @@ pub struct ReplayDiff {
     pub unexplained: bool,
 }
 
-/// Whether a run violates the property that a reproducer has recorded, or passes as that one did.
+/// Whether a run shows the failure that a reproducer has recorded, or passes as that one did.
 pub(crate) fn has_same_verdict(reproducer: &Reproducer, outcome: &Outcome) -> bool {
-    let name = |failure: &Failure| (failure.kind, failure.property.clone());
-    reproducer.verdict.as_ref().map(name) == outcome.failure().as_ref().map(name)
+    match (&reproducer.verdict, outcome.failure()) {
+        (Some(was), Some(is)) => was.recurs_as(&is),
+        (was, is) => was.is_none() && is.is_none(),
+    }
 }
 
 impl ReplayDiff {
@@ -47,6 +50,9 @@ impl ReplayDiff {
         let is_same_run = reproducer.digest == Some(outcome.digest);
         let is_same = match (was, is) {
             (Some(was), Some(is)) if is_same_run => was.is_same(is),
+            (Some(was), Some(is)) if !matches!(is.identity().cause, FailureCause::Other { .. }) => {
+                was.is_same(is) && was.recurs_as(is)
+            }
             _ => was == is,
         };
         if has_verdict && !is_same {

@@ -222,7 +222,7 @@ const MAX_LISTED_NODES: usize = 24;
 
 /// Evidence as reports show it: the values that seedstorm has written itself have the names of nodes, and plain labels.
 pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> Evidence {
-    let mut evidence = evidence.clone();
+    let mut evidence = Evidence { values: evidence.details().cloned().collect(), ..evidence.clone() };
     let [_, since_faults, _] = DIAGNOSIS;
     for (name, text) in evidence.values.iter_mut().filter(|(name, _)| DIAGNOSIS.contains(&name.as_str())) {
         *text = names.replace_in(text);

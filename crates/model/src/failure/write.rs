@@ -1,4 +1,4 @@
-//! Converts between the cause of a failure and its evidence, which is the form that files store.
+//! Creates the evidence of failed services, tests and assertions: sentences for the reader, and the cause.
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
@@ -9,8 +9,14 @@ use crate::evidence::{CAUSE, Evidence};
 /// The name of the value that holds the last lines that a program has printed.
 pub const LAST_OUTPUT: &str = "last output";
 
-/// The name of the value that marks an exit with an error code before the program has answered any request.
-const BEFORE_SERVING: &str = "exited";
+/// The name and the text of the value that [`before_serving`] adds.
+pub const BEFORE_SERVING: (&str, &str) = ("exited", "before it had answered any request");
+
+/// Marks the evidence of a program that exited with an error code before it had answered any request.
+#[must_use]
+pub fn before_serving(evidence: Evidence) -> Evidence {
+    evidence.text(BEFORE_SERVING.0, BEFORE_SERVING.1.to_owned())
+}
 
 /// The program of a service has ended, although it should run.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +29,7 @@ pub struct ServiceExit<'a> {
     pub exit: Exit,
     /// The name of the program.
     pub program: &'a str,
-    /// The last lines that it has printed.
+    /// The last lines that it has printed, separated by semicolons.
     pub last_output: &'a str,
     /// Whether it has answered any request. Use `true` if that is not known.
     pub has_served: bool,
@@ -43,9 +49,10 @@ impl ServiceExit<'_> {
         evidence = evidence.text("program", program.to_owned());
         let has_served = has_served || !exit.is_error_code();
         if !has_served {
-            evidence = evidence.text(BEFORE_SERVING, "before it had answered any request".to_owned());
+            evidence = before_serving(evidence);
         }
-        FailureCause::Exit { service: service.to_owned(), status: exit, has_served }.add_to(evidence)
+        let case = TestCase::of_error(&last_output.replace("; ", "\n"));
+        FailureCause::Exit { service: service.to_owned(), status: exit, has_served, case }.add_to(evidence)
     }
 }
 
@@ -153,13 +160,6 @@ fn or_none(output: &str) -> String {
 }
 
 impl FailureCause {
-    /// The cause of the failure that has this evidence.
-    #[must_use]
-    pub fn of(evidence: &Evidence) -> Self {
-        let stated = evidence.get(CAUSE).and_then(|json| serde_json::from_str(json).ok());
-        stated.unwrap_or_else(|| Self::Other { kind: evidence.kind.clone() })
-    }
-
     fn add_to(&self, evidence: Evidence) -> Evidence {
         evidence.text(CAUSE, serde_json::to_string(self).expect("a cause has only strings and numbers"))
     }

@@ -1,0 +1,201 @@
+//! Reads the cause of a failure from its evidence, and compares stored failures with new ones.
+//!
+//! The sentences in this file are those of released versions. They must not change with the ones that are written.
+
+use super::{Exit, FailureCause, Symptom, TestCase, signal_number};
+use crate::evidence::{CAUSE, Evidence};
+
+/// The name of the value that holds the [last error](crate::process::Process::last_error) in a node's log.
+pub const LAST_ERROR: &str = "last error";
+
+/// The values of evidence that only give background. Whether a failure has them does not make it another one.
+pub const BACKGROUND: [&str; 2] = [LAST_ERROR, "unsupported"];
+
+/// Evidence in the words of version 0.3, and of version 0.4.
+const REWORDED: [[&str; 2]; 5] = [
+    [
+        "the healed core did not converge within the bound",
+        "the system did not recover in time after the faults stopped",
+    ],
+    [
+        "the healed core did not stay converged",
+        "the system recovered after the faults stopped, but not for long enough",
+    ],
+    ["the healed core had no stable leader", "there was no stable leader"],
+    ["clients wait for an answer from the healed core", "an answer for the waiting clients"],
+    ["a node refused to run", "a node stopped with an error"],
+];
+
+/// Whether version 0.3 has written this evidence in words that have changed since.
+#[must_use]
+pub fn has_wording_of_0_3(evidence: &Evidence) -> bool {
+    let text = evidence.to_string();
+    REWORDED.iter().any(|[old, _]| text.contains(old))
+}
+
+impl FailureCause {
+    /// The cause of the failure that has this evidence.
+    #[must_use]
+    pub fn of(evidence: &Evidence) -> Self {
+        let stated = evidence.get(CAUSE).and_then(|json| serde_json::from_str(json).ok());
+        stated
+            .or_else(|| Self::of_panic(evidence))
+            .or_else(|| Self::of_0_4(evidence))
+            .unwrap_or_else(|| other(evidence))
+    }
+
+    /// Whether a run of possibly edited code shows a stored failure of the same property again.
+    ///
+    /// A stored failure without a case matches any case. One of a protocol's own check matches every failure, because
+    /// the protocol may have reworded its evidence.
+    #[must_use]
+    pub fn recurs(stored: &Evidence, now: &Evidence) -> bool {
+        let (mut old, mut new) = (Self::of(stored), Self::of(now));
+        if let Self::Exit { service, .. } | Self::NotRecovered { service, .. } = &mut new
+            && stored.get(CAUSE).is_none()
+        {
+            *service = without_replica(service);
+        }
+        let is_same_case = match (old.take_case(), new.take_case()) {
+            (Some(old), Some(new)) => old.recurs_as(&new),
+            (old, _) => old.is_none(),
+        };
+        matches!(old, Self::Other { .. }) || old == new && is_same_case
+    }
+
+    fn take_case(&mut self) -> Option<TestCase> {
+        match self {
+            Self::Exit { case, .. } | Self::Test { case, .. } => case.take(),
+            Self::Panic(case) => Some(std::mem::take(case)),
+            _ => None,
+        }
+    }
+
+    /// The evidence of a panic has the words of Rust's own report.
+    fn of_panic(evidence: &Evidence) -> Option<Self> {
+        let report = &evidence.kind[evidence.kind.find("panicked at ")?..];
+        TestCase::of_error(&format!("{report}\n{}", evidence.get("message").unwrap_or_default())).map(Self::Panic)
+    }
+
+    fn of_0_4(evidence: &Evidence) -> Option<Self> {
+        let kind = evidence.kind.as_str();
+        if ["the assertion was false", "code that must be unreachable was reached"].contains(&kind) {
+            return Some(Self::Assertion);
+        }
+        evidence.get("last output").or(evidence.get("last exit"))?;
+        if let Some(end) = kind.strip_prefix("the test ") {
+            return Some(Self::Test { status: exit_of_0_4(end), case: None });
+        }
+        let (host, what) = kind.split_once(' ')?;
+        let service = without_replica(host);
+        if let Some(status) = exit_of_0_4(what) {
+            return Some(Self::Exit { service, status, has_served: evidence.get("exited").is_none(), case: None });
+        }
+        let symptom = match what.split_once(" within ")?.0 {
+            "has not finished" => Symptom::Unfinished,
+            "has not passed its health check" => Symptom::Unhealthy,
+            "has not stayed up" => Symptom::Unstable,
+            _ => return None,
+        };
+        Some(Self::NotRecovered { service, symptom })
+    }
+}
+
+fn exit_of_0_4(text: &str) -> Option<Exit> {
+    match text.rsplit_once(' ')? {
+        ("exited with code", code) => code.parse().ok().map(Exit::Code),
+        ("crashed with" | "was killed by" | "was killed by signal", signal) => signal_number(signal).map(Exit::Signal),
+        _ => None,
+    }
+}
+
+/// Version 0.4 stored only the name of the machine, which is usually that of its service and a number.
+fn without_replica(host: &str) -> String {
+    host.trim_end_matches(|char: char| char.is_ascii_digit()).trim_end_matches('-').to_owned()
+}
+
+fn other(evidence: &Evidence) -> FailureCause {
+    let names = evidence.details().filter(|(name, _)| !BACKGROUND.contains(&name.as_str()));
+    let mut kind = evidence.kind.clone();
+    for [old, new] in REWORDED {
+        kind = kind.replace(old, new);
+    }
+    // A checker has named the rule, and `c1` in that name is no client.
+    if !kind.starts_with("the checker ") {
+        kind = without_nodes(&kind);
+    }
+    FailureCause::Other { kind, names: names.map(|(name, _)| without_nodes(name)).collect() }
+}
+
+/// Takes the numbers out of `n3`, `c0`, `NodeId(3)` and `node 3`. A list of nodes becomes one.
+fn without_nodes(text: &str) -> String {
+    let is_number = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
+    let mut words: Vec<&str> = Vec::new();
+    // What separates names, or the nodes of a list.
+    for word in text.split(|c: char| c.is_whitespace() || "_,:.'\"()[]{}".contains(c)).filter(|word| !word.is_empty()) {
+        let last = words.last().copied().unwrap_or_default();
+        let are_all = |letter: &&str| {
+            word.split(['-', '>'])
+                .filter(|name| !name.is_empty())
+                .map(|name| name.strip_prefix(*letter))
+                .all(|number| number.is_some_and(is_number))
+        };
+        match ["n", "c"].into_iter().filter(|_| word.starts_with(['n', 'c'])).find(are_all) {
+            Some(letter) => words.extend((last != letter).then_some(letter)),
+            None if is_number(word) && ["node", "NodeId", "client", "ClientId"].contains(&last) => {}
+            None => words.push(word),
+        }
+    }
+    words.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::ids::NodeId;
+    use seedstorm_base::time::Span;
+
+    use super::*;
+    use crate::failure::{NotRecovered, ServiceExit};
+
+    fn exit(service: &str, exit: Exit, last_output: &str) -> Evidence {
+        ServiceExit { service, host: service, exit, program: "db", last_output, has_served: true, hint: None }
+            .evidence()
+    }
+
+    fn of_0_4(kind: &str, value: &str) -> Evidence {
+        Evidence::new(kind).text(value, "none".to_owned())
+    }
+
+    #[test]
+    fn a_stated_cause_does_not_depend_on_the_sentence() {
+        let evidence = exit("db1", Exit::Code(1), "");
+        let reworded = Evidence { kind: "something else".to_owned(), ..evidence.clone() };
+        assert_eq!(FailureCause::of(&reworded), FailureCause::of(&evidence));
+        assert!(!FailureCause::recurs(&evidence, &exit("db2", Exit::Code(1), "")));
+        assert!(!evidence.to_string().contains(CAUSE));
+    }
+
+    #[test]
+    fn exits_differ_by_their_uncaught_error_but_not_by_their_log() {
+        let cause = |last_output| FailureCause::of(&exit("db", Exit::Code(1), last_output));
+        assert_eq!(cause("ready; stopping"), cause("compacting; stopping now"));
+        assert_eq!(cause("ready; KeyError: 'a'"), cause("compacting; KeyError: 'b'"));
+        assert_ne!(cause("ready; AssertionError: gap at 3"), cause("ready; AssertionError: bad checksum"));
+        assert_ne!(cause("panicked at src/a.rs:1:5:; no"), cause("panicked at src/a.rs:2:5:; no"));
+    }
+
+    #[test]
+    fn the_failures_of_0_4_recur() {
+        let stored = of_0_4("db1 crashed with SIGSEGV", "last output");
+        for service in ["db", "db1"] {
+            assert!(FailureCause::recurs(&stored, &exit(service, Exit::Signal(11), "panic: no log")));
+        }
+        assert!(!FailureCause::recurs(&stored, &exit("db", Exit::Code(1), "")));
+        assert!(!FailureCause::recurs(&stored, &exit("cache", Exit::Signal(11), "")));
+
+        let (node, symptom, within) = (NodeId(0), Symptom::Unstable, Span::secs(5));
+        let now = NotRecovered { node, service: "db", host: "db-1", symptom, within, detail: "" }.evidence();
+        assert!(FailureCause::recurs(&of_0_4("db-2 has not stayed up within 60s", "last exit"), &now));
+        assert!(!FailureCause::recurs(&of_0_4("db-2 has not finished within 60s", "last exit"), &now));
+    }
+}
