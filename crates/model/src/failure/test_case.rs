@@ -26,6 +26,7 @@ const HEADINGS: [&str; 7] = [
 /// How a language or a test runner reports an error.
 struct Format {
     /// Matches the report, with the optional groups `error`, `message` and `stack`. The last match counts.
+    /// The group `continued` matches if the program has printed more, and so may have handled the error.
     report: &'static str,
     /// Matches a frame, with the groups `file` and `line`, and optionally `function` and `code`.
     frame: &'static str,
@@ -52,7 +53,7 @@ const FORMATS: [Format; 8] = [
     },
     // Python
     Format {
-        report: r"(?m)(?<stack>^  File .*\n(?:  .*\n)*)(?<error>[\w.]+):? ?(?<message>.*)",
+        report: r"(?m)(?<stack>^  File .*\n(?:  .*\n)*)(?<error>[\w.]+):? ?(?<message>.*)(?<continued>\n\w)?",
         frame: r#"File "(?<file>.*)", line (?<line>\d+), in (?<function>.*)(?:\n    (?<code>.*))?"#,
         is_innermost_first: false,
     },
@@ -141,9 +142,13 @@ impl TestCase {
         FORMATS.iter().find_map(|format| {
             let report = regex(format.report).captures_iter(text).last()?;
             let error = group(&report, "error");
+            let is_assertion = regex(ASSERTION_ERROR).is_match(error);
+            if !is_assertion && report.name("continued").is_some() {
+                return None;
+            }
             Some(Self {
                 test: String::new(),
-                error: if regex(ASSERTION_ERROR).is_match(error) { "" } else { error }.to_owned(),
+                error: if is_assertion { "" } else { error }.to_owned(),
                 frames: own_frames(group(&report, "stack"), format),
                 message: without_values(group(&report, "message")),
             })

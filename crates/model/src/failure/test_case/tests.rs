@@ -51,6 +51,11 @@ fn a_message_does_not_count_where_there_is_a_place() {
 }
 
 #[test]
+fn an_exception_that_was_only_logged_does_not_count() {
+    assert_eq!(case(&(output("python-connection") + "lost 3 orders\n")), case("lost 7 orders\n"));
+}
+
+#[test]
 fn later_failures_of_a_suite_do_not_count() {
     let two = output("unittest");
     let one = format!("{}\nFAILED (failures=1)\n", &two[..two.rfind("\n=====").unwrap()]);
