@@ -32,7 +32,8 @@ fn fragile() -> Service {
 
 #[test]
 fn each_assertion_is_one_finding() {
-    let faults = r#""faults": { "kill": { "every": "4s" }, "pause": { "every": "2s", "lasts": ["2s", "4s"] } }"#;
+    let faults = r#""faults": { "kill": { "every": "4s", "down": "10ms" },
+        "pause": { "every": "2s", "lasts": ["2s", "4s"] } }"#;
     let check = Check::new(seedstorm_tokio::runner(fragile), scenario(faults)).unwrap();
     let findings = check.tally(30).findings;
     assert_eq!(findings.iter().filter(|finding| finding.name() == "panic").count(), 2, "{findings:#?}");
