@@ -4,8 +4,8 @@
 //! varies between seeds, such as the replica, the time, and the values in a message.
 //!
 //! Files store a failure as [`Evidence`](crate::property::Evidence), with its cause in a value that reports do not
-//! show. `write` has the sentences of that evidence, which can be reworded freely. `read` gets the cause back, and alone
-//! knows the sentences of versions 0.3 and 0.4, which stored no cause.
+//! show. `write` has the sentences of that evidence, which can be reworded freely. `read` gets the cause back, and
+//! alone knows the sentences of versions 0.3 and 0.4, which stored no cause.
 
 mod exit;
 mod read;

@@ -177,10 +177,13 @@ mod tests {
 
     #[test]
     fn exits_differ_by_their_uncaught_error_but_not_by_their_log() {
-        let cause = |last_output| FailureCause::of(&exit("db", Exit::Code(1), last_output));
+        let cause = |last_output: &str| FailureCause::of(&exit("db", Exit::Code(1), last_output));
         assert_eq!(cause("ready; stopping"), cause("compacting; stopping now"));
         assert_eq!(cause("ready; KeyError: 'a'"), cause("compacting; KeyError: 'b'"));
         assert_ne!(cause("ready; AssertionError: gap at 3"), cause("ready; AssertionError: bad checksum"));
+        let unequal = |message: &str| format!("assertion `left == right` failed: {message}; left: 1; right: 2");
+        let (gap, checksum) = (unequal("gap"), unequal("bad checksum"));
+        assert_ne!(cause(&gap), cause(&checksum));
         assert_ne!(cause("panicked at src/a.rs:1:5:; no"), cause("panicked at src/a.rs:2:5:; no"));
     }
 

@@ -44,7 +44,7 @@ impl Format {
 }
 
 /// The first format that matches is used.
-const FORMATS: [Format; 8] = [
+const FORMATS: [Format; 9] = [
     // pytest
     Format {
         report: r"(?m)\A(?<stack>(?s:.*)^[^E].*\nE   +(?:(?<error>[\w.]+)(?::|$))? ?(?<message>.*)(?s:.*))",
@@ -70,6 +70,8 @@ const FORMATS: [Format; 8] = [
         r#"(?m)^ *(?:Exception in thread ".*" )?(?<error>[\w.$]*(?:Error|Exception|Failure))\b[^:\n]*:? ?"#,
         r"(?<message>.*)\n(?:.*\n)*?(?<stack>(?:[ \t]+at .*\n?)+)",
     )),
+    // Rust's `assert_eq!`, if the line with its place has been cut off
+    Format::new(r"(?m)^assertion `left .= right` (?<message>failed.*)"),
     // A final error whose stack has been removed
     Format::new(r"(?m)^(?<error>[\w.]*(?:Error|Exception))(?:: (?<message>.*))?\s*\z"),
 ];
