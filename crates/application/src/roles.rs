@@ -1,9 +1,13 @@
 //! Infers the role of a service for which the scenario states none.
+//!
+//! The names `test` and `tests` state a role. Any other name is only a hint: the trial run can overrule it, and a note
+//! tells the user what was assumed.
 
 use seedstorm_kernel::scenario::Scenario;
 use serde_json::Value;
 
 use crate::spec::{Application, PROTOCOL, Role, Service};
+use crate::stored::{self, StatedRole};
 
 /// A service is taken for a test if it has one of these names, or if its name ends with one.
 const TEST_NAMES: [&str; 7] = ["test", "tests", "sut", "e2e", "pytest", "tester", "test-runner"];
@@ -15,6 +19,12 @@ const JOB_NAMES: [&str; 7] = ["migrat", "init", "setup", "seed", "bootstrap", "c
 pub fn has_name_of_test(name: &str) -> bool {
     let name = name.replace('_', "-");
     TEST_NAMES.iter().filter_map(|test| name.strip_suffix(test)).any(|start| start.is_empty() || start.ends_with('-'))
+}
+
+/// Whether a name that [suggests a test](has_name_of_test) could also be that of a server, as `db-test` could.
+#[must_use]
+pub fn is_ambiguous(name: &str) -> bool {
+    !matches!(name, "test" | "tests")
 }
 
 fn has_name_of_job(name: &str) -> bool {
@@ -34,15 +44,38 @@ pub(crate) fn role_after_success(service: &Service, application: &Application) -
 /// Says which roles were inferred. `stated` is the scenario as its file has it, before the trial run completed it.
 #[must_use]
 pub fn notes(stated: &Value, completed: &Scenario) -> Vec<String> {
+    let Some(Ok(application)) = (completed.protocol == PROTOCOL).then(|| Application::of(completed)) else {
+        return Vec::new();
+    };
+    let stated_role = |service: &Service| stored::stated_role(stated, &service.group);
+    let is_found_test = |service: &Service| service.role == Role::Test && stated_role(service) == StatedRole::None;
+    let has_stated_tests = application.services.iter().any(|it| !it.tests.is_empty() && !is_found_test(it));
     let mut notes = Vec::new();
-    for (name, layer) in completed.params_of.iter().filter(|_| completed.protocol == PROTOCOL) {
-        for role in ["job", "test"] {
-            if layer.contains_key(role) && stated["params_of"][name].get(role).is_none() {
-                notes.push(format!(
-                    "{name} exits with 0, so it is treated as a {role}; set `job: false` to prevent that"
-                ));
+    for service in application.first_of_groups() {
+        let note = match (stated_role(service), service.role) {
+            (StatedRole::TestByName, Role::Test) => {
+                "is treated as a test because of its name; if it is none, give it the setting `test: false`"
             }
-        }
+            (StatedRole::TestByName, _) => {
+                "has the name of a test, but it listens on a port and does not exit, so it is treated as a service"
+            }
+            (StatedRole::None, Role::Test) => {
+                "exits with 0, so it is treated as a test; set `job: false` to prevent that"
+            }
+            // Another service may have made it a job by waiting for it to complete.
+            (StatedRole::None, Role::Job) if !service.settings.job => continue,
+            (StatedRole::None, Role::Job)
+                if has_name_of_job(&service.group) && !has_stated_tests && !is_awaited(service, &application) =>
+            {
+                "exits with 0 and has the name of a job, so it is treated as a job; if it is the test, give it the \
+                 setting `test: once`"
+            }
+            (StatedRole::None, Role::Job) => {
+                "exits with 0, so it is treated as a job; set `job: false` to prevent that"
+            }
+            _ => continue,
+        };
+        notes.push(format!("{} {note}", service.group));
     }
     notes
 }

@@ -159,6 +159,10 @@ pub struct Settings {
     /// "eventually" or "finally" (after the faults have stopped).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test: Option<When>,
+    /// Whether `test` is only a guess from the name of the service, such as `db-test`. If the service turns out to be a
+    /// server in the trial run, it is treated as one. seedstorm sets this field itself.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub test_by_name: bool,
     /// Tests that run on the same machine as the program, such as `[{"command": "sh check.sh", "when": "finally"}]`. A
     /// test passes if it exits with code 0. `when` takes the same values as `test`, and defaults to "once".
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -308,6 +312,7 @@ impl Default for Settings {
             job: false,
             restart: None,
             test: None,
+            test_by_name: false,
             tests: Vec::new(),
             test_timeout: None,
             wait_for_setup: false,

@@ -158,6 +158,25 @@ pub fn images_of_upgrades(scenario: &Scenario) -> Vec<String> {
 // The functions below work on JSON that may not be valid yet, such as a reproducer of a later version, or a file with
 // randomized settings.
 
+/// What a file says about the role of a group.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum StatedRole {
+    None,
+    TestByName,
+    Explicit,
+}
+
+pub(crate) fn stated_role(scenario: &Value, group: &str) -> StatedRole {
+    let layers = [&scenario["params_of"][group], &scenario["params"]];
+    if layers[0]["test_by_name"] == true {
+        StatedRole::TestByName
+    } else if layers.iter().any(|layer| !layer["test"].is_null() || layer["job"] == true) {
+        StatedRole::Explicit
+    } else {
+        StatedRole::None
+    }
+}
+
 /// Removes the digests of images, so that their names stand for whatever they name today.
 pub fn unpin_images(params: &mut Layer) {
     params.remove("image_digests");

@@ -6,6 +6,7 @@ mod overrides;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
+use seedstorm_application::roles::is_ambiguous;
 use seedstorm_application::settings::{Healthcheck, ImageBuild, RestartPolicy, Settings, When};
 use seedstorm_application::stored;
 
@@ -56,7 +57,13 @@ impl<'a> Machine<'a> {
         self.set_mapping("ulimits", |settings| settings.ulimits.clone_from(&service.ulimits));
         self.set("read_only", |settings| settings.read_only_root = service.read_only);
         self.set("", |settings| settings.init = Some(service.init));
-        self.set("", |settings| settings.test = is_test.then_some(When::Once));
+        if is_test {
+            let is_guess = !self.shared.contains_key("test") && is_ambiguous(self.name);
+            self.set("", |settings| {
+                settings.test = Some(When::Once);
+                settings.test_by_name = is_guess;
+            });
+        }
         self.add_overrides();
     }
 

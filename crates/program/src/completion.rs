@@ -40,6 +40,6 @@ impl TrialRunner for Trials<'_> {
         let (mut result, context) = context.enter(|| self.0.run(scenario, plan, RunOptions::default()));
         let names = || Application::of(scenario).map(|application| application.names()).unwrap_or_default();
         run::add_findings(&context, &mut result, &names);
-        TrialRun { outcome: result.map(|result| result.outcome), report: context.trial }
+        TrialRun { outcome: result.map(|result| result.outcome), report: context.trial, listening: context.listening }
     }
 }

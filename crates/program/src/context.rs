@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::lifecycle::{Purpose, TrialReport};
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_search::route::Recorder;
 
@@ -46,6 +47,8 @@ pub(crate) struct RunContext {
     pub(crate) route: Option<Recorder>,
     /// The result of a trial run.
     pub(crate) trial: TrialReport,
+    /// The nodes that have listened on a reachable port, in a trial run.
+    pub(crate) listening: BTreeSet<NodeId>,
 }
 
 impl RunContext {

@@ -1,6 +1,7 @@
 //! Commands as tests.
 
 use super::{assert_has, expect, project, timed_log};
+use crate::require::require;
 
 #[test]
 fn the_exit_code_is_the_verdict_and_the_run_waits_for_it() {
@@ -77,8 +78,62 @@ fn a_guessed_role_is_named_and_can_be_forbidden() {
     let said = expect(&project(&compose.replace("api", "setup"), &[]), 0, "gate compose.yaml --seeds 1");
     assert_has(
         &said.err,
-        &["integration exits with 0, so it is treated as a test", "setup exits with 0, so it is treated as a job"],
+        &["integration exits with 0, so it is treated as a test", "setup exits with 0 and has the name of a job"],
     );
     let forbidden = compose.replace("sleep 3}", "sleep 3, x-seedstorm: {job: false}}");
     assert_has(&expect(&project(&forbidden, &[]), 1, "run compose.yaml").out, &["api exited with code 0"]);
+}
+
+/// A server that accepts connections on port 80, and a client that fails unless it can connect to `$1`.
+const LISTEN: &str = "exec nc -lk 80";
+const CONNECT: &str = "for attempt in 1 2 3; do nc -z $1 80 && exit; sleep 0.1; done; exit 1";
+
+#[test]
+fn a_name_that_makes_a_job_of_the_only_test_is_pointed_out() {
+    let compose = "services:\n  db: {command: sleep infinity}\n  create-orders: {command: sleep 3}";
+    let said = expect(&project(compose, &[]), 5, "gate compose.yaml --seeds 2");
+    assert_has(
+        &said.err,
+        &["create-orders exits with 0 and has the name of a job", "give it the setting `test: once`"],
+    );
+    let stated = compose.replace("sleep 3}", "sleep 3, x-seedstorm: {test: once}}");
+    let said = expect(&project(&stated, &[]), 0, "gate compose.yaml --seeds 2 --faults none");
+    assert!(said.out.contains("create-orders: sleep 3") && !said.err.contains("treated as"), "{}", said.err);
+}
+
+#[test]
+fn a_server_with_the_name_of_a_test_is_a_server() {
+    if !require("nc") {
+        return;
+    }
+    let files = [("listen", LISTEN), ("connect", CONNECT)];
+    let servers = "services:\n  db-test: {command: sh listen}\n  cache_test: {command: sh listen}\n";
+    for others in [
+        "  test: {command: sh connect db-test}",
+        "  api-tests: {command: sh connect cache_test}",
+        "  orders: {command: sh connect db-test}",
+        // It cannot start while `db-test` is taken for a test, which starts later.
+        "  api: {command: sh -c 'sh connect db-test && sh listen'}\n  e2e: {command: sh connect api}",
+    ] {
+        let said = expect(&project(&format!("{servers}{others}"), &files), 0, "run compose.yaml --faults none");
+        assert_has(&said.err, &["db-test has the name of a test, but it listens", "cache_test has the name of a test"]);
+        assert!(said.out.contains("sh connect") && !said.out.contains("db-test: sh listen"), "{}", said.out);
+    }
+}
+
+#[test]
+fn a_test_that_hangs_is_not_taken_for_a_server() {
+    if !require("nc") {
+        return;
+    }
+    for services in [
+        "  api-tests: {command: sh listen}",
+        "  api-tests: {command: sleep infinity}\n  test: {command: 'true'}",
+        "  api-tests: {command: sh listen}\n  test: {command: 'true'}\nx-seedstorm: {test: [test, api-tests]}",
+    ] {
+        let said = expect(&project(&format!("services:\n{services}"), &[("listen", LISTEN)]), 2, "run compose.yaml");
+        assert_has(&said.err, &["the test did not end within", "make `api-tests: "]);
+    }
+    let said = expect(&project("services:\n  api-tests: {command: 'true'}", &[]), 0, "run compose.yaml");
+    assert_has(&said.err, &["api-tests is treated as a test because of its name"]);
 }

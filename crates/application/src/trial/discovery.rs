@@ -1,8 +1,9 @@
 //! Repeats the trial run until it is known which services are jobs or tests, and whether a program reports its setup.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::{Span, Time};
@@ -46,12 +47,14 @@ pub struct TrialRun {
     pub outcome: Result<Outcome, ScenarioError>,
     /// What it has shown until then.
     pub report: TrialReport,
+    /// The nodes that have listened on a port that others can reach.
+    pub listening: BTreeSet<NodeId>,
 }
 
 /// What the trial runs have found out about an application.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Discovery {
-    /// The groups that have another role than the scenario gives them.
+    /// The groups whose role the scenario does not state, or only guesses from their name.
     roles: BTreeMap<String, Role>,
     pub(super) waits_for_setup: bool,
     pub(super) ready: Time,
@@ -78,7 +81,7 @@ impl Discovery {
         if let Some(result) = known.get(&key).filter(|result| result.is_ok() || logs::reader().is_none()) {
             return result.clone();
         }
-        let result = discover(runner, scenario);
+        let result = discover(runner, &scenario);
         if known.len() >= KEPT {
             known.clear();
         }
@@ -92,6 +95,7 @@ impl Discovery {
             stored::edit_group(scenario, group, |settings| {
                 settings.job = *role == Role::Job;
                 settings.test = (*role == Role::Test).then_some(When::Once);
+                settings.test_by_name = false;
             })?;
         }
         stored::edit(&mut scenario.params, |settings| settings.wait_for_setup = self.waits_for_setup)?;
@@ -119,15 +123,69 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     Ok(calm)
 }
 
-fn discover(runner: &dyn TrialRunner, mut scenario: Scenario) -> Result<Discovery, ScenarioError> {
-    let stated = Application::of(&scenario)?;
+/// Takes the services that have the name of a test for tests. If that does not work, tries whether some are servers.
+fn discover(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Discovery, ScenarioError> {
+    let stated = Application::of(scenario)?;
+    let by_name: Vec<&Service> = stated.services.iter().filter(|service| service.settings.test_by_name).collect();
+    let attempt = |servers: &[&Service]| {
+        let mut roles: BTreeMap<String, Role> = by_name.iter().map(|it| (it.group.clone(), Role::Test)).collect();
+        roles.extend(servers.iter().map(|service| (service.group.clone(), Role::Server)));
+        let mut observed = Observed::default();
+        (discover_from(runner, &stated, scenario.clone(), roles, &mut observed), observed)
+    };
+    let (as_named, mut observed) = attempt(&[]);
+    let mut servers = by_name.clone();
+    let mut tried = None;
+    while !observed.has_passed {
+        servers.retain(|service| !observed.exited.contains(&service.group));
+        if servers.is_empty() || tried == Some(servers.len()) {
+            break;
+        }
+        tried = Some(servers.len());
+        let result;
+        (result, observed) = attempt(&servers);
+        let serves = |it: &&Service| observed.listening.contains(&it.node) && !observed.exited.contains(&it.group);
+        // Without any test, the only one probably hangs, which the user should hear about.
+        observed.has_passed &= observed.has_tests && servers.iter().all(serves);
+        if observed.has_passed {
+            return result;
+        }
+    }
+    as_named
+}
+
+/// What the last of a series of trial runs has shown.
+#[derive(Default)]
+struct Observed {
+    has_passed: bool,
+    has_tests: bool,
+    /// The groups in which a command has exited.
+    exited: BTreeSet<String>,
+    listening: BTreeSet<NodeId>,
+}
+
+/// Makes trial runs, beginning with these roles, until a further one would show nothing new.
+fn discover_from(
+    runner: &dyn TrialRunner,
+    stated: &Application,
+    mut scenario: Scenario,
+    roles: BTreeMap<String, Role>,
+    observed: &mut Observed,
+) -> Result<Discovery, ScenarioError> {
     let has_templates = stated.tests().any(|test| test.template.is_some());
-    let mut found = Discovery { waits_for_setup: stated.waits_for_setup || has_templates, ..Discovery::default() };
+    let mut found =
+        Discovery { roles, waits_for_setup: stated.waits_for_setup || has_templates, ..Discovery::default() };
     let mut setup = if stated.waits_for_setup { Setup::Known } else { Setup::Unknown };
     let mut failed_starts = 0;
     loop {
         let application = found.apply(&mut scenario)?;
-        let TrialRun { outcome, report } = runner.run_trial(&scenario, Seed(failed_starts));
+        let TrialRun { outcome, report, listening } = runner.run_trial(&scenario, Seed(failed_starts));
+        *observed = Observed {
+            has_passed: outcome.as_ref().is_ok_and(|outcome| outcome.violation.is_none()),
+            has_tests: application.has_tests(),
+            exited: report.exited.iter().map(|&node| application.service(node).group.clone()).collect(),
+            listening,
+        };
         let outcome = outcome?;
         let violation = outcome.violation.as_ref();
         let stopped = violation.filter(|it| it.property == "clean_boot").and_then(|it| it.evidence.nodes.first());
