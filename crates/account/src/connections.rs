@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::{Packet, PacketContent};
+use seedstorm_wire::{self as wire, Message, Protocol, Side, Undecoded};
 
 use crate::entry::{Ending, Entry, Exchange, Kind, Response};
+use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
-use seedstorm_wire::{Conversation, Message, Side, Status};
-use seedstorm_wire::{LONGEST, clipped};
 
 /// How many connections that have ended are still followed, since a response may come late.
 const MOST_ENDED: usize = 10_000;
@@ -43,7 +43,7 @@ struct Connection {
     /// The client and the server, and their ports.
     nodes: [NodeId; 2],
     ports: [u16; 2],
-    conversation: Conversation,
+    decoder: wire::Connection,
     directions: [Direction; 2],
     /// The entry of the connection itself, unless it has had requests and is still decoded.
     summary: Option<EntryId>,
@@ -68,8 +68,8 @@ fn new_entry(
     (protocol, port): (&'static str, u16),
     text: String,
 ) -> Entry {
-    let (arrived, response, bytes, ending, is_one_way) = Default::default();
-    let exchange = Exchange { peer, port, protocol, arrived, response, bytes, ending, is_one_way };
+    let (arrived, response, verb, bytes, ending, is_one_way) = Default::default();
+    let exchange = Exchange { peer, port, protocol, arrived, response, verb, bytes, ending, is_one_way };
     Entry { exchange: Some(Box::new(exchange)), ..Entry::new(kind, (at, Some(from)), text) }
 }
 
@@ -82,60 +82,70 @@ impl Connection {
     }
 
     fn send_data(&mut self, (at, side): (Time, Side), (number, bytes): (u32, &[u8]), timeline: &mut Timeline) {
-        let protocol = self.conversation.protocol();
-        let messages = self.conversation.push(side, bytes);
-        let protocol = if self.conversation.is_opaque() { protocol } else { self.conversation.protocol() };
-        let is_decoded = !messages.is_empty();
-        messages.into_iter().for_each(|message| self.add((at, number), (message, protocol), timeline));
-        if is_decoded {
-            self.summary.take().into_iter().for_each(|id| timeline.remove(id));
-        } else if self.conversation.is_opaque() && self.summary.is_none() {
-            self.add_summary(at, timeline);
+        let messages = self.decoder.push(side, bytes);
+        if messages.is_empty() {
+            if self.decoder.undecoded().is_some() && self.summary.is_none() {
+                self.add_summary(at, timeline);
+            }
+        } else if let Some(id) = self.summary.take() {
+            timeline.remove(id);
+        }
+        for message in messages {
+            self.add(at, number, message, timeline);
         }
         let Some(entry) = self.summary.and_then(|id| timeline.get(id)) else { return };
         let Some(exchange) = &mut entry.exchange else { return };
-        if exchange.bytes == [0; 2] || exchange.protocol != self.conversation.protocol() {
-            exchange.protocol = self.conversation.protocol();
-            entry.text = format!("{} connection to port {}", exchange.protocol, exchange.port);
+        let protocol = match self.decoder.undecoded() {
+            Some(Undecoded::Tls) => "TLS",
+            Some(_) => "TCP",
+            None => self.decoder.protocol().map_or("TCP", Protocol::name),
+        };
+        if exchange.bytes == [0; 2] || exchange.protocol != protocol {
+            exchange.protocol = protocol;
+            entry.text = format!("{protocol} connection to port {}", exchange.port);
         }
         exchange.bytes[side as usize] += bytes.len() as u64;
     }
 
     /// Adds a message that ends in the segment with this number.
-    fn add(
-        &mut self,
-        (at, number): (Time, u32),
-        (message, protocol): (Message, &'static str),
-        timeline: &mut Timeline,
-    ) {
-        let ([client, server], service) = (self.nodes, (protocol, self.ports[1]));
+    fn add(&mut self, at: Time, number: u32, message: Message, timeline: &mut Timeline) {
+        let [client, server] = self.nodes;
+        let service = (self.decoder.protocol().map_or("TCP", Protocol::name), self.ports[1]);
         let (side, id) = match message {
-            // A server may answer before the request is complete.
-            Message::Request(request, _) if Some(request) <= self.last_request && !self.open.contains_key(&request) => {
-                return;
-            }
-            Message::Request(request, text) => {
-                self.last_request = self.last_request.max(Some(request));
+            Message::Request(request) => {
+                // A server may answer before the request is complete.
+                if Some(request.id) <= self.last_request && !self.open.contains_key(&request.id) {
+                    return;
+                }
+                self.last_request = self.last_request.max(Some(request.id));
                 let new = || timeline.add(new_entry(Kind::Request, (at, [client, server]), service, String::new()));
-                let id = *self.open.entry(request).or_insert_with(new);
-                timeline.get(id).into_iter().for_each(|entry| entry.text = clipped(text.clone(), LONGEST));
-                exchange_of(timeline, id).into_iter().for_each(|exchange| exchange.arrived = None);
+                let id = *self.open.entry(request.id).or_insert_with(new);
+                if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
+                    *text = clipped(request.to_string(), LONGEST);
+                    exchange.verb = request.operations.into_iter().next().map(|operation| operation.verb);
+                    exchange.arrived = None;
+                }
                 (Side::Client, id)
             }
-            Message::Response(request, status, text) => {
+            Message::Response(ref response @ wire::Response { request: Some(request), is_complete, .. }) => {
                 let Some(&id) = self.open.get(&request) else { return };
-                let (is_complete, is_error) = (status != Status::Partial, status == Status::Error);
-                let response =
-                    Response { sent: at, arrived: None, text: clipped(text, LONGEST), is_complete, is_error };
-                exchange_of(timeline, id).into_iter().for_each(|exchange| exchange.response = Some(response.clone()));
-                is_complete.then(|| self.open.remove(&request));
+                if let Some(exchange) = exchange_of(timeline, id) {
+                    let text = clipped(response.to_string(), LONGEST);
+                    let is_error = response.is_error();
+                    exchange.response = Some(Response { sent: at, arrived: None, text, is_complete, is_error });
+                }
+                if is_complete {
+                    self.open.remove(&request);
+                }
                 (Side::Server, id)
             }
-            Message::Push(text) => {
-                let mut entry = new_entry(Kind::Request, (at, [server, client]), service, clipped(text, LONGEST));
+            Message::Response(pushed) if pushed.is_complete => {
+                let text = clipped(pushed.to_string(), LONGEST);
+                let mut entry = new_entry(Kind::Request, (at, [server, client]), service, text);
                 entry.exchange.iter_mut().for_each(|exchange| exchange.is_one_way = true);
                 (Side::Server, timeline.add(entry))
             }
+            Message::Response(_) => return,
         };
         let under_way = &mut self.directions[side as usize].under_way;
         // Only the last part of a message counts.
@@ -157,11 +167,9 @@ impl Connection {
                 if side == Side::Client {
                     return self.end(at, Ending::ClosedByClient, timeline);
                 }
-                let protocol = self.conversation.protocol();
-                self.conversation
-                    .close()
-                    .into_iter()
-                    .for_each(|message| self.add((at, number), (message, protocol), timeline));
+                if let Some(message) = self.decoder.close() {
+                    self.add(at, number, message, timeline);
+                }
             }
             PacketContent::Reset if side == Side::Client => {
                 for (id, closed) in self.late.drain(..) {
@@ -277,19 +285,9 @@ impl Connections {
         if self.all.get(&id).is_some_and(|known| (known.nodes, known.ports) == (nodes, ports) && !known.has_ended) {
             return;
         }
-        let (conversation, directions, summary, open, last_request, late, is_accepted, has_ended) = Default::default();
-        let mut connection = Connection {
-            nodes,
-            ports,
-            conversation,
-            directions,
-            summary,
-            open,
-            last_request,
-            late,
-            is_accepted,
-            has_ended,
-        };
+        let (decoder, directions, summary, open, last_request, late, is_accepted, has_ended) = Default::default();
+        let mut connection =
+            Connection { nodes, ports, decoder, directions, summary, open, last_request, late, is_accepted, has_ended };
         connection.add_summary(at, timeline);
         self.all.insert(id, connection);
     }
@@ -323,8 +321,8 @@ impl Connections {
 mod tests {
     use super::*;
 
-    /// The requests of one connection whose packets are a millisecond apart, and arrive at once.
-    fn requests(packets: Vec<(Side, PacketContent)>) -> Vec<String> {
+    /// The entries of one connection whose packets are a millisecond apart, and arrive at once.
+    fn entries(packets: Vec<(Side, PacketContent)>) -> Vec<Entry> {
         let (mut connections, mut timeline) = (Connections::default(), Timeline::default());
         let opening = [(Side::Client, PacketContent::Open([9, 80])), (Side::Server, PacketContent::Acknowledgement)];
         for (at, (side, content)) in (0..).step_by(1_000_000).zip(opening.into_iter().chain(packets)) {
@@ -333,7 +331,11 @@ mod tests {
                 connections.observe((Time(at), [NodeId(0), NodeId(1)]), (&packet, is_sent), &mut timeline);
             }
         }
-        timeline.finish().entries.iter().map(|entry| format!("{} => {}", entry.text, entry.outcome)).collect()
+        timeline.finish().entries
+    }
+
+    fn requests(packets: Vec<(Side, PacketContent)>) -> Vec<String> {
+        entries(packets).iter().map(|entry| format!("{} => {}", entry.text, entry.outcome)).collect()
     }
 
     fn data(side: Side, number: u32, text: &str) -> (Side, PacketContent) {
@@ -349,6 +351,20 @@ mod tests {
         assert_eq!(requests(packets.clone()), ["GET / => 204 Done"]);
         packets.push((Side::Client, PacketContent::Reset));
         assert_eq!(requests(packets), ["GET / => answer came too late (204 Done): the client closed the connection"]);
+    }
+
+    #[test]
+    fn a_redis_command_is_recognised_in_any_case() {
+        let entries = entries(vec![data(Side::Client, 1, "*2\r\n$6\r\nclient\r\n$2\r\nid\r\n")]);
+        assert_eq!(entries[0].text, "client id");
+        assert!(entries[0].exchange.as_ref().unwrap().is_redis_command("CLIENT"));
+    }
+
+    #[test]
+    fn undecoded_bytes_are_counted_and_are_no_error() {
+        let entries = entries(vec![data(Side::Client, 1, "\x16\x03\x01")]);
+        assert_eq!(entries[0].text, "TLS connection to port 80");
+        assert_eq!((entries[0].outcome.as_str(), entries[0].is_bad), ("3 bytes sent, 0 received", false));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use seedstorm_base::digits::count;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::UnsyncedChange;
+use seedstorm_wire::Verb;
 use serde::Serialize;
 
 /// All that is known about a run.
@@ -106,6 +107,8 @@ pub struct Exchange {
     pub arrived: Option<Time>,
     /// The response, as far as it was sent.
     pub response: Option<Response>,
+    /// Of a request: the kind of its first operation.
+    pub(crate) verb: Option<Verb>,
     /// Of a connection: the bytes from the client, and those from the server.
     pub(crate) bytes: [u64; 2],
     /// How the connection ended for the client, if it did so before a response.
@@ -181,6 +184,11 @@ impl Entry {
 }
 
 impl Exchange {
+    /// Whether it is the Redis command with this name in upper case.
+    pub(crate) fn is_redis_command(&self, name: &str) -> bool {
+        matches!(&self.verb, Some(Verb::Redis(command)) if command == name)
+    }
+
     fn of_request(&self) -> (String, bool) {
         let why = self.ending.map(|(_, ending)| format!(": {}", ending.text())).unwrap_or_default();
         match &self.response {

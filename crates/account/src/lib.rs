@@ -11,6 +11,7 @@ mod pcap;
 mod recorder;
 mod story;
 mod subject;
+mod text;
 mod timeline;
 
 pub use entry::{Account, Entry, Exchange, Impact, Kind, Response};

@@ -14,8 +14,8 @@ use seedstorm_model::property::Phase;
 use crate::connections::Connections;
 use crate::entry::{Account, Entry, Impact, Kind};
 use crate::faults;
+use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
-use seedstorm_wire::{LONGEST, clipped};
 
 /// How many characters of a log line are kept.
 const LONGEST_LINE: usize = 1_000;

@@ -78,7 +78,7 @@ fn is_telling(entry: &Entry) -> bool {
         }
         Kind::Call if CACHES.iter().any(|name| entry.text.contains(name)) => false,
         // Clients of Redis try commands that older servers do not have.
-        Kind::Request if entry.text.starts_with("CLIENT ") => false,
+        Kind::Request if entry.exchange.as_ref().is_some_and(|exchange| exchange.is_redis_command("CLIENT")) => false,
         _ if entry.is_bad => true,
         Kind::Request => !SETUP.iter().any(|start| entry.text.starts_with(start)),
         Kind::Connection => entry.exchange.as_ref().is_some_and(|exchange| exchange.bytes != [0; 2]),

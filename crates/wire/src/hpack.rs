@@ -1,14 +1,35 @@
 //! The header compression of HTTP/2 (RFC 7541). The tables and the Huffman code are those of `httlib`, whose own
 //! decoder panics on truncated input.
 
+use std::collections::BTreeMap;
+
 use httlib_hpack::table::Table;
 use httlib_huffman::DecoderSpeed;
 
-/// The largest dynamic table that a peer may choose.
-const LARGEST_TABLE: u32 = 1 << 20;
+use crate::value::lossy;
 
-/// A name and its value.
-pub(super) type Field = (Vec<u8>, Vec<u8>);
+/// The largest dynamic table that a peer may choose.
+const MAX_TABLE_BYTES: u32 = 1 << 20;
+/// How many bytes of a header's value are returned.
+const MAX_FIELD_BYTES: usize = 4096;
+
+/// The values of some headers, by their names.
+pub(crate) type Fields = BTreeMap<&'static str, String>;
+
+/// The headers that one side has sent and may refer to.
+#[derive(Default)]
+pub(crate) struct HeaderTable(Table<'static>);
+
+impl Clone for HeaderTable {
+    fn clone(&self) -> Self {
+        let mut copy = Table::with_dynamic_size(self.0.max_dynamic_size());
+        let entries: Vec<_> = self.0.iter().skip(copy.len()).collect();
+        for (name, value) in entries.into_iter().rev() {
+            copy.insert(name.to_vec(), value.to_vec());
+        }
+        Self(copy)
+    }
+}
 
 /// Takes an integer that begins in the lowest bits of the next byte.
 fn integer(input: &mut &[u8], bits: u32) -> Option<u32> {
@@ -37,17 +58,22 @@ fn string(input: &mut &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Decodes a header block, and returns the fields with these names.
-pub(super) fn decode(table: &mut Table<'_>, mut block: &[u8], wanted: &[&str]) -> Option<Vec<Field>> {
-    let (input, mut fields) = (&mut block, Vec::<Field>::new());
+pub(crate) fn decode(
+    HeaderTable(table): &mut HeaderTable,
+    mut block: &[u8],
+    wanted: &[&'static str],
+) -> Option<Fields> {
+    let input = &mut block;
+    let mut fields = Fields::new();
     let mut keep = |name: &[u8], value: &[u8]| {
-        if wanted.iter().any(|it| it.as_bytes() == name) && fields.iter().all(|(known, _)| known != name) {
-            fields.push((name.to_vec(), value.to_vec()));
+        if let Some(name) = wanted.iter().find(|it| it.as_bytes() == name) {
+            fields.entry(name).or_insert_with(|| lossy(&value[..value.len().min(MAX_FIELD_BYTES)]));
         }
     };
     while let Some(&first) = input.first() {
         match first {
             0x80.. => table.get(integer(input, 7)?).map(|(name, value)| keep(name, value))?,
-            0x20..0x40 => table.update_max_dynamic_size(integer(input, 5).filter(|&size| size <= LARGEST_TABLE)?),
+            0x20..0x40 => table.update_max_dynamic_size(integer(input, 5).filter(|&size| size <= MAX_TABLE_BYTES)?),
             _ => {
                 let is_indexed = first >= 0x40;
                 let name = match integer(input, if is_indexed { 6 } else { 4 })? {
@@ -56,7 +82,9 @@ pub(super) fn decode(table: &mut Table<'_>, mut block: &[u8], wanted: &[&str]) -
                 };
                 let value = string(input)?;
                 keep(&name, &value);
-                is_indexed.then(|| table.insert(name, value));
+                if is_indexed {
+                    table.insert(name, value);
+                }
             }
         }
     }

@@ -1,21 +1,25 @@
 //! HTTP/1.0 and HTTP/1.1 (RFC 9112).
 
 use std::collections::VecDeque;
+use std::mem::take;
 
-use httparse::{EMPTY_HEADER, Header, Status as Parsed};
+use httparse::Status::Complete;
+use httparse::{EMPTY_HEADER, Header};
 
-use super::{Decoder, Message, Opaque, Side, Status, TCP};
-use crate::text::{LONGEST, append, readable};
+use crate::frame::Undecoded::{Malformed, TooLarge, Unsupported};
+use crate::frame::{Input, MAX_PENDING, Result, Side};
+use crate::message::{Message, Operation, Outcome, Request, Response, Status, Verb};
+use crate::value::{MAX_VALUE_BYTES, lossy};
 
-/// How many headers a message may have, and how many bytes its head or a line between its chunks.
-const MOST_HEADERS: usize = 128;
-const LONGEST_HEAD: usize = 64 << 10;
+const MAX_HEADERS: usize = 128;
+const LINE_END: usize = b"\r\n".len();
 
 /// What comes next in a stream.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Part {
     #[default]
     Head,
+    /// The bytes that are left of a body. Without any, the next part is a head.
     Body(usize),
     ChunkSize,
     /// The bytes that are left of a chunk, with its line end.
@@ -24,133 +28,152 @@ enum Part {
     BodyUntilClose,
 }
 
-/// The current message of one side.
-#[derive(Default)]
-struct Reader {
-    next: Part,
-    /// How many messages were complete before it.
-    number: u64,
-    first_line: String,
-    body: Vec<u8>,
-    is_error: bool,
+/// The methods that change how a response is framed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Method {
+    Head,
+    Connect,
+    Other,
 }
 
-#[derive(Default)]
-pub(super) struct Http1 {
-    sides: [Reader; 2],
-    /// For each request without a response: whether it is a `HEAD`, and whether it is a `CONNECT`.
-    methods: VecDeque<[bool; 2]>,
+#[derive(Clone, Default)]
+pub(crate) struct Http1 {
+    next: [Part; 2],
+    request: Request,
+    response: Response,
+    /// The ids and the methods of the unanswered requests.
+    pending: VecDeque<(u64, Method)>,
 }
 
-fn body_by(headers: &[Header<'_>], otherwise: Part) -> Result<Part, Opaque> {
-    let value = |name: &str| {
-        headers.iter().find(|it| it.name.eq_ignore_ascii_case(name)).map(|it| String::from_utf8_lossy(it.value))
-    };
-    if value("transfer-encoding").is_some_and(|codings| codings.to_ascii_lowercase().contains("chunked")) {
-        return Ok(Part::ChunkSize);
-    }
-    value("content-length").map_or(Ok(otherwise), |length| length.trim().parse().map(Part::Body).map_err(|_| TCP))
-}
-
-impl Reader {
-    fn report(&self, side: Side, is_complete: bool) -> Message {
-        let mut text = self.first_line.clone();
-        append(&mut text, " ", &readable(&self.body));
-        match (side, is_complete, self.is_error) {
-            (Side::Client, ..) => Message::Request(self.number, text),
-            (Side::Server, false, _) => Message::Response(self.number, Status::Partial, text),
-            (Side::Server, true, false) => Message::Response(self.number, Status::Success, text),
-            (Side::Server, true, true) => Message::Response(self.number, Status::Error, text),
+impl Part {
+    /// The first part of the body that follows these headers.
+    fn after(headers: &[Header<'_>], otherwise: Self) -> Result<Self> {
+        let value = |name| headers.iter().find(|it| it.name.eq_ignore_ascii_case(name)).map(|it| lossy(it.value));
+        if value("transfer-encoding").is_some_and(|codings| codings.to_ascii_lowercase().contains("chunked")) {
+            return Ok(Self::ChunkSize);
         }
+        value("content-length").map_or(Ok(otherwise), |length| length.parse().map(Self::Body).or(Err(Malformed)))
     }
 
-    fn keep(&mut self, bytes: &[u8]) {
-        self.body.extend(bytes.iter().take((4 * LONGEST).saturating_sub(self.body.len())));
-    }
-
-    fn read_body(&mut self, input: &[u8]) -> Result<usize, Opaque> {
-        let line = || input.iter().position(|&byte| byte == b'\n').map(|end| end + 1);
-        let (length, next) = match self.next {
-            Part::Head | Part::BodyUntilClose => {
-                self.keep(input);
-                (input.len(), self.next)
+    /// Reads a piece of a body and returns its length.
+    fn read_body(&mut self, input: &[u8], body: &mut Vec<u8>) -> Result<usize> {
+        let mut keep = |length: usize| body.extend(input.iter().take(length.min(MAX_VALUE_BYTES - body.len())));
+        let mut length = input.len();
+        match *self {
+            Self::Head | Self::BodyUntilClose => keep(length),
+            Self::Body(left) => {
+                length = length.min(left);
+                keep(length);
+                *self = Self::Body(left - length);
             }
-            Part::Body(left) => {
-                let length = left.min(input.len());
-                self.keep(&input[..length]);
-                (length, Part::Body(left - length))
+            Self::Chunk(left) => {
+                length = length.min(left);
+                keep(left.saturating_sub(LINE_END));
+                *self = if length == left { Self::ChunkSize } else { Self::Chunk(left - length) };
             }
-            Part::Chunk(left) => {
-                let length = left.min(input.len());
-                self.keep(&input[..length.min(left.saturating_sub(2))]);
-                (length, if length == left { Part::ChunkSize } else { Part::Chunk(left - length) })
+            Self::ChunkSize => {
+                let Complete((line, size)) = httparse::parse_chunk_size(input).or(Err(Malformed))? else {
+                    return Ok(0);
+                };
+                length = line;
+                *self = if size == 0 { Self::Trailer } else { Self::Chunk((size as usize).saturating_add(LINE_END)) };
             }
-            Part::ChunkSize => match httparse::parse_chunk_size(input).map_err(|_| TCP)? {
-                Parsed::Partial => (0, self.next),
-                Parsed::Complete((length, 0)) => (length, Part::Trailer),
-                Parsed::Complete((length, size)) => (length, Part::Chunk((size as usize).saturating_add(2))),
-            },
-            Part::Trailer => {
-                line().map_or((0, self.next), |end| (end, if end <= 2 { Part::Body(0) } else { self.next }))
+            Self::Trailer => {
+                length = input.iter().position(|&byte| byte == b'\n').map_or(0, |end| end + 1);
+                if (1..=LINE_END).contains(&length) {
+                    *self = Self::Body(0);
+                }
             }
-        };
-        self.next = next;
+        }
         Ok(length)
     }
 }
 
 impl Http1 {
-    fn read_request_head(&mut self, input: &[u8]) -> Result<usize, Opaque> {
-        let (mut headers, reader) = ([EMPTY_HEADER; MOST_HEADERS], &mut self.sides[0]);
-        let mut request = httparse::Request::new(&mut headers);
-        let Parsed::Complete(length) = request.parse(input).map_err(|_| TCP)? else { return Ok(0) };
-        let method = request.method.unwrap_or_default();
-        reader.first_line = format!("{method} {}", readable(request.path.unwrap_or_default().as_bytes()));
-        reader.next = body_by(request.headers, Part::Body(0))?;
-        self.methods.push_back([method == "HEAD", method == "CONNECT"]);
+    pub(crate) fn decode(&mut self, input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
+        let side = input.side as usize;
+        let (length, has_news) = match (self.next[side], input.side) {
+            (Part::Head, Side::Client) => (self.read_request_head(input.bytes)?, true),
+            (Part::Head, Side::Server) => (self.read_response_head(input, found)?, true),
+            _ => self.read_body(input)?,
+        };
+        if length == 0 {
+            return Ok(0);
+        }
+        let range = if input.side == Side::Client { &mut self.request.range } else { &mut self.response.range };
+        input.extend(range, length);
+        if self.next[side] == Part::Body(0) {
+            found.push(self.finish(input.side));
+        } else if has_news && self.next[side] != Part::Head {
+            found.push(match input.side {
+                Side::Client => Message::Request(self.request.clone()),
+                Side::Server => Message::Response(self.response.clone()),
+            });
+        }
         Ok(length)
     }
 
-    fn read_response_head(&mut self, input: &[u8], found: &mut Vec<Message>) -> Result<usize, Opaque> {
-        let (mut headers, reader) = ([EMPTY_HEADER; MOST_HEADERS], &mut self.sides[1]);
-        let mut response = httparse::Response::new(&mut headers);
-        let Parsed::Complete(length) = response.parse(input).map_err(|_| TCP)? else { return Ok(0) };
-        let code = response.code.unwrap_or_default();
+    pub(crate) fn close(&mut self) -> Option<Message> {
+        (self.next[Side::Server as usize] == Part::BodyUntilClose).then(|| self.finish(Side::Server))
+    }
+
+    fn finish(&mut self, side: Side) -> Message {
+        self.next[side as usize] = Part::Head;
+        if side == Side::Server {
+            return Message::Response(Response { is_complete: true, ..take(&mut self.response) });
+        }
+        let request = take(&mut self.request);
+        self.request.id = request.id + 1;
+        Message::Request(Request { is_complete: true, ..request })
+    }
+
+    /// Returns the length of the piece, and whether the kept start of the body has grown.
+    fn read_body(&mut self, input: Input<'_>) -> Result<(usize, bool)> {
+        let body = match input.side {
+            Side::Client => &mut self.request.operations[0].body,
+            Side::Server => &mut self.response.outcomes[0].body,
+        };
+        let known = body.len();
+        let length = self.next[input.side as usize].read_body(input.bytes, body)?;
+        Ok((length, body.len() > known))
+    }
+
+    fn read_request_head(&mut self, input: &[u8]) -> Result<usize> {
+        let mut headers = [EMPTY_HEADER; MAX_HEADERS];
+        let mut head = httparse::Request::new(&mut headers);
+        let Complete(length) = head.parse(input).or(Err(Malformed))? else { return Ok(0) };
+        let name = head.method.unwrap_or_default();
+        let method = match name {
+            "HEAD" => Method::Head,
+            "CONNECT" => Method::Connect,
+            _ => Method::Other,
+        };
+        self.pending.push_back((self.request.id, method));
+        self.request.operations = vec![Operation::new(Verb::Http(name.to_owned()), head.path.unwrap_or_default())];
+        self.next[Side::Client as usize] = Part::after(head.headers, Part::Body(0))?;
+        if self.pending.len() > MAX_PENDING { Err(TooLarge) } else { Ok(length) }
+    }
+
+    fn read_response_head(&mut self, input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
+        let mut headers = [EMPTY_HEADER; MAX_HEADERS];
+        let mut head = httparse::Response::new(&mut headers);
+        let Complete(length) = head.parse(input.bytes).or(Err(Malformed))? else { return Ok(0) };
+        let code = head.code.unwrap_or_default();
+        // The final response follows an interim one, such as `100 Continue`.
         if code < 200 && code != 101 {
             return Ok(length);
         }
-        let [is_head, is_connect] = self.methods.pop_front().unwrap_or_default();
-        (reader.first_line, reader.is_error) = (code.to_string(), code >= 500);
-        append(&mut reader.first_line, " ", &readable(response.reason.unwrap_or_default().as_bytes()));
-        if code == 101 || is_connect && code < 300 {
-            found.push(reader.report(Side::Server, true));
-            return Err(TCP);
+        let (request, method) = self.pending.pop_front().unzip();
+        self.response.request = request;
+        self.response.add(Outcome::new(Status::Http(code), head.reason.unwrap_or_default()));
+        if code == 101 || method == Some(Method::Connect) && code < 300 {
+            input.extend(&mut self.response.range, length);
+            found.push(self.finish(Side::Server));
+            return Err(Unsupported);
         }
-        let has_body = !is_head && code != 204 && code != 304;
-        reader.next = if has_body { body_by(response.headers, Part::BodyUntilClose)? } else { Part::Body(0) };
+        let has_body = method != Some(Method::Head) && code != 204 && code != 304;
+        self.next[Side::Server as usize] =
+            if has_body { Part::after(head.headers, Part::BodyUntilClose)? } else { Part::Body(0) };
         Ok(length)
-    }
-}
-
-impl Decoder for Http1 {
-    fn decode(&mut self, side: Side, input: &[u8], found: &mut Vec<Message>) -> Result<usize, Opaque> {
-        let (part, known) = (self.sides[side as usize].next, self.sides[side as usize].body.len());
-        let length = match (part, side) {
-            (Part::Head, Side::Client) => self.read_request_head(input)?,
-            (Part::Head, Side::Server) => self.read_response_head(input, found)?,
-            _ => self.sides[side as usize].read_body(input)?,
-        };
-        let reader = &mut self.sides[side as usize];
-        if reader.next == Part::Body(0) {
-            found.push(reader.report(side, true));
-            *reader = Reader { number: reader.number + 1, ..Reader::default() };
-        } else if reader.next != Part::Head && (part == Part::Head || reader.body.len() > known) {
-            found.push(reader.report(side, false));
-        }
-        if length == 0 && input.len() > LONGEST_HEAD { Err(TCP) } else { Ok(length) }
-    }
-
-    fn close(&mut self, found: &mut Vec<Message>) {
-        found.extend((self.sides[1].next == Part::BodyUntilClose).then(|| self.sides[1].report(Side::Server, true)));
     }
 }

@@ -2,23 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use httlib_hpack::table::Table;
+use percent_encoding::percent_decode_str;
 
-use super::hpack::{self, Field};
-use super::{Decoder, MOST_BUFFERED, Message, Opaque, Side, Status, TCP, big_endian, frame};
-use crate::text::{append, readable};
+use crate::frame::Undecoded::{Malformed, TooLarge};
+use crate::frame::{Input, MAX_FRAME_BYTES, Result, Side, big_endian, take};
+use crate::hpack::{self, Fields, HeaderTable};
+use crate::message::{Message, Operation, Outcome, Request, Response, Status, Verb};
+use crate::value::prefix;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-const HEADER: usize = 9;
+const FRAME_HEADER_BYTES: usize = 9;
+const MAX_STREAMS: usize = 10_000;
 
-/// Types of frames.
+// Types of frames.
 const DATA: u8 = 0;
 const HEADERS: u8 = 1;
 const RST_STREAM: u8 = 3;
 const PUSH_PROMISE: u8 = 5;
 const CONTINUATION: u8 = 9;
 
-/// Their flags.
+// Flags of frames.
 const END_STREAM: u8 = 1;
 const END_HEADERS: u8 = 4;
 const PADDED: u8 = 8;
@@ -26,138 +29,150 @@ const PRIORITY: u8 = 0x20;
 
 const WANTED: [&str; 6] = [":method", ":path", ":status", "content-type", "grpc-status", "grpc-message"];
 
-#[rustfmt::skip]
-const GRPC_CODES: [&str; 17] = [
-    "OK", "CANCELLED", "UNKNOWN", "INVALID_ARGUMENT", "DEADLINE_EXCEEDED", "NOT_FOUND", "ALREADY_EXISTS",
-    "PERMISSION_DENIED", "RESOURCE_EXHAUSTED", "FAILED_PRECONDITION", "ABORTED", "OUT_OF_RANGE", "UNIMPLEMENTED",
-    "INTERNAL", "UNAVAILABLE", "DATA_LOSS", "UNAUTHENTICATED",
-];
-
 /// A request with its response so far.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Stream {
-    /// For each side: what its headers say, and the text in its first data.
-    heads: [String; 2],
-    bodies: [Option<String>; 2],
-    is_error: bool,
+    request: Request,
+    response: Response,
 }
 
-#[derive(Default)]
-pub(super) struct Http2 {
-    has_preface: bool,
-    tables: [Table<'static>; 2],
-    /// For each side: the header block that has begun, with the type and the flags of its first frame.
-    blocks: [(Vec<u8>, u8, u8); 2],
+/// A header block, which may span several frames.
+#[derive(Clone, Default)]
+struct Block {
+    bytes: Vec<u8>,
+    /// The type, the flags and the position of its first frame.
+    kind: u8,
+    flags: u8,
+    offset: u64,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Http2 {
+    tables: [HeaderTable; 2],
+    blocks: [Block; 2],
     streams: BTreeMap<u64, Stream>,
 }
 
+/// The payload of a frame without its padding. `hidden` bytes of a long frame are missing at the end.
+fn unpadded(mut payload: &[u8], flags: u8, hidden: usize) -> Result<&[u8]> {
+    let padding = if flags & PADDED == 0 { 0 } else { big_endian(&mut payload, 1)? as usize };
+    Ok(&payload[..payload.len().checked_sub(padding.saturating_sub(hidden)).ok_or(Malformed)?])
+}
+
 impl Stream {
-    fn read_headers(&mut self, side: Side, fields: &[Field]) {
-        let field = |name: &str| fields.iter().find(|(it, _)| it == name.as_bytes()).map(|(_, value)| readable(value));
-        let head = &mut self.heads[side as usize];
-        if let Some(path) = field(":path") {
-            let is_grpc = field("content-type").is_some_and(|kind| kind.starts_with("application/grpc"));
-            *head =
-                format!("{} {path}", if is_grpc { "gRPC".to_owned() } else { field(":method").unwrap_or_default() });
-        } else if let Some(code) = field("grpc-status") {
-            self.is_error = code != "0";
-            *head =
-                code.parse().ok().and_then(|code: usize| GRPC_CODES.get(code)).map_or(code, |&name| name.to_owned());
-            append(head, ": ", &field("grpc-message").unwrap_or_default().replace("%20", " "));
-        } else if let Some(status) = field(":status") {
-            (self.is_error, *head) = (status.starts_with('5'), status);
-        }
+    fn new(id: u64, fields: &Fields) -> Self {
+        let field = |name| fields.get(name).map_or("", String::as_str);
+        let is_grpc = field("content-type").starts_with("application/grpc");
+        let verb = if is_grpc { Verb::Grpc } else { Verb::Http(field(":method").to_owned()) };
+        let request = Request { id, operations: vec![Operation::new(verb, field(":path"))], ..Request::default() };
+        let outcomes = vec![Outcome::new(Status::Http(0), "")];
+        Self { request, response: Response { request: Some(id), outcomes, ..Response::default() } }
     }
 
-    fn report(&self, id: u64, side: Side, has_ended: bool) -> Message {
-        let mut text = self.heads[side as usize].clone();
-        append(&mut text, " ", self.bodies[side as usize].as_deref().unwrap_or_default());
-        match (side, has_ended, self.is_error) {
-            (Side::Client, ..) => Message::Request(id, text),
-            (Side::Server, false, _) => Message::Response(id, Status::Partial, text),
-            (Side::Server, true, false) => Message::Response(id, Status::Success, text),
-            (Side::Server, true, true) => Message::Response(id, Status::Error, text),
+    fn read_status(&mut self, fields: &Fields) -> Result<()> {
+        let outcome = &mut self.response.outcomes[0];
+        if let Some(code) = fields.get("grpc-status") {
+            outcome.status = Status::Grpc(code.parse().or(Err(Malformed))?);
+            let message = fields.get("grpc-message").map_or("", String::as_str);
+            outcome.message = percent_decode_str(message).decode_utf8_lossy().into_owned();
+        } else if let Some(code) = fields.get(":status") {
+            outcome.status = Status::Http(code.parse().or(Err(Malformed))?);
         }
+        Ok(())
+    }
+
+    /// Keeps the start of the first data of a side. Returns whether this is it.
+    fn read_data(&mut self, side: Side, data: &[u8]) -> bool {
+        let body = match side {
+            Side::Client => &mut self.request.operations[0].body,
+            Side::Server => &mut self.response.outcomes[0].body,
+        };
+        let is_first = body.is_empty();
+        if is_first {
+            *body = prefix(data);
+        }
+        is_first
     }
 }
 
 impl Http2 {
-    /// Adds a frame to a header block. Returns the fields and the flags of the block once it is complete.
-    fn read_block(
-        &mut self,
-        side: Side,
-        (kind, flags): (u8, u8),
-        payload: &[u8],
-    ) -> Result<Option<(Vec<Field>, u8)>, Opaque> {
-        let (block, mut fragment) = (&mut self.blocks[side as usize], payload);
-        if kind != CONTINUATION {
-            let padding = if flags & PADDED == 0 { 0 } else { usize::from(*fragment.split_off_first().ok_or(TCP)?) };
-            let before = if kind == PUSH_PROMISE {
-                4
-            } else if flags & PRIORITY != 0 {
-                5
-            } else {
-                0
-            };
-            fragment = fragment.get(before..fragment.len().checked_sub(padding).ok_or(TCP)?).ok_or(TCP)?;
-            *block = (Vec::new(), kind, flags);
+    pub(crate) fn decode(&mut self, mut input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
+        if input.side == Side::Client && input.offset == 0 {
+            let Some(start) = input.frame(PREFACE.len()) else { return Ok(0) };
+            return if start == PREFACE { Ok(PREFACE.len()) } else { Err(Malformed) };
         }
-        block.0.extend(fragment);
-        if flags & END_HEADERS == 0 {
-            return if block.0.len() > MOST_BUFFERED { Err(TCP) } else { Ok(None) };
-        }
-        let (bytes, first_kind, first_flags) = std::mem::take(block);
-        let fields = hpack::decode(&mut self.tables[side as usize], &bytes, &WANTED).ok_or(TCP)?;
-        Ok((first_kind == HEADERS).then_some((fields, first_flags)))
-    }
-}
-
-impl Decoder for Http2 {
-    fn decode(&mut self, side: Side, input: &[u8], found: &mut Vec<Message>) -> Result<usize, Opaque> {
-        if side == Side::Client && !self.has_preface {
-            self.has_preface = input.starts_with(PREFACE);
-            return if self.has_preface {
-                Ok(PREFACE.len())
-            } else {
-                PREFACE.starts_with(input).then_some(0).ok_or(TCP)
-            };
-        }
-        let Some(header) = input.get(..HEADER) else { return Ok(0) };
-        let (length, kind, mut flags) = (HEADER + big_endian(&header[..3]), header[3], header[4]);
-        let id = (big_endian(&header[5..]) & 0x7fff_ffff) as u64;
-        let is_block = [HEADERS, PUSH_PROMISE, CONTINUATION].contains(&kind);
-        let Some(whole) = (if is_block { input.get(..length) } else { frame(input, length) }) else { return Ok(0) };
-        match kind {
-            _ if is_block => {
-                let Some((fields, first)) = self.read_block(side, (kind, flags), &whole[HEADER..])? else {
-                    return Ok(length);
-                };
-                if side == Side::Client && fields.iter().any(|(name, _)| name == b":path") {
-                    self.streams.insert(id, Stream::default());
-                }
-                self.streams.entry(id).and_modify(|stream| stream.read_headers(side, &fields));
-                flags = first;
-            }
-            DATA => {
-                let Some(stream) = self.streams.get_mut(&id) else { return Ok(length) };
-                let body = &mut stream.bodies[side as usize];
-                if body.is_some() && flags & END_STREAM == 0 {
+        let Some(mut header) = input.frame(FRAME_HEADER_BYTES) else { return Ok(0) };
+        let (kind, mut flags) = (header[3], header[4]);
+        let length = FRAME_HEADER_BYTES + big_endian(&mut header, 3)? as usize;
+        let id = big_endian(&mut header, 6)? & 0x7fff_ffff;
+        let Some(frame) = input.frame(length) else { return Ok(0) };
+        let mut payload = &frame[FRAME_HEADER_BYTES..];
+        let end = input.offset + length as u64;
+        let mut has_news = true;
+        match (kind, self.streams.get_mut(&id)) {
+            (HEADERS | PUSH_PROMISE | CONTINUATION, _) if length > frame.len() => return Err(TooLarge),
+            (HEADERS | PUSH_PROMISE | CONTINUATION, _) => {
+                let Some(block) = self.read_block(input, kind, flags, payload)? else { return Ok(length) };
+                let fields = hpack::decode(&mut self.tables[input.side as usize], &block.bytes, &WANTED);
+                let fields = fields.ok_or(Malformed)?;
+                if block.kind != HEADERS {
                     return Ok(length);
                 }
-                body.get_or_insert_with(|| readable(&whole[HEADER..]));
+                self.read_headers(input.side, id, &fields)?;
+                (flags, input.offset) = (block.flags, block.offset);
             }
-            RST_STREAM if self.streams.remove(&id).is_some() && side == Side::Server => {
-                found.push(Message::Response(
-                    id,
-                    Status::Error,
-                    format!("RST_STREAM with code {}", big_endian(whole.get(HEADER..HEADER + 4).ok_or(TCP)?)),
-                ));
+            (DATA, Some(stream)) => {
+                has_news = stream.read_data(input.side, unpadded(payload, flags, length - frame.len())?);
             }
+            (RST_STREAM, Some(stream)) if input.side == Side::Server => {
+                stream.response.outcomes[0] =
+                    Outcome::new(Status::StreamReset(big_endian(&mut payload, 4)? as u32), "");
+                flags = END_STREAM;
+            }
+            (RST_STREAM, _) => _ = self.streams.remove(&id),
             _ => return Ok(length),
         }
-        let has_ended = side == Side::Server && flags & END_STREAM != 0;
-        found.extend(self.streams.get(&id).map(|stream| stream.report(id, side, has_ended)));
-        has_ended.then(|| self.streams.remove(&id));
+        let Some(Stream { request, response }) = self.streams.get_mut(&id) else { return Ok(length) };
+        let is_complete = flags & END_STREAM != 0;
+        let range = if input.side == Side::Client { &mut request.range } else { &mut response.range };
+        input.extend(range, (end - input.offset) as usize);
+        if has_news || is_complete {
+            found.push(match input.side {
+                Side::Client => Message::Request(Request { is_complete, ..request.clone() }),
+                Side::Server => Message::Response(Response { is_complete, ..response.clone() }),
+            });
+        }
+        if is_complete && input.side == Side::Server {
+            self.streams.remove(&id);
+        }
         Ok(length)
+    }
+
+    /// Adds a frame to a header block. Returns the block once it is complete.
+    fn read_block(&mut self, input: Input<'_>, kind: u8, flags: u8, mut payload: &[u8]) -> Result<Option<Block>> {
+        let block = &mut self.blocks[input.side as usize];
+        if kind != CONTINUATION {
+            *block = Block { bytes: Vec::new(), kind, flags, offset: input.offset };
+            payload = unpadded(payload, flags, 0)?;
+            if kind == PUSH_PROMISE {
+                let _promised_stream = take(&mut payload, 4)?;
+            } else if flags & PRIORITY != 0 {
+                let _priority = take(&mut payload, 5)?;
+            }
+        }
+        block.bytes.extend(payload);
+        if block.bytes.len() > MAX_FRAME_BYTES {
+            return Err(TooLarge);
+        }
+        Ok((flags & END_HEADERS != 0).then(|| std::mem::take(block)))
+    }
+
+    fn read_headers(&mut self, side: Side, id: u64, fields: &Fields) -> Result<()> {
+        if side == Side::Client && fields.contains_key(":path") {
+            self.streams.insert(id, Stream::new(id, fields));
+        } else if let (Side::Server, Some(stream)) = (side, self.streams.get_mut(&id)) {
+            stream.read_status(fields)?;
+        }
+        if self.streams.len() > MAX_STREAMS { Err(TooLarge) } else { Ok(()) }
     }
 }

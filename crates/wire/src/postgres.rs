@@ -1,163 +1,364 @@
 //! PostgreSQL's frontend/backend protocol, version 3. A request is all that one `ReadyForQuery` answers.
+//!
+//! A binary value does not carry its type. The types come from the client's `Parse` and from the server's replies to
+//! `Describe`. These replies do not name their statement, so the decoder queues what the server has yet to answer.
 
-use std::collections::BTreeMap;
+mod values;
 
-use super::{Decoder, Message, Opaque, Side, Status, TCP, TLS, big_endian, frame};
-use crate::text::{append, readable};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use crate::frame::Undecoded::{Malformed, Tls, TooLarge, Unsupported};
+use crate::frame::{Input, MAX_PENDING, MAX_STATEMENTS, Result, Side, big_endian, c_string, take};
+use crate::message::{MAX_OPERATIONS, Message, Operation, Outcome, Request, Response, Status, Transaction, Verb};
+use crate::value::{MAX_VALUES, Value, lossy, prefix};
 
 /// The codes with which a client asks for TLS or for GSS encryption.
-const ENCRYPTION: [usize; 2] = [80_877_103, 80_877_104];
-/// How many rows of a result are shown, and how many prepared statements are remembered.
-const SHOWN_ROWS: usize = 10;
-const MOST_STATEMENTS: usize = 10_000;
+const ENCRYPTION: [u64; 2] = [80_877_103, 80_877_104];
+/// The server ignores the rest of a longer name of a statement or a portal.
+const MAX_NAME_BYTES: usize = 63;
 
-#[derive(Default)]
-pub(super) struct Postgres {
-    has_started: bool,
+type Name = Vec<u8>;
+
+#[derive(Clone, Default)]
+struct Statement {
+    text: Arc<str>,
+    parameter_types: Vec<u32>,
+    column_types: Vec<u32>,
+}
+
+/// A statement with its parameters.
+#[derive(Clone, Default)]
+struct Portal {
+    statement: Name,
+    parameters: Vec<Value>,
+    /// The formats of the result, unless they lie beyond the visible part of a long `Bind`.
+    is_binary: Option<Vec<bool>>,
+}
+
+/// A message of the client that the server has yet to answer.
+#[derive(Clone, PartialEq, Eq)]
+enum Step {
+    Parse(Name),
+    Describe(Name),
+    Execute {
+        statement: Name,
+        is_binary: Option<Vec<bool>>,
+    },
+    /// These end the request with this id.
+    Query(u64),
+    Sync(u64),
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Postgres {
     /// Whether the server's next byte answers a request for encryption.
     is_negotiating: bool,
-    /// The text of each prepared statement, by its name.
-    statements: BTreeMap<Vec<u8>, String>,
-    /// How many requests are complete, and how many responses.
-    asked: u64,
-    answered: u64,
-    /// The statements of the current request, and the one that it has only prepared.
-    request: String,
-    prepared: String,
-    /// The current response: its tags or its error, and its first rows.
-    response: String,
-    rows: (usize, String),
-    is_error: bool,
+    statements: BTreeMap<Name, Statement>,
+    portals: BTreeMap<Name, Portal>,
+    steps: VecDeque<Step>,
+    request: Request,
+    /// The statement that the current request has prepared last.
+    prepared: Option<Arc<str>>,
+    /// Whether the last request ended with `Sync`, and whether the client has ended a `COPY` since.
+    has_synced: bool,
+    repeats_sync: bool,
+    response: Response,
+    /// The rows of the current statement. A simple query describes their types and formats itself.
+    outcome: Outcome,
+    column_types: Vec<u32>,
+    is_binary: Vec<bool>,
+    is_copying_out: bool,
 }
 
-/// Takes a string up to its zero byte.
-fn string<'a>(input: &mut &'a [u8]) -> &'a [u8] {
-    let length = input.iter().position(|&byte| byte == 0).unwrap_or(input.len());
-    let text = &input[..length];
-    *input = input.get(length + 1..).unwrap_or_default();
-    text
+fn name(body: &mut &[u8]) -> Name {
+    c_string(body).iter().take(MAX_NAME_BYTES).copied().collect()
 }
 
-/// A value in the text format or in the binary one. Short values that are no text are taken for integers.
-fn value(bytes: &[u8]) -> String {
-    let is_text = str::from_utf8(bytes).is_ok_and(|text| !text.contains(|it: char| it.is_control() && it != '\n'));
-    match (bytes.len(), bytes.first()) {
-        (1 | 2 | 4, _) | (8, Some(0 | 0xff)) if !is_text || bytes == b"\n" => {
-            let unused = 64 - 8 * bytes.len();
-            ((big_endian(bytes) as i64) << unused >> unused).to_string()
-        }
-        (..=16, _) if !is_text => bytes.iter().fold("\\x".to_owned(), |text, byte| text + &format!("{byte:02x}")),
-        _ => readable(bytes),
+/// Takes a counted list of numbers that have this many bytes each.
+fn numbers(body: &mut &[u8], size: usize) -> Result<Vec<u32>> {
+    let count = big_endian(body, 2)? as usize;
+    let all = take(body, count * size)?.chunks(size).take(MAX_VALUES);
+    all.map(|mut bytes| Ok(big_endian(&mut bytes, size)? as u32)).collect()
+}
+
+fn formats(body: &mut &[u8]) -> Option<Vec<bool>> {
+    Some(numbers(body, 2).ok()?.into_iter().map(|format| format != 0).collect())
+}
+
+fn insert_bounded<T>(map: &mut BTreeMap<Name, T>, name: Name, value: T) {
+    if map.len() == MAX_STATEMENTS {
+        map.pop_last();
     }
-}
-
-/// A counted list of values, as far as it is there.
-fn values(mut input: &[u8]) -> Vec<String> {
-    let count = input.split_off(..2).map_or(0, big_endian);
-    let next = |_| match input.split_off(..4)? {
-        [0xff, ..] => Some("NULL".to_owned()),
-        length => input.split_off(..big_endian(length).min(input.len())).map(value),
-    };
-    (0..count.min(100)).map_while(next).collect()
+    map.insert(name, value);
 }
 
 impl Postgres {
-    fn read_startup(&mut self, mut body: &[u8], found: &mut Vec<Message>) {
-        let code = body.split_off(..4).map_or(0, big_endian);
+    pub(crate) fn decode(&mut self, input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
+        let kind = input.bytes[0];
+        if input.side == Side::Server && std::mem::take(&mut self.is_negotiating) {
+            return match kind {
+                b'N' => Ok(1),
+                b'S' => Err(Tls),
+                _ => Err(Unsupported),
+            };
+        }
+        // Only the client's first message has no type.
+        let type_bytes = usize::from(input.side == Side::Server || self.request.id > 0);
+        let Ok(size) = big_endian(&mut &input.bytes[type_bytes..], 4) else { return Ok(0) };
+        if !(4..=1 << 30).contains(&size) || type_bytes == 1 && !kind.is_ascii_alphanumeric() {
+            return Err(Malformed);
+        }
+        let length = type_bytes + size as usize;
+        let Some(frame) = input.frame(length) else { return Ok(0) };
+        let body = &frame[type_bytes + 4..];
+        match (input.side, kind) {
+            (Side::Client, _) if type_bytes == 0 => self.read_startup(input, body, length, found)?,
+            // Passwords, the data of `COPY` and `Terminate` belong to no request.
+            (Side::Client, b'p' | b'd' | b'X') => {}
+            // The server ignores a `Sync` that precedes the data of `COPY`, so the client sends it again after them.
+            (Side::Client, b'c' | b'f') => self.repeats_sync = self.has_synced && self.request.range.is_empty(),
+            (Side::Client, b'S') if self.repeats_sync => self.repeats_sync = false,
+            (Side::Client, _) => {
+                input.extend(&mut self.request.range, length);
+                self.read_client(kind, body, found)?;
+            }
+            (Side::Server, b'A') => {
+                let body = prefix(body.get(4..).unwrap_or_default());
+                let outcomes = vec![Outcome { body, ..Outcome::new(Status::SqlOk, "NOTIFY") }];
+                let range = input.offset..input.offset + length as u64;
+                found.push(Message::Response(Response { range, outcomes, is_complete: true, ..Response::default() }));
+            }
+            (Side::Server, _) => {
+                input.extend(&mut self.response.range, length);
+                self.read_server(kind, body, found)?;
+            }
+        }
+        if self.steps.len() > MAX_PENDING { Err(TooLarge) } else { Ok(length) }
+    }
+
+    fn read_startup(
+        &mut self,
+        input: Input<'_>,
+        mut body: &[u8],
+        length: usize,
+        found: &mut Vec<Message>,
+    ) -> Result<()> {
+        let code = big_endian(&mut body, 4)?;
         self.is_negotiating = ENCRYPTION.contains(&code);
-        if code >> 16 == 3 {
-            let mut text = "connect".to_owned();
-            while let (name @ [_, ..], value) = (string(&mut body), string(&mut body)) {
-                let word = [(&b"user"[..], " as "), (b"database", " to ")].into_iter().find(|(it, _)| *it == name);
-                word.into_iter().for_each(|(_, word)| append(&mut text, word, &readable(value)));
-            }
-            found.push(Message::Request(0, text));
-            (self.has_started, self.asked) = (true, 1);
+        if code >> 16 != 3 {
+            return Ok(());
         }
+        let mut login = Operation::new(Verb::Connect, "");
+        while !body.is_empty() {
+            match (c_string(&mut body), c_string(&mut body)) {
+                (b"user", user) => login.parameters = vec![Value::string(user)],
+                (b"database", database) => login.target = lossy(database).into(),
+                _ => {}
+            }
+        }
+        input.extend(&mut self.request.range, length);
+        self.add_operation(login);
+        self.finish_request(Step::Query(0), found);
+        Ok(())
     }
 
-    fn read_bind(&mut self, mut body: &[u8]) {
-        let (_portal, name) = (string(&mut body), string(&mut body));
-        let count = body.split_off(..2).map_or(0, big_endian);
-        let values = values(body.get(2 * count..).unwrap_or_default());
-        append(&mut self.request, "; ", self.statements.get(name).map_or("a prepared statement", String::as_str));
-        append(&mut self.request, " with ", &values.join(", "));
-    }
-
-    fn read_client(&mut self, kind: u8, mut body: &[u8], found: &mut Vec<Message>) {
+    fn read_client(&mut self, kind: u8, mut body: &[u8], found: &mut Vec<Message>) -> Result<()> {
+        let body = &mut body;
         match kind {
-            b'Q' => append(&mut self.request, "; ", &readable(string(&mut body))),
+            b'Q' => {
+                self.add_operation(Operation::new(Verb::Execute, lossy(c_string(body))));
+                self.finish_request(Step::Query(self.request.id), found);
+            }
             b'P' => {
-                let (name, text) = (string(&mut body).to_vec(), readable(string(&mut body)));
-                self.prepared = format!("prepare {text}");
-                (self.statements.len() == MOST_STATEMENTS).then(|| self.statements.pop_first());
-                self.statements.insert(name, text);
+                let name = name(body);
+                let text: Arc<str> = lossy(c_string(body)).into();
+                self.prepared = Some(text.clone());
+                // Rows of the statement that had this name may still be on their way.
+                let column_types = self.statements.remove(&name).unwrap_or_default().column_types;
+                let statement = Statement { text, parameter_types: numbers(body, 4).unwrap_or_default(), column_types };
+                insert_bounded(&mut self.statements, name.clone(), statement);
+                self.steps.push_back(Step::Parse(name));
             }
-            b'B' => self.read_bind(body),
+            b'B' => {
+                let (portal, statement) = (name(body), name(body));
+                let types = self.statements.get(&statement).map_or(&[][..], |it| &it.parameter_types);
+                let is_binary = formats(body).unwrap_or_default();
+                let parameters = values::list(body, types, &is_binary);
+                insert_bounded(&mut self.portals, portal, Portal { statement, parameters, is_binary: formats(body) });
+            }
+            b'D' => {
+                let statement = match take(body, 1)? {
+                    b"S" => name(body),
+                    _ => self.portals.get(&name(body)).map(|portal| portal.statement.clone()).unwrap_or_default(),
+                };
+                self.steps.push_back(Step::Describe(statement));
+            }
+            b'E' => self.read_execute(&name(body), found),
+            b'S' => self.finish_request(Step::Sync(self.request.id), found),
+            b'F' => self.finish_request(Step::Query(self.request.id), found),
             _ => {}
         }
-        if matches!(kind, b'Q' | b'E' | b'S' | b'F') {
-            let text = [&self.request, &self.prepared].into_iter().find(|text| !text.is_empty());
-            found.push(Message::Request(self.asked, text.map_or("sync", String::as_str).to_owned()));
+        Ok(())
+    }
+
+    fn read_execute(&mut self, portal: &Name, found: &mut Vec<Message>) {
+        let mut operation = Operation::new(Verb::Execute, "");
+        let mut step = Step::Execute { statement: Name::new(), is_binary: None };
+        if let Some(portal) = self.portals.get_mut(portal) {
+            operation.target = self.statements.get(&portal.statement).map(|it| it.text.clone()).unwrap_or_default();
+            // Executing a portal again only fetches more rows.
+            operation.parameters = std::mem::take(&mut portal.parameters);
+            step = Step::Execute { statement: portal.statement.clone(), is_binary: portal.is_binary.clone() };
         }
-        if matches!(kind, b'Q' | b'S' | b'F') {
-            (self.asked, self.request, self.prepared) = (self.asked + 1, String::new(), String::new());
+        self.steps.push_back(step);
+        self.add_operation(operation);
+        // The server executes it without waiting for `Sync`.
+        if self.request.operations.len() == 1 {
+            found.push(Message::Request(self.request.clone()));
         }
     }
 
-    /// Returns whether the error ends the connection.
-    fn read_error(&mut self, mut body: &[u8]) -> bool {
-        let fields: Vec<&[u8]> = std::iter::from_fn(|| Some(string(&mut body)).filter(|it| !it.is_empty())).collect();
-        let field = |code: u8| fields.iter().find(|it| it[0] == code).map(|it| readable(&it[1..])).unwrap_or_default();
-        append(&mut self.response, "; ", &format!("{} {}: {}", field(b'S'), field(b'C'), field(b'M')));
-        self.is_error = true;
-        ["FATAL", "PANIC"].contains(&field(b'V').as_str())
+    fn add_operation(&mut self, operation: Operation) {
+        if self.request.operations.len() < MAX_OPERATIONS {
+            self.request.operations.push(operation);
+        } else {
+            self.request.omitted += 1;
+        }
     }
 
-    fn read_server(&mut self, kind: u8, mut body: &[u8], found: &mut Vec<Message>) {
-        match kind {
-            b'D' if self.rows.0 < SHOWN_ROWS => {
-                append(&mut self.rows.1, " ", &format!("({})", values(body).join(", ")));
-                self.rows.0 += 1;
+    fn finish_request(&mut self, step: Step, found: &mut Vec<Message>) {
+        let mut request = std::mem::take(&mut self.request);
+        let prepared = self.prepared.take().map(|text| Operation::new(Verb::Prepare, text));
+        if request.operations.is_empty() {
+            request.operations.push(prepared.unwrap_or_default());
+        }
+        self.request.id = request.id + 1;
+        self.has_synced = matches!(step, Step::Sync(_));
+        self.steps.push_back(step);
+        found.push(Message::Request(Request { is_complete: true, ..request }));
+    }
+
+    fn read_server(&mut self, kind: u8, mut body: &[u8], found: &mut Vec<Message>) -> Result<()> {
+        match (kind, self.steps.front()) {
+            // ParseComplete
+            (b'1', Some(Step::Parse(name))) => {
+                if let Some(statement) = self.statements.get_mut(name) {
+                    statement.column_types.clear();
+                }
+                self.steps.pop_front();
             }
-            b'C' => {
-                append(&mut self.response, "; ", &readable(string(&mut body)));
-                append(&mut self.response, ": ", &std::mem::take(&mut self.rows).1);
+            // ParameterDescription. It is out of date if the client has already reused the name.
+            (b't', Some(Step::Describe(name))) if !self.steps.contains(&Step::Parse(name.clone())) => {
+                if let Some(statement) = self.statements.get_mut(name) {
+                    statement.parameter_types = numbers(&mut body, 4).unwrap_or_default();
+                }
             }
-            b'A' => found.push(Message::Push(format!("NOTIFY {}", readable(body.get(4..).unwrap_or_default())))),
-            b'G' | b'H' | b'W' => found.push(Message::Response(self.answered, Status::Partial, "COPY".to_owned())),
+            // RowDescription, NoData
+            (b'T' | b'n', _) => self.read_columns(body),
+            // DataRow
+            (b'D', Some(Step::Execute { statement, is_binary })) => {
+                let types = self.statements.get(statement).filter(|_| is_binary.is_some());
+                let types = types.map_or(&[][..], |statement| &statement.column_types);
+                self.outcome.add_row(|| values::list(&mut body, types, is_binary.as_deref().unwrap_or(&[true])));
+            }
+            (b'D', _) => self.outcome.add_row(|| values::list(&mut body, &self.column_types, &self.is_binary)),
+            // EmptyQueryResponse
+            (b'I', Some(Step::Execute { .. })) => _ = self.steps.pop_front(),
+            // CommandComplete, PortalSuspended
+            (b'C' | b's', _) => self.finish_statement(lossy(&prefix(c_string(&mut body)))),
+            // CopyInResponse, CopyOutResponse, CopyBothResponse
+            (b'G' | b'H' | b'W', _) => {
+                self.is_copying_out = kind == b'H';
+                let mut response = Response { request: self.answered_request(), ..self.response.clone() };
+                response.add(Outcome::new(Status::SqlOk, "COPY"));
+                found.push(Message::Response(response));
+            }
+            (b'E', _) => self.read_error(body, found)?,
+            // ReadyForQuery
+            (b'Z', _) => {
+                self.response.transaction = Some(match body {
+                    b"I" => Transaction::Idle,
+                    b"T" => Transaction::Open,
+                    b"E" => Transaction::Failed,
+                    _ => return Err(Malformed),
+                });
+                self.finish_response(found);
+            }
             _ => {}
         }
-        if kind == b'Z' || kind == b'E' && self.read_error(body) {
-            let status = if std::mem::take(&mut self.is_error) { Status::Error } else { Status::Success };
-            let text =
-                Some(std::mem::take(&mut self.response)).filter(|text| !text.is_empty()).unwrap_or("ready".into());
-            found.push(if self.answered < self.asked {
-                Message::Response(self.answered, status, text)
-            } else {
-                Message::Push(text)
-            });
-            (self.answered, self.rows) = (self.asked.min(self.answered + 1), Default::default());
+        Ok(())
+    }
+
+    fn read_columns(&mut self, mut body: &[u8]) {
+        self.column_types.clear();
+        self.is_binary.clear();
+        for _ in 0..big_endian(&mut body, 2).unwrap_or(0).min(MAX_VALUES as u64) {
+            c_string(&mut body);
+            // After its name, a column has a table, a number, a type, a size, a type modifier and a format.
+            let Ok(column) = take(&mut body, 18) else { break };
+            self.column_types.push(u32::from_be_bytes([column[6], column[7], column[8], column[9]]));
+            self.is_binary.push(column[17] != 0);
         }
+        if let Some(Step::Describe(name)) = self.steps.front() {
+            if let Some(statement) = self.statements.get_mut(name) {
+                statement.column_types.clone_from(&self.column_types);
+            }
+            self.steps.pop_front();
+        }
+    }
+
+    fn finish_statement(&mut self, tag: String) {
+        let mut outcome = std::mem::take(&mut self.outcome);
+        let count = tag.rsplit(' ').next().and_then(|count| count.parse().ok());
+        match tag.split(' ').next() {
+            Some("COPY") if self.is_copying_out => outcome.row_count = count.unwrap_or(0),
+            Some("INSERT" | "UPDATE" | "DELETE" | "MERGE" | "COPY") => outcome.affected_rows = count,
+            _ => {}
+        }
+        self.response.add(Outcome { message: tag, ..outcome });
+        if let Some(Step::Execute { .. }) = self.steps.front() {
+            self.steps.pop_front();
+        }
+    }
+
+    fn read_error(&mut self, body: &[u8], found: &mut Vec<Message>) -> Result<()> {
+        let field = |code: u8| {
+            let value = body.split(|&byte| byte == 0).find_map(|field| field.strip_prefix(&[code]));
+            lossy(&prefix(value.unwrap_or_default()))
+        };
+        self.response
+            .add(Outcome::new(Status::PostgresError { severity: field(b'S'), sqlstate: field(b'C') }, field(b'M')));
+        // The server closes the connection after these. Field `V` is the severity without translation.
+        if matches!(field(b'V').as_str(), "FATAL" | "PANIC") {
+            self.finish_response(found);
+        } else if !matches!(self.steps.front(), Some(Step::Query(_)))
+            && matches!(self.steps.iter().find(|step| step.request().is_some()), Some(Step::Query(_)))
+        {
+            // The server now skips everything before the next `Sync`, so this query gets no response.
+            return Err(Unsupported);
+        }
+        Ok(())
+    }
+
+    /// The id of the request that the server is working on, if there is one.
+    fn answered_request(&self) -> Option<u64> {
+        let unfinished = (!self.request.operations.is_empty()).then_some(self.request.id);
+        self.steps.iter().find_map(Step::request).or(unfinished)
+    }
+
+    fn finish_response(&mut self, found: &mut Vec<Message>) {
+        let request = self.answered_request();
+        // After an error, this drops the steps that the server has skipped.
+        while self.steps.pop_front().is_some_and(|step| step.request().is_none()) {}
+        self.outcome = Outcome::default();
+        found.push(Message::Response(Response { request, is_complete: true, ..std::mem::take(&mut self.response) }));
     }
 }
 
-impl Decoder for Postgres {
-    fn decode(&mut self, side: Side, input: &[u8], found: &mut Vec<Message>) -> Result<usize, Opaque> {
-        if side == Side::Server && std::mem::take(&mut self.is_negotiating) {
-            return if input[0] == b'N' { Ok(1) } else { Err(TLS) };
-        }
-        let start = usize::from(side == Side::Server || self.has_started);
-        let Some(length) = input.get(start..start + 4).map(big_endian) else { return Ok(0) };
-        if !(4..=1 << 30).contains(&length) || start == 1 && !input[0].is_ascii_alphanumeric() {
-            return Err(TCP);
-        }
-        let Some(body) = frame(input, start + length).map(|whole| &whole[start + 4..]) else { return Ok(0) };
-        match side {
-            Side::Client if start == 0 => self.read_startup(body, found),
-            Side::Client => self.read_client(input[0], body, found),
-            Side::Server => self.read_server(input[0], body, found),
-        }
-        Ok(start + length)
+impl Step {
+    /// The id of the request that this step ends.
+    fn request(&self) -> Option<u64> {
+        if let Self::Query(id) | Self::Sync(id) = self { Some(*id) } else { None }
     }
 }
