@@ -22,7 +22,7 @@ const AROUND_SIMULATION: &[&str] = &[
 ];
 
 /// What simulates and steers programs. Only the bans in `CLOCKS_AND_HASH_MAPS` apply.
-const AROUND_PROGRAMS: &[&str] = &["crates/machine", "crates/search"];
+const AROUND_PROGRAMS: &[&str] = &["crates/application", "crates/machine", "crates/search", "crates/wire"];
 
 const CLOCKS_AND_HASH_MAPS: &[(&str, &str)] = &[
     ("HashMap", "its order differs from run to run; use BTreeMap or a Vec"),
@@ -64,6 +64,8 @@ const MAX_FILE_LINES: usize = 600;
 /// Checked here because rustfmt wraps code but not comments.
 const MAX_COMMENT_WIDTH: usize = 120;
 const MAX_FUNCTION_LINES: usize = 60;
+/// A function may be longer if the line above it has this comment, followed by the reason.
+const LONG_FUNCTION: &str = "// Long function: ";
 
 struct Source {
     /// The path below the repository, such as `crates/kernel/src/sim/queue.rs`.
@@ -368,7 +370,8 @@ fn files_and_functions_stay_short() {
             let trimmed = line.trim_start();
             // A function that ends on its first line has no body to measure.
             if is_function(trimmed) && !line.ends_with([';', '}']) {
-                start = Some((n, line.len() - trimmed.len()));
+                let is_excepted = n > 0 && source.code[n - 1].trim_start().starts_with(LONG_FUNCTION);
+                start = (!is_excepted).then_some((n, line.len() - trimmed.len()));
             }
             if let Some((first, indent)) = start
                 && line.len() == indent + 1
