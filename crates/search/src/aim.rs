@@ -54,7 +54,7 @@ impl Aim {
             Self::Reads => call == Call::Read,
             // Installed files have no other sites than `open`.
             Self::Descriptors if call == Call::Open => {
-                changes_files || is_reached(&Site { call: Call::Read, target: site.target.clone() })
+                changes_files || is_reached(&Site { call: Call::Read, ..site.clone() })
             }
             Self::Descriptors => matches!(call, Call::Accept | Call::Connect),
         }

@@ -39,8 +39,10 @@ impl Anchors {
         self.watches.iter().any(|watch| !watch.anchor.is_on_file())
     }
 
-    fn reach(&mut self, anchor: Anchor, changes_files: bool, (at, node): (Time, NodeId)) {
-        for watch in self.watches.iter_mut().filter(|watch| watch.anchor.matches(&anchor)) {
+    /// `former` is the name that version 0.4 had for the anchor, if that differs.
+    fn reach(&mut self, anchor: Anchor, former: Option<Anchor>, changes_files: bool, (at, node): (Time, NodeId)) {
+        let is_reached = |watch: &Watch| [&anchor].into_iter().chain(&former).any(|name| watch.anchor.matches(name));
+        for watch in self.watches.iter_mut().filter(|watch| is_reached(watch)) {
             // The simulator may let it wait for a further one.
             self.is_due |= watch.remaining <= 1 && watch.is_immediate;
             watch.remaining = watch.remaining.saturating_sub(1);
@@ -58,7 +60,7 @@ impl Anchors {
 
     /// A program is about to make a call.
     pub fn reach_call(&mut self, site: &Site, at: (Time, NodeId)) {
-        self.reach(Anchor::Call(site.anchor_text()), false, at);
+        self.reach(Anchor::Call(site.anchor_text()), site.former_text().map(Anchor::Call), false, at);
     }
 
     /// A call has succeeded.
@@ -70,7 +72,7 @@ impl Anchors {
             Call::Read | Call::Close => false,
             _ => has_changed_files,
         };
-        self.reach(Anchor::Return(site.anchor_text()), changes_files, at);
+        self.reach(Anchor::Return(site.anchor_text()), site.former_text().map(Anchor::Return), changes_files, at);
     }
 
     /// Whether a fault waits for a call at one of these sites, or for a line of this text.
@@ -93,10 +95,10 @@ impl Anchors {
     pub fn reach_line(&mut self, line: &[u8], at: (Time, NodeId)) {
         let line = without_numbers(String::from_utf8_lossy(line).trim_end());
         if self.kinds_of_lines.len() < MOST_KINDS && self.kinds_of_lines.insert(content_hash(&line)) {
-            self.reach(Anchor::NewLine, false, at);
+            self.reach(Anchor::NewLine, None, false, at);
         }
         if !line.is_empty() {
-            self.reach(Anchor::Line(line), false, at);
+            self.reach(Anchor::Line(line), None, false, at);
         }
     }
 }

@@ -43,7 +43,8 @@ impl<'a> Choices<'a> {
         let groups = || numbers.iter().filter_map(|number| profile.get(number));
         let mut sites = Vec::new();
         for group in groups() {
-            let is_reached = |site: &Site| group.sites.iter().any(|(other, _)| other == site);
+            let reached: BTreeSet<&Site> = group.sites.iter().map(|(site, _)| site).collect();
+            let is_reached = |site: &Site| reached.contains(site);
             for (site, usage) in &group.sites {
                 if aim.fits(site, usage.changes_files, is_reached) {
                     sites.push((site, usage));

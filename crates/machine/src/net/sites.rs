@@ -12,16 +12,21 @@ impl Sockets {
     /// The site of a call on a socket. `sent` is the data that the call sends, and `to` the address that it names.
     #[must_use]
     pub fn site(&self, fd: c_int, call: Call, sent: &[u8], to: Option<SocketAddr>) -> Option<Site> {
+        let mut former_port = None;
         let port = match &self.sockets.get(&fd)?.kind {
             Kind::Idle(port) => port.unwrap_or(0),
             Kind::Listener { port, .. } => *port,
             Kind::Stream(key @ (_, is_accepted)) => {
                 let [own, peer] = self.connections.get(key)?.ends.ports;
+                former_port = Some(own.min(peer));
                 if *is_accepted { own } else { peer }
             }
-            Kind::Datagrams(socket) => socket.server_port(to).unwrap_or(0),
+            Kind::Datagrams(socket) => {
+                former_port = socket.port;
+                socket.server_port(to).unwrap_or(0)
+            }
         };
-        Some(Site::on_socket(call, port, sent))
+        Some(Site { former_port: former_port.filter(|&former| former != port), ..Site::on_socket(call, port, sent) })
     }
 }
 

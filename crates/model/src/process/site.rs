@@ -78,20 +78,31 @@ pub struct Site {
     pub call: Call,
     /// What it acts on.
     pub target: Target,
+    /// The client's port, if version 0.4 named the site by it: it used the lower port of a connection, and the own port
+    /// of a UDP socket. The anchors in its reproducers still match.
+    pub former_port: Option<u16>,
 }
 
 impl Site {
     /// The site of a call on a file or a directory.
     #[must_use]
     pub fn on_file(call: Call, path: impl Into<String>) -> Self {
-        Self { call, target: Target::Path(path.into()) }
+        Self { call, target: Target::Path(path.into()), former_port: None }
     }
 
     /// The site of a call on a socket whose server has this port. `sent` is the data that the call sends.
     #[must_use]
     pub fn on_socket(call: Call, port: u16, sent: &[u8]) -> Self {
         let letters = sent.iter().take(LONGEST_WORD).take_while(|byte| byte.is_ascii_alphabetic());
-        Self { call, target: Target::Socket { port, word: letters.copied().map(char::from).collect() } }
+        let word = letters.copied().map(char::from).collect();
+        Self { call, target: Target::Socket { port, word }, former_port: None }
+    }
+
+    /// The text of this site in the anchors of version 0.4, if that differs.
+    #[must_use]
+    pub fn former_text(&self) -> Option<String> {
+        let Target::Socket { word, .. } = &self.target else { return None };
+        Some(Self::on_socket(self.call, self.former_port?, word.as_bytes()).anchor_text())
     }
 
     /// The path that the call acts on, unless it acts on a socket.
@@ -129,7 +140,11 @@ impl Site {
         let call = Call::from_name(name)?;
         let Some(socket) = target.strip_prefix(':') else { return Some(Self::on_file(call, target)) };
         let (port, word) = socket.split_once(' ').unwrap_or((socket, ""));
-        Some(Self { call, target: Target::Socket { port: port.parse().ok()?, word: word.to_owned() } })
+        Some(Self {
+            call,
+            target: Target::Socket { port: port.parse().ok()?, word: word.to_owned() },
+            former_port: None,
+        })
     }
 }
 
