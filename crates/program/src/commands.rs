@@ -9,8 +9,10 @@ use crate::log::{Source, last_words};
 use crate::reports::in_output;
 use crate::world::NodeWorld;
 
-/// How many bytes at the end of a command's output are kept.
-const KEPT: usize = 8 << 10;
+/// How many bytes at the end of a command's output are searched for the assertion or error that has failed.
+const KEPT: usize = 64 << 10;
+/// How many of these are searched for the lines that reports quote.
+const QUOTED: usize = 8 << 10;
 
 #[derive(Clone)]
 struct Running {
@@ -55,14 +57,18 @@ impl Running {
 
     fn report_end(&self, exit: Option<Exit>, world: &mut NodeWorld) {
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
+        let end = &self.output[self.output.len().saturating_sub(QUOTED)..];
         // The output of a health check is not in the log.
-        let lines = self.output.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
+        let lines = end.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
-        let output = String::from_utf8_lossy(if exit == Some(Exit::Code(0)) { &[] } else { &self.output });
-        let is_failed_test = self.task != Task::Healthcheck && exit.is_some() && !output.is_empty();
-        let case = if is_failed_test { TestCase::in_output(&output) } else { None };
-        let end = CommandEnd { id: self.id, exit, last_output: why_failed(&output), case };
-        world.log.facts.push(Event::CommandEnded(end).into());
+        let mut report = CommandEnd { id: self.id, exit, last_output: String::new(), case: None };
+        if exit != Some(Exit::Code(0)) {
+            report.last_output = why_failed(&String::from_utf8_lossy(end));
+            if exit.is_some() && self.task != Task::Healthcheck {
+                report.case = TestCase::in_output(&String::from_utf8_lossy(&self.output));
+            }
+        }
+        world.log.facts.push(Event::CommandEnded(report).into());
     }
 }
 

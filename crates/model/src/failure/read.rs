@@ -51,16 +51,25 @@ impl FailureCause {
     #[must_use]
     pub fn recurs(stored: &Evidence, now: &Evidence) -> bool {
         let (mut old, mut new) = (Self::of(stored), Self::of(now));
-        if let Self::Exit { service, .. } | Self::NotRecovered { service, .. } = &mut new
-            && stored.get(CAUSE).is_none()
+        // Version 0.4 stored only a host name, which `hostname` may have set to anything.
+        if stored.get(CAUSE).is_none()
+            && let (Some(host), Some(service)) = (old.service(), new.service())
+            && (*host == without_replica(service) || (!now.nodes.is_empty() && stored.nodes == now.nodes))
         {
-            *service = without_replica(service);
+            host.clone_from(service);
         }
         let is_same_case = match (old.take_case(), new.take_case()) {
             (Some(old), Some(new)) => old.recurs_as(&new),
             (old, _) => old.is_none(),
         };
         matches!(old, Self::Other { .. }) || old == new && is_same_case
+    }
+
+    fn service(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Exit { service, .. } | Self::NotRecovered { service, .. } => Some(service),
+            _ => None,
+        }
     }
 
     fn take_case(&mut self) -> Option<TestCase> {
@@ -73,8 +82,8 @@ impl FailureCause {
 
     /// The evidence of a panic has the words of Rust's own report.
     fn of_panic(evidence: &Evidence) -> Option<Self> {
-        let report = &evidence.kind[evidence.kind.find("panicked at ")?..];
-        TestCase::of_error(&format!("{report}\n{}", evidence.get("message").unwrap_or_default())).map(Self::Panic)
+        TestCase::of_panic(&format!("{}\n{}", evidence.kind, evidence.get("message").unwrap_or_default()))
+            .map(Self::Panic)
     }
 
     fn of_0_4(evidence: &Evidence) -> Option<Self> {
@@ -185,6 +194,15 @@ mod tests {
         let (gap, checksum) = (unequal("gap"), unequal("bad checksum"));
         assert_ne!(cause(&gap), cause(&checksum));
         assert_ne!(cause("panicked at src/a.rs:1:5:; no"), cause("panicked at src/a.rs:2:5:; no"));
+        let crash = |last_output| FailureCause::of(&exit("db", Exit::Signal(11), last_output));
+        assert_eq!(crash("ready"), crash("ready; TimeoutError: timed out"));
+    }
+
+    #[test]
+    fn panics_differ_by_their_whole_place() {
+        let cause = |place: &str| FailureCause::of(&Evidence::new(&format!("panicked at {place}")));
+        assert_ne!(cause("db/src/runtime/log.rs:10:5"), cause("db/src/runtime/log.rs:12:5"));
+        assert_ne!(cause("src/a/mod.rs:10:5"), cause("src/b/mod.rs:10:5"));
     }
 
     #[test]
@@ -195,6 +213,9 @@ mod tests {
         }
         assert!(!FailureCause::recurs(&stored, &exit("db", Exit::Code(1), "")));
         assert!(!FailureCause::recurs(&stored, &exit("cache", Exit::Signal(11), "")));
+        let renamed = of_0_4("primary crashed with SIGSEGV", "last output").node(NodeId(1));
+        assert!(FailureCause::recurs(&renamed, &exit("db", Exit::Signal(11), "").node(NodeId(1))));
+        assert!(!FailureCause::recurs(&renamed, &exit("cache", Exit::Signal(11), "").node(NodeId(0))));
 
         let (node, symptom, within) = (NodeId(0), Symptom::Unstable, Span::secs(5));
         let now = NotRecovered { node, service: "db", host: "db-1", symptom, within, detail: "" }.evidence();

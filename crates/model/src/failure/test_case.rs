@@ -5,6 +5,8 @@
 //! Its message counts only if there is no such place, and then without numbers, ids and quoted values.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 
 use regex_lite::{Captures, Regex};
 use serde::{Deserialize, Serialize};
@@ -53,7 +55,12 @@ const FORMATS: [Format; 9] = [
     },
     // Python
     Format {
-        report: r"(?m)(?<stack>^  File .*\n(?:  .*\n)*)(?<error>[\w.]+):? ?(?<message>.*)(?<continued>\n\w)?",
+        report: concat!(
+            r"(?m)(?<stack>^  File .*\n(?:  .*\n)*)(?<error>[\w.]+):? ?(?<message>.*)",
+            // The errors of database drivers have further lines.
+            r"(?:\n(?:[ \t].*|(?:DETAIL|HINT|CONTEXT|QUERY|LINE \d+):.*|\[SQL: (?s:.*?)^\(Background .*)?$)*",
+            r"(?<continued>\n\S)?",
+        ),
         frame: r#"File "(?<file>.*)", line (?<line>\d+), in (?<function>.*)(?:\n    (?<code>.*))?"#,
         is_innermost_first: false,
     },
@@ -78,7 +85,7 @@ const FORMATS: [Format; 9] = [
 
 /// Matches the function or the file of a frame that belongs to a runtime, a test framework or a dependency.
 const LIBRARY: &str = concat!(
-    r"/lib/python|-packages/|<frozen |node:|node_modules/|/src/(?:runtime|testing)/|/pkg/mod/|",
+    r"/lib/python|-packages/|<frozen |node:|node_modules/|/src/(?:runtime|testing)/.*\.go$|/pkg/mod/|",
     r"^(?:javax?|jdk|sun|junit|org\.(?:junit|opentest4j|assertj|hamcrest|testng))\.",
 );
 
@@ -114,7 +121,7 @@ pub struct TestCase {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Frame {
-    /// The name of the file, without its directory.
+    /// The name of the file. In the output of a program, its directory does not count.
     file: String,
     /// The number of the line, and of the column if that is known.
     line: String,
@@ -129,7 +136,7 @@ impl TestCase {
     pub fn in_output(output: &str) -> Option<Self> {
         let output = regex(NOISE).replace_all(output, "");
         let (test, report) = first_failed_test(&output).unwrap_or(("", &output));
-        let Some(case) = Self::of_error(report) else {
+        let Some(case) = Self::of_error(report, !test.is_empty()) else {
             // A test runner ends with a summary, which says nothing about the error.
             let last_line = report.lines().rev().map(without_values).find(|words| !words.is_empty());
             let message = if test.is_empty() { last_line? } else { String::new() };
@@ -139,13 +146,25 @@ impl TestCase {
         Some(if may_fail_any_test { case } else { Self { test: test.to_owned(), ..case } })
     }
 
-    /// Finds an error in one of the known formats.
-    pub(super) fn of_error(text: &str) -> Option<Self> {
+    /// The panic in a text such as `panicked at src/log.rs:10:5`, whose message follows.
+    pub(super) fn of_panic(text: &str) -> Option<Self> {
+        let panic = regex(r"panicked at (?<file>.+?):(?<line>\d+:\d+):?\s?(?<message>.*)").captures(text)?;
+        let frame = Frame {
+            file: group(&panic, "file").to_owned(),
+            line: group(&panic, "line").to_owned(),
+            code: String::new(),
+        };
+        Some(Self { frames: vec![frame], message: without_values(group(&panic, "message")), ..Self::default() })
+    }
+
+    /// Finds an error in one of the known formats. `is_reported` says that a test runner has given the text as the
+    /// reason of a failure. Otherwise, an exception that more output follows may have been handled.
+    pub(super) fn of_error(text: &str, is_reported: bool) -> Option<Self> {
         FORMATS.iter().find_map(|format| {
             let report = regex(format.report).captures_iter(text).last()?;
             let error = group(&report, "error");
             let is_assertion = regex(ASSERTION_ERROR).is_match(error);
-            if !is_assertion && report.name("continued").is_some() {
+            if !is_reported && !is_assertion && report.name("continued").is_some() {
                 return None;
             }
             Some(Self {
@@ -244,8 +263,11 @@ fn without_values(message: &str) -> String {
     words.join(" ").chars().take(LONGEST_TEXT).collect()
 }
 
-fn regex(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("the patterns of this module are valid")
+/// Compiles each pattern only once.
+fn regex(pattern: &'static str) -> Regex {
+    static COMPILED: Mutex<BTreeMap<&str, Regex>> = Mutex::new(BTreeMap::new());
+    let compile = || Regex::new(pattern).expect("the patterns of this module are valid");
+    COMPILED.lock().unwrap_or_else(PoisonError::into_inner).entry(pattern).or_insert_with(compile).clone()
 }
 
 fn group<'a>(captures: &Captures<'a>, name: &str) -> &'a str {

@@ -53,6 +53,21 @@ fn a_message_does_not_count_where_there_is_a_place() {
 #[test]
 fn an_exception_that_was_only_logged_does_not_count() {
     assert_eq!(case(&(output("python-connection") + "lost 3 orders\n")), case("lost 7 orders\n"));
+    assert_eq!(case(&(output("python-connection") + "\n[error] lost 3\n")), case("[error] lost 7\n"));
+}
+
+#[test]
+fn the_further_lines_of_a_database_error_belong_to_it() {
+    let error = output("python-chained");
+    for lines in [
+        "DETAIL:  Failing row contains (alice, open).\n\n",
+        "LINE 1: SELEC 1\n        ^\n",
+        "DETAIL:  Key (id)=(3) already exists.\n\n[SQL: INSERT INTO t\nVALUES (1)]\n(Background on this error at: x)\n",
+    ] {
+        assert_eq!(case(&format!("{error}{lines}")), case(&error), "{lines}");
+    }
+    let in_suite = format!("ERROR: test_a (t.T.test_a)\n---\n{error}any second line\n\n---\nRan 1 test\n");
+    assert_eq!(case(&in_suite), case(&error));
 }
 
 #[test]
