@@ -21,10 +21,15 @@ pub fn has_name_of_test(name: &str) -> bool {
     TEST_NAMES.iter().filter_map(|test| name.strip_suffix(test)).any(|start| start.is_empty() || start.ends_with('-'))
 }
 
-/// Whether a name that [suggests a test](has_name_of_test) could also be that of a server, as `db-test` could.
+/// Whether a name that [suggests a test](has_name_of_test) is only a hint.
 #[must_use]
 pub fn is_ambiguous(name: &str) -> bool {
     !matches!(name, "test" | "tests")
+}
+
+/// Whether such a name is also given to the servers that tests use, as `db-test` and `postgres_e2e` are.
+pub(crate) fn may_name_server(name: &str) -> bool {
+    ["-test", "_test", "-e2e", "_e2e"].iter().any(|ending| name.ends_with(ending))
 }
 
 fn has_name_of_job(name: &str) -> bool {
@@ -47,8 +52,8 @@ pub fn notes(stated: &Value, completed: &Scenario) -> Vec<String> {
     let Some(Ok(application)) = (completed.protocol == PROTOCOL).then(|| Application::of(completed)) else {
         return Vec::new();
     };
-    let stated_role = |service: &Service| stored::stated_role(stated, &service.group);
-    let is_found_test = |service: &Service| service.role == Role::Test && stated_role(service) == StatedRole::None;
+    let stated_role = |service: &Service| stored::stated_role(stated, completed, &service.group);
+    let is_found_test = |service: &Service| service.role == Role::Test && stated_role(service) == StatedRole::Missing;
     let has_stated_tests = application.services.iter().any(|it| !it.tests.is_empty() && !is_found_test(it));
     let mut notes = Vec::new();
     for service in application.first_of_groups() {
@@ -57,20 +62,19 @@ pub fn notes(stated: &Value, completed: &Scenario) -> Vec<String> {
                 "is treated as a test because of its name; if it is none, give it the setting `test: false`"
             }
             (StatedRole::TestByName, _) => {
-                "has the name of a test, but it listens on a port and does not exit, so it is treated as a service"
+                "has the name of a test, but it listens on a port and does not exit, so it is treated as a service; \
+                 if it is a test, give it the setting `test: once`"
             }
-            (StatedRole::None, Role::Test) => {
+            (StatedRole::Missing, Role::Test) => {
                 "exits with 0, so it is treated as a test; set `job: false` to prevent that"
             }
-            // Another service may have made it a job by waiting for it to complete.
-            (StatedRole::None, Role::Job) if !service.settings.job => continue,
-            (StatedRole::None, Role::Job)
+            (StatedRole::Missing, Role::Job)
                 if has_name_of_job(&service.group) && !has_stated_tests && !is_awaited(service, &application) =>
             {
                 "exits with 0 and has the name of a job, so it is treated as a job; if it is the test, give it the \
                  setting `test: once`"
             }
-            (StatedRole::None, Role::Job) => {
+            (StatedRole::Missing, Role::Job) => {
                 "exits with 0, so it is treated as a job; set `job: false` to prevent that"
             }
             _ => continue,

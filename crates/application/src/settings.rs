@@ -372,7 +372,7 @@ impl Settings {
         self
     }
 
-    /// Whether the group has an image that has not been looked up yet. Checking a scenario neither pulls nor builds one.
+    /// Whether the group has an image that has not been looked up. Checking a scenario neither pulls nor builds one.
     #[must_use]
     pub fn lacks_image(&self) -> bool {
         self.image.as_ref().is_some_and(|name| !self.image_digests.contains_key(name))

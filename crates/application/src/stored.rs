@@ -161,19 +161,20 @@ pub fn images_of_upgrades(scenario: &Scenario) -> Vec<String> {
 /// What a file says about the role of a group.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum StatedRole {
-    None,
+    /// Nothing, and a trial run has found the role.
+    Missing,
     TestByName,
-    Explicit,
+    Unchanged,
 }
 
-pub(crate) fn stated_role(scenario: &Value, group: &str) -> StatedRole {
-    let layers = [&scenario["params_of"][group], &scenario["params"]];
-    if layers[0]["test_by_name"] == true {
+pub(crate) fn stated_role(stated: &Value, completed: &Scenario, group: &str) -> StatedRole {
+    let layer = &stated["params_of"][group];
+    if layer["test_by_name"] == true {
         StatedRole::TestByName
-    } else if layers.iter().any(|layer| !layer["test"].is_null() || layer["job"] == true) {
-        StatedRole::Explicit
+    } else if ["job", "test"].iter().any(|role| states(completed, group, role) && layer.get(role).is_none()) {
+        StatedRole::Missing
     } else {
-        StatedRole::None
+        StatedRole::Unchanged
     }
 }
 

@@ -91,6 +91,10 @@ impl Translation {
             match (&mut self.scenario["params_of"][group][name], value) {
                 (Value::Array(known), Value::Array(items)) => {
                     self.keys.insert(format!("{path}[{}]", known.len()), (key.clone(), false));
+                    // An error in the whole list names the last key, and one in its first item the first.
+                    if let Some(first) = self.keys.insert(path.clone(), (key.clone(), false)) {
+                        self.keys.entry(format!("{path}[0]")).or_insert(first);
+                    }
                     known.extend(items);
                 }
                 (Value::Object(known), Value::Object(entries)) => {

@@ -25,7 +25,7 @@ pub(crate) fn of_server(settings: &Settings, at: &Placement<'_>) -> Result<Progr
     Builder { settings, at }.program()
 }
 
-/// The program that the clients on a node run, if they are programs. They have the environment and the files of servers.
+/// The program that the clients on a node run, if any. It has the environment and the files of servers.
 pub(crate) fn of_clients(settings: &Settings, at: &Placement<'_>) -> Result<Option<Program>, ParamError> {
     let ClientKind::Program(command) = &settings.client else { return Ok(None) };
     if command.trim().is_empty() {

@@ -114,11 +114,14 @@ fn a_server_with_the_name_of_a_test_is_a_server() {
         "  orders: {command: sh connect db-test}",
         // It cannot start while `db-test` is taken for a test, which starts later.
         "  api: {command: sh -c 'sh connect db-test && sh listen'}\n  e2e: {command: sh connect api}",
+        "  api: {command: sh -c 'sh connect db-test && sh listen'}\n  slow-test: {command: sh -c 'sleep 70; sh connect api'}",
     ] {
         let said = expect(&project(&format!("{servers}{others}"), &files), 0, "run compose.yaml --faults none");
         assert_has(&said.err, &["db-test has the name of a test, but it listens", "cache_test has the name of a test"]);
         assert!(said.out.contains("sh connect") && !said.out.contains("db-test: sh listen"), "{}", said.out);
     }
+    let failing = format!("{servers}  test: {{command: sh -c 'sh connect db-test && exit 7'}}");
+    assert_has(&expect(&project(&failing, &files), 1, "run compose.yaml").out, &["the test exited with code 7"]);
 }
 
 #[test]
@@ -127,12 +130,13 @@ fn a_test_that_hangs_is_not_taken_for_a_server() {
         return;
     }
     for services in [
-        "  api-tests: {command: sh listen}",
-        "  api-tests: {command: sleep infinity}\n  test: {command: 'true'}",
-        "  api-tests: {command: sh listen}\n  test: {command: 'true'}\nx-seedstorm: {test: [test, api-tests]}",
+        "  api-test: {command: sh listen}",
+        "  api-test: {command: sleep infinity}\n  test: {command: 'true'}",
+        "  api-tests: {command: sh listen}\n  test: {command: 'true'}",
+        "  api-test: {command: sh listen}\n  test: {command: 'true'}\nx-seedstorm: {test: [test, api-test]}",
     ] {
         let said = expect(&project(&format!("services:\n{services}"), &[("listen", LISTEN)]), 2, "run compose.yaml");
-        assert_has(&said.err, &["the test did not end within", "make `api-tests: "]);
+        assert_has(&said.err, &["the test did not end within", "make `api-test"]);
     }
     let said = expect(&project("services:\n  api-tests: {command: 'true'}", &[]), 0, "run compose.yaml");
     assert_has(&said.err, &["api-tests is treated as a test because of its name"]);

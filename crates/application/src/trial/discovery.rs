@@ -16,7 +16,7 @@ use serde_json::Map;
 
 use crate::event::ProgramEnd;
 use crate::lifecycle::TrialReport;
-use crate::roles::role_after_success;
+use crate::roles::{may_name_server, role_after_success};
 use crate::settings::{FaultLevel, When};
 use crate::spec::{Application, Role, Service};
 use crate::stored;
@@ -119,6 +119,7 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     };
     calm.network.loss = Ratio::NEVER;
     calm.network.duplicate = Ratio::NEVER;
+    // Any level has the programs started in their order, and all levels can share this trial.
     stored::edit(&mut calm.params, |settings| settings.fault_level = Some(FaultLevel::None))?;
     Ok(calm)
 }
@@ -133,22 +134,23 @@ fn discover(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Discovery, 
         let mut observed = Observed::default();
         (discover_from(runner, &stated, scenario.clone(), roles, &mut observed), observed)
     };
-    let (as_named, mut observed) = attempt(&[]);
+    let (as_named, observed) = attempt(&[]);
+    if observed.has_passed {
+        return as_named;
+    }
     let mut servers = by_name.clone();
-    let mut tried = None;
-    while !observed.has_passed {
+    servers.retain(|service| may_name_server(&service.group) && !observed.exited.contains(&service.group));
+    while !servers.is_empty() {
+        let (result, observed) = attempt(&servers);
+        let tried = servers.len();
+        // An exit ends the run, perhaps before the others listen.
         servers.retain(|service| !observed.exited.contains(&service.group));
-        if servers.is_empty() || tried == Some(servers.len()) {
-            break;
+        if servers.len() == tried {
+            servers.retain(|service| observed.listening.contains(&service.node));
         }
-        tried = Some(servers.len());
-        let result;
-        (result, observed) = attempt(&servers);
-        let serves = |it: &&Service| observed.listening.contains(&it.node) && !observed.exited.contains(&it.group);
-        // Without any test, the only one probably hangs, which the user should hear about.
-        observed.has_passed &= observed.has_tests && servers.iter().all(serves);
-        if observed.has_passed {
-            return result;
+        if servers.len() == tried {
+            // If no test is left, the only one probably hangs, which the user should hear about.
+            return if observed.has_started_tests { result } else { as_named };
         }
     }
     as_named
@@ -158,13 +160,15 @@ fn discover(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Discovery, 
 #[derive(Default)]
 struct Observed {
     has_passed: bool,
-    has_tests: bool,
+    /// Whether the application has tests, and became ready for them.
+    has_started_tests: bool,
     /// The groups in which a command has exited.
     exited: BTreeSet<String>,
     listening: BTreeSet<NodeId>,
 }
 
 /// Makes trial runs, beginning with these roles, until a further one would show nothing new.
+// Long function: it is one table of what to try next, whose order matters.
 fn discover_from(
     runner: &dyn TrialRunner,
     stated: &Application,
@@ -182,7 +186,7 @@ fn discover_from(
         let TrialRun { outcome, report, listening } = runner.run_trial(&scenario, Seed(failed_starts));
         *observed = Observed {
             has_passed: outcome.as_ref().is_ok_and(|outcome| outcome.violation.is_none()),
-            has_tests: application.has_tests(),
+            has_started_tests: application.has_tests() && report.ready.is_some(),
             exited: report.exited.iter().map(|&node| application.service(node).group.clone()).collect(),
             listening,
         };
