@@ -131,7 +131,12 @@ for number in range(99):
 time.sleep(99)
 "#;
     for sockets in ["SOCK_STREAM 50051 0", "SOCK_STREAM 50051 700", "SOCK_DGRAM 50051 0", "SOCK_DGRAM 50051 700"] {
-        for (who, anchor) in [("server", "return send :50051 PONG"), ("client", "return send :50051 PING")] {
+        let mut aims = vec![("server", "return send :50051 PONG"), ("client", "return send :50051 PING")];
+        if sockets == "SOCK_STREAM 50051 700" {
+            // The reproducers of version 0.4 name a call by the lower port.
+            aims.push(("server", "return send :700 PONG"));
+        }
+        for (who, anchor) in aims {
             let service = |role: &str| json!({ "command": format!("/usr/bin/python3 -S ping.py {role} {sockets}") });
             let compose = json!({
                 "x-seedstorm": { "run_for": "4s", "settle": "0s", "faults": { "timeline": [

@@ -10,7 +10,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::{self as wire, Message, Protocol, Side, Undecoded};
 
-use crate::entry::{Ending, Entry, Exchange, Kind, Response};
+use crate::entry::{Ending, Entry, Exchange, Kind, Purpose, Response};
 use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
 
@@ -68,8 +68,8 @@ fn new_entry(
     (protocol, port): (&'static str, u16),
     text: String,
 ) -> Entry {
-    let (arrived, response, verb, bytes, ending, is_one_way) = Default::default();
-    let exchange = Exchange { peer, port, protocol, arrived, response, verb, bytes, ending, is_one_way };
+    let (arrived, response, purpose, bytes, ending, is_one_way) = Default::default();
+    let exchange = Exchange { peer, port, protocol, arrived, response, purpose, bytes, ending, is_one_way };
     Entry { exchange: Some(Box::new(exchange)), ..Entry::new(kind, (at, Some(from)), text) }
 }
 
@@ -122,7 +122,7 @@ impl Connection {
                 let id = *self.open.entry(request.id).or_insert_with(new);
                 if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
                     *text = clipped(request.to_string(), LONGEST);
-                    exchange.verb = request.operations.into_iter().next().map(|operation| operation.verb);
+                    exchange.purpose = request.operations.first().map(Purpose::of).unwrap_or_default();
                     exchange.arrived = None;
                 }
                 (Side::Client, id)
@@ -357,7 +357,7 @@ mod tests {
     fn a_redis_command_is_recognised_in_any_case() {
         let entries = entries(vec![data(Side::Client, 1, "*2\r\n$6\r\nclient\r\n$2\r\nid\r\n")]);
         assert_eq!(entries[0].text, "client id");
-        assert!(entries[0].exchange.as_ref().unwrap().is_redis_command("CLIENT"));
+        assert_eq!(entries[0].exchange.as_ref().unwrap().purpose, Purpose::Optional);
     }
 
     #[test]

@@ -4,7 +4,7 @@ use seedstorm_base::digits::count;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::UnsyncedChange;
-use seedstorm_wire::Verb;
+use seedstorm_wire::{Operation, Verb};
 use serde::Serialize;
 
 /// All that is known about a run.
@@ -107,14 +107,38 @@ pub struct Exchange {
     pub arrived: Option<Time>,
     /// The response, as far as it was sent.
     pub response: Option<Response>,
-    /// Of a request: the kind of its first operation.
-    pub(crate) verb: Option<Verb>,
+    /// Of a request: what its first operation is for.
+    pub(crate) purpose: Purpose,
     /// Of a connection: the bytes from the client, and those from the server.
     pub(crate) bytes: [u64; 2],
     /// How the connection ended for the client, if it did so before a response.
     pub(crate) ending: Option<(Time, Ending)>,
     /// Whether no response is expected.
     pub(crate) is_one_way: bool,
+}
+
+/// What a request is for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    #[default]
+    Work,
+    /// It only sets up a session or a transaction.
+    Setup,
+    /// It may fail without harm. Clients of Redis try commands that older servers do not have.
+    Optional,
+}
+
+impl Purpose {
+    pub(crate) fn of(operation: &Operation) -> Self {
+        const SQL_SETUP: [&str; 3] = ["BEGIN", "SET NAMES", "SET AUTOCOMMIT"];
+        match &operation.verb {
+            Verb::Connect | Verb::Ping => Self::Setup,
+            Verb::Execute if SQL_SETUP.iter().any(|start| operation.target.starts_with(start)) => Self::Setup,
+            Verb::Redis(command) if ["HELLO", "AUTH", "PING"].contains(&command.as_str()) => Self::Setup,
+            Verb::Redis(command) if command == "CLIENT" => Self::Optional,
+            _ => Self::Work,
+        }
+    }
 }
 
 /// The response to a request.
@@ -184,11 +208,6 @@ impl Entry {
 }
 
 impl Exchange {
-    /// Whether it is the Redis command with this name in upper case.
-    pub(crate) fn is_redis_command(&self, name: &str) -> bool {
-        matches!(&self.verb, Some(Verb::Redis(command)) if command == name)
-    }
-
     fn of_request(&self) -> (String, bool) {
         let why = self.ending.map(|(_, ending)| format!(": {}", ending.text())).unwrap_or_default();
         match &self.response {

@@ -12,7 +12,7 @@ use seedstorm_model::process::anchor::without_numbers;
 use seedstorm_model::process::capture::Survival;
 use seedstorm_model::property::Violation;
 
-use crate::entry::{Account, Entry, Impact, Kind};
+use crate::entry::{Account, Entry, Impact, Kind, Purpose};
 use crate::recorder::IS_DOWN;
 use crate::subject::{self, MOST_FAULTS};
 
@@ -24,8 +24,6 @@ const AFTERMATH: Span = Span::secs(3);
 const DYING: Span = Span::ms(20);
 /// Parts of the frames of runtimes and their libraries.
 const RUNTIMES: [&str; 5] = ["/src/runtime/", "node:internal", "java.base/", "/lib/python", "/rustc/"];
-/// The starts of requests that only set up a session.
-const SETUP: [&str; 8] = ["connect ", "BEGIN", "HELLO", "AUTH", "PING", "ping", "SET NAMES", "SET AUTOCOMMIT"];
 /// Parts of the paths of files that tools keep for their own speed.
 const CACHES: [&str; 4] = ["/__pycache__/", "_cache/", "/.cache/", "/hsperfdata_"];
 
@@ -68,6 +66,7 @@ fn shape(entry: &Entry) -> (Option<NodeId>, Option<NodeId>, String) {
 
 /// Whether an entry is worth a line although nothing is wrong with it.
 fn is_telling(entry: &Entry) -> bool {
+    let purpose = entry.exchange.as_ref().map(|exchange| exchange.purpose);
     match entry.kind {
         Kind::Fault | Kind::Operation => false,
         // These are the frames of a stack.
@@ -77,10 +76,9 @@ fn is_telling(entry: &Entry) -> bool {
                 && entry.text.contains(char::is_alphanumeric)
         }
         Kind::Call if CACHES.iter().any(|name| entry.text.contains(name)) => false,
-        // Clients of Redis try commands that older servers do not have.
-        Kind::Request if entry.exchange.as_ref().is_some_and(|exchange| exchange.is_redis_command("CLIENT")) => false,
+        Kind::Request if purpose == Some(Purpose::Optional) => false,
         _ if entry.is_bad => true,
-        Kind::Request => !SETUP.iter().any(|start| entry.text.starts_with(start)),
+        Kind::Request => purpose != Some(Purpose::Setup),
         Kind::Connection => entry.exchange.as_ref().is_some_and(|exchange| exchange.bytes != [0; 2]),
         Kind::Call | Kind::Fact | Kind::Lifecycle => true,
     }

@@ -6,7 +6,7 @@ use std::mem::take;
 use httparse::Status::Complete;
 use httparse::{EMPTY_HEADER, Header};
 
-use crate::frame::Undecoded::{Malformed, TooLarge, Unsupported};
+use crate::frame::Undecoded::{self, Malformed, TooLarge, Unsupported};
 use crate::frame::{Input, MAX_PENDING, Result, Side};
 use crate::message::{Message, Operation, Outcome, Request, Response, Status, Verb};
 use crate::value::{MAX_VALUE_BYTES, lossy};
@@ -89,6 +89,10 @@ impl Part {
     }
 }
 
+fn reason(error: httparse::Error) -> Undecoded {
+    if error == httparse::Error::TooManyHeaders { TooLarge } else { Malformed }
+}
+
 impl Http1 {
     pub(crate) fn decode(&mut self, input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
         let side = input.side as usize;
@@ -141,7 +145,7 @@ impl Http1 {
     fn read_request_head(&mut self, input: &[u8]) -> Result<usize> {
         let mut headers = [EMPTY_HEADER; MAX_HEADERS];
         let mut head = httparse::Request::new(&mut headers);
-        let Complete(length) = head.parse(input).or(Err(Malformed))? else { return Ok(0) };
+        let Complete(length) = head.parse(input).map_err(reason)? else { return Ok(0) };
         let name = head.method.unwrap_or_default();
         let method = match name {
             "HEAD" => Method::Head,
@@ -157,7 +161,7 @@ impl Http1 {
     fn read_response_head(&mut self, input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
         let mut headers = [EMPTY_HEADER; MAX_HEADERS];
         let mut head = httparse::Response::new(&mut headers);
-        let Complete(length) = head.parse(input.bytes).or(Err(Malformed))? else { return Ok(0) };
+        let Complete(length) = head.parse(input.bytes).map_err(reason)? else { return Ok(0) };
         let code = head.code.unwrap_or_default();
         // The final response follows an interim one, such as `100 Continue`.
         if code < 200 && code != 101 {

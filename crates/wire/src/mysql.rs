@@ -266,6 +266,9 @@ impl Mysql {
             }
             _ => Operation::new(Verb::Command(command), ""),
         };
+        if command == STMT_PREPARE && self.pending.len() >= MAX_STATEMENTS {
+            return Err(TooLarge);
+        }
         let text = if command == STMT_PREPARE { operation.target.clone() } else { Arc::default() };
         self.pending.push_back(Pending { id: self.next_id, command, statement, text });
         Ok(Some(operation))

@@ -25,6 +25,8 @@ struct Statement {
     text: Arc<str>,
     parameter_types: Vec<u32>,
     column_types: Vec<u32>,
+    /// How many `Parse` messages with this name the server has yet to answer.
+    pending_parses: u32,
 }
 
 /// A statement with its parameters.
@@ -37,10 +39,12 @@ struct Portal {
 }
 
 /// A message of the client that the server has yet to answer.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 enum Step {
     Parse(Name),
     Describe(Name),
+    /// Closes the statement with this name, or else a portal.
+    Close(Option<Name>),
     Execute {
         statement: Name,
         is_binary: Option<Vec<bool>>,
@@ -175,8 +179,9 @@ impl Postgres {
                 let text: Arc<str> = lossy(c_string(body)).into();
                 self.prepared = Some(text.clone());
                 // Rows of the statement that had this name may still be on their way.
-                let column_types = self.statements.remove(&name).unwrap_or_default().column_types;
-                let statement = Statement { text, parameter_types: numbers(body, 4).unwrap_or_default(), column_types };
+                let Statement { column_types, pending_parses, .. } = self.statements.remove(&name).unwrap_or_default();
+                let parameter_types = numbers(body, 4).unwrap_or_default();
+                let statement = Statement { text, parameter_types, column_types, pending_parses: pending_parses + 1 };
                 insert_bounded(&mut self.statements, name.clone(), statement);
                 self.steps.push_back(Step::Parse(name));
             }
@@ -193,6 +198,10 @@ impl Postgres {
                     _ => self.portals.get(&name(body)).map(|portal| portal.statement.clone()).unwrap_or_default(),
                 };
                 self.steps.push_back(Step::Describe(statement));
+            }
+            b'C' => {
+                let is_statement = take(body, 1)? == b"S";
+                self.steps.push_back(Step::Close(is_statement.then(|| name(body))));
             }
             b'E' => self.read_execute(&name(body), found),
             b'S' => self.finish_request(Step::Sync(self.request.id), found),
@@ -246,11 +255,20 @@ impl Postgres {
                 if let Some(statement) = self.statements.get_mut(name) {
                     statement.column_types.clear();
                 }
+                self.pop_step();
+            }
+            // CloseComplete. The client may have already reused the name.
+            (b'3', Some(Step::Close(name))) => {
+                if let Some(name) = name
+                    && self.statements.get(name).is_some_and(|statement| statement.pending_parses == 0)
+                {
+                    self.statements.remove(name);
+                }
                 self.steps.pop_front();
             }
             // ParameterDescription. It is out of date if the client has already reused the name.
-            (b't', Some(Step::Describe(name))) if !self.steps.contains(&Step::Parse(name.clone())) => {
-                if let Some(statement) = self.statements.get_mut(name) {
+            (b't', Some(Step::Describe(name))) => {
+                if let Some(statement) = self.statements.get_mut(name).filter(|it| it.pending_parses == 0) {
                     statement.parameter_types = numbers(&mut body, 4).unwrap_or_default();
                 }
             }
@@ -341,6 +359,16 @@ impl Postgres {
         Ok(())
     }
 
+    fn pop_step(&mut self) -> Option<Step> {
+        let step = self.steps.pop_front()?;
+        if let Step::Parse(name) = &step
+            && let Some(statement) = self.statements.get_mut(name)
+        {
+            statement.pending_parses = statement.pending_parses.saturating_sub(1);
+        }
+        Some(step)
+    }
+
     /// The id of the request that the server is working on, if there is one.
     fn answered_request(&self) -> Option<u64> {
         let unfinished = (!self.request.operations.is_empty()).then_some(self.request.id);
@@ -350,7 +378,7 @@ impl Postgres {
     fn finish_response(&mut self, found: &mut Vec<Message>) {
         let request = self.answered_request();
         // After an error, this drops the steps that the server has skipped.
-        while self.steps.pop_front().is_some_and(|step| step.request().is_none()) {}
+        while self.pop_step().is_some_and(|step| step.request().is_none()) {}
         self.outcome = Outcome::default();
         found.push(Message::Response(Response { request, is_complete: true, ..std::mem::take(&mut self.response) }));
     }

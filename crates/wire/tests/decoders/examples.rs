@@ -231,3 +231,22 @@ fn unanswered_requests_do_not_pile_up_without_limit() {
         assert_eq!(connection.undecoded(), Some(Undecoded::TooLarge));
     }
 }
+
+#[test]
+fn closed_postgres_statements_do_not_displace_a_live_one() {
+    let parse = |name: &str| postgres(b'P', format!("{name}\0SELECT '{name}'\0\0\0").as_bytes());
+    let (sync, ready) = (postgres(b'S', b""), postgres(b'Z', b"I"));
+    let mut turns = vec![
+        (Client, postgres(0, b"\0\x03\0\0user\0ann\0\0")[1..].to_vec()),
+        (Server, ready.clone()),
+        (Client, [parse("z"), sync.clone()].concat()),
+        (Server, [postgres(b'1', b""), ready.clone()].concat()),
+    ];
+    for number in 0..10_001 {
+        let close = postgres(b'C', format!("Ss{number}\0").as_bytes());
+        turns.push((Client, [parse(&format!("s{number}")), close, sync.clone()].concat()));
+        turns.push((Server, [postgres(b'1', b""), postgres(b'3', b""), ready.clone()].concat()));
+    }
+    turns.push((Client, [postgres(b'B', b"\0z\0\0\0\0\0\0\0"), postgres(b'E', b"\0\0\0\0\0"), sync].concat()));
+    assert_eq!(Decoded::whole(&turns).lines().last().unwrap(), "SELECT 'z'");
+}

@@ -73,7 +73,7 @@ proptest! {
         prop_assert_eq!(Decoded::in_pieces(&turns, &sizes), whole);
     }
 
-    /// Random bytes follow the start of a conversation, so that they reach a decoder.
+    /// Repeated random bytes follow the start of a conversation, so that they reach a decoder.
     #[test]
     fn random_streams_leave_less_than_one_frame_in_each_buffer(
         conversation: Index,
