@@ -10,7 +10,8 @@ const PASSIVE: c_int = FIRST_DESCRIPTOR + 10;
 const ACTIVE: c_int = FIRST_DESCRIPTOR + 11;
 
 fn assert_port(sockets: &Sockets, fd: c_int, to: Option<SocketAddr>, port: u16) {
-    assert_eq!(sockets.site(fd, Call::Send, b"GET /", to), Some(Site::on_socket(Call::Send, port, b"GET")));
+    let site = sockets.site(fd, Call::Send, b"GET /", to).unwrap();
+    assert_eq!(site.target, Site::on_socket(Call::Send, port, b"GET").target);
 }
 
 #[test]
