@@ -5,6 +5,7 @@ use std::any::Any;
 use std::env;
 use std::ffi::CStr;
 use std::fmt::Debug;
+use std::panic::{self, AssertUnwindSafe};
 use std::sync::OnceLock;
 
 use libc::{c_char, c_int};
@@ -63,7 +64,9 @@ pub(crate) extern "C" fn serve(_: c_int, _: *mut *mut c_char, _: *mut *mut c_cha
         role.groups.iter().map(|(name, members, spares)| (name.as_str(), *members, *spares)).collect();
     let cluster = Cluster::new(&ClusterLayout::new(&groups), NodeId(role.me));
     let runtime = Builder::new_multi_thread().enable_all().build().expect("the system has threads");
-    let reason = runtime.block_on((role.service.service()().server)(cluster));
+    let main = AssertUnwindSafe(|| runtime.block_on((role.service.service()().server)(cluster)));
+    // A panic that left this function would cause a second one, whose report would hide the place of the first.
+    let reason = panic::catch_unwind(main).unwrap_or_else(|_| std::process::abort());
     eprintln!("{reason}");
     1
 }

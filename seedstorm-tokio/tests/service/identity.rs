@@ -39,6 +39,15 @@ fn each_assertion_is_one_finding() {
     assert_eq!(findings.iter().filter(|finding| finding.name() == "panic").count(), 2, "{findings:#?}");
 }
 
+#[cfg(all(feature = "programs", target_arch = "x86_64"))]
+#[test]
+fn two_assertions_differ_in_processes_too() {
+    let identity = |faults: &str| failure(|| fragile().in_processes(), faults).identity();
+    let restarted = identity(KILL_AND_PAUSE);
+    assert!(restarted == identity(&KILL_AND_PAUSE.replace("500ms", "700ms")));
+    assert!(restarted != identity(&KILL_AND_PAUSE.replace("500ms", "15s")));
+}
+
 #[test]
 fn shrinking_keeps_the_assertion() {
     let runner = seedstorm_tokio::runner(fragile);
