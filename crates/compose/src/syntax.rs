@@ -32,15 +32,13 @@ pub(crate) fn documents(origin: &Rc<Origin>, text: &str, report: &Report) -> Res
     if let Some((before, _)) = text.split_once('\0') {
         return error(before.split('\n').count(), "expected text in UTF-8, found a NUL byte");
     }
-    let parse = |text: &str, added| {
-        Builder { parser: Parser::new_from_str(text), origin, report, anchors: BTreeMap::new(), added }.documents()
-    };
-    let strict = match parse(text, BTreeMap::new()) {
-        Err(error) if error.message.starts_with("invalid YAML") => error,
+    let mut builder = Builder::new(text, origin, report, BTreeMap::new());
+    let strict = match builder.documents() {
+        Err(error) if builder.has_syntax_error => error,
         result => return result,
     };
     match indent::repair(text, 2 * FILE_BYTES_MAX) {
-        Some((text, added)) if !added.is_empty() => parse(&text, added),
+        Some((text, added)) if !added.is_empty() => Builder::new(&text, origin, report, added).documents(),
         _ => Err(strict),
     }
 }
@@ -52,9 +50,21 @@ struct Builder<'a> {
     anchors: BTreeMap<usize, Node>,
     /// The spaces that [`indent::repair`] added to each line.
     added: BTreeMap<usize, usize>,
+    /// Whether the text is not valid YAML. Other errors, such as a limit that is exceeded, cannot be repaired.
+    has_syntax_error: bool,
 }
 
 impl<'a> Builder<'a> {
+    fn new(text: &'a str, origin: &'a Rc<Origin>, report: &'a Report, added: BTreeMap<usize, usize>) -> Self {
+        let parser = Parser::new_from_str(text);
+        Self { parser, origin, report, anchors: BTreeMap::new(), added, has_syntax_error: false }
+    }
+
+    fn syntax_error(&mut self, at: Marker, key: &str, problem: &str) -> Error {
+        self.has_syntax_error = true;
+        self.error(at, key, &format!("invalid YAML: {problem}"))
+    }
+
     fn documents(&mut self) -> Result<Vec<Node>, Error> {
         let mut documents = Vec::new();
         loop {
@@ -84,7 +94,7 @@ impl<'a> Builder<'a> {
         match self.parser.next_event() {
             Some(Ok((event, span))) => Ok((event, span.start)),
             Some(Err(error)) if error.info().contains("recursion") => Err(self.error(*error.marker(), key, TOO_DEEP)),
-            Some(Err(error)) => Err(self.error(*error.marker(), key, &format!("invalid YAML: {}", error.info()))),
+            Some(Err(error)) => Err(self.syntax_error(*error.marker(), key, error.info())),
             None => Ok((Event::StreamEnd, Marker::default())),
         }
     }
@@ -103,7 +113,7 @@ impl<'a> Builder<'a> {
             }
             Event::SequenceStart(anchor, tag) => (self.list(key, depth)?, anchor, tag),
             Event::MappingStart(anchor, tag) => (self.map(key, depth)?, anchor, tag),
-            _ => return Err(self.error(at, key, "invalid YAML: expected a value")),
+            _ => return Err(self.syntax_error(at, key, "expected a value")),
         };
         let mut node =
             Node { kind, tag: Tag::None, origin: self.origin.clone(), line: at.line(), column: self.column(at) };

@@ -88,6 +88,9 @@ pub struct ExcerptLine {
     pub on: String,
     /// What happened, in words.
     pub text: String,
+    /// The kind of the record, if the line describes one.
+    #[serde(skip)]
+    pub what: Option<RecordKind>,
 }
 
 /// The records that led to a violation.
@@ -227,7 +230,8 @@ impl ExcerptRecorder {
         all.dedup_by_key(|(line, ..)| *line);
         let excerpt_line = |&(line, ref record, alike): &KeptRecord| {
             let similar = if alike > 1 { format!(" ({} similar in a row)", count(alike)) } else { String::new() };
-            ExcerptLine { line, at: record.at, on: record.on.clone(), text: describe_record(record, &similar) }
+            let text = describe_record(record, &similar);
+            ExcerptLine { line, at: record.at, on: record.on.clone(), text, what: Some(record.what) }
         };
         let lines = all.into_iter().map(excerpt_line).collect();
         Excerpt { lines, records_seen: self.records_seen, left_out }

@@ -7,6 +7,7 @@ use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Time;
 #[doc(inline)]
 pub use seedstorm_campaign::recording::excerpt::{Excerpt, ExcerptLine, ExcerptRecorder};
+use seedstorm_kernel::sim::RecordKind;
 use seedstorm_model::explain::Explanation;
 use seedstorm_model::property::Violation;
 
@@ -23,10 +24,15 @@ pub fn text(excerpt: &Excerpt, violation: &Violation, format: TextFormat) -> Str
 }
 
 /// The text of a line with the names of nodes. What programs have sent or printed stays as it is.
-pub(super) fn with_names(text: &str, names: &NodeNames) -> String {
-    let is_own = ["fault ", "no effect: ", "phase begins: ", "flaps: "].iter().any(|start| text.starts_with(start));
-    let end = if text.starts_with("reports ") { Some(0) } else { text.find(": ").filter(|_| !is_own) };
-    let (own, data) = text.split_at(end.unwrap_or(text.len()));
+pub(super) fn with_names(line: &ExcerptLine, names: &NodeNames) -> String {
+    use RecordKind::{End, Fact, Fault, Flap, Idle, Phase};
+    let text = &line.text;
+    let data_begins = match line.what {
+        Some(Fault | End | Idle | Phase | Flap) => text.len(),
+        Some(Fact) => 0,
+        _ => text.find(": ").unwrap_or(text.len()),
+    };
+    let (own, data) = text.split_at(data_begins);
     names.replace_in(own) + data
 }
 
@@ -75,17 +81,9 @@ fn list_text(events: &EventList<'_>, violation: &Violation, names: &NodeNames, f
         out.raw(&format.paint(TextStyle::Aside, &format!("  {line}")));
     }
     for line in &events.lines {
-        let begins = |word: &&str| line.text.starts_with(*word);
-        let is_fault = ["fault ", "crashes", "stops with an error"].iter().any(begins) && !begins(&"fault ends: ");
+        let is_fault = matches!(line.what, Some(RecordKind::Fault | RecordKind::Crash | RecordKind::Refuse));
         let style = if is_fault { TextStyle::Warning } else { TextStyle::Plain };
-        add_record(
-            &mut out,
-            style,
-            (line.at, &name(&line.on)),
-            &with_names(&line.text, names),
-            events.is_clipped,
-            format,
-        );
+        add_record(&mut out, style, (line.at, &name(&line.on)), &with_names(line, names), events.is_clipped, format);
     }
     let nodes = &violation.evidence.nodes;
     let node = if nodes.len() == 1 { nodes[0].to_string() } else { String::new() };

@@ -135,9 +135,9 @@ impl Page<'_> {
         writeln!(page, "<h2>Events leading to the violation</h2>")?;
         let (summary, names) = (self.excerpt.summary(), self.run.names());
         writeln!(page, "<p class=\"dim\">{summary}. Each time links to that instant.</p>\n<table id=\"excerpt\">")?;
-        for ExcerptLine { line, at, on, text } in lines {
+        for event @ ExcerptLine { line, at, on, .. } in lines {
             let (lane, at) = (Escaped(on).to_string(), Escaped(at));
-            let (on, text) = (Escaped(names.replace_in(on)), Escaped(with_names(text, &names)));
+            let (on, text) = (Escaped(names.replace_in(on)), Escaped(with_names(event, &names)));
             let to = if lane.is_empty() { format!("#t={at}") } else { format!("#t={at}&amp;n={lane}&amp;r={line}") };
             writeln!(page, "<tr><td><a href=\"{to}\">{at}</a><td>{on}<td>{text}</tr>")?;
         }
