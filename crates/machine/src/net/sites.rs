@@ -22,7 +22,8 @@ impl Sockets {
                 if *is_accepted { own } else { peer }
             }
             Kind::Datagrams(socket) => {
-                former_port = socket.port;
+                let own = socket.port.unwrap_or(0);
+                former_port = Some(socket.peer.map_or(own, |peer| own.min(peer.port())));
                 socket.server_port(to).unwrap_or(0)
             }
         };

@@ -79,7 +79,7 @@ pub struct Site {
     /// What it acts on.
     pub target: Target,
     /// The client's port, if version 0.4 named the site by it: it used the lower port of a connection, and the own port
-    /// of a UDP socket. The anchors in its reproducers still match.
+    /// of a socket without one. The anchors in its reproducers still match.
     pub former_port: Option<u16>,
 }
 

@@ -87,3 +87,15 @@ fn a_member_of_a_gossip_protocol_keeps_its_own_port() {
     network.nodes[0].send_to(ACTIVE, b"ping", to).unwrap();
     assert_port(&network.nodes[0], ACTIVE, to, 7002);
 }
+
+#[test]
+fn a_udp_socket_remembers_the_port_that_it_was_named_by() {
+    let mut network = Network::new(1);
+    let (sockets, server) = (&mut network.nodes[0], address_of(NodeId(1), 50_051));
+    let former_port = |sockets: &Sockets| sockets.site(ACTIVE, Call::Send, b"", Some(server)).unwrap().former_port;
+    sockets.open(ACTIVE, Family::V4, false, false);
+    assert_eq!(former_port(sockets), Some(0));
+    sockets.bind(ACTIVE, 700).unwrap();
+    sockets.connect(ACTIVE, server, NodeId(1), 7).unwrap();
+    assert_eq!(former_port(sockets), Some(700));
+}
