@@ -122,7 +122,7 @@ impl Connection {
                 let id = *self.open.entry(request.id).or_insert_with(new);
                 if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
                     *text = clipped(request.to_string(), LONGEST);
-                    exchange.purpose = request.operations.first().map(Purpose::of).unwrap_or_default();
+                    exchange.purpose = Purpose::of(&request.operations);
                     exchange.arrived = None;
                 }
                 (Side::Client, id)

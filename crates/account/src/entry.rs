@@ -129,7 +129,17 @@ pub(crate) enum Purpose {
 }
 
 impl Purpose {
-    pub(crate) fn of(operation: &Operation) -> Self {
+    /// A request is work if any of its operations is, such as the `INSERT` that is sent together with a `BEGIN`.
+    pub(crate) fn of(operations: &[Operation]) -> Self {
+        match operations.first() {
+            Some(first) if operations.iter().all(|it| Self::of_operation(it) != Self::Work) => {
+                Self::of_operation(first)
+            }
+            _ => Self::Work,
+        }
+    }
+
+    fn of_operation(operation: &Operation) -> Self {
         const SQL_SETUP: [&str; 3] = ["BEGIN", "SET NAMES", "SET AUTOCOMMIT"];
         match &operation.verb {
             Verb::Connect | Verb::Ping => Self::Setup,

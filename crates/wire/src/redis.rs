@@ -154,7 +154,8 @@ impl Redis {
         let is_error = matches!(item.kind, b'-' | b'!');
         match command.as_ref().map(|command| command.name.as_str()) {
             Some("MULTI") if !is_error => self.transaction = Transaction::Open,
-            Some("EXEC" | "DISCARD" | "RESET") => self.transaction = Transaction::Idle,
+            Some("EXEC" | "DISCARD") => self.transaction = Transaction::Idle,
+            Some("RESET") => (self.transaction, self.is_subscriber) = (Transaction::Idle, false),
             // Redis refuses these within a transaction, but the transaction goes on.
             Some("MULTI" | "WATCH") => {}
             _ if is_error && self.transaction == Transaction::Open => self.transaction = Transaction::Failed,

@@ -59,21 +59,24 @@ fn write_or(f: &mut Formatter<'_>, text: &str, if_empty: &str) -> fmt::Result {
     f.write_str(if text.is_empty() { if_empty } else { text })
 }
 
+fn write_hex(f: &mut Formatter<'_>, bytes: &[u8]) -> fmt::Result {
+    f.write_str("\\x")?;
+    bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+}
+
 impl Display for Value {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Null => f.write_str("NULL"),
             Self::Bool(value) => f.write_str(if *value { "t" } else { "f" }),
             Self::Integer(number) => write!(f, "{number}"),
+            Self::Text(text) if text.len() <= MAX_HEX_BYTES && is_binary(text) => write_hex(f, text.as_bytes()),
             Self::Decimal(text) | Self::Text(text) => f.write_str(&readable(text)),
             Self::Truncated(bytes) => f.write_str(&readable(bytes)),
             Self::Bytes(bytes) if bytes.len() > MAX_HEX_BYTES || !is_binary(&lossy(bytes)) => {
                 f.write_str(&readable(bytes))
             }
-            Self::Bytes(bytes) | Self::Unknown(bytes) => {
-                f.write_str("\\x")?;
-                bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
-            }
+            Self::Bytes(bytes) | Self::Unknown(bytes) => write_hex(f, bytes),
         }
     }
 }

@@ -153,6 +153,15 @@ fn a_subscription_has_one_response_for_all_its_channels() {
 }
 
 #[test]
+fn reset_ends_a_subscription() {
+    let turns = vec![
+        (Client, ["SUBSCRIBE a", "RESET", "LRANGE \x01\x02 0 1"].into_iter().flat_map(redis).collect()),
+        (Server, [redis("subscribe a 1"), b"+RESET\r\n".to_vec(), redis("message hi")].concat()),
+    ];
+    assert_eq!(Decoded::whole(&turns).lines()[2], r"LRANGE \x0102 0 1 => message hi");
+}
+
+#[test]
 fn a_long_batch_keeps_its_error() {
     let execute = [postgres(b'B', &[0; 8]), postgres(b'E', &[0; 5])].concat();
     let mut turns = example_postgres()[..4].to_vec();
