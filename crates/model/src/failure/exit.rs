@@ -57,6 +57,15 @@ impl Exit {
         self.signal_name().is_some_and(|name| CRASHES.contains(&name) && !(may_abort && ABORTS.contains(&name)))
     }
 
+    /// Whether the program has called `abort`, as a signal or as a shell's exit code says.
+    pub(super) fn is_abort(self) -> bool {
+        let end = match self {
+            Self::Code(code) => Self::Signal(code.saturating_sub(128)),
+            Self::Signal(_) => self,
+        };
+        end.signal_name().is_some_and(|name| ABORTS.contains(&name))
+    }
+
     /// Whether the program itself has reported a failure. Shells report the death of a child by signal N as the code
     /// 128 + N, which is no such report.
     #[must_use]

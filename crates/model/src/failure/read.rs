@@ -199,10 +199,25 @@ mod tests {
     }
 
     #[test]
+    fn the_uncaught_errors_of_each_runtime_differ() {
+        for (code, output) in [
+            (1, r#"Exception in thread "main" java.lang.IllegalStateException: MESSAGE; Caused by: a.B: c"#),
+            (1, "^; TypeError: MESSAGE; Node.js v20.1.0"),
+            (1, "psycopg2.errors.UniqueViolation: MESSAGE; DETAIL:  Key (id)=(3) already exists."),
+            (134, "panicked at src/MESSAGE.rs:1:5:; no; Aborted"),
+        ] {
+            let cause = |word| FailureCause::of(&exit("db", Exit::Code(code), &output.replace("MESSAGE", word)));
+            assert_ne!(cause("gap"), cause("checksum"), "{output}");
+        }
+    }
+
+    #[test]
     fn panics_differ_by_their_whole_place() {
         let cause = |place: &str| FailureCause::of(&Evidence::new(&format!("panicked at {place}")));
         assert_ne!(cause("db/src/runtime/log.rs:10:5"), cause("db/src/runtime/log.rs:12:5"));
         assert_ne!(cause("src/a/mod.rs:10:5"), cause("src/b/mod.rs:10:5"));
+        let in_dependency = |home: &str| cause(&format!("{home}/.cargo/registry/src/index-1/bytes-1.5.0/src/a.rs:2:9"));
+        assert_eq!(in_dependency("/home/ann"), in_dependency("/home/runner"));
     }
 
     #[test]

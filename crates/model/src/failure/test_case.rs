@@ -58,7 +58,8 @@ const FORMATS: [Format; 9] = [
         report: concat!(
             r"(?m)(?<stack>^  File .*\n(?:  .*\n)*)(?<error>[\w.]+):? ?(?<message>.*)",
             // The errors of database drivers have further lines.
-            r"(?:\n(?:[ \t].*|(?:DETAIL|HINT|CONTEXT|QUERY|LINE \d+):.*|\[SQL: (?s:.*?)^\(Background .*)?$)*",
+            r"(?:\n(?:[ \t].*|(?:DETAIL|HINT|CONTEXT|QUERY|LINE \d+):.*|Multiple connection attempts .*|- host.*|",
+            r"(?:\[SQL: (?s:.*?))?^\(Background .*)?$)*",
             r"(?<continued>\n\S)?",
         ),
         frame: r#"File "(?<file>.*)", line (?<line>\d+), in (?<function>.*)(?:\n    (?<code>.*))?"#,
@@ -80,7 +81,10 @@ const FORMATS: [Format; 9] = [
     // Rust's `assert_eq!`, if the line with its place has been cut off
     Format::new(r"(?m)^assertion `left .= right` (?<message>failed.*)"),
     // A final error whose stack has been removed
-    Format::new(r"(?m)^(?<error>[\w.]*(?:Error|Exception))(?:: (?<message>.*))?\s*\z"),
+    Format::new(concat!(
+        r#"(?m)^(?:Exception in thread ".*" )?(?<error>[\w.$]*(?:Error|Exception|\.errors\.\w+))(?: \[\w+\])?"#,
+        r"(?:: (?<message>.*))?(?:\n(?:DETAIL:|HINT:|CONTEXT:|\(Background |Caused by: |Node\.js v).*)*\s*\z",
+    )),
 ];
 
 /// Matches the function or the file of a frame that belongs to a runtime, a test framework or a dependency.
@@ -88,6 +92,9 @@ const LIBRARY: &str = concat!(
     r"/lib/python|-packages/|<frozen |node:|node_modules/|/src/(?:runtime|testing)/.*\.go$|/pkg/mod/|",
     r"^(?:javax?|jdk|sun|junit|org\.(?:junit|opentest4j|assertj|hamcrest|testng))\.",
 );
+
+/// Matches the start of the path of a Rust dependency, which differs between machines and compilers.
+const CARGO_DIRECTORY: &str = r"^.*/(?:registry/src/[^/]+|git/checkouts|rustc/[^/]+)/";
 
 /// Matches the names of functions that check a condition for their callers, such as `check(ok, message)`.
 const ASSERTION_FUNCTION: &str = r"(?i)(?:^|\.)_?(?:check|verify|require|ensure|must|fail|die|assert\w*|expect\w*)$";
@@ -150,7 +157,7 @@ impl TestCase {
     pub(super) fn of_panic(text: &str) -> Option<Self> {
         let panic = regex(r"panicked at (?<file>.+?):(?<line>\d+:\d+):?\s?(?<message>.*)").captures(text)?;
         let frame = Frame {
-            file: group(&panic, "file").to_owned(),
+            file: regex(CARGO_DIRECTORY).replace(group(&panic, "file"), "").into_owned(),
             line: group(&panic, "line").to_owned(),
             code: String::new(),
         };

@@ -52,7 +52,7 @@ impl ServiceExit<'_> {
             evidence = before_serving(evidence);
         }
         // An uncaught error ends a program with an error code or an abort. Before any other end, it was handled.
-        let may_be_uncaught = exit.is_error_code() || (exit.is_crash(false) && !exit.is_crash(true));
+        let may_be_uncaught = exit.is_error_code() || exit.is_abort();
         let case = may_be_uncaught.then(|| TestCase::of_error(&last_output.replace("; ", "\n"), false)).flatten();
         FailureCause::Exit { service: service.to_owned(), status: exit, has_served, case }.add_to(evidence)
     }

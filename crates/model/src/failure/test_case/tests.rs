@@ -61,6 +61,7 @@ fn the_further_lines_of_a_database_error_belong_to_it() {
     let error = output("python-chained");
     for lines in [
         "DETAIL:  Failing row contains (alice, open).\n\n",
+        "\tThis probably means that the server has stopped.\n\n(Background on this error at: x)\n",
         "LINE 1: SELEC 1\n        ^\n",
         "DETAIL:  Key (id)=(3) already exists.\n\n[SQL: INSERT INTO t\nVALUES (1)]\n(Background on this error at: x)\n",
     ] {
