@@ -121,7 +121,7 @@ unsafe fn connect_to(fd: c_int, address: *const sockaddr, length: socklen_t) -> 
     let mut unknown = None;
     if let Some(address) = address.filter(|_| fd >= FIRST_DESCRIPTOR) {
         host::with(|host| {
-            host.reach_call(host.site(|| Some(Site::on_socket(Call::Connect, address.port(), &[]))).as_ref())
+            host.reach_call(host.site(|| Some(Site::on_socket(Call::Connect, address.port(), &[]))).as_ref());
         });
     }
     let answer = waiting(fd, |sockets| {
