@@ -9,6 +9,8 @@ mod identity;
 mod images;
 mod init;
 mod input;
+mod linux;
+mod loops;
 mod services;
 pub(crate) mod stories;
 mod templates;

@@ -14,7 +14,8 @@ pub(crate) const MOST_FAULTS: usize = 4;
 const MOST_MENTIONS: usize = 24;
 
 /// The values of the evidence that say nothing about the data.
-const IGNORED: [&str; 6] = ["last fault", "program", "exited", "location", "key", "command"];
+const IGNORED: [&str; 9] =
+    ["last fault", "program", "exited", "location", "key", "command", "stack", "hint", "confirmed"];
 
 /// The words of a text that could identify something: those with a digit.
 fn identifiers(text: &str) -> impl Iterator<Item = &str> {

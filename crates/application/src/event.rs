@@ -3,7 +3,7 @@
 use std::fmt;
 
 use seedstorm_base::time::Span;
-use seedstorm_model::failure::{Exit, TestCase};
+use seedstorm_model::failure::{Exit, LoopingProgram, TestCase};
 use seedstorm_model::orchestrator::AssertionKind;
 
 /// Identifies a command that the lifecycle has started.
@@ -101,4 +101,6 @@ pub enum Event {
     MalformedReport(String),
     /// The machine has changed a shared volume, and another one waits for that.
     VolumeChanged,
+    /// A program is in an endless loop, so its machine has stopped.
+    EndlessLoop(LoopingProgram),
 }

@@ -22,6 +22,7 @@ use std::rc::Rc;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::orchestrator::{Action, Conclusion};
 use seedstorm_model::property::measure::{Measure, Reading};
@@ -149,10 +150,23 @@ impl Lifecycle {
                     self.agenda.actions.push(Action::EndFaults);
                 }
             }
+            Event::EndlessLoop(program) => self.on_endless_loop(node, program),
             Event::VolumeChanged => return self.agenda.wake(now + VOLUME_CHANGE_NOTICED_AFTER),
             event => return self.reports.add(now, node, event),
         }
         self.agenda.wake(now);
+    }
+
+    /// A loop is a finding if a fault or the seed may have caused it. Otherwise the application cannot run as it is.
+    fn on_endless_loop(&mut self, node: NodeId, program: &LoopingProgram) {
+        let (service, advice) = (self.application.service(node), program.symptom.advice());
+        let evidence = program.evidence(&service.group, &service.name).node(node);
+        let has_started = self.has_had_faults || self.is_orchestrated() && self.stage >= Stage::Booted;
+        if has_started && !self.agenda.is_trial() {
+            self.agenda.give_up(PROGRESS, evidence.text("hint", advice.to_owned()), "", advice);
+        } else {
+            self.agenda.note_mistake(&evidence, "", advice);
+        }
     }
 
     /// A machine has booted or gone down, or the phase of the run has changed.

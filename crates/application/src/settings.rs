@@ -112,10 +112,19 @@ pub struct Settings {
     /// which is a number such as 0 or an error such as "EPERM".
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub system_calls: BTreeMap<String, FixedResult>,
-    /// How much real processor time a thread may use without making a system call or reading a clock. If a thread
-    /// exceeds this limit, the run ends with an error. Default: 20s.
+    /// How much real processor time a thread may use without making a system call. Beyond this limit, the thread
+    /// counts as being in an endless loop. Default: 20s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compute_limit: Option<Span>,
+    /// How many system calls the programs of a machine may make without the machine becoming idle. Beyond this limit,
+    /// they count as being in an endless loop. Default: 2000000, or ten times the most in the trial run if that is
+    /// more. The trial run itself may make 10000000.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub work_limit: Option<u64>,
+    /// How often in a row a thread may read a clock before its processor time counts towards `compute_limit`. Default:
+    /// 512, or ten times the most in the trial run if that is more. The trial run itself may read 100000 times.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reading_limit: Option<u64>,
     /// The time that is added to every sleep and every wait with a timeout, like Linux's `timerslack_ns`, from 1ns to
     /// 1s. A larger value speeds up runs of a program that polls with very short sleeps. Default: 50us.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -301,6 +310,8 @@ impl Default for Settings {
             strict: false,
             system_calls: BTreeMap::new(),
             compute_limit: None,
+            work_limit: None,
+            reading_limit: None,
             timer_slack: None,
             strace: false,
             shortcuts: true,

@@ -17,7 +17,7 @@ use crate::settings::When;
 use crate::spec::{Application, StartUp};
 use crate::{presets, stored};
 use discovery::Discovery;
-pub use discovery::{TrialRun, TrialRunner};
+pub use discovery::{LoopLimits, TrialRun, TrialRunner};
 
 /// How long faults go on, unless a test that runs once decides that.
 const DEFAULT_WINDOW: Span = Span::secs(20);
@@ -42,6 +42,7 @@ pub fn complete(
     if is_orchestrated && scenario.boot.is_none_or(lacks_length) {
         runner.check_installed(&application)?;
         let discovery = Discovery::of(runner, scenario)?;
+        stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
         application = discovery.apply(scenario)?;
         add_boot(scenario, &application, &discovery, stated.get("run_for").is_some())?;
     }

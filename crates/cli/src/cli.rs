@@ -58,6 +58,7 @@ mod stop_timer;
 mod sweep;
 mod sweep_files;
 mod ticker;
+mod time_limit;
 mod visit;
 
 use std::ffi::OsString;

@@ -64,6 +64,8 @@ pub struct Files {
     pub seen: Tree,
     /// The ports that connections of killed processes still hold. A power failure frees them.
     pub held_ports: HeldPorts,
+    /// How often the machine has lost its power. Its boot id changes then.
+    pub power_failures: u32,
 }
 
 /// The folder whose files are only in memory, whatever is synced.
@@ -200,7 +202,13 @@ impl Durable for Files {
         let mut durable = std::mem::take(&mut self.durable);
         durable.names.retain(|path| path == IN_MEMORY || !is_in(path, IN_MEMORY));
         durable.drop_nameless();
-        *self = Self { seen: durable.clone(), durable, clock: self.clock, ..Self::default() };
+        *self = Self {
+            seen: durable.clone(),
+            durable,
+            clock: self.clock,
+            power_failures: self.power_failures + 1,
+            ..Self::default()
+        };
     }
 
     fn describe_loss(&self, pending: &[&Change], keep: &mut dyn FnMut(u64) -> u64) -> Vec<UnsyncedChange> {

@@ -8,6 +8,7 @@ mod conditions;
 mod connection;
 mod datagrams;
 mod dns;
+mod echo;
 mod held_ports;
 mod incoming;
 mod keep_alive;
@@ -31,6 +32,7 @@ use seedstorm_model::process::os::{LookupFault, Moves};
 pub use address::{Family, Way, address_after, address_of, address6_of, place_after};
 pub use connection::Sent;
 use connection::{Connection, Ends};
+pub use echo::Icmp;
 pub use held_ports::HeldPorts;
 pub use listing::Listed;
 pub use segment::Segment;
@@ -164,6 +166,7 @@ impl Sockets {
         let link = match segment {
             Segment::Datagram { ports, way, bytes } => return self.receive_datagram(from, ports, way, bytes),
             Segment::Unreachable { ports, way } => return self.receive_unreachable(from, ports, way),
+            Segment::Echo { way, bytes } => return self.receive_echo(from, way, &bytes),
             _ => segment.link().expect("all others have one"),
         };
         let key = (link.connection, !link.is_back);

@@ -3,6 +3,7 @@
 use std::fmt::{self, Debug};
 
 use seedstorm_base::ids::{NodeId, OpId};
+use seedstorm_base::time::Span;
 use seedstorm_machine::files::Files;
 use seedstorm_model::process::{DiskError, Io, Process, WriteId};
 
@@ -82,6 +83,11 @@ impl Process for Node {
         let Self::Host(host) = self else { return };
         host.server.sync_failed(failed, error, io.now().0);
         host.turn(io);
+    }
+
+    fn time_ahead(&self) -> Option<Span> {
+        let Self::Host(host) = self else { return None };
+        Some(host.server.time_ahead())
     }
 
     fn fingerprint(&self) -> Option<u64> {

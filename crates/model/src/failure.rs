@@ -7,6 +7,7 @@
 //! show. `write` has the sentences of that evidence, which can be reworded freely. `read` gets the cause back, and
 //! alone knows the sentences of versions 0.3 and 0.4, which stored no cause.
 
+mod endless_loop;
 mod exit;
 mod read;
 mod test_case;
@@ -16,6 +17,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use endless_loop::{LoopSymptom, LoopingProgram, PROGRESS};
 pub use exit::{Exit, signal_number};
 pub use read::{BACKGROUND, LAST_ERROR, has_wording_of_0_3};
 pub use test_case::TestCase;
@@ -62,6 +64,13 @@ pub enum FailureCause {
         kind: String,
         /// The names of the values in its evidence, likewise.
         names: BTreeSet<String>,
+    },
+    /// A program is in an endless loop.
+    EndlessLoop {
+        /// The name of its service, which the replicas share.
+        service: String,
+        /// The name of the program.
+        program: String,
     },
 }
 

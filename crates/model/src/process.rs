@@ -295,6 +295,13 @@ pub trait Process: Sized + Debug + 'static {
         false
     }
 
+    /// For a node that simulates an operating system [with a page cache](Durable::HAS_PAGE_CACHE): how far its work has
+    /// taken its clock past the instant of its latest turn. Its messages leave that much later, so that none arrives
+    /// before it was sent.
+    fn time_ahead(&self) -> Option<Span> {
+        None
+    }
+
     /// Stands for all that the node has done since it booted. Digests cover it. It is for nodes that do more than they
     /// tell the simulator.
     fn fingerprint(&self) -> Option<u64> {

@@ -9,6 +9,7 @@ use std::rc::Rc;
 
 use seedstorm_application::event::{Event, Order};
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
@@ -19,6 +20,7 @@ use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 
 use crate::context::RunContext;
+use crate::draws::machine_seed;
 use crate::exit::ProgramExit;
 use crate::fact::NodeFact;
 use crate::restarts::Start;
@@ -56,7 +58,8 @@ struct TurnInput {
     cause: Cause,
     situation: TurnContext,
     volumes: Updates,
-    /// Decides all that is drawn in it.
+    /// How far the clock of the machine that has last changed a volume was ahead of this turn.
+    volumes_ahead: Span,
     seed: u64,
 }
 
@@ -71,6 +74,7 @@ struct TurnOutput {
     ended: Option<ProgramExit>,
     is_terminating: bool,
     start: Start,
+    time_ahead: Span,
     fingerprint: u64,
 }
 
@@ -106,7 +110,7 @@ impl Stored for Rc<Checkpoint> {
 impl TurnInput {
     fn apply(self, server: &mut Server, points: &mut FaultPoints) -> TurnOutput {
         let (now, world) = (self.situation.now, server.world());
-        world.reseed(self.seed);
+        world.draws.set_seed(self.seed);
         world.begin_turn(now, &self.situation.conditions);
         match self.cause {
             Cause::Boot => {}
@@ -119,7 +123,7 @@ impl TurnInput {
             Cause::Synced(upto) => server.synced(upto),
             Cause::SyncFailed(write, error) => server.sync_failed(write, error, now),
         }
-        server.update_volumes(self.volumes);
+        server.update_volumes(self.volumes, self.volumes_ahead);
         let (written, wakes_at) = server.work(self.situation, points);
         let (sent, next_turn) = server.world().outgoing(wakes_at);
         TurnOutput {
@@ -131,6 +135,7 @@ impl TurnInput {
             ended: server.exit(),
             is_terminating: server.is_terminating(),
             start: server.start(),
+            time_ahead: server.time_ahead(),
             fingerprint: server.fingerprint(),
         }
     }
@@ -140,7 +145,16 @@ impl TurnOutput {
     /// It writes before anything is sent, since a crash in the middle of a turn must not lose what an answer promises.
     fn pass_on<P: Host>(self, (alarm, volumes): Outside<'_>, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         let syncs = self.written.pass_on(io);
-        RunContext::with(|context| context.starts.add(io.me(), self.start));
+        RunContext::with(|context| {
+            context.starts.add(io.me(), self.start);
+            let (causality, at) = (&mut context.causality, io.true_time() + self.time_ahead);
+            for (_, segment) in &self.sent {
+                causality.note_sent(segment, at);
+            }
+            if has_changes(&self.volumes.updates) {
+                causality.volumes_changed_at = causality.volumes_changed_at.max(at);
+            }
+        });
         if volumes.borrow_mut().publish(io.me(), self.volumes) {
             NodeFact::Event(Event::VolumeChanged).report(io);
         }
@@ -155,6 +169,10 @@ impl TurnOutput {
         }
         syncs
     }
+}
+
+fn has_changes(updates: &Updates) -> bool {
+    updates.values().any(|update| !update.changes.is_empty() || update.locks.is_some())
 }
 
 /// What a turn affects besides the disk and the network.
@@ -172,6 +190,8 @@ pub(crate) struct CachedServer {
     /// The forks that it has not passed, the next one last.
     forks: Vec<u64>,
     fingerprint: u64,
+    /// How far its clock is ahead of its latest turn.
+    pub(crate) time_ahead: Span,
 }
 
 impl CachedServer {
@@ -180,15 +200,18 @@ impl CachedServer {
         forks.reverse();
         let checkpoints = snapshots::find(|it: &Rc<Checkpoint>| !forks.is_empty() && it.boot_params == boot_params);
         let server = checkpoints.is_empty().then(|| Server::switch_on(boot_params.clone(), files.clone()));
-        Self { boot_params, server, checkpoints, turns: Vec::new(), forks, fingerprint: 0 }
+        Self { boot_params, server, checkpoints, turns: Vec::new(), forks, fingerprint: 0, time_ahead: Span::ZERO }
     }
 
     pub(crate) fn turn<P: Host>(&mut self, cause: Cause, outside: Outside<'_>, io: &mut Io<'_, P>) {
         let situation = TurnContext::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
         let volumes = outside.1.borrow_mut().take_unseen(io.me());
-        let input = TurnInput { cause, situation, volumes, seed: io.choose(u64::MAX) };
+        let changed_at = RunContext::with(|context| context.causality.volumes_changed_at).max(io.true_time());
+        let volumes_ahead = if has_changes(&volumes) { changed_at.since(io.true_time()) } else { Span::ZERO };
+        let input = TurnInput { cause, situation, volumes, volumes_ahead, seed: machine_seed(io) };
         if let Some(turn) = self.play_back(&input) {
             self.fingerprint = turn.output.fingerprint;
+            self.time_ahead = turn.output.time_ahead;
             turn.output.clone().pass_on(outside, io);
             return self.turns.push(turn);
         }
@@ -196,6 +219,11 @@ impl CachedServer {
         let noted = (!self.forks.is_empty()).then(|| input.clone());
         let output = input.apply(self.running(), io.points());
         self.fingerprint = output.fingerprint;
+        self.time_ahead = output.time_ahead;
+        if self.running().is_looping() {
+            // Real time may have ended this turn, so no other run may reuse it.
+            self.forks.clear();
+        }
         let noted = noted.map(|input| (input, output.clone()));
         let syncs = output.pass_on(outside, io);
         self.running().await_syncs(&syncs);

@@ -13,7 +13,7 @@ use crate::context::RunContext;
 use crate::pins::pin_images;
 use crate::restarts::Schedule;
 use crate::templates::add_templates;
-use crate::{missing, run};
+use crate::{missing, run, unsupported};
 
 /// `typed` is the runner of the protocol itself. Returns whether the scenario has changed.
 pub(crate) fn complete(typed: &dyn Runner, scenario: &mut Scenario, stated: &Value) -> Result<bool, ScenarioError> {
@@ -40,6 +40,12 @@ impl TrialRunner for Trials<'_> {
         let (mut result, context) = context.enter(|| self.0.run(scenario, plan, RunOptions::default()));
         let names = || Application::of(scenario).map(|application| application.names()).unwrap_or_default();
         run::add_findings(&context, &mut result, &names);
-        TrialRun { outcome: result.map(|result| result.outcome), report: context.trial, listening: context.listening }
+        TrialRun {
+            outcome: result.map(|result| result.outcome),
+            report: context.trial,
+            listening: context.listening,
+            loop_limits: context.loops.limits(),
+            unsupported: unsupported::note(&context.unsupported),
+        }
     }
 }

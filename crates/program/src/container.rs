@@ -101,7 +101,7 @@ pub(crate) fn volume_origins(settings: &Settings) -> Result<Vec<Origin>, ParamEr
 
 fn groups(settings: &Settings, image: Option<&Arc<Image>>) -> Result<Vec<u32>, ParamError> {
     let added = settings.group_add.iter().map(|name| {
-        let installed = || Some(kernel_settings::user(name).ok()?[1]);
+        let installed = || kernel_settings::group(name);
         let id = image.map_or_else(installed, |image| image::group(image, name));
         id.ok_or_else(|| ParamError::new("group_add", format!("there is no group {name:?}; write its number")))
     });

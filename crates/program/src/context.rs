@@ -11,6 +11,8 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_search::route::Recorder;
 
+use crate::causality::Causality;
+use crate::loops::Loops;
 use crate::restarts::{Schedule, Starts};
 
 scoped_tls::scoped_thread_local!(static CURRENT: RefCell<RunContext>);
@@ -38,6 +40,8 @@ pub(crate) struct RunContext {
     pub(crate) restart_schedule: Option<Schedule>,
 
     pub(crate) starts: Starts,
+    pub(crate) causality: Causality,
+    pub(crate) loops: Loops,
     /// The installed files that programs have used.
     pub(crate) used_files: BTreeSet<String>,
     pub(crate) unsupported: Unsupported,

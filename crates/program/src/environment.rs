@@ -12,7 +12,7 @@ use seedstorm_supervisor::{host_kernel, host_processor, listing, project};
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
-const ENGINE: u32 = 3;
+const ENGINE: u32 = 4;
 
 /// Of how many passing runs the files are remembered.
 const RECENT_RUNS: usize = 256;

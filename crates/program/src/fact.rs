@@ -87,6 +87,7 @@ impl NodeFact {
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
             Event::Measured { name, thousandths } => ("Measured", vec![name, thousandths.to_string()]),
             Event::MalformedReport(why) => ("MalformedReport", vec![why]),
+            Event::EndlessLoop(found) => ("EndlessLoop", vec![found.program]),
             Event::VolumeChanged => ("VolumeChanged", Vec::new()),
         };
         Fact::new(name, values)
@@ -122,7 +123,7 @@ impl From<Event> for NodeFact {
     }
 }
 
-// A derived hash would give the runs in stored reproducers other digests.
+// A derived hash would cover the stack of a loop, which depends on the debug symbols of the host.
 impl Hash for NodeFact {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.to_fact().hash(state);

@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 
 use seedstorm_application::settings::{CpuLevel, FixedResult, MachineLimits};
 use seedstorm_model::protocol::ParamError;
+use seedstorm_supervisor::accounts::{Accounts, GROUPS, USERS};
 use seedstorm_supervisor::{Cpu, Limits, errno_number, system_call_number};
-
-/// The users in `/etc/passwd`. Each has a group with the same number.
-const USERS: [(&str, u32); 4] = [("root", 0), ("user", 1000), ("nobody", 65_534), ("nogroup", 65_534)];
 
 pub(crate) fn cpu(level: CpuLevel) -> Cpu {
     match level {
@@ -29,16 +27,24 @@ pub(crate) fn limits(limits: MachineLimits) -> Result<Limits, ParamError> {
     })
 }
 
+/// The id of a user or a group that is given by its name or its number. A user and a group may stand for each other.
+fn id(name: &str, [first, second]: [&Accounts; 2]) -> Option<u32> {
+    first.id(name).or(second.id(name)).or(name.parse().ok().filter(|&id| id != u32::MAX))
+}
+
+pub(crate) fn group(name: &str) -> Option<u32> {
+    id(name, [&GROUPS, &USERS])
+}
+
 /// Reads a user as Compose files name one: `USER` or `USER:GROUP`.
 pub(crate) fn user(text: &str) -> Result<[u32; 2], ParamError> {
-    let id = |name: &str| {
-        let named = USERS.iter().find(|(known, _)| *known == name).map(|&(_, id)| id);
-        named.or(name.parse().ok().filter(|&id| id != u32::MAX))
+    let (user, group) = match text.split_once(':') {
+        Some((user, name)) => (user, group(name)),
+        None => (text, USERS.group_of(text).or(group(text))),
     };
-    let (user, group) = text.split_once(':').unwrap_or((text, text));
     let why =
         || format!("{text:?} is not a user; write \"root\", \"nobody\", or numbers such as \"999\" or \"999:100\"");
-    id(user).zip(id(group)).map(<[u32; 2]>::from).ok_or_else(|| ParamError::new("user", why()))
+    id(user, [&USERS, &GROUPS]).zip(group).map(<[u32; 2]>::from).ok_or_else(|| ParamError::new("user", why()))
 }
 
 /// The numbers of system calls, each with its result as the kernel returns it.

@@ -21,6 +21,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod boot_cache;
+mod causality;
 mod check;
 mod client;
 mod client_programs;
@@ -33,6 +34,7 @@ mod context;
 mod crashes;
 mod declared_facts;
 mod divergence;
+mod draws;
 mod environment;
 mod exit;
 mod fact;
@@ -41,6 +43,7 @@ mod kernel_settings;
 mod loading;
 mod local;
 mod log;
+mod loops;
 mod missing;
 mod node;
 mod orchestrator;

@@ -10,6 +10,7 @@ use seedstorm_application::settings::Settings;
 use seedstorm_application::spec::{self, Naming, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, OpId};
 use seedstorm_base::rng::{RandomSource, content_hash};
+use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
@@ -247,6 +248,7 @@ impl Process for Node {
     }
 
     fn on_message(&mut self, from: NodeId, segment: Segment, io: &mut Io<'_, Self>) {
+        RunContext::with(|context| context.causality.check_arrival(&segment, io.true_time()));
         self.turn(Cause::Message(from, segment), io);
     }
 
@@ -287,7 +289,21 @@ impl Process for Node {
     }
 
     fn is_turn_atomic(&self) -> bool {
-        self.has_changed_volume
+        // A crash must not lose the report of a loop, because real time may have ended that turn.
+        let is_looping = match &self.role {
+            Role::Clients(..) | Role::Waiting => false,
+            Role::ClientPrograms(machine, _) => machine.is_looping(),
+            Role::Server(server) => server.server().is_some_and(Server::is_looping),
+        };
+        self.has_changed_volume || is_looping
+    }
+
+    fn time_ahead(&self) -> Option<Span> {
+        match &self.role {
+            Role::Clients(..) | Role::Waiting => None,
+            Role::ClientPrograms(machine, _) => Some(machine.time_ahead()),
+            Role::Server(server) => Some(server.time_ahead),
+        }
     }
 
     fn fingerprint(&self) -> Option<u64> {

@@ -30,6 +30,7 @@ impl ProgramOrchestrator {
     pub(crate) fn new(cluster: &Cluster, plan: &FaultPlan) -> Self {
         let volumes = first_content(&cluster.volume_origins);
         let volumes = volumes.unwrap_or_else(|why| give_up(ScenarioError::new("params", why)));
+        RunContext::with(|context| context.loops.are_reported = true);
         let purpose = RunContext::with(|context| context.purpose);
         Self {
             lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
@@ -56,6 +57,7 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
         if let WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } = *event {
             self.volumes.borrow_mut().detach(node);
+            RunContext::with(|context| context.loops.suspects.remove(&node));
         }
         self.lifecycle.on_world_event(now, event);
     }
@@ -88,7 +90,7 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     }
 
     fn is_busy(&self) -> bool {
-        self.lifecycle.is_busy()
+        self.lifecycle.is_busy() || RunContext::with(|context| !context.loops.suspects.is_empty())
     }
 
     fn conclusion(&self) -> Conclusion {

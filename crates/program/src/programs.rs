@@ -207,6 +207,8 @@ impl Builder<'_> {
             is_strict: settings.strict,
             fixed: kernel_settings::fixed_results(&settings.system_calls)?,
             compute_limit: settings.compute_limit,
+            work_limit: settings.work_limit,
+            reading_limit: settings.reading_limit,
             limits: kernel_settings::limits(settings.limits.unwrap_or_default())?,
             is_traced: settings.strace,
         })

@@ -1,13 +1,16 @@
 //! Prepares the context of one run, and adds to the result what the run has collected there.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use seedstorm_base::ids::NodeNames;
 use seedstorm_kernel::logs;
-use seedstorm_kernel::runner::{RunOptions, RunResult};
+use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_search::route::{self, Recorder};
 
 use crate::context::RunContext;
+use crate::loops::Computation;
 use crate::restarts::Schedule;
 use crate::{environment, unsupported};
 
@@ -26,6 +29,30 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     let restart_schedule = Schedule::of(scenario, plan);
     let route = route::is_requested(plan).then(Recorder::default);
     RunContext { is_plain: options.plain, forks, boot_ends, restart_schedule, route, ..RunContext::default() }
+}
+
+/// Repeats a run in which a computation has exceeded its limit, and completes the result if it does so again.
+pub(crate) fn confirm(
+    computation: Computation,
+    result: &mut RunResult,
+    (runner, scenario, plan): (&dyn Runner, &Scenario, FaultPlan),
+    stop: Option<&AtomicBool>,
+) -> Result<(), ScenarioError> {
+    let repeat = || {
+        let options = RunOptions { stop, ..RunOptions::default() };
+        let context = context_for(scenario, &plan, &options);
+        let (_, context) = context.enter(|| logs::read_during(None, || runner.run(scenario, plan, options)));
+        context.loops.too_long
+    };
+    if computation.is_confirmed(repeat) {
+        computation.settle(&mut result.outcome);
+    } else if stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
+        result.interrupted = true;
+    } else {
+        let why = "a computation has exceeded this limit, but not when the run was repeated; raise the limit";
+        return Err(ScenarioError::new("params.compute_limit", why));
+    }
+    Ok(())
 }
 
 /// Adds notes to the result of a run, or the names of nodes to its error, and remembers the files that it has used.

@@ -78,10 +78,14 @@ impl ProgramRunner {
         let first_route = OnceCell::new();
         // If a program cannot start, this is called again with other plans.
         let run_once = |plan: FaultPlan, options: RunOptions<'_>| {
+            let (same_plan, stop) = (plan.clone(), options.stop);
             let (mut result, context) = run::context_for(scenario, &plan, &options).enter(|| match prepared.take() {
                 Some(prepared) => prepared.run(scenario, plan, options),
                 None => self.typed.run(scenario, plan, options),
             });
+            if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result) {
+                run::confirm(computation, first, (self.typed, scenario, same_plan), stop)?;
+            }
             run::add_findings(&context, &mut result, &|| self.node_names(scenario));
             first_route.get_or_init(|| context.route.unwrap_or_default().finish());
             result

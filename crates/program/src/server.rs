@@ -2,6 +2,7 @@
 
 mod boot;
 mod computer;
+mod loops;
 mod orders;
 mod startup_checks;
 mod volumes;
@@ -10,7 +11,7 @@ use std::fmt;
 
 use seedstorm_application::event::{Order, ProgramEnd};
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::activity;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
@@ -27,9 +28,11 @@ use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand
 pub(crate) use self::boot::BootParams;
 use crate::commands::Commands;
 use crate::context::{RunContext, Unsupported};
+use crate::draws::machine_seed;
 use crate::exit::ProgramExit;
 use crate::fact::{Fact, NodeFact, RESTARTED};
 use crate::log::{MOST_FACTS, last_words, reason};
+use crate::loops::Computation;
 use crate::program::{JudgedExits, Program};
 use crate::restarts::{Schedule, Start};
 use crate::start::start;
@@ -74,6 +77,10 @@ pub(crate) struct TurnEffects {
     unsupported: Unsupported,
     /// The installed files that they have used.
     used_files: Vec<String>,
+    /// Whether a program is in a loop that may turn out to be endless.
+    may_loop: bool,
+    /// The computation that has exceeded the `compute_limit`, if any.
+    too_long: Option<Computation>,
 }
 
 impl TurnEffects {
@@ -82,6 +89,12 @@ impl TurnEffects {
         RunContext::with(|context| {
             context.add_unsupported(self.unsupported);
             context.used_files.extend(self.used_files);
+            context.loops.too_long = context.loops.too_long.or(self.too_long);
+            if self.may_loop {
+                context.loops.suspects.insert(io.me());
+            } else {
+                context.loops.suspects.remove(&io.me());
+            }
         });
         self.noticed.into_iter().for_each(|condition| io.affected(condition));
         self.changes.into_iter().filter_map(|(change, sync)| Some(io.write(change)).zip(sync)).collect()
@@ -115,6 +128,8 @@ struct ServerState {
     commands: Commands,
     /// Whether its program has exited, and only the orchestrator may start it again.
     is_stopped: bool,
+    /// Whether an endless loop has been reported. The machine does not run again.
+    is_looping: bool,
     /// The command that the user has started on a branch.
     user_command: Option<UserCommand>,
 }
@@ -187,6 +202,7 @@ impl Server {
 
     /// Lets its program run, and passes on what that has written. Returns when it goes on by itself.
     pub fn turn<P: Process<Disk = Files>>(&mut self, io: &mut Io<'_, P>) -> Option<u64> {
+        self.machine.world.draws.set_seed(machine_seed(io));
         let (written, wakes_at) = self.work(TurnContext::of(io, self.state.may_have_lost), io.points());
         self.await_syncs(&written.pass_on(io));
         wakes_at
@@ -198,7 +214,7 @@ impl Server {
         activity::check_cancelled();
         activity::reach(Time(now));
         self.machine.world.begin_turn(now, &conditions);
-        if conditions.paused.is_some() {
+        if conditions.paused.is_some() || self.state.is_looping {
             return (TurnEffects::default(), None);
         }
         self.lose_pages(&lost_pages, now);
@@ -236,15 +252,17 @@ impl Server {
             wakes_at = None;
         }
         RunContext::with(|context| {
+            context.loops.add_work(self.machine.most_work());
             let passages = self.take_passages();
             if let Some(route) = &mut context.route {
                 route.add(passages);
             }
         });
         let used_files = self.machine.take_used_files();
+        let (may_loop, too_long) = (self.may_loop(), self.too_long_computation());
         let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
         let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
-        (TurnEffects { noticed, changes, unsupported, used_files }, wakes_at)
+        (TurnEffects { noticed, changes, unsupported, used_files, may_loop, too_long }, wakes_at)
     }
 
     fn check_facts(&self) {
@@ -307,8 +325,11 @@ impl Server {
             inquiry.before(&mut self.machine, now).unwrap_or_else(|why| end_run(why.to_string()));
         }
         let lag = self.machine.world.lag;
-        let wakes_at = self.machine.turn(now - lag, Clocks { wall, boot: UPTIME + now - lag });
-        let wakes_at = wakes_at.unwrap_or_else(|unknown| self.end_for(&unknown)).map(|at| at.saturating_add(lag));
+        let wakes_at = match self.machine.turn(now - lag, Clocks { wall, boot: UPTIME + now - lag }) {
+            Ok(wakes_at) => wakes_at.map(|at| at.saturating_add(lag)),
+            Err(_) if self.report_endless_loop() => return None,
+            Err(why) => self.end_for(&why),
+        };
         let next = |inquiry: &mut Inquiry| if inquiry.after(&mut self.machine, now) { now + 1 } else { inquiry.due };
         self.state.inquiries.iter_mut().map(next).chain(wakes_at).min()
     }
@@ -405,6 +426,13 @@ impl Server {
     /// Ends all programs at once. Their sockets are closed.
     pub fn kill(&mut self) {
         self.machine.kill();
+    }
+
+    /// How far the work of its programs has taken their clock past the instant of the latest turn.
+    #[must_use]
+    pub fn time_ahead(&self) -> Span {
+        let world = &self.machine.world;
+        Span((self.machine.now() + world.lag).saturating_sub(world.sockets.now))
     }
 
     /// A number that differs if two runs do.

@@ -8,7 +8,7 @@ use seedstorm_application::settings::Status;
 use seedstorm_base::time::Span;
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family};
 use seedstorm_model::protocol::ParamError;
-use seedstorm_supervisor::{Command, Helper, Machine, StartError, World};
+use seedstorm_supervisor::{Command, Draw, Helper, Machine, StartError, World};
 
 use crate::client::http;
 use crate::fact::{Fact, Pattern, shortened, unanswered};
@@ -129,7 +129,8 @@ impl Inquiry {
         self.open = Some(match &self.question.way {
             Way::Command(command) => Open::Helper(machine.start_helper(command)?),
             &Way::Port { port, .. } => {
-                let (drawn, sockets) = (machine.world.random(), &mut machine.world.sockets);
+                let drawn = machine.world.draw(Draw::Connection { peer: machine.world.sockets.me(), port });
+                let sockets = &mut machine.world.sockets;
                 let is_near = sockets.listened().any(|listener| listener == (port, false));
                 let to =
                     if is_near { (Ipv4Addr::LOCALHOST, port).into() } else { sockets.address_of(sockets.me(), port) };

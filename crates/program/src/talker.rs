@@ -7,6 +7,7 @@ use seedstorm_operations::excerpt;
 use seedstorm_supervisor::{Exit, Session};
 
 use crate::context::RunContext;
+use crate::draws::machine_seed;
 use crate::log::reason;
 use crate::program::Program;
 use crate::server::Server;
@@ -29,7 +30,7 @@ impl Talker {
         program.is_plain |= RunContext::with(|context| context.is_plain);
         let mut server = Server::boot(program, hosts, disk, io);
         // Programs make identifiers and seeds of their process ids.
-        server.machine().number_from(1_000 + io.me().0 % 400 * 10_000 + io.choose(5_000) as u32);
+        server.machine().number_from(1_000 + io.me().0 % 400 * 10_000 + (machine_seed(io) % 5_000) as u32);
         server
     }
 

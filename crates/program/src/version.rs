@@ -9,7 +9,7 @@ use seedstorm_supervisor::{Clocks, Command, Exit, Machine};
 use crate::world::NodeWorld;
 
 /// How many turns a program may take to tell its version.
-const TURNS: u64 = 100;
+const TURNS: u64 = 1_000;
 
 /// What the program says about its version, on a machine of its own, and what tells its file from others.
 pub(crate) fn version_of(command: &Command) -> Option<String> {

@@ -8,7 +8,7 @@ mod resources;
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::rng::{RandomSource, RngKey, Seed, Stream};
+use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
 use seedstorm_machine::alarm::outgoing;
 use seedstorm_machine::faults::ActiveFaults;
@@ -17,9 +17,10 @@ use seedstorm_machine::hosts::Hosts;
 use seedstorm_machine::net::{Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
 use seedstorm_model::process::os::Conditions;
-use seedstorm_supervisor::{Command, Limits, World};
+use seedstorm_supervisor::{Command, Draw, Limits};
 
 use crate::context::Unsupported;
+use crate::draws::Draws;
 use crate::log::Log;
 use crate::volumes::Replica;
 pub(crate) use observer::excerpt;
@@ -40,6 +41,8 @@ pub(crate) struct KernelRules {
     /// The numbers of system calls, each with the result that it always has.
     pub(crate) fixed: Vec<(i64, i64)>,
     pub(crate) compute_limit: Option<Span>,
+    pub(crate) work_limit: Option<u64>,
+    pub(crate) reading_limit: Option<u64>,
     pub(crate) timer_slack: Option<Span>,
     pub(crate) limits: Limits,
     /// Whether the reader of logs gets each system call too.
@@ -48,7 +51,8 @@ pub(crate) struct KernelRules {
 
 #[derive(Clone)]
 pub(crate) struct NodeWorld {
-    random: Stream,
+    pub(crate) draws: Draws,
+    pub(crate) power_failures: u32,
     pub(crate) sockets: Sockets,
     files: Tree,
     pub(crate) volumes: Replica,
@@ -91,7 +95,8 @@ pub(crate) struct NodeWorld {
 impl NodeWorld {
     pub(crate) fn new((me, nodes): (NodeId, u32), seed: u64, files: Tree) -> Self {
         Self {
-            random: RngKey::new(Seed(seed)).stream(),
+            draws: Draws::new(seed),
+            power_failures: 0,
             sockets: Sockets::new(me, nodes),
             files,
             volumes: Replica::default(),
@@ -151,7 +156,7 @@ impl NodeWorld {
 
     /// Learns which pages failed syncs have lost. Returns the files that have lost new ones.
     pub(crate) fn lose(&mut self, pages: &[LostPage], now: u64) -> BTreeSet<FileId> {
-        self.faults.lose(pages, &self.files, now, self.random.next())
+        self.faults.lose(pages, &self.files, now, self.draws.of_scheduler.next())
     }
 
     /// How many bytes its files have.
@@ -159,21 +164,15 @@ impl NodeWorld {
         self.files.held()
     }
 
-    /// Draws from this seed from now on.
-    pub(crate) fn reseed(&mut self, seed: u64) {
-        self.random = RngKey::new(Seed(seed)).stream();
-    }
-
     /// What the sockets send to other nodes at the end of a turn, and when the node has its next one.
     pub(crate) fn outgoing(&mut self, wakes_at: Option<u64>) -> (Sent, Option<u64>) {
         let now = self.sockets.now;
-        outgoing(&mut self.sockets, (now, wakes_at), || self.random.next())
+        outgoing(&mut self.sockets, (now, wakes_at), || self.draws.draw(Draw::Token))
     }
 
     /// A message has arrived.
     pub(crate) fn receive(&mut self, from: NodeId, segment: Segment) {
-        let drawn = self.random();
-        self.sockets.receive(from, segment, || drawn);
+        self.sockets.receive(from, segment, || self.draws.draw(Draw::Token));
     }
 
     /// A sync has finished with this result.

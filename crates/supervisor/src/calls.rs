@@ -46,6 +46,7 @@ mod unix;
 mod wait;
 mod xattr;
 
+use seedstorm_base::rng::{RandomSource, RngKey, Seed};
 use syscalls::Sysno;
 
 use crate::abi::{Errno, Fd, Ptr, SECOND, TIMESPEC, TIMEVAL, encode_time};
@@ -53,7 +54,7 @@ use crate::credentials::IdKind;
 use crate::machine::{Answer, Machine, Wait};
 use crate::object::Channel;
 use crate::table;
-use crate::world::World;
+use crate::world::{Draw, World};
 use paths::Target;
 use poll::milliseconds;
 use sched::priorities;
@@ -136,8 +137,9 @@ impl<W: World> Machine<W> {
         errno
     }
 
-    pub(crate) fn random_bytes(&mut self, length: usize) -> Vec<u8> {
-        let mut bytes: Vec<u8> = (0..length.div_ceil(8)).flat_map(|_| self.world.random().to_le_bytes()).collect();
+    pub(crate) fn random_bytes(&mut self, thread: usize, length: usize) -> Vec<u8> {
+        let mut stream = RngKey::new(Seed(self.world.draw(Draw::Bytes(self.process(thread).id)))).stream();
+        let mut bytes: Vec<u8> = (0..length.div_ceil(8)).flat_map(|_| stream.next().to_le_bytes()).collect();
         bytes.truncate(length);
         bytes
     }

@@ -2,7 +2,7 @@
 
 use seedstorm_machine::files::User;
 
-use crate::abi::Errno;
+use crate::abi::{Errno, u32_at};
 
 /// The user who may read every file.
 pub(crate) fn superuser() -> User {
@@ -19,14 +19,40 @@ pub(crate) enum Capability {
     Setgid = 6,
     Setuid = 7,
     Setpcap = 8,
+    NetRaw = 13,
     SysChroot = 18,
     SysAdmin = 21,
     SysNice = 23,
+    Setfcap = 31,
 }
 
 /// The highest number of a capability.
 pub(crate) const LAST_CAPABILITY: u64 = 40;
 pub(crate) const ALL_CAPABILITIES: u64 = (2 << LAST_CAPABILITY) - 1;
+
+/// The capabilities that `setcap` gives a program.
+#[derive(Clone, Copy)]
+pub(crate) struct FileCapabilities {
+    permitted: u64,
+    inheritable: u64,
+    is_effective: bool,
+}
+
+impl FileCapabilities {
+    /// The extended attribute that holds them.
+    pub(crate) const ATTRIBUTE: &str = "security.capability";
+
+    /// Reads a `vfs_cap_data` of revision 2 or 3.
+    pub(crate) fn parse(value: &[u8]) -> Option<Self> {
+        let (([effective @ (0 | 1), 0, 0, 2, ..], 20) | ([effective @ (0 | 1), 0, 0, 3, ..], 24)) =
+            (value, value.len())
+        else {
+            return None;
+        };
+        let set = |at: usize| u64::from(u32_at(value, at)) | u64::from(u32_at(value, at + 8)) << 32;
+        Some(Self { permitted: set(4), inheritable: set(8), is_effective: *effective == 1 })
+    }
+}
 
 /// The argument that leaves an id as it is.
 pub(crate) const UNCHANGED: u32 = u32::MAX;
@@ -170,7 +196,16 @@ impl Credentials {
         Ok(())
     }
 
-    /// Applies `execve`. Files have neither capabilities nor an effective set-user-ID bit.
+    /// Applies the capabilities of the file that it has just [executed](Self::execute). Root has them all anyway.
+    pub(crate) fn gain(&mut self, file: FileCapabilities, at_most: u64) {
+        self.ambient = 0;
+        if self.user.real != 0 && self.user.effective != 0 {
+            self.permitted = (file.permitted & self.bounding | file.inheritable & self.inheritable) & at_most;
+            self.effective = if file.is_effective { self.permitted } else { 0 };
+        }
+    }
+
+    /// Applies `execve`. The set-user-ID bit of a file has no effect.
     pub(crate) fn execute(&mut self) {
         (self.user.saved, self.group.saved) = (self.user.effective, self.group.effective);
         let is_root = self.user.real == 0 || self.user.effective == 0;

@@ -121,7 +121,7 @@ pub(crate) fn run((process, thread): (pid_t, pid_t), delivered: i32, patience: i
 }
 
 /// The processor time that a process has used, in nanoseconds.
-fn processor_time(process: pid_t) -> i64 {
+pub(crate) fn processor_time(process: pid_t) -> i64 {
     // The clock of a process, as `clock_getcpuclockid` makes it.
     let clock = !process << 3 | 2;
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };

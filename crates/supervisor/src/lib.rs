@@ -18,7 +18,7 @@
 //! | the table of system calls, and their handlers | `table`, `calls` |
 //! | processes, threads, the scheduler and snapshots | `machine` |
 //! | open file descriptions | `object` |
-//! | users, groups and capabilities | `credentials` |
+//! | users, groups and capabilities | `accounts`, `credentials` |
 //! | the files of the host or of an image, as guests see them | `root`, `project`, `container` |
 //! | the files through which programs report assertions | `sdk` |
 //! | the host's limits | `host` |
@@ -34,6 +34,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod abi;
+pub mod accounts;
 mod affinity;
 mod calls;
 mod clock;
@@ -68,7 +69,9 @@ pub use exit::{Exit, signal_number};
 pub use guest::{Mapping, Watchpoint};
 pub use host::host_kernel;
 pub use inferior::{Inferior, InferiorThread};
-pub use machine::{Clocks, Helper, Machine, Session, Snapshot, UserCommand};
+pub use machine::{Clocks, EndlessLoop, Helper, Machine, Session, Snapshot, UserCommand, Work};
 pub use root::listing;
 pub use table::{errno_number, reference_page, system_call_number};
-pub use world::{COMPUTE_LIMIT, FileLock, Limits, Locked, Observer, Settings, TIMER_SLACK, World};
+pub use world::{
+    COMPUTE_LIMIT, Draw, FileLock, Limits, Locked, Observer, READING_LIMIT, Settings, TIMER_SLACK, WORK_LIMIT, World,
+};

@@ -2,8 +2,12 @@
 //!
 //! One thread runs at a time. A context switch can happen when it blocks, at a system call, and after a call that wakes
 //! another thread; the world's random numbers decide where. A turn of the machine ends when all threads are blocked.
+//!
+//! System calls take virtual time, so a turn leaves the machine's clock ahead of the cluster's, by about one time slice
+//! at most. Its threads then wait until the cluster has caught up.
 
 mod buffered;
+mod busy;
 mod debugging;
 mod exec;
 mod limits;
@@ -21,6 +25,7 @@ mod spin;
 mod thread;
 mod visitors;
 
+pub use busy::{EndlessLoop, Work};
 pub(crate) use process::{Alarm, Descriptor, INIT, Memory, Process, SIGNALS, Segment, Timer, View};
 pub use programs::{Helper, Session};
 pub(crate) use scheduler::Event;
@@ -46,15 +51,11 @@ use crate::root::Root;
 use crate::world::World;
 use crate::{guest, host};
 use buffered::Buffering;
+use busy::Busy;
 use limits::Usage;
 use preload::Preload;
 use process::Processes;
 use scheduler::Scheduler;
-
-/// For how long a machine may work without ever blocking. A program that never blocks would go on for ever.
-const BUSY: u64 = 1_000_000_000;
-/// How long a turn may take. A machine that needs longer goes on in another turn.
-const SLICE: u64 = 10_000_000;
 
 /// What the clocks of a machine show, in nanoseconds.
 #[derive(Clone, Copy, Debug)]
@@ -72,6 +73,7 @@ pub struct Machine<W: World> {
     pub(crate) now: u64,
     pub(crate) clock: Clock,
     pub(crate) scheduler: Scheduler,
+    pub(crate) busy: Busy,
     pub(crate) processes: Processes,
     pub(crate) threads: Vec<Thread>,
     /// The open file descriptions. Their indices never change.
@@ -130,6 +132,7 @@ impl<W: World> Machine<W> {
             now: 0,
             clock: Clock::new(Rc::clone(&pages)),
             scheduler: Scheduler::new(),
+            busy: Busy::default(),
             processes: Processes::new(),
             threads: Vec::new(),
             objects: Vec::new(),
@@ -173,6 +176,17 @@ impl<W: World> Machine<W> {
         self.root.take_used()
     }
 
+    /// The time up to which its threads have run. After a turn, it is usually later than the instant of that turn.
+    #[must_use]
+    pub fn now(&self) -> u64 {
+        self.now
+    }
+
+    /// Another machine has changed a shared file at this time, so threads must not go on from an earlier one.
+    pub fn continue_from(&mut self, time: u64) {
+        self.scheduler.not_before = self.scheduler.not_before.max(time);
+    }
+
     /// How the first program has ended, if it has.
     #[must_use]
     pub fn ended(&self) -> Option<Exit> {
@@ -189,14 +203,15 @@ impl<W: World> Machine<W> {
         self.fatal.take().map_or(Ok(()), Err)?;
         guest::tick();
         self.buffering.prepared_for = None;
-        // The time for which it was paused is no work.
-        self.scheduler.busy_since = self.scheduler.busy_since.map(|since| since + now.saturating_sub(self.now));
-        // A machine that has computed for long is ahead of the cluster.
-        self.now = self.now.max(now);
+        // The call at an anchor cannot wait, because the fault that is aimed at it may be very short.
+        let must_wait = self.now > now && self.scheduler.stopped_thread.is_none();
+        if !must_wait {
+            self.now = self.now.max(now).max(self.scheduler.not_before);
+        }
         self.clock.set_offsets(clocks.boot.wrapping_sub(now), clocks.wall.wrapping_sub(now));
         self.wake_for_world();
         // A fault begins after all other events of its instant.
-        let mut wakes_at = if self.scheduler.stopped_at == Some(now) { None } else { self.run_threads()? };
+        let mut wakes_at = if self.scheduler.stopped_at == Some(now) { None } else { self.run_threads(must_wait)? };
         if std::mem::take(&mut self.scheduler.must_stop) || self.scheduler.stopped_at == Some(now) {
             (self.scheduler.stopped_at, wakes_at) = (Some(now), Some(now + 1));
         }
@@ -206,35 +221,29 @@ impl<W: World> Machine<W> {
         self.fatal.take().map_or(Ok(wakes_at), Err)
     }
 
-    fn run_threads(&mut self) -> Result<Option<u64>, String> {
+    fn run_threads(&mut self, must_wait: bool) -> Result<Option<u64>, String> {
         // After a stop at an anchor, the turn has only that call. So the shortest fault affects just this one.
-        self.scheduler.turn_ends = self.now + if self.scheduler.stopped_thread.is_some() { 0 } else { SLICE };
-        let mut last_process = 0;
+        self.scheduler.turn_ends =
+            self.now + if self.scheduler.stopped_thread.is_some() { 0 } else { self.busy.time_slice() };
         loop {
             while let Some(event) = self.scheduler.take_event_if(|time, _| time <= self.now) {
                 self.handle(event);
             }
             self.scheduler.refill();
             if self.scheduler.ready.is_empty() {
-                (self.scheduler.busy_since, self.scheduler.stopped_thread) = (None, None);
+                self.scheduler.stopped_thread = None;
+                self.busy.end_period();
                 break;
             }
-            if self.now > self.scheduler.turn_ends {
-                if self.now - *self.scheduler.busy_since.get_or_insert(self.now) > BUSY
-                    && !self.world.settings().may_stay_busy
-                {
-                    return Err(format!(
-                        "{} is busy-looping, which never ends in virtual time; turn off its busy polling, or look \
-                         for an endless loop",
-                        self.processes[last_process].name()
-                    ));
-                }
+            if must_wait {
                 return Ok(Some(self.now));
+            }
+            if self.now > self.scheduler.turn_ends {
+                return Ok(Some(self.end_time_slice()));
             }
             let stopped = self.scheduler.ready.iter().position(|&it| Some(it) == self.scheduler.stopped_thread);
             let choice = stopped.unwrap_or_else(|| (self.world.random() % self.scheduler.ready.len() as u64) as usize);
             let thread = self.scheduler.ready.swap_remove(choice);
-            last_process = self.threads[thread].process;
             self.run_thread(thread);
             self.scheduler.stopped_thread = self.scheduler.must_stop.then_some(thread);
             if let Some(unknown) = self.fatal.take() {

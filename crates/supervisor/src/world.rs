@@ -6,12 +6,13 @@ mod settings;
 
 use std::net::Ipv4Addr;
 
+use seedstorm_base::ids::NodeId;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Tree, inode_of};
 use seedstorm_machine::net::Sockets;
 
 pub use observer::Observer;
-pub use settings::{COMPUTE_LIMIT, Limits, Settings, TIMER_SLACK};
+pub use settings::{COMPUTE_LIMIT, Limits, READING_LIMIT, Settings, TIMER_SLACK, WORK_LIMIT};
 
 /// What a lock is on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,6 +34,24 @@ pub struct FileLock {
     pub is_exclusive: bool,
 }
 
+/// What a random number is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Draw {
+    /// The id of a new connection, which decides the latencies of its segments.
+    Connection {
+        /// The machine that it leads to.
+        peer: NodeId,
+        /// The port there.
+        port: u16,
+    },
+    /// The token with which the machine accepts a connection.
+    Token,
+    /// Random bytes for the process with this id.
+    Bytes(u32),
+    /// The order in which directories are listed.
+    DirectoryOrder,
+}
+
 /// The random numbers, the network and the disk of a machine. The machine has no other input than its world, so equal
 /// answers give equal runs.
 pub trait World: Observer {
@@ -41,8 +60,19 @@ pub trait World: Observer {
         Settings::default()
     }
 
-    /// 64 random bits.
+    /// 64 random bits for the scheduler or for a fault.
     fn random(&mut self) -> u64;
+
+    /// 64 random bits for another purpose. A world should let them depend only on the number of earlier draws for that
+    /// purpose, so that a fault does not change them.
+    fn draw(&mut self, _purpose: Draw) -> u64 {
+        self.random()
+    }
+
+    /// How often the machine has lost its power.
+    fn power_failures(&self) -> u32 {
+        0
+    }
 
     /// What [`random`](World::random) will return next, if that is known. It saves some stops.
     fn next_random(&self) -> Option<u64> {

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use seedstorm::process::os::Strike;
-use seedstorm::process::{DiskError, Io, NodeId, OpId, RandomSource, WriteId};
+use seedstorm::process::{DiskError, Io, NodeId, OpId, RandomSource, Span, WriteId};
 use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
 use seedstorm_machine::attempts::Attempts;
@@ -116,6 +116,10 @@ impl Resident for Installed {
     fn kill(&mut self) -> Sent {
         self.server.kill();
         self.server.sockets().take_sent()
+    }
+
+    fn time_ahead(&self) -> Option<Span> {
+        Some(self.server.time_ahead())
     }
 
     fn fingerprint(&self) -> Option<u64> {

@@ -10,7 +10,7 @@ use seedstorm::operations::{Judged, Judgement};
 use seedstorm::process::capture::Packet;
 use seedstorm::process::os::{MessagePlace, Strike};
 use seedstorm::process::{
-    ClusterLayout, DiskError, Io, MonotonicTime, NodeId, NodeStatus, OpId, Process, Voters, WriteId,
+    ClusterLayout, DiskError, Io, MonotonicTime, NodeId, NodeStatus, OpId, Process, Span, Voters, WriteId,
 };
 use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
@@ -130,6 +130,10 @@ pub(crate) trait Resident {
     }
     /// It is killed. Returns what its sockets then send.
     fn kill(&mut self) -> Sent;
+    /// How far its clock is ahead of its latest turn, if its work takes time.
+    fn time_ahead(&self) -> Option<Span> {
+        None
+    }
     /// A number that differs if two runs do, if it has more to tell than what it sends.
     fn fingerprint(&self) -> Option<u64> {
         None
@@ -298,6 +302,10 @@ impl Process for Node {
 
     fn answer_for_absent(segment: &Segment) -> Option<Segment> {
         segment.answer_for_absent()
+    }
+
+    fn time_ahead(&self) -> Option<Span> {
+        self.resident.time_ahead()
     }
 
     fn fingerprint(&self) -> Option<u64> {

@@ -70,13 +70,18 @@ impl Agenda {
         self.actions.push(Action::Violate(Violation { property: property.to_owned(), at: self.now, evidence }));
     }
 
+    /// Ends the run, because the setting at this path needs this remedy.
+    pub(super) fn note_mistake(&mut self, evidence: &Evidence, path: &str, remedy: &str) {
+        let details: String = evidence.details().map(|(name, text)| format!("; {name}: {text}")).collect();
+        let message = format!("without any fault, {}; {remedy}{details}", evidence.kind);
+        self.mistake.get_or_insert(ScenarioError::new(path, message));
+    }
+
     /// Ends the run because something has not happened in time. In a trial run, that is a mistake in the setting at
     /// this path, with this remedy.
     pub(super) fn give_up(&mut self, property: &str, evidence: Evidence, path: &str, remedy: &str) {
         if self.is_trial() {
-            let details: String = evidence.details().map(|(name, text)| format!("; {name}: {text}")).collect();
-            let message = format!("without any fault, {}; {remedy}{details}", evidence.kind);
-            self.mistake.get_or_insert(ScenarioError::new(path, message));
+            self.note_mistake(&evidence, path, remedy);
         } else {
             self.actions.push(Action::GiveUp(Violation { property: property.to_owned(), at: self.now, evidence }));
         }

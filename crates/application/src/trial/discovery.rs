@@ -17,7 +17,7 @@ use serde_json::Map;
 use crate::event::ProgramEnd;
 use crate::lifecycle::TrialReport;
 use crate::roles::{may_name_server, role_after_success};
-use crate::settings::{FaultLevel, When};
+use crate::settings::{FaultLevel, Settings, When};
 use crate::spec::{Application, Role, Service};
 use crate::stored;
 
@@ -49,6 +49,30 @@ pub struct TrialRun {
     pub report: TrialReport,
     /// The nodes that have listened on a port that others can reach.
     pub listening: BTreeSet<NodeId>,
+    /// The limits that leave enough room for the work of this run.
+    pub loop_limits: LoopLimits,
+    /// What programs have used although the simulation does not support it, as a clause for the user.
+    pub unsupported: Option<String>,
+}
+
+/// The limits beyond which work counts as an endless loop. `None` stands for the default.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LoopLimits {
+    /// The setting `work_limit`.
+    pub work: Option<u64>,
+    /// The setting `reading_limit`.
+    pub readings: Option<u64>,
+}
+
+impl LoopLimits {
+    /// The limits of the trial run, which has nothing to compare its work with.
+    const OF_TRIAL: Self = Self { work: Some(10_000_000), readings: Some(100_000) };
+
+    /// Sets the limits that the user has not set.
+    pub(super) fn apply(self, settings: &mut Settings) {
+        settings.work_limit = settings.work_limit.or(self.work);
+        settings.reading_limit = settings.reading_limit.or(self.readings);
+    }
 }
 
 /// What the trial runs have found out about an application.
@@ -61,6 +85,7 @@ pub(super) struct Discovery {
     pub(super) faults_begin: Time,
     pub(super) test_time: Option<Span>,
     pub(super) has_assertions: bool,
+    pub(super) loop_limits: LoopLimits,
 }
 
 /// How far it is known whether faults should wait for a program to report that the setup is complete.
@@ -121,6 +146,7 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     calm.network.duplicate = Ratio::NEVER;
     // Any level has the programs started in their order, and all levels can share this trial.
     stored::edit(&mut calm.params, |settings| settings.fault_level = Some(FaultLevel::None))?;
+    stored::edit(&mut calm.params, |settings| LoopLimits::OF_TRIAL.apply(settings))?;
     Ok(calm)
 }
 
@@ -183,7 +209,8 @@ fn discover_from(
     let mut failed_starts = 0;
     loop {
         let application = found.apply(&mut scenario)?;
-        let TrialRun { outcome, report, listening } = runner.run_trial(&scenario, Seed(failed_starts));
+        let TrialRun { outcome, report, listening, loop_limits, unsupported } =
+            runner.run_trial(&scenario, Seed(failed_starts));
         *observed = Observed {
             has_passed: outcome.as_ref().is_ok_and(|outcome| outcome.violation.is_none()),
             has_started_tests: application.has_tests() && report.ready.is_some(),
@@ -214,7 +241,7 @@ fn discover_from(
         {
             failed_starts += 1;
             if failed_starts == TRIES {
-                return Err(cannot_start(service, end));
+                return Err(cannot_start(service, end, unsupported));
             }
         } else if setup == Setup::Unknown && may_need_setup && !report.is_set_up && !found.waits_for_setup {
             found.waits_for_setup = true;
@@ -227,15 +254,21 @@ fn discover_from(
             found.faults_begin = report.faults_begin.unwrap_or(found.ready);
             found.test_time = report.test_time;
             found.has_assertions = !outcome.assertions.is_empty();
+            found.loop_limits = loop_limits;
             return Ok(found);
         }
     }
 }
 
-fn cannot_start(service: &Service, ProgramEnd { exit, last_output, .. }: &ProgramEnd) -> ScenarioError {
+fn cannot_start(service: &Service, end: &ProgramEnd, unsupported: Option<String>) -> ScenarioError {
+    let ProgramEnd { exit, last_output, .. } = end;
+    let (cause, remedy) = match unsupported {
+        Some(features) => (format!("{features}; then "), "if it needs these features, see `seedstorm guide machine`"),
+        None => (String::new(), "check its command and its files"),
+    };
     let message = format!(
-        "{} {exit} before the application was ready, without any fault and under {TRIES} seeds; check its command and \
-         its files; last output: {}",
+        "{cause}{} {exit} before the application was ready, without any fault and under {TRIES} seeds; {remedy}; last \
+         output: {}",
         service.name,
         if last_output.is_empty() { "none" } else { last_output }
     );

@@ -114,6 +114,7 @@ fn run(job: &Job<'_>, seeds: Range<u64>, failures: &FailureArgs) -> Ended {
         bug: None,
         is_shard: false,
         is_guided: false,
+        time_limit: None,
         saves_frequencies: false,
         failures,
     };

@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use super::failure_files::{FailureArgs, Runs};
 use super::progress::Progress;
 use super::scenario_campaign::scenario_path;
+use super::time_limit::TimeLimit;
 use crate::report::terminal::clipped;
 use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
 use seedstorm_kernel::sim::FailureIdentity;
@@ -18,14 +19,20 @@ pub(super) struct EarlyFindings<'a> {
     guided: Option<&'a GuidedSearch>,
     failures: &'a FailureArgs,
     progress: &'a Progress,
+    limit: Option<&'a TimeLimit>,
     reported: Mutex<BTreeSet<FailureIdentity>>,
     /// The reproducers that it has written and that were not there before.
     written: Mutex<Vec<PathBuf>>,
 }
 
 impl<'a> EarlyFindings<'a> {
-    pub(super) fn new((job, guided): Runs<'a>, failures: &'a FailureArgs, progress: &'a Progress) -> Self {
-        Self { job, guided, failures, progress, reported: Mutex::default(), written: Mutex::default() }
+    pub(super) fn new(
+        (job, guided): Runs<'a>,
+        failures: &'a FailureArgs,
+        progress: &'a Progress,
+        limit: Option<&'a TimeLimit>,
+    ) -> Self {
+        Self { job, guided, failures, progress, limit, reported: Mutex::default(), written: Mutex::default() }
     }
 
     /// Removes the reproducers that those of shorter runs have replaced. Which run fails first depends on the speed of
@@ -45,6 +52,9 @@ impl<'a> EarlyFindings<'a> {
 impl ProgressListener for EarlyFindings<'_> {
     fn run_finished(&self, failed: bool) {
         self.progress.run_finished(failed);
+        if let Some(limit) = self.limit {
+            limit.note_run(failed);
+        }
     }
 
     fn run_failed(&self, run: &SeedResult) {
@@ -53,6 +63,9 @@ impl ProgressListener for EarlyFindings<'_> {
 
     fn branch_failed(&self, finding: &Finding) {
         self.report(finding);
+        if let Some(limit) = self.limit {
+            limit.note_run(true);
+        }
     }
 }
 

@@ -16,6 +16,7 @@ use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
 use super::shell::{command, quote};
 use super::shrink::default_output;
+use super::time_limit::Allowance;
 use crate::report::files::{save_if_new, unused_path};
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
@@ -73,6 +74,12 @@ impl FailureArgs {
     /// The time for shrinking all findings of this scenario, if it is limited.
     pub(super) fn shrink_time(&self, job: &Job<'_>) -> Option<Duration> {
         self.shrink_time.or(job.is_expensive().then_some(SLOW_SHRINK_TIME))
+    }
+
+    /// How a campaign divides this time. A stated `--shrink-time` comes on top of it.
+    pub(super) fn allowance(&self, total: Duration) -> Allowance {
+        let shrinking = if self.no_shrink || self.shrink_time.is_some() { Duration::ZERO } else { SLOW_SHRINK_TIME };
+        Allowance { total, shrinking, extra: self.shrink_time.unwrap_or_default() }
     }
 
     pub(super) fn folder(&self) -> &Path {
@@ -137,6 +144,7 @@ impl FailureArgs {
         job: &Job<'_>,
         results: &mut ScenarioResults,
         saved: &[Saved],
+        deadline: Option<Instant>,
         control: ShrinkControl<'_>,
     ) -> Result<(), CliError> {
         let (mut time_left, findings) = (self.shrink_time(job), saved.len());
@@ -156,6 +164,9 @@ impl FailureArgs {
                 results.recheck.differed.push(Nondeterminism { seed, what, parting });
                 results.recheck.name_sources(job.runner);
                 continue;
+            }
+            if let Some(deadline) = deadline {
+                time_left = time_left.min(Some(deadline.saturating_duration_since(Instant::now())));
             }
             // The remaining findings share the remaining time equally.
             let left = u32::try_from(findings - place).unwrap_or(u32::MAX);

@@ -58,7 +58,7 @@ pub(super) struct Args {
     /// First seed
     #[arg(long, value_name = "SEED", default_value_t = 0)]
     from: u64,
-    /// Start no more runs after this much real time, such as 5min, and report how many seeds were run
+    /// Stop after this much real time, such as 5min, and report how many seeds were run. At least one run finishes
     #[arg(long = "for", value_name = "TIME", value_parser = wall_time, conflicts_with = "shard")]
     time: Option<Duration>,
     /// Turn off the guided search. By default, a gate of unmodified binaries or tokio services that has only a time
@@ -129,6 +129,7 @@ const UNLIMITED: u64 = u64::MAX / 4;
 pub(super) const RECHECK_EVERY: u64 = 100;
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
+    let started = Instant::now();
     args.check(runners)?;
     args.outputs.check()?;
     args.failure_args.check()?;
@@ -159,7 +160,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     let corpus = args.corpus.as_deref().map(|folder| corpus::run(folder, runners, console)).transpose()?;
     let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
-    let mut campaign = Campaign { args, started: Instant::now(), scenarios: Vec::new(), unusable, interrupted };
+    let mut campaign = Campaign { args, started, scenarios: Vec::new(), unusable, interrupted };
     campaign.run_all(&jobs, console);
     let Campaign { scenarios, unusable, interrupted, .. } = campaign;
     let mut results = Results::new(scenarios, unusable, interrupted);
@@ -438,6 +439,7 @@ impl Campaign<'_> {
             bug: args.bug.as_deref(),
             is_shard: args.shard.is_some(),
             is_guided: time.is_some() && args.seeds.is_none() && !args.no_guided_search,
+            time_limit: time.filter(|_| args.time.is_some() && job.is_expensive()),
             saves_frequencies: args.save_frequencies,
             failures: &args.failure_args,
         };

@@ -71,7 +71,8 @@ pub(super) fn style(template: &str) -> ProgressStyle {
     })
 }
 
-fn slow_run() -> Option<String> {
+/// Describes the run that has been going on for longest, if it is slow.
+pub(super) fn slow_run() -> Option<String> {
     let SlowRun { at, busiest, .. } = activity::slowest()?;
     let busiest = busiest.map(|BusyProgram { program, host, call }| {
         let does = call.map_or_else(|| "computes".to_owned(), |call| format!("calls {call}"));

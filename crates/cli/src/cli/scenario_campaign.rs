@@ -5,16 +5,18 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::process::Command;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
+use std::time::Duration;
 
 use super::check;
 use super::early_findings::EarlyFindings;
 use super::error::CliError;
-use super::failure_files::FailureArgs;
+use super::failure_files::{FailureArgs, Saved};
 use super::fault_level;
 use super::interrupt;
 use super::progress::Progress;
+use super::time_limit::TimeLimit;
 use crate::report::terminal::plural;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
@@ -31,6 +33,8 @@ pub(super) struct ScenarioCampaign<'a> {
     pub(super) is_shard: bool,
     /// Whether a guided search may run beside the seeds.
     pub(super) is_guided: bool,
+    /// The time after which unfinished work is cancelled.
+    pub(super) time_limit: Option<Duration>,
     /// Whether the frequencies of these runs become what is usual.
     pub(super) saves_frequencies: bool,
     pub(super) failures: &'a FailureArgs,
@@ -46,15 +50,18 @@ pub(super) struct Ended {
 impl ScenarioCampaign<'_> {
     /// `found` gets the results before failures are repeated and shrunk, which takes time.
     pub(super) fn run(&self, job: &Job<'_>, progress: &Progress, found: impl FnOnce(&ScenarioResults)) -> Ended {
-        let stop = interrupt::stop_flag();
+        let interrupt = interrupt::stop_flag();
+        let limit = self.time_limit.map(|time| TimeLimit::start(self.failures.allowance(time)));
+        let limit = limit.as_ref();
+        let stop = limit.map_or(interrupt, TimeLimit::search_flag);
         let guided = self.is_guided.then(|| GuidedSearch::of(job, Seed(self.options.seeds.start))).flatten();
-        let early = EarlyFindings::new((job, guided.as_ref()), self.failures, progress);
+        let early = EarlyFindings::new((job, guided.as_ref()), self.failures, progress, limit);
         // A test harness may be unable to start another process.
         let place = if job.is_expensive() && !check::is_test() { Recheck::InSubprocess } else { Recheck::Here };
         let CampaignOutcome { tally, seeds, recheck, end, failed } =
             campaign::run_rechecking((job, guided.as_ref()), &self.options, place, (stop, &early));
         let mut errors: Vec<CliError> = failed.into_iter().map(CliError::from).collect();
-        let mut interrupted = end == StopReason::Interrupted;
+        let mut interrupted = end == StopReason::Interrupted && interrupt.load(Ordering::Relaxed);
         if self.options.deadline.is_none() {
             let all = &self.options.seeds;
             progress.skip((all.end - all.start).saturating_sub(tally.runs));
@@ -86,26 +93,51 @@ impl ScenarioCampaign<'_> {
         early.remove_replaced(&results);
         found(&results);
         if !interrupted {
-            let seeds = plural(results.recheck.digests.len() as u64, "seed");
-            progress.show_activity(&format!("; repeating {seeds} in another process"));
-            errors.extend(self.compare_with_subprocess(job, &mut results.recheck).err());
-            progress.show_activity("");
-            errors.extend(results.recheck.locate_difference(job, stop).err().map(CliError::from));
-            results.recheck.name_sources(job.runner);
-            if self.saves_frequencies && !stop.load(Ordering::Relaxed) {
-                errors.extend(save_frequencies(job, &results).err());
-            }
-            let (saved, control) = (saved.unwrap_or_default(), (stop, progress as _, self.options.jobs));
-            errors.extend(self.failures.explain_all(job, &mut results, &saved, control).err());
+            errors.extend(self.follow_up(job, &mut results, &saved.unwrap_or_default(), limit, progress));
         }
         // Those of shrinking say nothing about the next scenario.
         job.runner.take_slowdowns();
-        interrupted |= stop.load(Ordering::Relaxed);
+        interrupted |= interrupt.load(Ordering::Relaxed);
         Ended { results, errors, interrupted }
     }
 
+    /// Checks the determinism of the runs, and explains and shrinks the findings. Returns the errors.
+    fn follow_up(
+        &self,
+        job: &Job<'_>,
+        results: &mut ScenarioResults,
+        saved: &[Saved],
+        limit: Option<&TimeLimit>,
+        progress: &Progress,
+    ) -> Vec<CliError> {
+        let stop = limit.map_or(interrupt::stop_flag(), TimeLimit::final_flag);
+        let seeds = plural(results.recheck.digests.len() as u64, "seed");
+        progress.show_activity(&format!("; repeating {seeds} in another process"));
+        let mut errors = Vec::from_iter(self.compare_with_subprocess(job, &mut results.recheck, stop).err());
+        progress.show_activity("");
+        errors.extend(results.recheck.locate_difference(job, stop).err().map(CliError::from));
+        results.recheck.name_sources(job.runner);
+        if self.saves_frequencies && !stop.load(Ordering::Relaxed) {
+            errors.extend(save_frequencies(job, results).err());
+        }
+        let (deadline, control) =
+            (limit.and_then(TimeLimit::shrink_deadline), (stop, progress as _, self.options.jobs));
+        errors.extend(self.failures.explain_all(job, results, saved, deadline, control).err());
+        if let Some(limit) = limit.filter(|_| !interrupt::stop_flag().load(Ordering::Relaxed)) {
+            for note in limit.notes() {
+                progress.print_line(&format!("{}: {note}", results.file));
+            }
+        }
+        errors
+    }
+
     /// Runs the repeated seeds once more in another process.
-    fn compare_with_subprocess(&self, job: &Job<'_>, recheck: &mut DeterminismCheck) -> Result<(), CliError> {
+    fn compare_with_subprocess(
+        &self,
+        job: &Job<'_>,
+        recheck: &mut DeterminismCheck,
+        stop: &AtomicBool,
+    ) -> Result<(), CliError> {
         if check::is_test() {
             check::compare_with_subprocess(job, recheck);
             return Ok(());
@@ -113,7 +145,7 @@ impl ScenarioCampaign<'_> {
         let bug = self.bug;
         let digests_of = |seeds: &[Seed]| digests_command(job, bug, seeds);
         let processes = if job.is_expensive() { self.options.jobs } else { NonZeroUsize::MIN };
-        recheck.compare_with_subprocesses(processes, digests_of, interrupt::stop_flag()).map_err(|error| {
+        recheck.compare_with_subprocesses(processes, digests_of, stop).map_err(|error| {
             let hint = "use --recheck-every 0 to disable this check";
             CliError::input(format!("seeds cannot be re-run in another process: {error}; {hint}"))
         })

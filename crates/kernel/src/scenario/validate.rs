@@ -8,6 +8,7 @@ use crate::sim::config::{Capacity, NetworkConfig};
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
+use seedstorm_model::failure::PROGRESS;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::workload::ClientPolicy;
 
@@ -106,7 +107,9 @@ impl Scenario {
         let checks = self.checks.iter().enumerate().map(|(n, property)| (format!("checks[{n}]"), property));
         for (path, property) in checks.chain(expected) {
             // Any text can be the message of an assertion in a program.
-            let may_be_own = path == "expect.violates" && known.protocol == "program" && property.contains(' ');
+            let may_be_own = path == "expect.violates"
+                && known.protocol == "program"
+                && (property.contains(' ') || property == PROGRESS);
             if !known.properties.contains(&property.as_str()) && !may_be_own {
                 let message = format!("{} has no property {property:?}", known.protocol);
                 let message = unknown_name(&message, property, known.properties.iter().copied());

@@ -83,9 +83,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.properties.on_fact(at, fact, &mut self.property_results);
         self.log.record(self.now, RecordKind::Fact, node.0.into(), content_hash(fact), 0);
         self.trace(RecordKind::Fact, Endpoint::Node(node), None, || format!("{fact:?}"));
-        let mut is_for_orchestrator = false;
-        self.tell_orchestrator(|orchestrator| is_for_orchestrator = orchestrator.on_fact(at, fact));
-        if is_for_orchestrator {
+        if self.report_to_orchestrator(at, fact) {
             return;
         }
         let place = self.facts.count(fact, P::fact_kind(fact), node, || kind_of(fact));

@@ -74,6 +74,8 @@ pub(crate) struct ColdState<P: Process> {
     /// For a node with sockets: the place of the last message that has brought data, and the numbers of writes and of
     /// syncs since then. Their latencies depend on these.
     pub(crate) writes_since: (u64, [u64; 2]),
+    /// The instant up to which the node has worked [in advance](Process::time_ahead).
+    pub(crate) busy_until: Time,
     /// Incremented at each machine crash. Sync events of an earlier epoch are ignored, because their writes are lost.
     pub(crate) disk_epoch: u32,
     /// Entries that make the next sync fail, by index in the plan.
@@ -169,6 +171,7 @@ impl<P: Process> Default for ColdState<P> {
             cached: VecDeque::new(),
             synced_by: Time::ZERO,
             writes_since: (0, [0; 2]),
+            busy_until: Time::ZERO,
             disk_epoch: 0,
             failing_syncs: VecDeque::new(),
             full_disks: Vec::new(),

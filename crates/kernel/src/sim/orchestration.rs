@@ -9,19 +9,22 @@ use seedstorm_base::time::Time;
 use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator};
 use seedstorm_model::process::Process;
 use seedstorm_model::process::turn::Input;
-use seedstorm_model::property::{Properties, Violation};
+use seedstorm_model::property::{EventContext, Properties, Violation};
 use seedstorm_model::workload::Workload;
 
 /// An orchestrator, and when its next event is due.
 pub(super) struct Orchestration<P: Process> {
     orchestrator: Box<dyn Orchestrator<P>>,
     scheduled: Option<Time>,
+    /// The latest instant at which a node has reported to it, by the clock of that node. It does not react earlier.
+    last_report: Time,
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Gives the run an orchestrator, before its first event.
     pub(crate) fn orchestrate(&mut self, orchestrator: Option<Box<dyn Orchestrator<P>>>) {
-        self.orchestration = orchestrator.map(|orchestrator| Orchestration { orchestrator, scheduled: None });
+        self.orchestration =
+            orchestrator.map(|orchestrator| Orchestration { orchestrator, scheduled: None, last_report: Time::ZERO });
     }
 
     /// Protocols without sockets need none of this code.
@@ -30,12 +33,23 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.orchestration.as_ref().filter(|_| P::HAS_SOCKETS).map(|it| &*it.orchestrator)
     }
 
+    /// Passes a fact to the orchestrator. Returns whether it was meant only for the orchestrator.
+    #[inline(always)]
+    pub(super) fn report_to_orchestrator(&mut self, at: EventContext, fact: &P::Fact) -> bool {
+        let reported_at = self.time_of(at.node);
+        let Some(it) = self.orchestration.as_mut().filter(|_| P::HAS_SOCKETS) else { return false };
+        it.last_report = it.last_report.max(reported_at);
+        let mut is_for_orchestrator = false;
+        self.tell_orchestrator(|orchestrator| is_for_orchestrator = orchestrator.on_fact(at, fact));
+        is_for_orchestrator
+    }
+
     /// Calls the orchestrator, and schedules its next event.
     #[inline(always)]
     pub(super) fn tell_orchestrator(&mut self, tell: impl FnOnce(&mut dyn Orchestrator<P>)) {
         let Some(it) = self.orchestration.as_mut().filter(|_| P::HAS_SOCKETS) else { return };
         tell(&mut *it.orchestrator);
-        let due = it.orchestrator.due().map(|due| due.clamp(self.now, Time::MAX));
+        let due = it.orchestrator.due().map(|due| due.max(it.last_report).clamp(self.now, Time::MAX));
         if let Some(due) = due.filter(|&due| it.scheduled.is_none_or(|scheduled| due < scheduled)) {
             it.scheduled = Some(due);
             self.queue.push(due.0, Event::Orchestrate);

@@ -6,9 +6,9 @@ use super::network::{ClientMessage, Envelope, Fate, MessageInfo};
 use super::trace::{RecordKind, message_kind, message_text};
 use seedstorm_base::ids::{Endpoint, NodeId, OpId};
 use seedstorm_base::rng::content_hash;
-use seedstorm_base::time::Span;
+use seedstorm_base::time::Time;
 use seedstorm_model::explain::Delivery;
-use seedstorm_model::process::Process;
+use seedstorm_model::process::{Durable, Process};
 use seedstorm_model::property::Properties;
 use seedstorm_model::workload::Workload;
 
@@ -29,6 +29,15 @@ impl<P: Process> MessageInfo for NodeMessage<'_, P> {
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
+    /// The present instant, or the later one up to which a node has worked [in advance](Process::time_ahead).
+    #[inline(always)]
+    pub(super) fn time_of(&self, node: NodeId) -> Time {
+        if !P::Disk::HAS_PAGE_CACHE {
+            return self.now;
+        }
+        self.nodes.0[node.index()].cold.as_ref().map_or(self.now, |cold| cold.busy_until.max(self.now))
+    }
+
     #[inline(always)]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, msg: P::Msg) {
         assert!(to.index() < self.nodes.0.len(), "{from} sends to {to}, which does not exist");
@@ -38,7 +47,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             to: Endpoint::Node(to),
             from_node: Some(from),
             to_node: Some(to),
-            sent: self.now,
+            sent: self.time_of(from),
             hash,
             ordinal: self.ordinals.next(to.0.into(), hash),
             place: P::message_place(&msg).map(|place| place.key),
@@ -69,13 +78,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     ) {
         self.counters.sent += 1;
         match fate {
-            Fate::Deliver(delay) => self.queue.push((self.now + delay).0, event(content, false)),
+            Fate::Deliver(delay) => self.queue.push((envelope.sent + delay).0, event(content, false)),
             Fate::Twice(first, second) => {
                 let copies = [event(content.clone(), false), event(content, true)];
                 self.put_in_transit_twice(
                     envelope.ends(),
                     envelope.hash,
-                    [first.min(second), first.max(second)],
+                    [envelope.sent + first.min(second), envelope.sent + first.max(second)],
                     copies,
                 );
             }
@@ -85,12 +94,18 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     #[cold]
-    fn put_in_transit_twice(&mut self, [from, to]: [Endpoint; 2], hash: u64, delays: [Span; 2], copies: [Event<P>; 2]) {
+    fn put_in_transit_twice(
+        &mut self,
+        [from, to]: [Endpoint; 2],
+        hash: u64,
+        arrivals: [Time; 2],
+        copies: [Event<P>; 2],
+    ) {
         self.counters.doubled += 1;
         self.log.record(self.now, RecordKind::Twice, from.word(), to.word(), hash);
         self.trace_message(RecordKind::Twice, [from, to], |queue| Some(queue.peek_seq() + 1), String::new);
-        for (delay, copy) in delays.into_iter().zip(copies) {
-            self.queue.push((self.now + delay).0, copy);
+        for (at, copy) in arrivals.into_iter().zip(copies) {
+            self.queue.push(at.0, copy);
         }
     }
 

@@ -214,6 +214,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);
         }
+        if let Some(ahead) = state.time_ahead() {
+            slot.cold().busy_until = self.now + ahead;
+        }
         slot.last_write = self.outbox.last_write;
         if self.outbox.rng.since_boot != u64::from(slot.draws) {
             slot.draws = u32::try_from(self.outbox.rng.since_boot).unwrap_or(u32::MAX);
@@ -256,6 +259,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         Self::capture_turn(self.now, None);
         if let Some(fingerprint) = state.fingerprint() {
             self.log.record(self.now, RecordKind::Fact, node.0.into(), u64::MAX, fingerprint);
+        }
+        if let Some(ahead) = state.time_ahead() {
+            slot.cold().busy_until = self.now + ahead;
         }
         slot.last_write = self.outbox.last_write;
         slot.draws = u32::try_from(self.outbox.rng.since_boot).unwrap_or(u32::MAX);

@@ -164,6 +164,18 @@ impl Sockets {
         Ok(family.shown(way.address(place, port)))
     }
 
+    /// Whether [`connect`](Self::connect) would open a new connection for this socket.
+    #[must_use]
+    pub fn would_open(&self, fd: c_int) -> bool {
+        match self.sockets.get(&fd).map(|socket| &socket.kind) {
+            Some(Kind::Idle(_)) => true,
+            Some(Kind::Stream(key)) => {
+                self.connections.get(key).is_some_and(|it| it.could_not_open() && !it.has_error())
+            }
+            _ => false,
+        }
+    }
+
     /// Connects a socket. `drawn` is a number that no other connection has.
     pub fn connect(&mut self, fd: c_int, to: SocketAddr, node: NodeId, drawn: u64) -> Answer<()> {
         if let Kind::Stream(key) = self.socket(fd)?.kind

@@ -348,7 +348,10 @@ impl Connection {
         let (link, progress, item) = match segment {
             Segment::Reset { .. } => return self.break_off(),
             Segment::HostUnreachable { .. } if self.is_unreachable(now) => return self.fail(EHOSTUNREACH),
-            Segment::Datagram { .. } | Segment::Unreachable { .. } | Segment::HostUnreachable { .. } => return,
+            Segment::Echo { .. }
+            | Segment::Datagram { .. }
+            | Segment::Unreachable { .. }
+            | Segment::HostUnreachable { .. } => return,
             Segment::Open { link, progress, .. } => (link, progress, Some((0, Item::Open))),
             Segment::Data { link, number, progress, bytes, label } => {
                 if let Some(label) = label.filter(|_| self.link.is_back && !self.incoming.knows(number)) {

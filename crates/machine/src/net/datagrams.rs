@@ -6,16 +6,16 @@ use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, IPPROTO_IP, IPPR
 use seedstorm_base::ids::NodeId;
 
 use super::address::{Way, place_at};
-use super::dns;
 use super::options::Name;
 use super::segment::{Bytes, Segment};
 use super::socket::{Datagrams, Kind, Socket};
 use super::{Answer, Failure, Sockets};
+use super::{dns, echo};
 
 /// Largest payload of a UDP datagram over IPv4.
 const DATAGRAM_BYTES: usize = 65_507;
 /// Number of datagrams that wait at a socket; further ones are lost.
-const DATAGRAMS_WAITING: usize = 256;
+pub(super) const DATAGRAMS_WAITING: usize = 256;
 
 impl Sockets {
     /// The socket for datagrams that have come from `source` to this port. One that is connected to the source comes
@@ -24,7 +24,9 @@ impl Sockets {
         let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(way));
         let mut are_shared = false;
         let fits = fits.filter_map(|(&fd, socket)| match (socket.has(libc::SO_REUSEPORT), &mut socket.kind) {
-            (shares, Kind::Datagrams(it)) if it.port == Some(port) && it.peer.is_none_or(|peer| peer == source) => {
+            (shares, Kind::Datagrams(it))
+                if it.icmp.is_none() && it.port == Some(port) && it.peer.is_none_or(|peer| peer == source) =>
+            {
                 are_shared |= shares;
                 Some((fd, it))
             }
@@ -162,10 +164,12 @@ impl Sockets {
             return Err(EINVAL);
         }
         let port = self.contact(fd, to)?;
-        if let Some(node) = node {
-            let (ports, way) = ([port, to.port()], Way::to(to.ip()));
-            self.sent.push((node, Segment::Datagram { ports, way, bytes: Bytes(from.into()) }));
-        }
+        let way = Way::to(to.ip());
+        let segment = match self.datagrams(fd)?.icmp {
+            Some(kind) => echo::request(kind, port, way, from)?,
+            None => Some(Segment::Datagram { ports: [port, to.port()], way, bytes: Bytes(from.into()) }),
+        };
+        self.sent.extend(node.zip(segment));
         Ok(from.len())
     }
 }

@@ -8,6 +8,7 @@ use libc::{
 
 use super::address::Family;
 use super::connection::Tuning;
+use super::echo::Icmp;
 use super::keep_alive::Rule;
 use super::outgoing::Coalescing;
 
@@ -99,6 +100,7 @@ fn known(name: Name, family: Family, is_stream: bool) -> Option<(Form, c_int)> {
 pub(super) struct Options {
     family: Family,
     is_stream: bool,
+    is_icmp: bool,
     set: BTreeMap<Name, Vec<u8>>,
 }
 
@@ -118,7 +120,16 @@ fn timeval(value: &[u8]) -> Option<[i64; 2]> {
 
 impl Options {
     pub(super) fn new(family: Family, is_stream: bool) -> Self {
-        Self { family, is_stream, set: BTreeMap::new() }
+        Self { family, is_stream, is_icmp: false, set: BTreeMap::new() }
+    }
+
+    pub(super) fn of_icmp(family: Family, kind: Icmp) -> Self {
+        let fixed = [
+            (libc::SO_TYPE, if kind == Icmp::Raw { libc::SOCK_RAW } else { libc::SOCK_DGRAM }),
+            (libc::SO_PROTOCOL, if family == Family::V4 { libc::IPPROTO_ICMP } else { libc::IPPROTO_ICMPV6 }),
+        ];
+        let set = fixed.map(|(option, value)| ((SOL_SOCKET, option), value.to_ne_bytes().to_vec()));
+        Self { family, is_stream: false, is_icmp: true, set: set.into() }
     }
 
     /// Whether the socket can have options of this level. Those of UDP let one call carry several datagrams; programs
@@ -127,6 +138,7 @@ impl Options {
         match level {
             IPPROTO_TCP => self.is_stream,
             IPPROTO_IPV6 => self.family == Family::V6,
+            libc::SOL_RAW | libc::IPPROTO_ICMPV6 => self.is_icmp,
             level => level == SOL_SOCKET || level == IPPROTO_IP,
         }
     }
@@ -186,7 +198,15 @@ impl Options {
 
     /// Whether an option has a meaning here.
     pub(super) fn knows(&self, name: Name) -> bool {
-        !self.has_level(name.0) || known(name, self.family, self.is_stream).is_some()
+        // These are the filters and the further details that `ping` asks for. Only replies arrive in any case.
+        let is_of_ping = matches!(
+            name,
+            (libc::SOL_RAW | libc::IPPROTO_ICMPV6, _)
+                | (SOL_SOCKET, libc::SO_TIMESTAMP | libc::SO_ATTACH_FILTER)
+                | (IPPROTO_IP, libc::IP_RETOPTS)
+                | (IPPROTO_IPV6, libc::IPV6_2292HOPLIMIT)
+        );
+        self.is_icmp && is_of_ping || !self.has_level(name.0) || known(name, self.family, self.is_stream).is_some()
     }
 
     /// The value of a known option that is one number.

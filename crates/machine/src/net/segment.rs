@@ -9,6 +9,7 @@ use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_model::process::os::MessagePlace;
 
 use super::address::Way;
+use super::echo;
 
 /// One direction of a connection. Both have the number that the side that opened it has drawn.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -142,12 +143,19 @@ pub enum Segment {
         /// The direction from that machine.
         link: Link,
     },
+    /// An ICMP echo request or reply.
+    Echo {
+        /// The way by which it was sent.
+        way: Way,
+        /// The message, with its ICMP header.
+        bytes: Bytes,
+    },
 }
 
 impl Segment {
     /// The names of the variants in snake case.
     pub const KINDS: &'static [&'static str] =
-        &["open", "data", "end", "read", "reset", "datagram", "unreachable", "host_unreachable"];
+        &["open", "data", "end", "read", "reset", "datagram", "unreachable", "host_unreachable", "echo"];
 
     /// What a machine sends back if the process that this is for has ended.
     #[must_use]
@@ -155,6 +163,7 @@ impl Segment {
         match *self {
             Self::Reset { .. } | Self::Unreachable { .. } | Self::HostUnreachable { .. } => None,
             Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
+            Self::Echo { way, ref bytes } => echo::reply(way, &bytes.0),
             _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
         }
     }
@@ -174,13 +183,13 @@ impl Segment {
             Self::Data { link, number, .. } | Self::End { link, number, .. } => (1, link, number),
             Self::Read { link, progress } => (2, link, progress.next),
             Self::Reset { link } | Self::HostUnreachable { link } => (3, link, 0),
-            Self::Datagram { .. } | Self::Unreachable { .. } => return None,
+            Self::Datagram { .. } | Self::Echo { .. } | Self::Unreachable { .. } => return None,
         };
         let key = content_hash(&(kind, link.connection, link.is_back, number));
         Some(MessagePlace { key, has_data: matches!(self, Self::Data { .. }) })
     }
 
-    /// It as a packet, for reports. ICMP errors about datagrams are left out.
+    /// It as a packet, for reports. Echoes and ICMP errors about datagrams are left out.
     #[must_use]
     pub fn packet(&self) -> Option<Packet> {
         let (content, acknowledges) = match self {
@@ -195,7 +204,7 @@ impl Segment {
             Self::Reset { .. } => (PacketContent::Reset, 0),
             Self::HostUnreachable { .. } => (PacketContent::HostUnreachable, 0),
             Self::Datagram { ports, bytes, .. } => (PacketContent::Datagram(*ports, Rc::clone(&bytes.0)), 0),
-            Self::Unreachable { .. } => return None,
+            Self::Unreachable { .. } | Self::Echo { .. } => return None,
         };
         let (connection, is_from_server) = self.link().map_or((0, false), |link| (link.connection, link.is_back));
         Some(Packet { connection, is_from_server, acknowledges, content })
@@ -211,7 +220,7 @@ impl Segment {
             | Self::Read { link, .. }
             | Self::Reset { link }
             | Self::HostUnreachable { link } => Some(link),
-            Self::Datagram { .. } | Self::Unreachable { .. } => None,
+            Self::Datagram { .. } | Self::Echo { .. } | Self::Unreachable { .. } => None,
         }
     }
 }
@@ -226,6 +235,7 @@ impl Debug for Segment {
                 write!(f, "Read {link:?} before #{next}, no room for more")
             }
             Self::Read { link, progress } => write!(f, "Read {link:?} before #{}", progress.next),
+            Self::Echo { bytes, .. } => write!(f, "Echo of ICMP type {}", bytes.0[0]),
             Self::Reset { link } => write!(f, "Reset {link:?}"),
             Self::HostUnreachable { link } => write!(f, "HostUnreachable {link:?}"),
             Self::Datagram { ports: [from, to], bytes, .. } => write!(f, "Datagram {from} to {to} {bytes:?}"),

@@ -8,12 +8,15 @@ use seedstorm_base::ids::NodeId;
 
 use super::Key;
 use super::address::{Family, Way};
+use super::echo::Icmp;
 use super::options::Options;
 use super::segment::Bytes;
 
 /// A socket for datagrams.
 #[derive(Clone, Default)]
 pub(super) struct Datagrams {
+    /// Its type if it uses ICMP instead of UDP.
+    pub(super) icmp: Option<Icmp>,
     pub(super) port: Option<u16>,
     /// Whether the program has chosen that port, and not the kernel.
     pub(super) has_chosen_port: bool,

@@ -157,12 +157,12 @@ impl FailedAssertion<'_> {
     }
 }
 
-fn or_none(output: &str) -> String {
+pub(super) fn or_none(output: &str) -> String {
     if output.is_empty() { "none" } else { output }.to_owned()
 }
 
 impl FailureCause {
-    fn add_to(&self, evidence: Evidence) -> Evidence {
+    pub(super) fn add_to(&self, evidence: Evidence) -> Evidence {
         evidence.text(CAUSE, serde_json::to_string(self).expect("a cause has only strings and numbers"))
     }
 }

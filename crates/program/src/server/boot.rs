@@ -11,6 +11,7 @@ use seedstorm_model::process::{Io, Process};
 use super::{Server, ServerState, TurnContext};
 use crate::commands::Commands;
 use crate::context::RunContext;
+use crate::draws::machine_seed;
 use crate::program::Program;
 use crate::restarts::Slot;
 use crate::start::start;
@@ -30,6 +31,7 @@ pub(crate) struct BootParams {
     place: (NodeId, u32),
     hosts: Hosts,
     held_ports: HeldPorts,
+    power_failures: u32,
     /// The files of its shared volumes.
     pub(crate) volumes: Vec<Tree>,
     seed: u64,
@@ -43,11 +45,23 @@ pub(crate) struct BootParams {
 impl BootParams {
     pub(crate) fn new<P: Process>(program: Program, hosts: &Hosts, disk: &Files, io: &mut Io<'_, P>) -> Self {
         let (place, hosts, held_ports) = ((io.me(), io.layout().len()), hosts.clone(), disk.held_ports.clone());
-        let (seed, now) = (io.choose(u64::MAX), io.now().0);
+        let (seed, now) = (machine_seed(io), io.now().0);
         let last_listener = RunContext::with(|context| context.starts.of(io.me())?.listener);
         let has_listened = last_listener.is_some_and(|listener| listener == program.identity());
         let group = io.layout().groups()[io.layout().group_of(io.me())].name.clone();
-        Self { program, group, place, hosts, held_ports, volumes: Vec::new(), seed, now, slot: None, has_listened }
+        Self {
+            program,
+            group,
+            place,
+            hosts,
+            held_ports,
+            power_failures: disk.power_failures,
+            volumes: Vec::new(),
+            seed,
+            now,
+            slot: None,
+            has_listened,
+        }
     }
 
     /// Lets the program restart from a snapshot, if its node has a slot for that now.
@@ -72,11 +86,24 @@ impl Server {
     }
 
     pub(crate) fn switch_on(params: BootParams, files: Tree) -> Self {
-        let BootParams { program, group, place, hosts, held_ports, volumes, seed, now, slot, has_listened } = params;
+        let BootParams {
+            program,
+            group,
+            place,
+            hosts,
+            held_ports,
+            power_failures,
+            volumes,
+            seed,
+            now,
+            slot,
+            has_listened,
+        } = params;
         let mut world = NodeWorld::new(place, seed, files);
         world.set_names(hosts);
         world.mount(&program.command, program.files.iter().map(|it| it.0.clone()).collect(), &volumes);
         world.sockets.held_ports = held_ports;
+        world.power_failures = power_failures;
         slot.iter().for_each(|(_, conditions)| world.begin_turn(now, conditions));
         let (machine, start) = start(&program, world, slot.map(|(slot, _)| slot), now);
         let listens_by = program.port.filter(|_| !has_listened).map(|_| now + LISTENS_WITHIN);
@@ -99,6 +126,7 @@ impl Server {
                 orders: Vec::new(),
                 commands: Commands::default(),
                 is_stopped: false,
+                is_looping: false,
                 user_command: None,
             },
         }

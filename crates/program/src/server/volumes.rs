@@ -1,10 +1,15 @@
 //! Brings the shared volumes of a machine up to date before a turn, and collects its changes afterwards.
 
+use seedstorm_base::time::Span;
+
 use super::Server;
 use crate::volumes::{Published, Update, Updates};
 
 impl Server {
-    pub(crate) fn update_volumes(&mut self, updates: Updates) {
+    /// `ahead` says how far in the future of this turn the last of the changes was made.
+    pub(crate) fn update_volumes(&mut self, updates: Updates, ahead: Span) {
+        let world = &self.machine.world;
+        self.machine.continue_from(world.sockets.now + ahead.0 - world.lag);
         for (name, Update { changes, locks }) in updates {
             let Some(volume) = self.machine.world.volumes.volume_named(&name) else { continue };
             for change in changes {

@@ -7,7 +7,9 @@ use seedstorm_base::time::Time;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Last, Tree};
 use seedstorm_machine::net::Sockets;
-use seedstorm_supervisor::{COMPUTE_LIMIT, FileLock, Locked, Settings, TIMER_SLACK, World};
+use seedstorm_supervisor::{
+    COMPUTE_LIMIT, Draw, FileLock, Locked, READING_LIMIT, Settings, TIMER_SLACK, WORK_LIMIT, World,
+};
 
 use super::NodeWorld;
 use super::recording::Step;
@@ -21,6 +23,8 @@ impl World for NodeWorld {
             name: &self.name,
             processors: self.processors,
             may_stay_busy: self.may_stay_busy,
+            work_limit: self.rules.work_limit.unwrap_or(WORK_LIMIT),
+            reading_limit: self.rules.reading_limit.unwrap_or(READING_LIMIT),
             fixed_results: &self.rules.fixed,
             compute_limit: self.rules.compute_limit.unwrap_or(COMPUTE_LIMIT),
             timer_slack: self.rules.timer_slack.unwrap_or(TIMER_SLACK),
@@ -29,11 +33,19 @@ impl World for NodeWorld {
     }
 
     fn random(&mut self) -> u64 {
-        self.random.next()
+        self.draws.of_scheduler.next()
+    }
+
+    fn draw(&mut self, purpose: Draw) -> u64 {
+        self.draws.draw(purpose)
+    }
+
+    fn power_failures(&self) -> u32 {
+        self.power_failures
     }
 
     fn next_random(&self) -> Option<u64> {
-        Some(self.random.clone().next())
+        Some(self.draws.of_scheduler.clone().next())
     }
 
     fn sockets(&mut self) -> &mut Sockets {

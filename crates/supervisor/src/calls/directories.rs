@@ -11,7 +11,7 @@ use crate::abi::{Fd, Ptr, encode_path, u64s};
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::root::Entry;
-use crate::world::World;
+use crate::world::{Draw, World};
 
 fn joined(directory: &str, name: &str) -> String {
     format!("{}/{name}", directory.trim_end_matches('/'))
@@ -57,7 +57,7 @@ impl<W: World> Machine<W> {
         if is_of_kernel(path) {
             entries.sort_by_key(|(name, _)| name.parse::<u64>().ok());
         } else if entries.len() > 1 && (!self.root.contains(path) || self.root.container.is_volume(path)) {
-            let order = *self.files.order.get_or_insert_with(|| self.world.random());
+            let order = *self.files.order.get_or_insert_with(|| self.world.draw(Draw::DirectoryOrder));
             entries.sort_by_cached_key(|(name, _)| content_hash(&(order, name)));
         }
         [".", ".."].map(|name| (name.to_owned(), libc::DT_DIR)).into_iter().chain(entries).collect()

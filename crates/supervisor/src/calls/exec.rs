@@ -100,7 +100,13 @@ impl<W: World> Machine<W> {
             }
         }
         self.process_mut(thread).program = program;
+        let at_most =
+            if self.process(thread).has_no_new_privileges { self.credentials(thread).permitted } else { u64::MAX };
+        let capabilities = self.file_capabilities(&node);
         self.begin_program(thread, false);
+        if let Some(capabilities) = capabilities {
+            self.threads[thread].inherited.credentials.gain(capabilities, at_most);
+        }
         self.process_mut(thread).executable = found.path;
         NATIVE
     }

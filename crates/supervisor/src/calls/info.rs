@@ -18,7 +18,7 @@ impl<W: World> Machine<W> {
         if flags & !7 != 0 {
             return Err(libc::EINVAL);
         }
-        let bytes = self.random_bytes(count.min(1 << 20) as usize);
+        let bytes = self.random_bytes(thread, count.min(1 << 20) as usize);
         self.store(thread, to, &bytes).and(value(bytes.len() as u64))
     }
 

@@ -1,5 +1,5 @@
 //! Generated files: `/proc`, `/sys`, and the files in `/etc` that describe the machine. They are the same on every
-//! host.
+//! host, except for its [system accounts](crate::accounts).
 
 mod process;
 mod system;
@@ -8,9 +8,11 @@ use seedstorm_machine::files::is_in;
 
 use super::paths::{Node, is_of_kernel};
 use crate::abi::{Fd, encode_path};
+use crate::accounts::Accounts;
 use crate::machine::{INIT, Machine};
 use crate::object::Kind;
 use crate::world::World;
+pub(super) use system::BOOT_ID;
 use system::{ABSENT, COMPUTED, CONSTANT};
 
 /// The names in the directory of a process or a thread, besides its [files](process::FILES).
@@ -159,14 +161,22 @@ impl<W: World> Machine<W> {
     pub(super) fn generate(&mut self, thread: usize, path: &str) -> Vec<u8> {
         match self.task_at(thread, path) {
             Some((task, name)) => task.map(|task| self.task_file(thread, task, name)).unwrap_or_default(),
-            None => encode_path(&self.configuration(path).unwrap_or_else(|| self.system_file(path))).into_owned(),
+            None => {
+                encode_path(&self.configuration(path).unwrap_or_else(|| self.system_file(thread, path))).into_owned()
+            }
         }
     }
 
     /// Reads from an open generated file. As on Linux, it is generated again for each read at its start.
-    pub(super) fn take_text(&mut self, thread: usize, object: usize, most: usize, at: Option<u64>) -> Vec<u8> {
+    pub(super) fn take_text(&mut self, thread: usize, object: usize, mut most: usize, at: Option<u64>) -> Vec<u8> {
         let Kind::Text { path, bytes, position } = &self.objects[object].kind else { return Vec::new() };
         let from = at.map_or(*position, |at| at as usize);
+        // A read stops before the accounts of the host. So only a program that looks for one depends on the host.
+        match Accounts::at(path).map(|accounts| accounts.fixed.len()) {
+            Some(fixed) if from < fixed => most = most.min(fixed - from),
+            Some(_) => self.root.used.push(path.clone()),
+            None => {}
+        }
         let new = (from == 0 || bytes.is_empty()).then(|| path.clone()).map(|path| self.generate(thread, &path));
         let Kind::Text { bytes, position, .. } = &mut self.objects[object].kind else { return Vec::new() };
         new.into_iter().for_each(|new| *bytes = new);

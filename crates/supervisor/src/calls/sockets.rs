@@ -1,15 +1,16 @@
-//! The calls for sockets. Those of TCP and UDP go to the machine's [network](seedstorm_machine::net).
+//! The calls for sockets. Those of TCP, UDP and ICMP go to the machine's [network](seedstorm_machine::net).
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use libc::c_int;
-use seedstorm_machine::net::{Failure, Family};
+use seedstorm_machine::net::{Failure, Family, Icmp};
 
 use super::{CallResult, DONE, netlink, unix, value};
 use crate::abi::{Errno, Fd, Ptr};
+use crate::credentials::Capability;
 use crate::machine::{Answer, Machine, Wait};
 use crate::object::{Kind, socket_of};
-use crate::world::World;
+use crate::world::{Draw, World};
 
 /// How many bytes of an option's value matter.
 const LONGEST_OPTION: usize = 16;
@@ -73,7 +74,14 @@ impl<W: World> Machine<W> {
             libc::AF_UNIX => return self.unix_socket(thread, flags),
             _ => Family::of(family).ok_or(libc::EAFNOSUPPORT)?,
         };
+        let is_icmp = protocol == if family == Family::V4 { libc::IPPROTO_ICMP } else { libc::IPPROTO_ICMPV6 };
+        let icmp = match flags & 0xf {
+            libc::SOCK_DGRAM if is_icmp => Some(Icmp::Ping),
+            libc::SOCK_RAW if is_icmp && self.credentials(thread).has(Capability::NetRaw) => Some(Icmp::Raw),
+            _ => None,
+        };
         let is_stream = match (flags & 0xf, protocol) {
+            _ if icmp.is_some() => false,
             (libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => true,
             (libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => false,
             (libc::SOCK_RAW, _) => return Err(libc::EPERM),
@@ -82,7 +90,10 @@ impl<W: World> Machine<W> {
         };
         self.check_descriptors(thread, 0)?;
         let object = self.add_object(Kind::Socket);
-        self.world.sockets().open(socket_of(object), family, is_stream, true);
+        match icmp {
+            Some(kind) => self.world.sockets().open_icmp(socket_of(object), family, kind),
+            None => self.world.sockets().open(socket_of(object), family, is_stream, true),
+        }
         value(self.open_object(thread, object, flags)?)
     }
 
@@ -241,10 +252,13 @@ impl<W: World> Machine<W> {
             (object, Domain::Unix(kind)) => return self.connect_unix(thread, (object, kind), to),
             (_, Domain::Netlink) => return DONE,
         };
-        let (address, drawn) = (self.load_address(thread, to)?, self.world.random());
+        let address = self.load_address(thread, to)?;
         let (is_blocking, has_waited) = (self.objects[object].is_blocking, self.threads[thread].has_waited);
+        let node = self.world.sockets().node_at(address.ip()).ok_or(libc::ENETUNREACH)?;
+        // How often the call is repeated depends on the timing, and must not change the ids of later connections.
+        let is_new = self.world.sockets().would_open(socket);
+        let drawn = if is_new { self.world.draw(Draw::Connection { peer: node, port: address.port() }) } else { 0 };
         let sockets = self.world.sockets();
-        let node = sockets.node_at(address.ip()).ok_or(libc::ENETUNREACH)?;
         match sockets.connect(socket, address, node, drawn) {
             Ok(()) => return DONE,
             Err(Failure::Error(libc::EINPROGRESS | libc::EALREADY)) if is_blocking => {}

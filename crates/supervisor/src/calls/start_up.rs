@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use seedstorm_machine::files::Last;
 use syscalls::Sysno;
 
+use super::procfs::BOOT_ID;
 use super::sockets::Address;
 use crate::abi::{Fd, Ptr, decode_path};
 use crate::machine::Machine;
@@ -45,7 +46,7 @@ impl<W: World> Machine<W> {
                 Type::Fd => base = Fd(argument as i32),
                 Type::Str => {
                     let path = self.load_path(thread, Ptr(argument)).unwrap_or_default();
-                    is_outside |= self.is_in_shared_volume(thread, base, &path);
+                    is_outside |= path == BOOT_ID || self.is_in_shared_volume(thread, base, &path);
                 }
                 _ => {}
             }

@@ -22,6 +22,9 @@ impl<W: World> Machine<W> {
             Some(Answer::Native | Answer::AsIfNative(_)) => None,
             _ => return,
         };
+        if let Some(result @ ..=0) = result {
+            self.count_empty_result(thread, result);
+        }
         let it = &self.threads[thread];
         let (id, number, arguments) = (it.id, it.call_number(), it.call_arguments());
         if (self.fingerprint >> 32).is_multiple_of(SAMPLED) {
@@ -77,6 +80,7 @@ impl<W: World> Machine<W> {
     /// Notes data that a thread has read or written. Each byte takes a nanosecond, so a flood ends its turn too.
     pub(super) fn note_data(&mut self, thread: usize, what: &str, bytes: &[u8]) {
         self.now += bytes.len() as u64;
+        self.busy.count_bytes(bytes.len() as u64);
         (self.threads[thread].naps, self.threads[thread].empty_polls) = (0, 0);
         if !self.preload.is_active && self.world.records_calls() {
             let id = self.threads[thread].id;

@@ -294,7 +294,7 @@ impl<W: World> Machine<W> {
             }
             Kind::Null | Kind::Reports(_) => Vec::new(),
             Kind::Zero => vec![0; most],
-            Kind::Random => self.random_bytes(most),
+            Kind::Random => self.random_bytes(thread, most),
             Kind::Directory(_) => return Err(libc::EISDIR.into()),
             Kind::File(_) | Kind::Fifo(_) | Kind::Output | Kind::Captured(_) => return Err(libc::EBADF.into()),
             Kind::Epoll(_) | Kind::PidFd(_) | Kind::Closed => return Err(libc::EINVAL.into()),

@@ -1,10 +1,11 @@
-//! Extended attributes, in the namespace `user`.
+//! Extended attributes, in the namespace `user`, and the capabilities of programs.
 
 use seedstorm_machine::files::{Change, FileKind};
 
 use super::paths::{Node, Target};
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Ptr, encode_path};
+use crate::credentials::{Capability, FileCapabilities};
 use crate::machine::Machine;
 use crate::world::World;
 
@@ -19,6 +20,12 @@ impl<W: World> Machine<W> {
 
     fn attributes(&self, node: &Node) -> &[(String, Vec<u8>)] {
         if let Node::Disk(file) = *node { self.world.files().attributes(file) } else { &[] }
+    }
+
+    /// The capabilities that `setcap` has given a file.
+    pub(super) fn file_capabilities(&self, node: &Node) -> Option<FileCapabilities> {
+        let (_, value) = self.attributes(node).iter().find(|(name, _)| name == FileCapabilities::ATTRIBUTE)?;
+        FileCapabilities::parse(value)
     }
 
     /// Returns the size of some data, and stores it unless the buffer has the size 0.
@@ -73,8 +80,15 @@ impl<W: World> Machine<W> {
         let ((found, node), name) = (self.locate_target(thread, target)?, self.load_attribute_name(thread, name)?);
         let (same, others): (Vec<_>, Vec<_>) = self.attributes(&node).iter().partition(|(known, _)| *known == name);
         let used: usize = others.iter().map(|(name, value)| name.len() + value.len()).sum();
+        let is_capability = name == FileCapabilities::ATTRIBUTE;
+        if is_capability {
+            if value.as_ref().is_some_and(|value| FileCapabilities::parse(value).is_none()) {
+                return Err(libc::EINVAL);
+            }
+            self.credentials(thread).require(Capability::Setfcap)?;
+        }
         match flags {
-            _ if !name.starts_with("user.") => return Err(libc::EOPNOTSUPP),
+            _ if !name.starts_with("user.") && !is_capability => return Err(libc::EOPNOTSUPP),
             libc::XATTR_CREATE if !same.is_empty() => return Err(libc::EEXIST),
             libc::XATTR_REPLACE if same.is_empty() => return Err(libc::ENODATA),
             0..=3 if used + name.len() + value.as_ref().map_or(0, Vec::len) > ROOM => return Err(libc::ENOSPC),

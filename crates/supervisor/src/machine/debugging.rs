@@ -57,7 +57,7 @@ impl<W: World> Machine<W> {
         self.processes[process].threads.iter().map(view).collect()
     }
 
-    fn inferior(&self, index: usize, running: Option<usize>) -> Inferior {
+    pub(super) fn inferior(&self, index: usize, running: Option<usize>) -> Inferior {
         let process = &self.processes[index];
         let program = LoadedProgram {
             real: process.real,

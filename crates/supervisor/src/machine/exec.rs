@@ -84,7 +84,7 @@ impl<W: World> Machine<W> {
     /// Writes a stack that is the same on every host. Returns the stack pointer.
     fn write_stack(&mut self, thread: usize, stack: &InitialStack) -> Result<u64, Errno> {
         let InitialStack { addresses: [old_start, end], arguments, environment, .. } = stack;
-        let mut data = [&self.random_bytes(16), PLATFORM].concat();
+        let mut data = [&self.random_bytes(thread, 16), PLATFORM].concat();
         let mut offsets = Vec::new();
         for string in arguments.iter().chain(environment).chain([&encode_path(&self.process(thread).program).into()]) {
             offsets.push(data.len() as u64);

@@ -31,7 +31,7 @@ impl<W: World> Machine<W> {
     /// Gives a machine another world, before its first turn.
     pub fn move_to(&mut self, world: W) {
         self.world = world;
-        let bytes = self.random_bytes(16);
+        let bytes = self.random_bytes(0, 16);
         // It fails only if the host has killed the process, which its next stop reports.
         let _ = self.store(0, self.preload.random_at, &bytes);
     }

@@ -64,8 +64,8 @@ pub(crate) struct Scheduler {
     /// The preemptions that faults order, and those that have begun to hold a thread in this turn.
     pub(super) preemptions: Vec<Preemption>,
     pub(super) preempted: Vec<u32>,
-    /// Since when some thread has always been runnable.
-    pub(super) busy_since: Option<u64>,
+    /// The earliest time from which threads may go on.
+    pub(super) not_before: u64,
     /// How many instructions have been single-stepped.
     pub(super) stepped: u64,
 }
@@ -95,6 +95,11 @@ impl Scheduler {
     /// Removes the next event, which has been cancelled.
     pub(super) fn drop_event(&mut self) {
         self.events.pop();
+    }
+
+    /// The threads that can make progress by themselves.
+    pub(super) fn runnable(&self) -> impl Iterator<Item = usize> {
+        self.ready.iter().chain(&self.descheduled).copied()
     }
 
     pub(super) fn wake(&mut self, thread: usize) {

@@ -111,6 +111,7 @@ impl<W: World + Clone> Machine<W> {
             buffering: self.buffering.copy_to(Rc::clone(&clock.pages)),
             clock,
             scheduler: self.scheduler.clone(),
+            busy: self.busy.clone(),
             processes: self.processes.clone(),
             threads: self.threads.clone(),
             objects: self.objects.clone(),

@@ -7,6 +7,10 @@ use seedstorm_base::time::Span;
 pub const TIMER_SLACK: Span = Span(50_000);
 /// The default of [`Settings::compute_limit`].
 pub const COMPUTE_LIMIT: Span = Span::secs(20);
+/// The default of [`Settings::work_limit`].
+pub const WORK_LIMIT: u64 = 2_000_000;
+/// The default of [`Settings::reading_limit`].
+pub const READING_LIMIT: u64 = 512;
 
 /// What the programs of a machine may use together. A run in which they use more ends with an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,6 +40,10 @@ pub struct Settings<'a> {
     pub processors: u32,
     /// Whether programs may work for any time without waiting. Otherwise that counts as an endless loop.
     pub may_stay_busy: bool,
+    /// How many system calls programs may make before the machine is idle again.
+    pub work_limit: u64,
+    /// How often in a row a thread may read a clock before its processor time counts towards the `compute_limit`.
+    pub reading_limit: u64,
     /// The numbers of system calls, each with the result that the user has fixed for it. A negative result is an error.
     pub fixed_results: &'a [(i64, i64)],
     /// How much real processor time a thread may use between two system calls. Beyond it, the run ends with an error.
@@ -53,6 +61,8 @@ impl Default for Settings<'_> {
             name: "node",
             processors: 1,
             may_stay_busy: false,
+            work_limit: WORK_LIMIT,
+            reading_limit: READING_LIMIT,
             fixed_results: &[],
             compute_limit: COMPUTE_LIMIT,
             timer_slack: TIMER_SLACK,

@@ -56,7 +56,7 @@ impl World for Alone {
     }
 
     fn settings(&self) -> Settings<'_> {
-        Settings { compute_limit: self.compute_limit, ..Settings::default() }
+        Settings { compute_limit: self.compute_limit, work_limit: 400_000, ..Settings::default() }
     }
 }
 

@@ -65,7 +65,9 @@ impl ReplayDiff {
         if let Some(digest) = reproducer.digest.filter(|&digest| digest != outcome.digest) {
             differences.push(format!("the file has digest {digest}; now it is {}", outcome.digest));
         }
-        if let Some(events) = reproducer.events.filter(|&events| events != outcome.events) {
+        // Real time may decide after how many events an endless loop is stopped.
+        let loops = is.as_ref().is_some_and(|is| matches!(is.identity().cause, FailureCause::EndlessLoop { .. }));
+        if let Some(events) = reproducer.events.filter(|&events| events != outcome.events && !loops) {
             differences.push(format!(
                 "the file counts {} events; now there are {}",
                 count(events),

@@ -2,9 +2,11 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use seedstorm_base::rng::content_hash;
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Listed};
 
-use crate::abi::{SECOND, decode_path, u32_at};
+use crate::abi::{SECOND, decode_path, u32_at, u64s};
+use crate::accounts::Accounts;
 use crate::calls::netlink;
 use crate::calls::time::TICK;
 use crate::machine::Machine;
@@ -16,18 +18,18 @@ pub(super) const MOUNTS: &str =
 pub(super) const MOUNT_INFO: &str = "1 0 8:0 / / rw - ext4 /dev/sda rw\n2 1 0:2 / /proc rw - proc proc rw\n\
     3 1 0:3 / /sys ro - sysfs sysfs ro\n4 3 0:4 / /sys/fs/cgroup ro - cgroup2 cgroup ro\n";
 
+pub(in crate::calls) const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
+
 const NET_DEV: &str = "Inter-|   Receive                                                |  Transmit\n \
     face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed\n    \
     lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n  eth0: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n";
 
 /// The files whose content never changes.
 pub(super) const CONSTANT: &[(&str, &str)] = &[
-    ("/etc/group", "root:x:0:\nuser:x:1000:\nnogroup:x:65534:\n"),
     ("/etc/host.conf", "multi on\n"),
     ("/etc/machine-id", "5eed5eed5eed5eed5eed5eed5eed5eed\n"),
     ("/etc/mtab", MOUNTS),
     ("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n"),
-    ("/etc/passwd", "root:x:0:0::/root:/bin/sh\nuser:x:1000:1000::/root:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n"),
     ("/etc/resolv.conf", "nameserver 127.0.0.1\n"),
     ("/etc/timezone", "Etc/UTC\n"),
     ("/proc/cmdline", "\n"),
@@ -67,6 +69,7 @@ pub(super) const CONSTANT: &[(&str, &str)] = &[
     ("/proc/sys/net/core/wmem_default", "212992\n"),
     ("/proc/sys/net/core/wmem_max", "212992\n"),
     ("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999\n"),
+    ("/proc/sys/net/ipv4/ping_group_range", "0\t2147483647\n"),
     ("/proc/sys/net/ipv4/tcp_fastopen", "0\n"),
     ("/proc/sys/net/ipv4/tcp_keepalive_intvl", "75\n"),
     ("/proc/sys/net/ipv4/tcp_keepalive_probes", "9\n"),
@@ -102,8 +105,10 @@ pub(super) const CONSTANT: &[(&str, &str)] = &[
 
 /// The files whose content depends on the machine or the time.
 pub(super) const COMPUTED: &[&str] = &[
+    "/etc/group",
     "/etc/hostname",
     "/etc/hosts",
+    "/etc/passwd",
     "/proc/cpuinfo",
     "/proc/meminfo",
     "/proc/net/if_inet6",
@@ -114,6 +119,7 @@ pub(super) const COMPUTED: &[&str] = &[
     "/proc/net/unix",
     "/proc/stat",
     "/proc/sys/kernel/hostname",
+    BOOT_ID,
     "/proc/sys/kernel/random/uuid",
     "/proc/uptime",
     "/sys/devices/system/cpu/online",
@@ -123,7 +129,13 @@ pub(super) const COMPUTED: &[&str] = &[
 
 /// The beginnings of paths that programs look for, and that a real machine may lack too. They get no note.
 pub(super) const ABSENT: &[&str] = &[
+    "/proc/acpi",
+    "/proc/bc",
     "/proc/cgroups",
+    "/proc/config.gz",
+    "/proc/cpu/",
+    "/proc/device-tree",
+    "/proc/driver",
     "/proc/net/ipv6_route",
     "/proc/net/raw",
     "/proc/net/packet",
@@ -131,11 +143,18 @@ pub(super) const ABSENT: &[&str] = &[
     "/proc/net/sctp",
     "/proc/pressure",
     "/proc/sys/crypto",
+    "/proc/sys/fs/binfmt_misc",
+    "/proc/sys/kernel/apparmor",
+    "/proc/sys/kernel/unprivileged_userns_clone",
+    "/proc/sys/kernel/yama",
     "/proc/sys/vm/zone_reclaim_mode",
+    "/proc/sysinfo",
+    "/proc/user_beancounters",
     "/proc/version_signature",
     "/proc/vz",
     "/proc/xen",
     "/sys/block",
+    "/sys/bus",
     "/sys/class",
     "/sys/dev/block",
     "/sys/devices/system/clocksource",
@@ -147,8 +166,12 @@ pub(super) const ABSENT: &[&str] = &[
     "/sys/fs/selinux",
     "/sys/fs/smackfs",
     "/sys/hypervisor",
+    "/sys/kernel/debug",
     "/sys/kernel/mm/hugepages",
     "/sys/kernel/mm/transparent_hugepage/hugepages-",
+    "/sys/kernel/security",
+    "/sys/kernel/tracing",
+    "/sys/module",
 ];
 
 /// `/proc/meminfo` of a machine with this many KiB, half of which are free.
@@ -164,6 +187,13 @@ fn meminfo(all: u64) -> String {
     let names = "MemTotal MemFree MemAvailable Buffers Cached SwapCached Active Inactive SwapTotal SwapFree Dirty Shmem \
                  Slab SReclaimable CommitLimit Committed_AS";
     names.split(' ').map(line).collect()
+}
+
+/// A line with a UUID of version 4 that is made of these 16 bytes.
+fn uuid(mut bytes: Vec<u8>) -> String {
+    (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
+    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &digits[group]).join("-") + "\n"
 }
 
 /// An address as `/proc/net/tcp` shows it.
@@ -182,13 +212,14 @@ impl<W: World> Machine<W> {
         match path {
             "/etc/hosts" => Some(format!("127.0.0.1 localhost\n::1 ip6-localhost\n{}", self.world.hosts())),
             "/etc/hostname" | "/proc/sys/kernel/hostname" => Some(format!("{}\n", self.world.settings().name)),
+            "/etc/passwd" | "/etc/group" => Accounts::at(path).map(|accounts| accounts.text.clone()),
             _ => CONSTANT.iter().find(|(known, _)| *known == path).map(|(_, text)| (*text).to_owned()),
         }
     }
 
     /// The content of any other of the [`COMPUTED`] files.
     #[cold]
-    pub(super) fn system_file(&mut self, path: &str) -> String {
+    pub(super) fn system_file(&mut self, thread: usize, path: &str) -> String {
         let count = self.world.settings().processors;
         let each = |text: &dyn Fn(u32) -> String| (0..count).map(text).collect::<String>();
         match path {
@@ -207,21 +238,17 @@ impl<W: World> Machine<W> {
                 )
             }
             "/proc/uptime" => format!("{}.{:02} 0.00\n", self.boot() / SECOND, self.boot() % SECOND / TICK),
-            "/proc/sys/kernel/random/uuid" => self.random_uuid(),
+            "/proc/sys/kernel/random/uuid" => uuid(self.random_bytes(thread, 16)),
+            BOOT_ID => {
+                let boot = (self.world.settings().node, self.world.power_failures());
+                uuid(u64s(&[0_u8, 1].map(|half| content_hash(&(boot, half)))))
+            }
             "/proc/net/if_inet6" => netlink::addresses6(self.world.settings().node),
             "/proc/net/unix" => self.unix_sockets(),
             _ if path.starts_with("/proc/net/") => self.internet_sockets(path.contains("tcp"), path.ends_with('6')),
             _ if count > 1 => format!("0-{}\n", count - 1),
             _ => "0\n".to_owned(),
         }
-    }
-
-    /// A line with a UUID of version 4.
-    fn random_uuid(&mut self) -> String {
-        let mut bytes = self.random_bytes(16);
-        (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x40, bytes[8] & 0x3f | 0x80);
-        let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-        [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &digits[group]).join("-") + "\n"
     }
 
     fn internet_sockets(&mut self, is_stream: bool, is_version_6: bool) -> String {

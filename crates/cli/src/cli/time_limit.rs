@@ -1,0 +1,133 @@
+//! Ends a gate of programs within a few seconds after the time of `--for`, however long its runs take.
+//!
+//! The search ends early enough to leave time for the determinism check, and for reports and shrinking if it has found
+//! something. Nothing is cancelled before one run has finished, because a gate needs a result.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use super::ticker::Ticker;
+use super::{heartbeat, interrupt};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How long after the deadline all work is cancelled.
+const GRACE: Duration = Duration::from_secs(3);
+
+/// How many runs the determinism check takes, with the trial run of its process, and how many the report of a finding.
+const RUNS_TO_RECHECK: u32 = 2;
+const RUNS_TO_EXPLAIN: u32 = 3;
+
+/// The times that a campaign has.
+#[derive(Clone, Copy)]
+pub(super) struct Allowance {
+    /// The time until the deadline.
+    pub(super) total: Duration,
+    /// The most of it that shrinking may take.
+    pub(super) shrinking: Duration,
+    /// The time after the deadline that `--shrink-time` asks for.
+    pub(super) extra: Duration,
+}
+
+impl Allowance {
+    /// When the search ends and when all work does, if the first run has taken this long.
+    fn ends(self, first_run: Duration, has_finding: bool) -> [Duration; 2] {
+        let mut reserved = first_run * RUNS_TO_RECHECK;
+        let mut end = self.total.max(first_run) + GRACE;
+        if has_finding {
+            reserved += first_run * RUNS_TO_EXPLAIN + self.shrinking;
+            end += self.extra;
+        }
+        [self.total - reserved.saturating_sub(GRACE).min(self.total / 2), end]
+    }
+}
+
+#[derive(Default)]
+struct State {
+    first_run: OnceLock<Duration>,
+    has_finding: AtomicBool,
+    ends_search: AtomicBool,
+    ends_all: AtomicBool,
+    abandoned: OnceLock<Option<String>>,
+}
+
+/// Sets the flags that end a campaign, when their time has come or the program is interrupted.
+pub(super) struct TimeLimit {
+    started: Instant,
+    allowance: Allowance,
+    state: Arc<State>,
+    _ticker: Ticker,
+}
+
+impl TimeLimit {
+    pub(super) fn start(allowance: Allowance) -> Self {
+        let (started, state) = (Instant::now(), Arc::new(State::default()));
+        let shared = Arc::clone(&state);
+        let ticker = Ticker::start(POLL_INTERVAL, move || {
+            let [search_ends, all_ends] = match shared.first_run.get() {
+                _ if interrupt::stop_flag().load(Ordering::Relaxed) => [Duration::ZERO; 2],
+                Some(&first_run) => allowance.ends(first_run, shared.has_finding.load(Ordering::Relaxed)),
+                None => return POLL_INTERVAL,
+            };
+            if started.elapsed() >= search_ends {
+                shared.abandoned.get_or_init(heartbeat::slow_run);
+                shared.ends_search.store(true, Ordering::Relaxed);
+            }
+            shared.ends_all.fetch_or(started.elapsed() >= all_ends, Ordering::Relaxed);
+            POLL_INTERVAL
+        });
+        Self { started, allowance, state, _ticker: ticker }
+    }
+
+    pub(super) fn note_run(&self, has_failed: bool) {
+        self.state.has_finding.fetch_or(has_failed, Ordering::Relaxed);
+        self.state.first_run.get_or_init(|| self.started.elapsed());
+    }
+
+    /// The flag that cancels seeds and branches.
+    pub(super) fn search_flag(&self) -> &AtomicBool {
+        &self.state.ends_search
+    }
+
+    /// The flag that cancels what follows the search.
+    pub(super) fn final_flag(&self) -> &AtomicBool {
+        &self.state.ends_all
+    }
+
+    /// When shrinking must end, so that its result still gets a report.
+    pub(super) fn shrink_deadline(&self) -> Option<Instant> {
+        let first_run = self.state.first_run.get().copied().unwrap_or_default();
+        self.started.checked_add((self.allowance.total + self.allowance.extra).saturating_sub(first_run))
+    }
+
+    /// Sentences about the work that the limit has cancelled.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if let Some(Some(run)) = self.state.abandoned.get() {
+            notes.push(format!("--for has cancelled the unfinished runs; {run}"));
+        }
+        if self.final_flag().load(Ordering::Relaxed) {
+            notes.push("--for has left too little time to repeat runs, or to explain and shrink findings".to_owned());
+        }
+        notes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_search_leaves_time_for_what_follows_it() {
+        let ends = |[total, shrinking, extra]: [u64; 3], first_run, has_finding| {
+            let [total, shrinking, extra, first_run] = [total, shrinking, extra, first_run].map(Duration::from_secs);
+            Allowance { total, shrinking, extra }.ends(first_run, has_finding).map(|end| end.as_secs())
+        };
+        assert_eq!(ends([300, 120, 0], 5, false), [293, 303]);
+        assert_eq!(ends([300, 120, 0], 5, true), [158, 303]);
+        assert_eq!(ends([60, 120, 0], 5, true), [30, 63]);
+        assert_eq!(ends([60, 0, 600], 5, true), [38, 663]);
+        assert_eq!(ends([10, 120, 0], 100, false), [5, 103]);
+    }
+}
