@@ -8,12 +8,11 @@ use libc::{c_long, pid_t, user_regs_struct};
 
 use crate::abi::u32_at;
 use crate::guest::{
-    self, Mapping, NT_X86_XSTATE, Stop, blocked_signals, go, read, registers, set_registers, signal, signal_process,
-    wait,
+    self, Mapping, NT_X86_XSTATE, Stop, block_signals, blocked_signals, go, read, registers, set_registers, signal,
+    signal_process, wait,
 };
 use crate::pages::{self, PLACE, Pages, REMOTE_CODE};
 
-const SET_SIGNAL_MASK: libc::c_uint = 0x420b;
 /// Signals from this one on wait in a queue, as often as they were sent.
 const FIRST_QUEUED: u32 = 32;
 
@@ -45,11 +44,6 @@ fn code() -> &'static [u8] {
 /// Makes the processes that have these pages ready to be copied.
 pub(crate) fn prepare(pages: &Pages) {
     pages.write(REMOTE_CODE, code());
-}
-
-fn block_signals(thread: pid_t, mask: u64) {
-    // SAFETY: `mask` has the size that is passed.
-    unsafe { libc::ptrace(SET_SIGNAL_MASK, thread, size_of::<u64>(), &raw const mask) };
 }
 
 /// A stopped thread that blocks all signals, and makes system calls for the supervisor.

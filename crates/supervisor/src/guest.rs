@@ -1,6 +1,7 @@
 //! Controls guest threads with ptrace: resumes them, waits for their stops, and reads and writes their registers and
 //! memory.
 
+mod filter;
 mod memory;
 mod start;
 mod watchpoints;
@@ -11,14 +12,16 @@ use std::ptr;
 
 use crate::cpu::Cpu;
 use crate::cpu::sites::{CPUID, REPLACEMENT};
+pub(crate) use filter::{LARGE_MAPPING, mapped_descriptor};
 use libc::{c_long, c_void, pid_t, user_regs_struct};
 pub use memory::Mapping;
-pub(crate) use memory::{Window, host_vdso, in_memory, mapped_memfds, mappings, path_of, touched};
-pub(crate) use start::{Failure, LARGE_MAPPING, mapped_descriptor, start};
+pub(crate) use memory::{Window, call_site_in_vdso, in_memory, mapped_memfds, mappings, path_of, touched};
+pub(crate) use start::{Failure, start};
 pub use watchpoints::Watchpoint;
 pub(crate) use watchpoints::watching;
 
 const GET_SIGNAL_MASK: libc::c_uint = 0x420a;
+const SET_SIGNAL_MASK: libc::c_uint = 0x420b;
 /// The set of registers for vectors and floating point.
 pub(crate) const NT_X86_XSTATE: usize = 0x202;
 
@@ -176,6 +179,7 @@ fn stop_of(thread: pid_t, status: i32) -> Stop {
         }
         (_, libc::PTRACE_EVENT_EXEC) => Stop::Exec,
         (signal, 0) if signal == libc::SIGTRAP | 0x80 => Stop::Step,
+        (libc::SIGSYS, 0) => filter::stop_of_sigsys(thread),
         (signal, _) => Stop::Signal(signal),
     }
 }
@@ -305,6 +309,12 @@ pub(crate) fn blocked_signals(thread: pid_t) -> u64 {
     // SAFETY: `mask` has the size that is passed.
     unsafe { libc::ptrace(GET_SIGNAL_MASK, thread, size_of::<u64>(), &raw mut mask) };
     mask
+}
+
+/// Sets the signals that a thread blocks.
+pub(crate) fn block_signals(thread: pid_t, mask: u64) {
+    // SAFETY: `mask` has the size that is passed.
+    unsafe { libc::ptrace(SET_SIGNAL_MASK, thread, size_of::<u64>(), &raw const mask) };
 }
 
 /// What a thread is told about a signal: a `siginfo_t`.

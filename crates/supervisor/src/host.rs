@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use libc::{pid_t, rlimit};
 
 use crate::abi::Errno;
+use crate::layout::{LOWERING_STACK_LIMIT, STACK};
 
 /// How many descriptors the supervisor keeps free for reading files.
 const SPARE_DESCRIPTORS: u64 = 64;
@@ -17,8 +18,8 @@ fn limit(resource: u32) -> rlimit {
     limit
 }
 
-/// The size of the first stack of a guest, which decides the addresses of its mappings.
-pub(crate) const STACK: u64 = 8 << 20;
+/// The argument of `personality` that turns address space randomization off.
+pub(crate) const NO_RANDOM_ADDRESSES: libc::c_ulong = 0x004_0000;
 /// How many queued signals the supervisor needs, at one for the timer of each job.
 const SIGNALS: u64 = 256;
 
@@ -58,10 +59,61 @@ fn limits() -> &'static Limits {
     })
 }
 
-/// Checks the limits without which no guest can run as it does elsewhere.
+/// Whether `ulimit -v` is set.
+pub(crate) fn limits_address_space() -> bool {
+    limits().address_space != libc::RLIM_INFINITY
+}
+
+/// The limit that the real kernel has for the stack of a guest. It decides where the search for free addresses starts.
+pub(crate) fn real_stack_limit() -> u64 {
+    if limits_address_space() { LOWERING_STACK_LIMIT } else { STACK }
+}
+
+fn can_turn_off_randomization() -> bool {
+    // SAFETY: plain values. The setting belongs to this thread, and is restored.
+    unsafe {
+        let before = libc::personality(NO_RANDOM_ADDRESSES);
+        before >= 0 && libc::personality(before as libc::c_ulong) >= 0
+    }
+}
+
+/// Tries the features that guests need. The version alone says little: vendors backport, and containers filter.
+fn check_kernel() -> Result<(), String> {
+    // SAFETY: no descriptor has this number.
+    if unsafe { libc::syscall(libc::SYS_close_range, u32::MAX, u32::MAX, 0) } != 0 {
+        return Err(format!(
+            "unmodified binaries need Linux 5.9 or later, but the system call close_range fails on this machine \
+             (Linux {}); upgrade the kernel, or the container runtime if that blocks the call",
+            host_kernel()
+        ));
+    }
+    let mut size = 0_u32;
+    // SAFETY: the kernel writes only `size`.
+    if unsafe { libc::prctl(libc::PR_SET_MM, libc::PR_SET_MM_MAP_SIZE as u64, &raw mut size, 0_u64, 0_u64) } != 0 {
+        return Err(
+            "the real machine refuses prctl(PR_SET_MM_MAP); use a kernel with CONFIG_CHECKPOINT_RESTORE".to_owned()
+        );
+    }
+    if fs::read_to_string("/proc/sys/vm/legacy_va_layout").is_ok_and(|value| value.trim() != "0") {
+        return Err("the real machine uses the legacy address space layout; set vm.legacy_va_layout to 0".to_owned());
+    }
+    if limits_address_space() && !can_turn_off_randomization() {
+        return Err("the real machine limits the address space and enforces its randomization; set `ulimit -v` to \
+                    unlimited, and limit the container's memory instead"
+            .to_owned());
+    }
+    Ok(())
+}
+
+/// Checks the kernel, and the limits without which no guest can run as it does elsewhere.
 pub(crate) fn check_limits() -> Result<(), String> {
+    static KERNEL: OnceLock<Result<(), String>> = OnceLock::new();
+    KERNEL.get_or_init(check_kernel).clone()?;
     let (what, option) = match *limits() {
         Limits { stack: ..STACK, .. } => (format!("a stack of {} MiB", STACK >> 20), 's'),
+        Limits { stack, .. } if stack < real_stack_limit() => {
+            ("an unlimited stack, which seedstorm needs under `ulimit -v`".to_owned(), 's')
+        }
         Limits { signals: ..SIGNALS, .. } => (format!("{SIGNALS} queued signals"), 'i'),
         _ => return Ok(()),
     };

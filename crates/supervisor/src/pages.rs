@@ -9,11 +9,11 @@ use std::ptr;
 use libc::c_long;
 
 use crate::abi::{Errno, encode_path};
+pub(crate) use crate::layout::PLACE;
+use crate::layout::{CEILING, LARGE, LOADER};
 use crate::{guest, host, vdso};
 
 pub(crate) const PAGE: usize = 4096;
-/// Where the pages are in all guests. Nothing else is there.
-pub(crate) const PLACE: u64 = 0x10_0000_0000;
 
 /// Where each part begins. The clock has the first page; programs can write up to the code.
 pub(crate) const BUFFER: usize = PAGE;
@@ -21,14 +21,13 @@ pub(crate) const VDSO: usize = 64 * PAGE;
 pub(crate) const CLOCK_CODE: usize = VDSO + vdso::SIZE;
 pub(crate) const BUFFER_CODE: usize = VDSO + 2048;
 pub(crate) const REMOTE_CODE: usize = VDSO + 3072;
+pub(crate) const BATCH_CODE: usize = VDSO + 3584;
 pub(crate) const ENTRIES: usize = VDSO + PAGE;
 const END: usize = ENTRIES + PAGE;
 
 /// Where the page of entries is in guests, so that a short jump reaches it: below programs with fixed addresses, below
-/// the others, below large libraries, and above small ones. The kernel gives none of these out by itself.
-pub(crate) const NEAR: [u64; 4] = [0x18_0000, 0x5555_5500_0000, LARGE.start - (2 << 20), 0x7fff_f800_0000];
-/// Where the supervisor places large mappings.
-pub(crate) const LARGE: Range<u64> = 0x5800_0000_0000..0x7e00_0000_0000;
+/// the loader and the other programs, below large libraries, and above small ones.
+pub(crate) const NEAR: [u64; 4] = [0x18_0000, LOADER - (1 << 20), LARGE.start - (2 << 20), CEILING - PAGE as u64];
 
 /// Where the supervisor puts the arguments of calls that it injects, and how many bytes fit there.
 pub(crate) const SCRATCH: u64 = PLACE + 64;
@@ -111,19 +110,32 @@ impl Pages {
         guest::path_of(&self.file)
     }
 
+    /// The arguments of `mmap` for the data and the code, in a guest that has opened the pages as `file`.
+    pub(crate) fn main_mappings(file: u64) -> [[u64; 6]; 2] {
+        [
+            mapping(file, PLACE, 0..VDSO, libc::PROT_WRITE),
+            mapping(file, PLACE + VDSO as u64, VDSO..ENTRIES, libc::PROT_EXEC),
+        ]
+    }
+
+    /// The arguments of `mmap` for each address of the page of entries.
+    pub(crate) fn entry_mappings(file: u64) -> [[u64; 6]; NEAR.len()] {
+        NEAR.map(|near| mapping(file, near, ENTRIES..END, libc::PROT_EXEC))
+    }
+
     /// Gives the pages to a guest, which makes the system calls of `call`. It has their path at the address `path`.
     pub(crate) fn map(path: u64, mut call: impl FnMut(c_long, [u64; 6]) -> i64) -> bool {
         let file = call(libc::SYS_openat, [libc::AT_FDCWD as u64, path, libc::O_RDWR as u64, 0, 0, 0]) as u64;
-        let [data, code] = [libc::PROT_WRITE, libc::PROT_EXEC].map(|access| (libc::PROT_READ | access) as u64);
-        let far = [(PLACE, 0..VDSO, data), (PLACE + VDSO as u64, VDSO..ENTRIES, code)];
-        let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
-        let mut parts = far.into_iter().chain(NEAR.map(|near| (near, ENTRIES..END, code)));
-        let is_mapped = parts.all(|(place, part, access)| {
-            call(libc::SYS_mmap, [place, part.len() as u64, access, flags, file, part.start as u64]) == place as i64
-        });
+        let mut parts = Self::main_mappings(file).into_iter().chain(Self::entry_mappings(file));
+        let is_mapped = parts.all(|arguments| call(libc::SYS_mmap, arguments) == arguments[0] as i64);
         call(libc::SYS_close, [file, 0, 0, 0, 0, 0]);
         is_mapped
     }
+}
+
+fn mapping(file: u64, address: u64, part: Range<usize>, access: i32) -> [u64; 6] {
+    let flags = libc::MAP_SHARED | libc::MAP_FIXED;
+    [address, part.len() as u64, (libc::PROT_READ | access) as u64, flags as u64, file, part.start as u64]
 }
 
 impl Drop for Pages {

@@ -1,11 +1,13 @@
 //! The table of system calls. The seccomp filter, the dispatch to handlers, traces and the reference page all come
 //! from it. A call without a row is unknown.
 
+mod flags;
 mod reference;
 mod rows;
 
 use syscalls::Sysno;
 
+pub(crate) use flags::check_flags;
 pub use reference::reference_page;
 pub(crate) use rows::with_rows;
 
@@ -35,7 +37,7 @@ pub(crate) enum Type {
 pub(crate) enum Support {
     /// A handler in `calls`, after a ptrace stop.
     Emulated,
-    /// The real kernel, without a stop. With one running thread and without address randomisation, its answer is always
+    /// The real kernel, without a stop. With one running thread and with fixed addresses, its answer is always
     /// the same, and concerns only the calling process.
     Native,
     /// Nobody: it fails with this error, for which programs are prepared.
@@ -90,9 +92,12 @@ macro_rules! define_rows {
 
 with_rows!(define_rows);
 
+/// All system calls of Linux have a number below this one.
+pub(crate) const NUMBERS: usize = 512;
+
 /// The rows by their numbers. A call with two rows does not compile.
-static BY_NUMBER: [Option<&Row>; 512] = {
-    let (mut all, mut at) = ([None; 512], 0);
+static BY_NUMBER: [Option<&Row>; NUMBERS] = {
+    let (mut all, mut at) = ([None; NUMBERS], 0);
     while at < ROWS.len() {
         assert!(all[ROWS[at].number as usize].replace(&ROWS[at]).is_none());
         at += 1;
@@ -112,6 +117,18 @@ pub(crate) fn name_of(number: i64) -> Option<&'static str> {
 /// The calls that the seccomp filter lets pass.
 pub(crate) fn native_calls() -> impl Iterator<Item = i64> {
     ROWS.iter().filter(|row| row.support == Support::Native).map(|row| row.number as i64)
+}
+
+/// Whether the default seccomp profile of Docker is known to allow a call, whatever the container's capabilities are.
+/// For `clone` and `socket`, that also depends on the arguments.
+pub(crate) fn passes_containers(number: i64) -> bool {
+    let Some(row) = row(number) else { return false };
+    match row.number {
+        // Older profiles do not know `fchmodat2`.
+        Sysno::chroot | Sysno::personality | Sysno::fchmodat2 => false,
+        Sysno::rseq | Sysno::openat2 | Sysno::sched_getattr | Sysno::sched_setattr => true,
+        _ => !matches!(row.support, Support::Refused(_)),
+    }
 }
 
 /// The number of a system call whose result a user may fix.

@@ -1,16 +1,18 @@
 //! Gives mappings the same addresses and the same code on every host.
 //!
 //! Whether the kernel aligns a large mapping for huge pages depends on its version and on the file system. So the
-//! supervisor places those itself, one after another.
+//! supervisor places those itself, one after another. It also places those with `MAP_32BIT`, whose addresses the kernel
+//! randomizes separately.
 
 use std::ops::Range;
 
 use crate::abi::{Errno, Fd, Ptr};
 use crate::cpu::{self, sites};
-use crate::guest::LARGE_MAPPING;
+use crate::guest::{self, LARGE_MAPPING};
+use crate::layout::{LARGE, LOW, OVERFLOW};
 use crate::machine::Machine;
 use crate::object::Kind;
-use crate::pages::LARGE;
+use crate::pages::PAGE;
 use crate::world::World;
 
 const HUGE_PAGE: u64 = 2 << 20;
@@ -24,15 +26,45 @@ fn room_for(length: u64) -> u64 {
     length.next_multiple_of(HUGE_PAGE) + HUGE_PAGE
 }
 
+/// Whether a large mapping at this address ends in the region in which it begins.
+fn fits(start: u64, length: u64) -> bool {
+    start + room_for(length) <= if start >= LARGE.start { LARGE.end } else { OVERFLOW.end }
+}
+
 impl<W: World> Machine<W> {
-    /// Chooses the address of a large mapping. Returns 0 if the region for them is used up.
+    /// Chooses the address of a large mapping. Returns 0 if the regions for them are used up.
     fn place_large(&mut self, thread: usize, length: u64) -> u64 {
-        let start = self.process(thread).next_large;
-        if start + room_for(length) > LARGE.end {
+        let mut start = self.process(thread).next_large;
+        if start >= LARGE.start && !fits(start, length) {
+            start = OVERFLOW.start;
+        }
+        if !fits(start, length) {
             return 0;
         }
         self.reserve_until(thread, start + room_for(length));
         start
+    }
+
+    /// The lowest address from `start` on at which this many bytes are free.
+    fn first_free(&self, thread: usize, mut start: u64, length: u64) -> u64 {
+        for mapping in guest::mappings(self.threads[thread].real) {
+            if mapping.addresses.start < start + length {
+                start = start.max(mapping.addresses.end);
+            }
+        }
+        start
+    }
+
+    /// Chooses the address of a mapping with `MAP_32BIT`.
+    fn place_low(&self, thread: usize, hint: u64, length: u64) -> Result<u64, Errno> {
+        /// The usual value of `vm.mmap_min_addr`.
+        const LOWEST: u64 = 64 << 10;
+        let (hint, last) = (hint & !(PAGE as u64 - 1), LOW.end.saturating_sub(length));
+        if (LOWEST..=last).contains(&hint) && self.first_free(thread, hint, length) == hint {
+            return Ok(hint);
+        }
+        let start = self.first_free(thread, LOW.start, length);
+        if start <= last { Ok(start) } else { Err(libc::ENOMEM) }
     }
 
     fn reserve_until(&mut self, thread: usize, end: u64) {
@@ -63,7 +95,7 @@ impl<W: World> Machine<W> {
         {
             return Err(libc::ENOMEM);
         }
-        let is_bound = flags & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE | libc::MAP_32BIT) != 0;
+        let is_bound = flags & (libc::MAP_FIXED | libc::MAP_FIXED_NOREPLACE) != 0;
         // How much memory the host has, and may lock, must not decide the result.
         let flags = flags & !libc::MAP_LOCKED | libc::MAP_NORESERVE;
         let map = |machine: &mut Self, at: u64, flags: i32| {
@@ -72,6 +104,10 @@ impl<W: World> Machine<W> {
         };
         if is_bound {
             return map(self, hint, flags);
+        }
+        if flags & libc::MAP_32BIT != 0 {
+            let at = self.place_low(thread, hint, length)?;
+            return map(self, at, flags | libc::MAP_FIXED_NOREPLACE);
         }
         let mut at = hint;
         if length >= LARGE_MAPPING {
@@ -103,14 +139,16 @@ impl<W: World> Machine<W> {
         // Only the last one may grow in place.
         let is_last = old.0.checked_add(room_for(before)) == Some(self.process(thread).next_large);
         if is_last
-            && old.0 + room_for(length) <= LARGE.end
+            && fits(old.0, length)
             && let Ok(start) = self.native_call(thread, libc::SYS_mremap, &[old.0, before, length, 0])
         {
             self.reserve_until(thread, old.0 + room_for(length));
             return Ok(start);
         }
         let at = self.place_large(thread, length);
-        let flags = if at == 0 { flags } else { flags | libc::MREMAP_FIXED };
+        // Runtimes such as V8 choose addresses of their own in that region, which `MREMAP_FIXED` would unmap.
+        let is_taken = OVERFLOW.contains(&at) && self.first_free(thread, at, length) != at;
+        let flags = if at == 0 || is_taken { flags } else { flags | libc::MREMAP_FIXED };
         let result = self.native_call(thread, libc::SYS_mremap, &[old.0, before, length, flags as u64, at]);
         result.map_err(|errno| self.unless_shortage(errno))
     }

@@ -11,6 +11,7 @@ use libc::pid_t;
 
 use crate::abi::decode_path;
 use crate::host;
+use crate::layout::CEILING;
 
 /// A file in the memory of the real kernel: these bytes, and zeros up to its length.
 pub(crate) fn in_memory(bytes: &[u8], length: u64) -> Result<File, String> {
@@ -114,9 +115,10 @@ impl Mapping {
     }
 }
 
-/// All that a process has mapped.
+/// All that a process has mapped, without the addresses that the [layout](crate::layout) reserves.
 pub(crate) fn mappings(process: pid_t) -> Vec<Mapping> {
-    maps(process).lines().filter_map(Mapping::parse).collect()
+    let is_reserved = |it: &Mapping| it.addresses.start >= CEILING && it.rights == "---p" && it.inode == 0;
+    maps(process).lines().filter_map(Mapping::parse).filter(|it| !is_reserved(it)).collect()
 }
 
 /// Those of its mappings that are of a `memfd`.
@@ -130,19 +132,15 @@ fn maps(process: pid_t) -> String {
     decode_path(&fs::read(format!("/proc/{process}/maps")).unwrap_or_default())
 }
 
-/// The host's vDSO with its data, in a process whose vDSO is at this address: its addresses, and that of a `syscall`
-/// instruction in it.
-pub(crate) fn host_vdso(start: u64) -> (Range<u64>, u64) {
-    static OWN: OnceLock<[u64; 4]> = OnceLock::new();
-    let [own, first, end, site] = *OWN.get_or_init(|| {
-        let mut parts = mappings(std::process::id().cast_signed());
-        parts.retain(|it| it.path == "[vdso]" || it.path.starts_with("[vvar"));
-        let own = parts.iter().find(|it| it.path == "[vdso]").expect("the kernel has a vDSO").addresses.clone();
+/// The address of a `syscall` instruction, in a process that has the host's vDSO at this address.
+pub(crate) fn call_site_in_vdso(start: u64) -> u64 {
+    static OFFSET: OnceLock<u64> = OnceLock::new();
+    let offset = OFFSET.get_or_init(|| {
+        let all = mappings(std::process::id().cast_signed());
+        let own = &all.iter().find(|it| it.path == "[vdso]").expect("the kernel has a vDSO").addresses;
         // SAFETY: the kernel has mapped it into this process, for as long as that lives.
         let code = unsafe { std::slice::from_raw_parts(own.start as *const u8, (own.end - own.start) as usize) };
-        let site = code.windows(2).position(|code| code == [0x0f, 0x05]).expect("it has a system call") as u64;
-        [own.start, parts[0].addresses.start, parts[parts.len() - 1].addresses.end, own.start + site]
+        code.windows(2).position(|code| code == [0x0f, 0x05]).expect("it has a system call") as u64
     });
-    let there = |address: u64| address.wrapping_sub(own).wrapping_add(start);
-    (there(first)..there(end), there(site))
+    start + offset
 }

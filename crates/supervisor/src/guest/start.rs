@@ -5,90 +5,18 @@ use std::ffi::{CStr, CString};
 use std::io::Error;
 use std::ptr;
 
-use libc::{c_char, pid_t, sock_filter, user_regs_struct};
+use libc::{c_char, pid_t};
 
+use super::filter::filter;
 use super::{Stop, go, kill, wait};
-use crate::abi::Fd;
-use crate::{host, table};
-
-/// From this length on, some kernels align a mapping for huge pages, and others do not. It is two MiB, less what the
-/// kernel adds when it rounds up.
-pub(crate) const LARGE_MAPPING: u64 = (2 << 20) - 4095;
+use crate::host;
 
 /// The size of the stack on which a new process runs until it executes its program.
 const CHILD_STACK: usize = 64 << 10;
 const TSC_FAULTS: libc::c_ulong = 2;
-const NO_RANDOM_ADDRESSES: libc::c_ulong = 0x004_0000;
 /// How a child tells that it may not be traced, and that its program does not start.
 const IS_FORBIDDEN: i32 = 126;
 const DOES_NOT_START: i32 = 127;
-
-/// The seccomp filter. It stops a guest at every system call that the table does not leave to the real kernel.
-fn filter() -> Vec<sock_filter> {
-    const NUMBER: u32 = 0;
-    // The place of an argument's lower half.
-    let argument = |index: u32| 16 + 8 * index;
-    let statement = |code: u32, k: u32| sock_filter { code: code as u16, jt: 0, jf: 0, k };
-    let load = |from: u32| statement(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, from);
-    let answer = |k: u32| statement(libc::BPF_RET | libc::BPF_K, k);
-    // Skips this number of statements unless the condition holds.
-    let unless =
-        |test: u32, k: u32, skipped: u8| sock_filter { code: (libc::BPF_JMP | test) as u16, jt: 0, jf: skipped, k };
-    const ARCHITECTURE: u32 = 4;
-    const X86_64: u32 = 0xc000_003e;
-    let mut program = vec![
-        load(ARCHITECTURE),
-        sock_filter { code: (libc::BPF_JMP | libc::BPF_JEQ) as u16, jt: 1, jf: 0, k: X86_64 },
-        answer(libc::SECCOMP_RET_KILL_PROCESS),
-        load(NUMBER),
-    ];
-    for number in table::native_calls() {
-        program.extend([unless(libc::BPF_JEQ, number as u32, 1), answer(libc::SECCOMP_RET_ALLOW)]);
-    }
-    // Advice from this number on injects memory errors into the host.
-    program.extend([
-        unless(libc::BPF_JEQ, libc::SYS_madvise as u32, 4),
-        load(argument(2)),
-        unless(libc::BPF_JGE, libc::MADV_HWPOISON as u32, 1),
-        answer(libc::SECCOMP_RET_TRACE),
-        answer(libc::SECCOMP_RET_ALLOW),
-    ]);
-    // Shared memory can change a file without a system call, or hold a futex of several processes. The supervisor also
-    // places large mappings, patches the code of files, and provides their stand-ins. The dynamic loader, which passes
-    // `MAP_DENYWRITE`, maps only files that have one.
-    let if_so =
-        |test: u32, k: u32, skipped: u8| sock_filter { code: (libc::BPF_JMP | test) as u16, jt: skipped, jf: 0, k };
-    program.extend([
-        unless(libc::BPF_JEQ, libc::SYS_mmap as u32, 15),
-        load(argument(3)),
-        statement(libc::BPF_ALU | libc::BPF_AND, libc::MAP_TYPE as u32),
-        unless(libc::BPF_JEQ, libc::MAP_PRIVATE as u32, 12),
-        load(argument(3)),
-        if_so(libc::BPF_JSET, libc::MAP_ANONYMOUS as u32, 3),
-        unless(libc::BPF_JSET, libc::MAP_DENYWRITE as u32, 9),
-        load(argument(2)),
-        if_so(libc::BPF_JSET, libc::PROT_EXEC as u32, 7),
-        load(argument(3)),
-        if_so(libc::BPF_JSET, libc::MAP_FIXED as u32, 4),
-        load(argument(1) + 4),
-        unless(libc::BPF_JEQ, 0, 3),
-        load(argument(1)),
-        if_so(libc::BPF_JGE, LARGE_MAPPING as u32, 1),
-        answer(libc::SECCOMP_RET_ALLOW),
-    ]);
-    program.push(answer(libc::SECCOMP_RET_TRACE));
-    program
-}
-
-/// The descriptor of a call that has stopped only because its file may need a stand-in: a small private mapping of
-/// data.
-pub(crate) fn mapped_descriptor(call: &user_regs_struct) -> Option<Fd> {
-    let (protection, flags) = (call.rdx as i32, call.r10 as i32);
-    let is_of_data =
-        flags & (libc::MAP_TYPE | libc::MAP_ANONYMOUS) == libc::MAP_PRIVATE && protection & libc::PROT_EXEC == 0;
-    let needs_no_place = flags & libc::MAP_FIXED != 0 || call.rsi < LARGE_MAPPING;
-    (call.orig_rax == libc::SYS_mmap as u64 && is_of_data && needs_no_place).then_some(Fd(call.r8 as i32))
-}
 
 /// Why a program was not started.
 #[derive(Debug)]
@@ -108,8 +36,8 @@ pub(crate) fn start(program: &CStr, args: &[CString], env: &[CString]) -> Result
     let (args, env) = (pointers(args), pointers(env));
     let mut filter = filter();
     let filter = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
-    let (launch, mut stack) =
-        (Launch { program, args: &args, env: &env, filter: &filter }, vec![0_u128; CHILD_STACK / 16]);
+    let launch = Launch { program, args: &args, env: &env, filter: &filter, stack_limit: host::real_stack_limit() };
+    let mut stack = vec![0_u128; CHILD_STACK / 16];
     let (top, launch) = (stack.as_mut_ptr_range().end.cast(), ptr::from_ref(&launch).cast_mut().cast());
     // SAFETY: the child writes only to its own stack, and this function waits until it has executed its program or is
     // gone. It shares this memory meanwhile, because a copy would cost time in proportion to all that the supervisor
@@ -158,25 +86,25 @@ struct Launch<'a> {
     args: &'a [*const c_char],
     env: &'a [*const c_char],
     filter: &'a libc::sock_fprog,
+    stack_limit: u64,
 }
 
 /// What the new process does before it becomes a guest. It gets a [`Launch`].
 extern "C" fn become_guest(launch: *mut libc::c_void) -> i32 {
     // SAFETY: these ask only the kernel, and the pointers are valid.
     unsafe {
-        let Launch { program, args, env, filter } = *launch.cast::<Launch<'_>>();
+        let Launch { program, args, env, filter, stack_limit } = *launch.cast::<Launch<'_>>();
         // Until the supervisor traces it, this ends it with the supervisor.
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL, 0, 0, 0);
         // A signal for this program's group, as from a terminal, must not reach guests.
         libc::setpgid(0, 0);
-        if libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0) != 0
-            || libc::personality(NO_RANDOM_ADDRESSES) < 0
-            || libc::prctl(libc::PR_SET_TSC, TSC_FAULTS) != 0
-        {
+        if libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0) != 0 || libc::prctl(libc::PR_SET_TSC, TSC_FAULTS) != 0 {
             libc::_exit(IS_FORBIDDEN);
         }
+        // Containers refuse this, and the layout needs it only under `ulimit -v`.
+        libc::personality(host::NO_RANDOM_ADDRESSES);
         libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-        for (kind, limit) in [(libc::RLIMIT_STACK, host::STACK), (libc::RLIMIT_CORE, 0)] {
+        for (kind, limit) in [(libc::RLIMIT_STACK, stack_limit), (libc::RLIMIT_CORE, 0)] {
             libc::setrlimit(kind, &libc::rlimit { rlim_cur: limit, rlim_max: limit });
         }
         let nothing = libc::open(c"/dev/null".as_ptr(), libc::O_RDWR);

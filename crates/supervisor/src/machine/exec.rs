@@ -1,13 +1,14 @@
-//! Prepares a program that the real kernel has loaded, before its first instruction. Its stack, its vDSO and its
-//! processor are replaced, because they differ between hosts.
+//! Prepares a program that the real kernel has loaded, before its first instruction. Its addresses, its stack, its
+//! vDSO and its processor are replaced, because they differ between hosts.
 
 use std::fs::File;
 
 use super::Machine;
 use crate::abi::{Errno, Fd, Ptr, encode_path, u64_at, u64s};
-use crate::clock::Clock;
 use crate::cpu::sites::{self, Patch};
-use crate::pages::{LARGE, PAGE, PLACE, Pages, VDSO};
+use crate::layout::{LARGE, PLACE, TOP};
+use crate::pages::{PAGE, VDSO};
+use crate::relocation::{NewStack, Relocation};
 use crate::root::read_part;
 use crate::world::World;
 use crate::{cpu, guest, host};
@@ -18,8 +19,6 @@ const PLATFORM: &[u8] = b"x86_64\0";
 
 /// What the real kernel has put on the stack of a new program.
 struct InitialStack {
-    /// The lowest address, and the end.
-    addresses: [u64; 2],
     arguments: Vec<Vec<u8>>,
     environment: Vec<Vec<u8>>,
     auxiliary: Vec<[u64; 2]>,
@@ -54,9 +53,16 @@ impl<W: World> Machine<W> {
             let own = stack.arguments.iter_mut().take(3).skip(1).find(|argument| **argument == stack.file);
             own.into_iter().for_each(|own| *own = encode_path(&self.process(thread).program).into_owned());
         }
-        self.prepare_code(thread, &stack);
-        if let Ok(stack_pointer) = self.write_stack(thread, &stack) {
-            self.replace_vdso(thread, stack.value(libc::AT_SYSINFO_EHDR), stack_pointer);
+        let real = self.threads[thread].real;
+        let relocation = Relocation::new(real, stack.value(libc::AT_BASE), stack.value(libc::AT_SYSINFO_EHDR));
+        let new_stack = self.build_stack(thread, &stack, &relocation);
+        match relocation.apply(real, &self.clock.pages, &new_stack) {
+            Ok(()) => self.prepare_code(thread, &stack, &relocation),
+            Err(errno) if host::is_shortage(errno) => self.fatal = Some(host::limit_reached(errno)),
+            Err(errno) => {
+                let error = std::io::Error::from_raw_os_error(errno);
+                self.give_up(thread, &format!("cannot be moved to fixed addresses: {error}"));
+            }
         }
         self.show_new_program(thread);
     }
@@ -76,25 +82,24 @@ impl<W: World> Machine<W> {
         let [arguments, environment] = [(); 2].map(|()| words.by_ref().take_while(|&it| it != 0).map(string).collect());
         let entries = std::iter::from_fn(|| Some([words.next()?, words.next()?]));
         let auxiliary = entries.take_while(|entry| entry[0] != libc::AT_NULL).collect();
-        let addresses = [start, start + bytes.len() as u64];
-        let stack = InitialStack { addresses, arguments, environment, auxiliary, file: Vec::new() };
+        let stack = InitialStack { arguments, environment, auxiliary, file: Vec::new() };
         Ok(InitialStack { file: string(stack.value(libc::AT_EXECFN)), ..stack })
     }
 
-    /// Writes a stack that is the same on every host. Returns the stack pointer.
-    fn write_stack(&mut self, thread: usize, stack: &InitialStack) -> Result<u64, Errno> {
-        let InitialStack { addresses: [old_start, end], arguments, environment, .. } = stack;
+    /// Builds a stack that is the same on every host.
+    fn build_stack(&mut self, thread: usize, stack: &InitialStack, relocation: &Relocation) -> NewStack {
+        let InitialStack { arguments, environment, .. } = stack;
         let mut data = [&self.random_bytes(16), PLATFORM].concat();
         let mut offsets = Vec::new();
         for string in arguments.iter().chain(environment).chain([&encode_path(&self.process(thread).program).into()]) {
             offsets.push(data.len() as u64);
             data.extend(string.iter().chain(&[0]));
         }
-        let data_start = end - 8 - data.len() as u64;
+        let data_start = TOP - 8 - data.len() as u64;
         let pointers: Vec<u64> = offsets.iter().map(|offset| data_start + offset).collect();
         let (count, file) = (arguments.len(), pointers[pointers.len() - 1]);
         let (user, group) = (self.credentials(thread).user, self.credentials(thread).group);
-        let own = |kind: u64| [kind, stack.value(kind)];
+        let own = |kind: u64| [kind, relocation.moved(stack.value(kind))];
         let auxiliary = [
             &[[libc::AT_SYSINFO_EHDR, PLACE + VDSO as u64], SIGNAL_STACK, [libc::AT_HWCAP, cpu::BASELINE.into()]][..],
             &[libc::AT_PAGESZ, libc::AT_CLKTCK, libc::AT_PHDR, libc::AT_PHENT, libc::AT_PHNUM].map(own),
@@ -108,29 +113,26 @@ impl<W: World> Machine<W> {
         let lists = [&[count as u64], &pointers[..count], &[0], &pointers[count..pointers.len() - 1], &[0], &auxiliary];
         let words = u64s(&lists.concat());
         let stack_pointer = (data_start - words.len() as u64) & !15;
-        let start = stack_pointer.min(*old_start);
-        let mut image = vec![0; (end - start) as usize];
-        image[(stack_pointer - start) as usize..][..words.len()].copy_from_slice(&words);
-        image[(data_start - start) as usize..][..data.len()].copy_from_slice(&data);
+        let mut bytes = vec![0; (TOP - stack_pointer) as usize];
+        bytes[..words.len()].copy_from_slice(&words);
+        bytes[(data_start - stack_pointer) as usize..][..data.len()].copy_from_slice(&data);
         (self.preload.has_loader, self.preload.random_at) = (stack.value(libc::AT_BASE) != 0, Ptr(data_start));
         let process = self.process_mut(thread);
         (process.strings, process.auxiliary) = ([pointers[0], pointers[count], file], u64s(&auxiliary).into());
-        self.store(thread, Ptr(start), &image).and(Ok(stack_pointer))
+        NewStack { bytes, strings: process.strings }
     }
 
     /// Notes the files that the real kernel has loaded, and patches their code.
-    fn prepare_code(&mut self, thread: usize, stack: &InitialStack) {
+    fn prepare_code(&mut self, thread: usize, stack: &InitialStack, relocation: &Relocation) {
         let real = self.threads[thread].real;
         self.process_mut(thread).loader = 0..0;
-        for mapping in
-            guest::mappings(real).into_iter().filter(|it| it.rights.contains('x') && it.path.starts_with('/'))
-        {
+        for mapping in relocation.mappings.iter().filter(|it| it.rights.contains('x') && it.path.starts_with('/')) {
             let path = self.root.in_guest(&mapping.path);
             let (base, entry) = (stack.value(libc::AT_BASE), stack.value(libc::AT_ENTRY));
             if mapping.addresses.contains(&entry) {
                 self.process_mut(thread).executable.clone_from(&path);
             } else if base != 0 && mapping.addresses.start >= base {
-                self.process_mut(thread).loader = mapping.addresses.clone();
+                self.process_mut(thread).loader = relocation.moved_range(mapping);
             }
             let patches = match mapping.is_in_memory() {
                 _ if cpu::can_fault() => Default::default(),
@@ -140,7 +142,7 @@ impl<W: World> Machine<W> {
                     .unwrap_or_default(),
             };
             self.root.used.extend((!mapping.is_in_memory()).then_some(path));
-            self.patch_code(thread, mapping.addresses, mapping.offset, &patches);
+            self.patch_code(thread, relocation.moved_range(mapping), mapping.offset, &patches);
         }
     }
 
@@ -153,29 +155,5 @@ impl<W: World> Machine<W> {
                 guest::patch(self.threads[thread].real, address, code);
             }
         }
-    }
-
-    /// Maps the shared pages, and unmaps the host's vDSO, whose size would shift the addresses of libraries.
-    fn replace_vdso(&mut self, thread: usize, vdso: u64, stack_pointer: u64) {
-        let (real, mut signals) = (self.threads[thread].real, Vec::new());
-        let (before, (addresses, site)) = (guest::finish_exec(real, &mut signals), guest::host_vdso(vdso));
-        let (path, text) = (stack_pointer - 1024, format!("{}\0", self.clock.pages.path()));
-        guest::write(real, path, text.as_bytes());
-        if !Pages::map(path, |number, args| guest::inject(real, site, number, args, &mut signals)) {
-            self.fatal = Some(host::limit_reached(libc::ENOMEM));
-            return;
-        }
-        // It differs from run to run.
-        guest::write(real, path, &vec![0; text.len()]);
-        let mut call = |number, [first, second]: [u64; 2]| {
-            guest::inject(real, Clock::call_site(), number, [first, second, 0, 0, 0, 0], &mut signals)
-        };
-        call(libc::SYS_munmap, [addresses.start, addresses.end - addresses.start]);
-        if cpu::can_fault() {
-            call(libc::SYS_arch_prctl, [cpu::SET_CPUID, 0]);
-        }
-        guest::set_registers(real, &libc::user_regs_struct { rsp: stack_pointer, ..before });
-        // A program that was just loaded has one thread.
-        signals.into_iter().for_each(|number| _ = guest::signal(real, real, number));
     }
 }

@@ -8,6 +8,7 @@ use super::{Machine, Process, State};
 use crate::abi::{Errno, Fd};
 use crate::guest::LARGE_MAPPING;
 use crate::host;
+use crate::layout::STACK;
 use crate::world::World;
 
 /// How often the memory of a machine is measured at most, in real time. That can only end a run.
@@ -30,7 +31,7 @@ impl Process {
     /// The soft and the hard limit of a resource.
     pub(crate) fn limit(&self, resource: u32) -> [u64; 2] {
         let default = match resource as _ {
-            libc::RLIMIT_STACK => host::STACK,
+            libc::RLIMIT_STACK => STACK,
             libc::RLIMIT_NOFILE => 65_536,
             libc::RLIMIT_CORE => 0,
             _ => libc::RLIM_INFINITY,
