@@ -4,7 +4,7 @@
 //! its heap and its stack to fixed addresses, and reserves the addresses above [`CEILING`]. The kernel searches for
 //! free addresses downwards from a random start inside that reservation, and therefore always finds the same ones.
 //!
-//! Everything from [`PLACE`] to [`CEILING`] is in a range that both the address sanitizer and the thread sanitizer leave
+//! Everything from [`PLACE`] to [`CEILING`] is in a range that the address sanitizer and the thread sanitizer leave
 //! to the application.
 
 use std::ops::Range;
