@@ -126,8 +126,8 @@ fn a_system_that_forbids_tracing_is_told_what_to_allow() {
         return;
     }
     lab.write("scenario.json", &scenario("sleep 100"));
-    // `ptrace` and `personality`.
-    for call in ["101", "135"] {
+    // `ptrace` and `seccomp`.
+    for call in ["101", "317"] {
         let args = [call, env!("CARGO_BIN_EXE_seedstorm"), "run", "scenario.json"];
         let said = Command::new(lab.path("forbids")).args(args).current_dir(lab.path("")).output().unwrap();
         let error = String::from_utf8_lossy(&said.stderr);

@@ -85,7 +85,9 @@ fn notes(process: &Inferior, mappings: &[Mapping], (crashed, signal): (u32, i32)
 /// Whether the core file has the content of a mapping. gdb finds that of a read-only file in the file.
 fn is_dumped(process: &Inferior, mapping: &Mapping) -> bool {
     let is_code = mapping.rights.starts_with("r-x") && process.host_path_of(mapping).is_some();
-    mapping.rights.starts_with('r') && !is_code
+    // The shadow memory of a sanitizer has terabytes, more than a file may have.
+    let is_huge = mapping.addresses.end - mapping.addresses.start >= 1 << 40;
+    mapping.rights.starts_with('r') && !is_code && !is_huge
 }
 
 /// Writes the core of a process whose thread gets a signal. Pages of zeros take no room.

@@ -19,6 +19,7 @@ mod locks;
 mod mmap;
 mod names;
 mod netlink;
+mod old_getdents;
 mod open;
 mod overlay;
 mod paths;
@@ -27,6 +28,7 @@ mod poll;
 mod prctl;
 mod process;
 mod procfs;
+mod ptrace;
 mod reports;
 mod sched;
 mod shared_volumes;
@@ -93,7 +95,7 @@ macro_rules! define_dispatch {
     ) => {
         #[expect(unused_variables, reason = "a row names all arguments, also those that only traces show")]
         fn dispatch<W: World>($machine: &mut Machine<W>, $thread: usize, number: i64) -> CallResult {
-            let registers = $machine.threads[$thread].call_arguments();
+            let registers = table::check_flags(number, $machine.threads[$thread].call_arguments())?;
             match table::row(number).map(|row| row.number) {
                 $(Some(Sysno::$name) => {
                     let [$($arg,)* ..] = registers;

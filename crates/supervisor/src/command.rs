@@ -66,9 +66,8 @@ impl fmt::Display for StartError {
             Self::ZeroByte => write!(f, "a command must not contain zero bytes"),
             Self::Forbidden => write!(
                 f,
-                "this system forbids ptrace, or turning off address space randomization; in a container, allow both \
-                 (docker run --security-opt seccomp=unconfined), and set /proc/sys/kernel/yama/ptrace_scope to at \
-                 most 1"
+                "this system forbids ptrace or seccomp filters; in a container, use Docker's default seccomp profile \
+                 or --security-opt seccomp=unconfined, and set /proc/sys/kernel/yama/ptrace_scope to at most 1"
             ),
             Self::NotInImage(name) => write!(f, "the image has no executable file {name}"),
             Self::Host(why) => f.write_str(why),

@@ -22,6 +22,7 @@
 //! | the files of the host or of an image, as guests see them | `root`, `project`, `container` |
 //! | the files through which programs report assertions | `sdk` |
 //! | the host's limits | `host` |
+//! | the fixed addresses of guests | `layout`, `relocation` |
 //! | the simulated processor | `cpu`, `elf` |
 //! | the clocks and their vDSO | `clock`, `vdso` |
 //! | the syscall buffer, and the patches that lead to it | `syscall_buffer`, `syscall_patch` |
@@ -49,10 +50,12 @@ mod fork;
 mod guest;
 mod host;
 mod inferior;
+mod layout;
 mod machine;
 mod object;
 mod pages;
 pub mod project;
+mod relocation;
 mod root;
 pub mod sdk;
 mod syscall_buffer;

@@ -23,6 +23,7 @@ mod scheduler;
 mod snapshot;
 mod spin;
 mod thread;
+mod traced;
 mod visitors;
 
 pub use busy::{EndlessLoop, Work};

@@ -208,6 +208,7 @@ impl<W: World> Machine<W> {
         // It may have held a lock, or have a pidfd.
         self.wake_for_files();
         self.release_parent(process);
+        self.release_tracees(process);
         self.hand_over_children(process);
         self.notify_parent(process);
     }

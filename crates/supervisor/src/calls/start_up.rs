@@ -31,7 +31,7 @@ impl<W: World> Machine<W> {
             // Lookups below the new name of a directory could not be compared with other files.
             Sysno::rename => self.is_directory_at(thread, Fd::CWD, Ptr(first)),
             Sysno::renameat | Sysno::renameat2 => self.is_directory_at(thread, Fd(first as i32), Ptr(second)),
-            Sysno::getdents64 => {
+            Sysno::getdents | Sysno::getdents64 => {
                 let object = self.object(thread, Fd(first as i32)).map(|object| &self.objects[object].kind);
                 if let Ok(Kind::Directory(open)) = object {
                     _ = self.world.files().entries(&open.path);

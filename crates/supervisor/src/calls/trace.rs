@@ -35,7 +35,8 @@ impl<W: World> Machine<W> {
             self.world.record_call(self.now, line);
         }
         // Addresses are left out, and so is the size of a directory. They change with things that make no difference.
-        let has_result = ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_shmat, libc::SYS_getdents64].contains(&number);
+        let has_result = ![libc::SYS_mmap, libc::SYS_mremap, libc::SYS_shmat, libc::SYS_getdents, libc::SYS_getdents64]
+            .contains(&number);
         let result = result.filter(|&result| has_result || result < 0).unwrap_or(0);
         [self.now, id.into(), number as u64, result as u64].into_iter().for_each(|word| self.fold(word));
         let types = table::row(number).map_or(&[][..], |row| row.arguments);

@@ -8,6 +8,7 @@ use seedstorm_model::process::site::Site;
 
 use super::process::Memory;
 use super::spin::Spin;
+use super::traced::Traced;
 use crate::abi::Ptr;
 use crate::credentials::Credentials;
 use crate::guest;
@@ -111,6 +112,8 @@ pub(crate) struct Thread {
     pub(crate) is_signalled: bool,
     /// The loop in which it waits for others.
     pub(crate) spins_at: Option<Spin>,
+    /// Set while another guest is attached to it with `ptrace`.
+    pub(crate) traced: Option<Traced>,
     /// How many naps it has taken since it has read or written.
     pub(crate) naps: u64,
     /// How many more times the syscall buffer is prepared for it.
@@ -185,6 +188,7 @@ impl Thread {
             awaits: None,
             is_signalled: false,
             spins_at: None,
+            traced: None,
             naps: 0,
             buffer_tries: 0,
             empty_polls: 0,

@@ -60,6 +60,8 @@ emulated {
     fadvise64(fd: Fd, at: Offset, length: Offset, advice: Int) "It only evicts pages that a failed sync has lost."
         => m.fadvise(t, fd, [at, length], advice);
     readahead(fd: Fd, at: Offset, length: Size) "It has no effect." => m.advise(t, fd);
+    getdents(fd: Fd, buffer: Ptr, size: Uint) "The seed decides the order, except in installed directories."
+        => m.old_getdents(t, fd, buffer, size);
     getdents64(fd: Fd, buffer: Ptr, size: Uint) "The seed decides the order, except in installed directories."
         => m.getdents(t, fd, buffer, size);
 
@@ -224,7 +226,7 @@ emulated {
 
     // Processes
     clone(flags: Flags, stack: Ptr, parent_id: Ptr, child_id: Ptr, tls: Ptr) "There are no namespaces."
-        => m.clone_task(t, flags, [parent_id, child_id]);
+        => m.clone_task(t, ptrace::clone_flags(flags), [parent_id, child_id]);
     fork() => m.clone_task(t, libc::SIGCHLD, [Ptr::NULL; 2]);
     vfork() => m.clone_task(t, libc::CLONE_VFORK | libc::CLONE_VM | libc::SIGCHLD, [Ptr::NULL; 2]);
     execve(path: Str, arguments: Ptr, environment: Ptr) "Set-user-ID bits have no effect."
@@ -233,7 +235,8 @@ emulated {
         => m.execve(t, Target::at(base, path, flags), [arguments, environment]);
     exit(code: Int) => m.exit(t, code);
     exit_group(code: Int) => m.exit_group(t, code);
-    wait4(which: Int, status: Ptr, options: Flags, usage: Ptr) [restarts] => m.wait4(t, which, options, [status, usage]);
+    wait4(which: Int, status: Ptr, options: Flags, usage: Ptr) [restarts]
+        => m.wait_for_tracee(t, which, status).unwrap_or_else(|| m.wait4(t, which, options, [status, usage]));
     waitid(kind: Uint, id: Int, info: Ptr, options: Flags, usage: Ptr) [restarts] => m.waitid(t, (kind, id), options, [info, usage]);
     pidfd_open(id: Int, flags: Flags) => m.pidfd_open(t, id, flags);
     set_tid_address(address: Ptr) => m.set_tid_address(t, address);
@@ -247,6 +250,9 @@ emulated {
     setsid() => m.setsid(t);
     prctl(option: Int, first: Size, second: Size) => m.prctl(t, option, [first, second]);
     seccomp(operation: Uint, flags: Flags, filter: Ptr) "A filter is accepted, and not applied." => m.seccomp(t, operation, flags, filter);
+    ptrace(request: Size, id: Int, address: Size, data: Ptr)
+        "A process can only stop threads that share its memory and read their registers, as LeakSanitizer does."
+        => m.ptrace(t, request, id, address, data);
     personality(persona: Uint) "It cannot be changed." => if matches!(persona, 0 | u32::MAX) { DONE } else { Err(libc::EINVAL) };
 
     // Signals

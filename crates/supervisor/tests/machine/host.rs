@@ -17,8 +17,9 @@ fn programs_see_one_processor_and_one_layout_of_memory() {
     for (cpu, avx2) in [(Cpu::V2, 0), (Cpu::V3, 1)] {
         let on_it = |words: &[&str]| try_run(&Command { cpu, ..command(words) }, 1).unwrap().printed;
         let name = cpu.name();
-        let expected =
-            format!("seedstorm {name}\nsse4.2 1 avx2 {avx2} avx512f 0\nf a2 90a20f90\n1000040000 0 4096\nlarge 5800\n");
+        let expected = format!(
+            "seedstorm {name}\nsse4.2 1 avx2 {avx2} avx512f 0\nf a2 90a20f90\n550000040000 0 4096\nlarge 5540\n"
+        );
         assert_eq!(on_it(&[program.to_str().unwrap()]), expected);
         // The copy is on the simulated disk.
         let copied = Command {
