@@ -1,20 +1,21 @@
 //! Futexes: threads block until a word of memory changes.
 
-use super::{CallResult, value};
+use std::cmp::Reverse;
+
+use super::{CallResult, DONE, value};
 use crate::abi::{Ptr, TIMESPEC};
 use crate::machine::{Answer, Machine, Memory, Next, State, Wait};
 use crate::world::World;
 
 /// A word: whose it is, and where.
-type Word = (Memory, u64);
+pub(super) type Word = (Memory, u64);
 
-const COMMAND: i32 = 0x7f;
 const IS_PRIVATE: i32 = 128;
 const IS_WALL: i32 = 256;
 
 impl<W: World> Machine<W> {
     /// The word at an address. Other processes may know it by another one.
-    fn word_at(&self, thread: usize, Ptr(address): Ptr, op: i32) -> Word {
+    pub(super) fn word_at(&self, thread: usize, Ptr(address): Ptr, op: i32) -> Word {
         let process = &self.processes[self.threads[thread].process];
         let shared = (op & IS_PRIVATE == 0).then(|| process.shared_at(address)).flatten();
         shared.unwrap_or((Memory::Own(process.memory), address))
@@ -29,36 +30,47 @@ impl<W: World> Machine<W> {
         [number, last]: [u32; 2],
         timeout: Ptr,
     ) -> CallResult {
+        let (command, is_wall) = (op & libc::FUTEX_CMD_MASK, op & IS_WALL != 0);
+        if is_wall && !matches!(command, libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_LOCK_PI2) {
+            return Err(libc::ENOSYS);
+        }
         if !address.0.is_multiple_of(4) {
             return Err(libc::EINVAL);
         }
         let word = self.word_at(thread, address, op);
-        match op & COMMAND {
-            command @ (libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET) => {
+        match command {
+            libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET if last == 0 => Err(libc::EINVAL),
+            libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_CMP_REQUEUE_PI if address == other => Err(libc::EINVAL),
+            libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAIT_REQUEUE_PI => {
                 if self.load_u32(thread, address)? != number {
                     return Err(libc::EAGAIN);
                 }
-                // The plain operation takes a duration, and the other one an instant.
+                // The plain operation takes a duration, and the others an instant.
                 let (is_plain, timeout) = (command == libc::FUTEX_WAIT, self.load_timeout(thread, timeout, TIMESPEC)?);
-                let timeout =
-                    timeout.map(|time| if is_plain { time } else { self.until_clock(op & IS_WALL != 0, time) });
+                let timeout = timeout.map(|time| if is_plain { time } else { self.until_clock(is_wall, time) });
                 if self.has_expired(thread, timeout) {
                     return Err(libc::ETIMEDOUT);
                 }
-                let bits = if is_plain { u32::MAX } else { last };
+                self.threads[thread].ticket = self.processes.new_ticket();
+                let bits = if command == libc::FUTEX_WAIT_BITSET { last } else { u32::MAX };
                 Ok(Answer::Block(Wait::Futex { memory: word.0, address: word.1, bits }))
             }
             libc::FUTEX_WAKE => value(self.wake_futex(word, number, u32::MAX)),
             libc::FUTEX_WAKE_BITSET => value(self.wake_futex(word, number, last)),
-            libc::FUTEX_CMP_REQUEUE if self.load_u32(thread, address)? != last => Err(libc::EAGAIN),
-            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-                let woken = self.wake_futex(word, number, u32::MAX);
-                value(woken + self.move_waiters(word, self.word_at(thread, other, op), timeout.0))
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE | libc::FUTEX_CMP_REQUEUE_PI => {
+                self.requeue(thread, op, [address, other], [number, timeout.0 as u32], last)
             }
             libc::FUTEX_WAKE_OP => {
                 self.wake_by_operation(thread, op, [address, other], [number, timeout.0 as u32], last)
             }
-            command => Err(self.unsupported(thread, &format!("the operation {command} of futex"), libc::ENOSYS)),
+            libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2 => {
+                let is_wall = is_wall || command == libc::FUTEX_LOCK_PI;
+                let timeout = self.load_timeout(thread, timeout, TIMESPEC)?.map(|time| self.until_clock(is_wall, time));
+                self.lock_pi(thread, word, timeout)
+            }
+            libc::FUTEX_TRYLOCK_PI => self.try_lock_pi(thread, address)?.map_or(DONE, |_| Err(libc::EAGAIN)),
+            libc::FUTEX_UNLOCK_PI => self.unlock_pi(thread, word, address),
+            _ => Err(libc::ENOSYS),
         }
     }
 
@@ -92,41 +104,61 @@ impl<W: World> Machine<W> {
         value(woken)
     }
 
-    /// Lets at most this number of waiters wait at another address.
-    fn move_waiters(&mut self, word: Word, other: Word, most: u64) -> u64 {
-        let mut moved = 0;
-        for waiting in self.futex_waiters(word) {
-            if moved < most
-                && let State::Blocked(Wait::Futex { memory, address, .. }) = &mut self.threads[waiting].state
+    /// Wakes some waiters of the first word, and moves the next ones to the end of the queue of the second.
+    fn requeue(
+        &mut self,
+        thread: usize,
+        op: i32,
+        addresses: [Ptr; 2],
+        [woken, moved]: [u32; 2],
+        expected: u32,
+    ) -> CallResult {
+        let command = op & libc::FUTEX_CMD_MASK;
+        if woken.cast_signed() < 0 || moved.cast_signed() < 0 || !addresses[1].0.is_multiple_of(4) {
+            return Err(libc::EINVAL);
+        }
+        if command != libc::FUTEX_REQUEUE && self.load_u32(thread, addresses[0])? != expected {
+            return Err(libc::EAGAIN);
+        }
+        let [from, to] = addresses.map(|address| self.word_at(thread, address, op));
+        if command == libc::FUTEX_CMP_REQUEUE_PI {
+            return if woken == 1 { self.requeue_pi(op, [from, to], moved) } else { Err(libc::EINVAL) };
+        }
+        let mut waiters = self.futex_waiters(from, u32::MAX);
+        waiters.truncate((woken + moved) as usize);
+        for (place, &waiter) in waiters.iter().enumerate() {
+            if place < woken as usize {
+                self.wake(waiter, Next::Return(0));
+            } else if from != to
+                && let State::Blocked(Wait::Futex { memory, address, .. }) = &mut self.threads[waiter].state
             {
-                (*memory, *address) = other;
-                moved += 1;
+                (*memory, *address) = to;
+                self.threads[waiter].ticket = self.processes.new_ticket();
             }
         }
-        moved
+        value(waiters.len() as u64)
     }
 
-    /// Those who wait for a futex, in the order in which they came.
-    fn futex_waiters(&self, word: Word) -> Vec<usize> {
-        let waits = |thread: usize| {
-            matches!(self.threads[thread].state, State::Blocked(Wait::Futex { memory: m, address: a, .. })
-                if (m, a) == word)
-        };
-        let mut waiters: Vec<usize> = (0..self.threads.len()).filter(|&thread| waits(thread)).collect();
-        waiters.sort_by_key(|&thread| self.threads[thread].wait);
+    /// The threads with such a wait, by their real-time priorities and then in the order in which they came.
+    pub(super) fn waiters_by_priority(&self, is_meant: impl Fn(Wait) -> bool) -> Vec<usize> {
+        let waits = |&thread: &usize| matches!(self.threads[thread].state, State::Blocked(wait) if is_meant(wait));
+        let mut waiters: Vec<usize> = (0..self.threads.len()).filter(waits).collect();
+        waiters.sort_by_key(|&thread| (Reverse(self.threads[thread].inherited.policy[1]), self.threads[thread].ticket));
         waiters
     }
 
-    fn wake_futex(&mut self, word: Word, most: u32, mask: u32) -> u64 {
-        let mut woken = 0;
-        for thread in self.futex_waiters(word) {
-            let State::Blocked(Wait::Futex { bits, .. }) = self.threads[thread].state else { continue };
-            if woken < u64::from(most) && bits & mask != 0 {
-                self.wake(thread, Next::Return(0));
-                woken += 1;
-            }
+    pub(super) fn futex_waiters(&self, word: Word, mask: u32) -> Vec<usize> {
+        self.waiters_by_priority(|wait| matches!(wait, Wait::Futex { memory, address, bits } if (memory, address) == word && bits & mask != 0))
+    }
+
+    /// As on Linux, a count that is not positive wakes one waiter.
+    pub(super) fn wake_futex(&mut self, word: Word, most: u32, mask: u32) -> u64 {
+        let mut waiters = self.futex_waiters(word, mask);
+        waiters.truncate(most.cast_signed().max(1) as usize);
+        for &waiter in &waiters {
+            self.wake(waiter, Next::Return(0));
         }
-        woken
+        waiters.len() as u64
     }
 
     /// A thread has ended: sets its word to 0, and wakes the thread that joins it.

@@ -5,7 +5,7 @@
 
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd, Ptr};
-use crate::machine::{Answer, Machine, Wait};
+use crate::machine::{Answer, LockWait, Machine, Next, State, Wait};
 use crate::object::Kind;
 use crate::world::{Locked, World};
 
@@ -14,13 +14,43 @@ impl<W: World> Machine<W> {
         matches!(self.objects[object].kind, Kind::File(_))
     }
 
+    /// Whether a woken waiter has to let an earlier one try first. So waiters get a lock in the order of their
+    /// arrival, while a new request can still overtake them, as on Linux.
+    fn yields_to_earlier_waiter(&mut self, thread: usize) -> bool {
+        let Some(LockWait { ticket, .. }) = self.threads[thread].lock_wait else { return false };
+        let earlier = self.threads.iter().enumerate().filter_map(|(index, other)| {
+            let wait = other.lock_wait.filter(|wait| wait.ticket < ticket)?;
+            let is_due = other.state == State::Ready(Next::Call) || wait.behind.is_some();
+            is_due.then_some((wait.ticket, index))
+        });
+        let behind = earlier.max().map(|(_, index)| index);
+        self.threads[thread].lock_wait = Some(LockWait { ticket, behind });
+        behind.is_some()
+    }
+
+    /// Wakes the waiter that has let this thread try first.
+    pub(crate) fn wake_lock_waiter_behind(&mut self, thread: usize) {
+        for other in 0..self.threads.len() {
+            if self.threads[other].lock_wait.is_some_and(|wait| wait.behind == Some(thread)) {
+                self.wake(other, Next::Call);
+            }
+        }
+    }
+
     /// Turns the result of an attempt that does not block into that of the call. `is_contested` says whether other
     /// machines hold locks on the file.
-    fn after_locking(&mut self, (attempt, is_contested): (Result<u64, Errno>, bool), blocks: bool) -> CallResult {
+    fn after_locking(
+        &mut self,
+        thread: usize,
+        (attempt, is_contested): (Result<u64, Errno>, bool),
+        blocks: bool,
+    ) -> CallResult {
         match attempt {
             Ok(_) => self.wake_for_files(),
             Err(libc::EAGAIN | libc::EACCES) if blocks => {
                 self.files.awaits_foreign_lock |= is_contested;
+                let ticket = self.processes.new_ticket();
+                self.threads[thread].lock_wait.get_or_insert(LockWait { ticket, behind: None });
                 return Ok(Answer::Block(Wait::Files));
             }
             Err(errno) => return Err(errno),
@@ -30,6 +60,9 @@ impl<W: World> Machine<W> {
 
     pub(super) fn flock(&mut self, thread: usize, fd: Fd, operation: i32) -> CallResult {
         let object = self.object(thread, fd)?;
+        if self.yields_to_earlier_waiter(thread) {
+            return Ok(Answer::Block(Wait::Files));
+        }
         self.prepare_locking(thread, object)?;
         let attempt = if self.has_own_stand_in(object) {
             let arguments = [fd.register(), (operation | libc::LOCK_NB) as u64];
@@ -41,7 +74,7 @@ impl<W: World> Machine<W> {
             let foreign = foreign.into_iter().flatten().map(|lock| lock.is_exclusive).max();
             (self.try_flock(object, operation & !libc::LOCK_NB, foreign).map(|()| 0), foreign.is_some())
         };
-        self.after_locking(attempt, operation & libc::LOCK_NB == 0)
+        self.after_locking(thread, attempt, operation & libc::LOCK_NB == 0)
     }
 
     /// `flock` of a directory or an installed file. `foreign` says whether the lock of other machines is exclusive.
@@ -76,6 +109,9 @@ impl<W: World> Machine<W> {
         if !self.has_own_stand_in(object) {
             return self.load(thread, lock, size_of::<libc::flock>()).and(DONE);
         }
+        if self.yields_to_earlier_waiter(thread) {
+            return Ok(Answer::Block(Wait::Files));
+        }
         self.prepare_locking(thread, object)?;
         let at_once = match command {
             libc::F_SETLKW => libc::F_SETLK,
@@ -84,7 +120,7 @@ impl<W: World> Machine<W> {
         };
         let arguments = [fd.register(), at_once as u64, lock.0];
         let attempt = self.with_foreign_locks(object, |it| it.native_call(thread, libc::SYS_fcntl, &arguments));
-        self.after_locking(attempt, at_once != command)
+        self.after_locking(thread, attempt, at_once != command)
     }
 
     /// `F_GETLK`.

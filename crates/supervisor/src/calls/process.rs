@@ -7,6 +7,7 @@ use crate::abi::{Errno, Ptr, checked};
 use crate::debug::StopReason;
 use crate::exit::Exit;
 use crate::guest::{self, Stop};
+use crate::machine::pending::Pending;
 use crate::machine::{Answer, Machine, Next, State, Wait};
 use crate::object::Kind;
 use crate::world::World;
@@ -85,7 +86,7 @@ impl<W: World> Machine<W> {
             child => child.map_err(|errno| self.unless_shortage(errno))?,
         };
         let (id, parent) = (self.processes.new_id(), self.threads[thread].process);
-        let process = if has(libc::CLONE_THREAD) { parent } else { self.add_process(parent, (child, id), flags) };
+        let process = if has(libc::CLONE_THREAD) { parent } else { self.add_process(thread, (child, id), flags) };
         let new = self.add_thread(child, id, process, self.threads[thread].inherited.clone());
         // Linux ignores invalid pointers here.
         if has(libc::CLONE_PARENT_SETTID) {
@@ -143,8 +144,10 @@ impl<W: World> Machine<W> {
         Ok(child)
     }
 
-    fn add_process(&mut self, parent: usize, ids: (pid_t, u32), flags: i32) -> usize {
+    fn add_process(&mut self, thread: usize, ids: (pid_t, u32), flags: i32) -> usize {
+        let parent = self.threads[thread].process;
         let mut child = self.processes[parent].child(parent, ids, self.now);
+        (child.parent_thread, child.ticket) = (self.threads[thread].id, self.processes.new_ticket());
         if flags & libc::CLONE_VM == 0 {
             child.memory = self.processes.new_memory();
         }
@@ -158,6 +161,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn exit_group(&mut self, thread: usize, code: i32) -> CallResult {
         self.tell_debugger(self.threads[thread].process, Some(thread), StopReason::Exiting(code & 0xff));
+        self.abandon_mutexes(self.threads[thread].process);
         guest::go(self.threads[thread].real, 0);
         self.end_process(self.threads[thread].process, (code & 0xff) << 8);
         Ok(Answer::End)
@@ -168,6 +172,7 @@ impl<W: World> Machine<W> {
             return self.exit_group(thread, code);
         }
         let real = self.threads[thread].real;
+        self.abandon_mutexes_of(thread);
         self.clear_word(thread);
         self.remove_thread(thread);
         self.process_mut(thread).threads.retain(|&other| other != thread);
@@ -178,7 +183,34 @@ impl<W: World> Machine<W> {
                 guest::go(real, 0);
             }
         }
+        self.after_threads_ended(self.threads[thread].process, None);
         Ok(Answer::End)
+    }
+
+    /// Passes on the mutexes and the signals of the threads that a process has lost.
+    fn after_threads_ended(&mut self, process: usize, executed: Option<usize>) {
+        self.pass_on_mutexes(process, executed);
+        let it = &mut self.processes[process];
+        it.pending.keep_threads(&it.threads);
+        self.route_pending(process);
+    }
+
+    /// Releases what the former program of a thread has held, after a successful `execve`.
+    pub(super) fn leave_old_program(&mut self, thread: usize) {
+        self.threads[thread].robust_list = Ptr::NULL;
+        self.process_mut(thread).pending.discard(|signal| signal.timer.is_some());
+        self.after_threads_ended(self.threads[thread].process, Some(thread));
+        // Another of its threads may have been the first in the queue for a file lock.
+        if self.threads.iter().any(|other| other.lock_wait.is_some()) {
+            self.wake_for_files();
+        }
+    }
+
+    /// Ends a process at once. Its parent sees that this signal has killed it.
+    pub(crate) fn kill_process(&mut self, process: usize, signal: i32) {
+        self.abandon_mutexes(process);
+        guest::kill(self.processes[process].real);
+        self.end_process(process, signal);
     }
 
     /// A process has ended, or is just ending. Waits for its real threads, and notifies its parent and its children.
@@ -186,7 +218,8 @@ impl<W: World> Machine<W> {
         if self.processes[process].ended.is_some() {
             return;
         }
-        let leader = self.processes[process].real;
+        self.processes[process].is_stopped = false;
+        let (leader, stopped_jobs) = (self.processes[process].real, self.stopped_jobs());
         let mut threads = std::mem::take(&mut self.processes[process].threads);
         threads.sort_by_key(|&thread| self.threads[thread].real == leader);
         for &thread in &threads {
@@ -194,6 +227,7 @@ impl<W: World> Machine<W> {
             while !matches!(guest::wait(real), Stop::Gone(_)) {
                 guest::go(real, 0);
             }
+            self.count_processor_time(thread, false);
             self.remove_thread(thread);
         }
         if threads.iter().all(|&thread| self.threads[thread].real != leader) {
@@ -202,6 +236,9 @@ impl<W: World> Machine<W> {
         (self.processes[process].ended, self.buffering.prepared_for) = (Some(status), None);
         self.tell_debugger(process, None, StopReason::Ended(Exit::of_status(status)));
         self.processes[process].timers.clear();
+        self.processes[process].pending = Pending::default();
+        self.pass_on_mutexes(process, None);
+        self.undo_semaphores(process);
         for (_, descriptor) in std::mem::take(&mut self.processes[process].descriptors) {
             self.release(descriptor.object);
         }
@@ -209,6 +246,7 @@ impl<W: World> Machine<W> {
         self.wake_for_files();
         self.release_parent(process);
         self.hand_over_children(process);
+        self.hang_up_orphans(&stopped_jobs);
         self.notify_parent(process);
     }
 
@@ -216,7 +254,7 @@ impl<W: World> Machine<W> {
         let (reaper, id) = (self.processes.reaper_for(process), self.processes[process].id);
         let children = self.processes.existing().filter(|&it| self.processes[it].parent == Some(process));
         for child in children.collect::<Vec<usize>>() {
-            self.processes[child].parent = reaper;
+            (self.processes[child].parent, self.processes[child].ticket) = (reaper, self.processes.new_ticket());
             match (self.processes[child].ended, self.processes[child].signals.on_parent_death) {
                 (Some(_), _) => self.notify_parent(child),
                 (None, 0) => {}
@@ -229,13 +267,7 @@ impl<W: World> Machine<W> {
     fn notify_parent(&mut self, process: usize) {
         let parent = self.processes[process].parent;
         self.processes[process].is_reaped = parent.is_none_or(|parent| self.processes[parent].signals.reaps_at_once());
-        let Some(parent) = parent else { return };
-        for thread in self.processes[parent].threads.clone() {
-            if self.threads[thread].state == State::Blocked(Wait::Child) {
-                self.wake(thread, Next::Call);
-            }
-        }
-        self.send_signal(self.processes[process].id, (parent, None), libc::SIGCHLD);
+        self.report_to_parent(process, self.processes[process].ended.unwrap_or_default());
     }
 
     /// A child of `vfork` no longer needs its parent's memory.

@@ -2,7 +2,7 @@
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Ptr, SECOND, TIMESPEC, TIMEVAL, encode_time, u64s};
-use crate::machine::{Answer, Machine, Wait};
+use crate::machine::{Answer, ClockKind, Machine, Wait};
 use crate::world::World;
 
 /// The unit of `times` and of `/proc`.
@@ -17,6 +17,13 @@ const OVERSLEPT: [u64; 2] = [50_000, 2_000_000];
 const OVERSLEPT_IN_TALK: [u64; 2] = [500_000, 10_000_000];
 /// The shortest nap of that monitor. Threads that look for work take shorter ones.
 const MONITOR: u64 = 20_000;
+
+/// A `struct rusage` with this processor time, all of which counts as user time.
+pub(super) fn encode_usage(time: u64) -> Vec<u8> {
+    let mut usage = encode_time(time, TIMEVAL);
+    usage.resize(144, 0);
+    usage
+}
 
 impl<W: World> Machine<W> {
     /// What the wall clock shows.
@@ -54,33 +61,67 @@ impl<W: World> Machine<W> {
         if self.has_expired(thread, Some(time.saturating_add(overslept))) {
             DONE
         } else {
+            if self.threads[thread].is_signalled {
+                self.store_rest(thread);
+            }
             Ok(Answer::Block(Wait::Time))
         }
     }
 
-    /// The processor time of a process: a tenth of the time that has passed.
+    /// The processor time of all processes that the machine has had.
     pub(super) fn processor_time(&self) -> u64 {
-        self.now / 10
+        (0..self.processes.len()).map(|process| self.process_time(process)).sum()
     }
 
-    fn read_clock(&self, clock: i32) -> Result<u64, Errno> {
+    /// The processor time of a process: the virtual time that has passed while its threads ran or busy-waited.
+    pub(super) fn process_time(&self, process: usize) -> u64 {
+        let it = &self.processes[process];
+        it.processor_time + it.threads.iter().map(|&thread| self.threads[thread].uncounted_time(self.now)).sum::<u64>()
+    }
+
+    fn thread_time(&self, thread: usize) -> u64 {
+        self.threads[thread].processor_time + self.threads[thread].uncounted_time(self.now)
+    }
+
+    pub(super) fn named_clock(&self, thread: usize, clock: i32) -> Result<ClockKind, Errno> {
+        let process = self.threads[thread].process;
         match clock {
-            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => Ok(self.wall()),
+            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => Ok(ClockKind::Wall),
             libc::CLOCK_MONOTONIC | libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_MONOTONIC_COARSE | libc::CLOCK_BOOTTIME => {
-                Ok(self.boot())
+                Ok(ClockKind::Boot)
             }
-            // A negative number names the clock of a certain process or thread.
-            libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID | ..0 => Ok(self.processor_time()),
+            libc::CLOCK_PROCESS_CPUTIME_ID => Ok(ClockKind::Process(process)),
+            libc::CLOCK_THREAD_CPUTIME_ID => Ok(ClockKind::Thread(self.threads[thread].id)),
+            // A negative number has an inverted id, and three bits that say whether it is a process's or a thread's.
+            ..0 => match (clock & 7, !(clock >> 3)) {
+                (0..=2, id) => self.named_process(thread, id).map(ClockKind::Process).map_err(|_| libc::EINVAL),
+                (4..=6, 0) => Ok(ClockKind::Thread(self.threads[thread].id)),
+                (4..=6, id) if self.thread_of(process, id as u32).is_some() => Ok(ClockKind::Thread(id as u32)),
+                _ => Err(libc::EINVAL),
+            },
             _ => Err(libc::EINVAL),
         }
     }
 
+    pub(super) fn time_on(&self, clock: ClockKind) -> u64 {
+        match clock {
+            ClockKind::Wall => self.wall(),
+            ClockKind::Boot => self.boot(),
+            ClockKind::Process(process) => self.process_time(process),
+            ClockKind::Thread(id) => self.thread_by_id(id).map_or(0, |thread| self.thread_time(thread)),
+        }
+    }
+
+    fn read_clock(&self, thread: usize, clock: i32) -> Result<u64, Errno> {
+        Ok(self.time_on(self.named_clock(thread, clock)?))
+    }
+
     pub(super) fn clock_gettime(&mut self, thread: usize, clock: i32, to: Ptr) -> CallResult {
-        self.store(thread, to, &encode_time(self.read_clock(clock)?, TIMESPEC)).and(DONE)
+        self.store(thread, to, &encode_time(self.read_clock(thread, clock)?, TIMESPEC)).and(DONE)
     }
 
     pub(super) fn clock_getres(&mut self, thread: usize, clock: i32, to: Ptr) -> CallResult {
-        self.read_clock(clock)?;
+        self.read_clock(thread, clock)?;
         self.store_optional(thread, to, &encode_time(1, TIMESPEC)).and(DONE)
     }
 
@@ -97,22 +138,24 @@ impl<W: World> Machine<W> {
         time: Ptr,
         remaining: Ptr,
     ) -> CallResult {
-        let (time, now) = (self.load_time(thread, time, TIMESPEC)?, self.read_clock(clock)?);
+        let (time, now) = (self.load_time(thread, time, TIMESPEC)?, self.read_clock(thread, clock)?);
         let is_absolute = flags & libc::TIMER_ABSTIME != 0;
         self.threads[thread].remaining_to = if is_absolute { Ptr::NULL } else { remaining };
         self.sleep(thread, if is_absolute { time.saturating_sub(now) } else { time })
     }
 
     pub(super) fn times(&mut self, thread: usize, to: Ptr) -> CallResult {
-        self.store_optional(thread, to, &u64s(&[self.processor_time() / TICK, 0, 0, 0])).and(value(self.boot() / TICK))
+        let (own, children) = (self.process_time(self.threads[thread].process), self.process(thread).children_time);
+        self.store_optional(thread, to, &u64s(&[own / TICK, 0, children / TICK, 0])).and(value(self.boot() / TICK))
     }
 
     pub(super) fn getrusage(&mut self, thread: usize, who: i32, to: Ptr) -> CallResult {
-        if !(-1..=1).contains(&who) {
-            return Err(libc::EINVAL);
-        }
-        let mut usage = encode_time(self.processor_time(), TIMEVAL);
-        usage.resize(144, 0);
-        self.store(thread, to, &usage).and(DONE)
+        let time = match who {
+            libc::RUSAGE_SELF => self.process_time(self.threads[thread].process),
+            libc::RUSAGE_CHILDREN => self.process(thread).children_time,
+            libc::RUSAGE_THREAD => self.thread_time(thread),
+            _ => return Err(libc::EINVAL),
+        };
+        self.store(thread, to, &encode_usage(time)).and(DONE)
     }
 }

@@ -8,7 +8,8 @@ use std::rc::Rc;
 use libc::pid_t;
 use seedstorm_machine::files::{FileId, UMASK};
 
-use crate::abi::{Errno, Fd};
+use super::pending::{FAULT_SIGNALS, Pending, STOP_SIGNALS, has_signal};
+use crate::abi::{Errno, Fd, Ptr};
 
 /// The id of `init`, which adopts orphans. It has no process in the table.
 pub(crate) const INIT: u32 = 1;
@@ -20,6 +21,9 @@ pub(crate) struct Processes {
     /// The latest id of a process or thread.
     pub(crate) last_id: u32,
     last_memory: usize,
+    last_ticket: u64,
+    /// The thread that runs, or has run last.
+    pub(crate) running_thread: usize,
 }
 
 impl Deref for Processes {
@@ -38,7 +42,7 @@ impl DerefMut for Processes {
 
 impl Processes {
     pub(super) fn new() -> Self {
-        Self { all: Vec::new(), last_id: 100, last_memory: 0 }
+        Self { all: Vec::new(), last_id: 100, last_memory: 0, last_ticket: 0, running_thread: 0 }
     }
 
     pub(crate) fn new_id(&mut self) -> u32 {
@@ -50,6 +54,19 @@ impl Processes {
     pub(crate) fn new_memory(&mut self) -> usize {
         self.last_memory += 1;
         self.last_memory
+    }
+
+    /// A number that puts a thread or a process at the end of a queue.
+    pub(crate) fn new_ticket(&mut self) -> u64 {
+        self.last_ticket += 1;
+        self.last_ticket
+    }
+
+    /// Whether no member of a process group has a parent in another group of its session, such as a shell.
+    pub(crate) fn is_orphaned(&self, group: u32) -> bool {
+        let mut members = self.iter().filter(|it| it.group == group && it.ended.is_none());
+        !members
+            .any(|it| it.parent.is_some_and(|parent| self[parent].group != group && self[parent].session == it.session))
     }
 
     /// The indices of the running processes and the zombies.
@@ -83,6 +100,10 @@ pub(crate) struct Process {
     pub(crate) id: u32,
     /// `None` stands for `init`.
     pub(crate) parent: Option<usize>,
+    /// The id of the thread that has created it.
+    pub(crate) parent_thread: u32,
+    /// Its place among the children of its parent.
+    pub(crate) ticket: u64,
     /// The program that the machine has started, and from which it descends.
     pub(crate) origin: usize,
     /// The ids of its process group and its session.
@@ -95,6 +116,20 @@ pub(crate) struct Process {
     /// Whether one of them has computed for long without being in a busy loop.
     pub(crate) computes_long: bool,
     pub(crate) signals: Signals,
+    pub(crate) pending: Pending,
+    /// Whether a signal has stopped it.
+    pub(crate) is_stopped: bool,
+    /// The status of its latest stop or continuation, until its parent has waited for that.
+    pub(crate) job_status: Option<i32>,
+    /// The robust mutexes of its threads that are just ending.
+    pub(crate) abandoned: Vec<Abandoned>,
+    /// The processor time of its threads up to their last context switches, and that of its reaped descendants.
+    pub(crate) processor_time: u64,
+    pub(crate) children_time: u64,
+    /// `ITIMER_VIRTUAL` and `ITIMER_PROF`, in its processor time.
+    pub(crate) processor_alarms: [Alarm; 2],
+    /// When its running thread is next interrupted to check the timers of processor time.
+    pub(crate) next_tick: u64,
     /// The soft and hard limits that it has set, by resource.
     pub(crate) limits: BTreeMap<u32, [u64; 2]>,
     pub(crate) working_directory: String,
@@ -134,6 +169,8 @@ impl Process {
             real,
             id,
             parent: None,
+            parent_thread: 0,
+            ticket: 0,
             origin: index,
             group: id,
             session: id,
@@ -142,6 +179,14 @@ impl Process {
             threads: Vec::new(),
             computes_long: false,
             signals: Signals::new(),
+            pending: Pending::default(),
+            is_stopped: false,
+            job_status: None,
+            abandoned: Vec::new(),
+            processor_time: 0,
+            children_time: 0,
+            processor_alarms: Default::default(),
+            next_tick: 0,
             limits: BTreeMap::new(),
             working_directory: "/root".to_owned(),
             umask: UMASK,
@@ -167,7 +212,7 @@ impl Process {
     /// What a child inherits from this process, which has the index `parent`.
     pub(crate) fn child(&self, parent: usize, (real, id): (pid_t, u32), started_at: u64) -> Self {
         let (threads, computes_long, is_subreaper, alarm, timers) = Default::default();
-        let signals = Signals { senders: [0; SIGNALS], on_parent_death: 0, ..self.signals };
+        let signals = Signals { on_parent_death: 0, ..self.signals };
         let parent = Some(parent);
         Self {
             real,
@@ -176,6 +221,14 @@ impl Process {
             threads,
             computes_long,
             signals,
+            pending: Pending::default(),
+            is_stopped: false,
+            job_status: None,
+            abandoned: Vec::new(),
+            processor_time: 0,
+            children_time: 0,
+            processor_alarms: Default::default(),
+            next_tick: 0,
             started_at,
             is_subreaper,
             alarm,
@@ -209,15 +262,23 @@ pub(crate) struct Descriptor {
 /// One more than the highest number of a signal.
 pub(crate) const SIGNALS: usize = 65;
 
+/// What the delivery of a signal does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Action {
+    Handle,
+    Ignore,
+    Stop,
+    Terminate,
+    DumpCore,
+}
+
 /// What a process does with each signal. The real kernel runs the handlers.
 #[derive(Clone, Copy)]
 pub(crate) struct Signals {
     /// The address of each handler, or `SIG_DFL` or `SIG_IGN`.
     pub(crate) handlers: [u64; SIGNALS],
-    /// Whether each handler has `SA_RESTART`.
-    pub(crate) restarts: [bool; SIGNALS],
-    /// The process that has sent each signal last; 0 stands for the kernel.
-    pub(crate) senders: [u32; SIGNALS],
+    /// The `sa_flags` of each signal.
+    pub(crate) flags: [i32; SIGNALS],
     /// The signal of `PR_SET_PDEATHSIG`, or 0.
     pub(crate) on_parent_death: i32,
 }
@@ -226,28 +287,75 @@ impl Signals {
     const IGNORE: u64 = libc::SIG_IGN as u64;
 
     fn new() -> Self {
-        Self { handlers: [0; SIGNALS], restarts: [false; SIGNALS], senders: [0; SIGNALS], on_parent_death: 0 }
+        Self { handlers: [0; SIGNALS], flags: [0; SIGNALS], on_parent_death: 0 }
+    }
+
+    pub(crate) fn action(&self, signal: i32) -> Action {
+        match (self.handlers[signal as usize], signal) {
+            (Self::IGNORE, _) | (0, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT) => Action::Ignore,
+            (0, libc::SIGQUIT | libc::SIGABRT | libc::SIGXCPU | libc::SIGXFSZ) => Action::DumpCore,
+            (0, _) if has_signal(FAULT_SIGNALS, signal) => Action::DumpCore,
+            (0, _) if has_signal(STOP_SIGNALS, signal) => Action::Stop,
+            (0, _) => Action::Terminate,
+            _ => Action::Handle,
+        }
+    }
+
+    pub(crate) fn has_flag(&self, signal: i32, flag: i32) -> bool {
+        self.flags[signal as usize] & flag != 0
     }
 
     /// Whether a signal has no effect.
     pub(crate) fn ignores(&self, signal: i32) -> bool {
-        let does_nothing = matches!(signal, libc::SIGCHLD | libc::SIGURG | libc::SIGWINCH | libc::SIGCONT);
-        let handler = self.handlers[signal as usize];
-        handler == Self::IGNORE || handler == 0 && does_nothing
+        self.action(signal) == Action::Ignore
     }
 
     /// Whether children that end do not become zombies.
     pub(crate) fn reaps_at_once(&self) -> bool {
-        self.handlers[libc::SIGCHLD as usize] == Self::IGNORE
+        self.handlers[libc::SIGCHLD as usize] == Self::IGNORE || self.has_flag(libc::SIGCHLD, libc::SA_NOCLDWAIT)
+    }
+
+    /// Whether the process gets `SIGCHLD` when a child ends, or else when one stops or continues.
+    pub(crate) fn wants_sigchld(&self, has_ended: bool) -> bool {
+        self.handlers[libc::SIGCHLD as usize] != Self::IGNORE
+            && (has_ended || !self.has_flag(libc::SIGCHLD, libc::SA_NOCLDSTOP))
     }
 
     /// Applies `execve`, which removes the handlers. Ignored signals stay ignored.
     pub(super) fn execute(&mut self) {
         self.handlers.iter_mut().filter(|handler| **handler != Self::IGNORE).for_each(|handler| *handler = 0);
+        self.flags = [0; SIGNALS];
     }
 }
 
-/// The timer of a process that sends `SIGALRM`.
+/// A robust mutex that has been marked because its owner ends.
+#[derive(Clone, Copy)]
+pub(crate) struct Abandoned {
+    pub(crate) address: Ptr,
+    /// Its word before it was marked.
+    pub(crate) before: u32,
+    /// Its futex, if a waiter has to be woken.
+    pub(crate) wakes: Option<(Memory, u64)>,
+}
+
+/// The clock that a `clockid_t` names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ClockKind {
+    Wall,
+    Boot,
+    /// The processor time of the process with this index.
+    Process(usize),
+    /// The processor time of the thread with this id.
+    Thread(u32),
+}
+
+impl ClockKind {
+    pub(crate) fn is_processor_time(self) -> bool {
+        matches!(self, Self::Process(_) | Self::Thread(_))
+    }
+}
+
+/// When a timer expires.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Alarm {
     /// Counts how often it was set, so that a late event is noticed.
@@ -270,7 +378,7 @@ impl Alarm {
 /// A timer of POSIX.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timer {
-    pub(crate) is_wall: bool,
+    pub(crate) clock: ClockKind,
     pub(crate) signal: Option<i32>,
     /// The id of the thread that gets the signal, if it is a certain one.
     pub(crate) taker: Option<u32>,

@@ -7,10 +7,12 @@ use seedstorm_machine::files::FileId;
 use seedstorm_model::process::site::Site;
 
 use super::process::Memory;
+use super::semaphores::Operation;
 use super::spin::Spin;
 use crate::abi::Ptr;
 use crate::credentials::Credentials;
 use crate::guest;
+use crate::table::{self, Type};
 
 /// How often in a row a thread can poll in vain, with a timeout of zero, before it is delayed. It is then busy-waiting,
 /// and virtual time would hardly pass.
@@ -43,6 +45,13 @@ pub(crate) enum Wait {
         address: u64,
         bits: u32,
     },
+    /// For a priority-inheriting mutex, which the thread `owner` has locked.
+    PiFutex {
+        word: (Memory, u64),
+        owner: usize,
+    },
+    /// For the set of System V semaphores with this id.
+    Semaphores(i32),
     Time,
     Child,
     /// For a signal.
@@ -93,6 +102,18 @@ pub(crate) struct Thread {
     pub(crate) deadline: Option<u64>,
     /// The number of its latest wait, so that a late timeout is noticed, and who came first.
     pub(crate) wait: u64,
+    /// Its place among the waiters of a futex.
+    pub(crate) ticket: u64,
+    pub(crate) lock_wait: Option<LockWait>,
+    /// The operations of the `semop` in which it is blocked.
+    pub(crate) semaphore_operations: Vec<Operation>,
+    /// The head of the list of the robust mutexes that it has locked.
+    pub(crate) robust_list: Ptr,
+    /// Whether it is ready but in no run queue, because its process is stopped.
+    pub(super) is_held: bool,
+    /// Its processor time up to its last context switch, and the time of that if it has been running since.
+    pub(crate) processor_time: u64,
+    pub(super) running_since: Option<u64>,
     /// Where to write a zero when it ends.
     pub(crate) clear_at_end: Ptr,
     /// The child that borrows its memory.
@@ -153,6 +174,14 @@ impl Inherited {
     }
 }
 
+/// The place of a thread among those that wait for file locks.
+#[derive(Clone, Copy)]
+pub(crate) struct LockWait {
+    pub(crate) ticket: u64,
+    /// The earlier waiter that has to try its lock before this one does.
+    pub(crate) behind: Option<usize>,
+}
+
 /// An `open` of a named pipe that waits for the other end.
 #[derive(Clone, Copy)]
 pub(crate) struct Opening {
@@ -176,6 +205,13 @@ impl Thread {
             state: State::Ready(Next::Run),
             deadline: None,
             wait: 0,
+            ticket: 0,
+            lock_wait: None,
+            semaphore_operations: Vec::new(),
+            robust_list: Ptr::NULL,
+            is_held: false,
+            processor_time: 0,
+            running_since: None,
             clear_at_end: Ptr::NULL,
             born: 0,
             sync: None,
@@ -212,12 +248,48 @@ impl Thread {
     /// Forgets how far its system call has come.
     pub(crate) fn end_call(&mut self) {
         (self.deadline, self.sync, self.written, self.opening) = (None, None, 0, None);
+        self.lock_wait = None;
+    }
+
+    /// The processor time that it has used since its last context switch.
+    pub(crate) fn uncounted_time(&self, now: u64) -> u64 {
+        self.running_since.map_or(0, |since| now.saturating_sub(since))
+    }
+
+    /// The signals that its system call waits for, if that names them and has no result yet.
+    pub(crate) fn awaited_signals(&self) -> Option<u64> {
+        self.awaits.filter(|_| matches!(self.state, State::Blocked(_) | State::Ready(Next::Call)))
+    }
+
+    /// The operation without its flags, if its system call is `futex`.
+    pub(crate) fn futex_command(&self) -> Option<i32> {
+        (self.call_number() == libc::SYS_futex).then(|| self.call_arguments()[1] as i32 & libc::FUTEX_CMD_MASK)
+    }
+
+    /// Whether its blocked system call fails with `EINTR` after `SIGSTOP` and `SIGCONT`, as `signal(7)` lists them.
+    pub(crate) fn fails_after_stop(&self) -> bool {
+        match self.call_number() {
+            libc::SYS_rt_sigtimedwait | libc::SYS_semop | libc::SYS_semtimedop => true,
+            libc::SYS_epoll_wait | libc::SYS_epoll_pwait | libc::SYS_epoll_pwait2 => true,
+            // A call on a descriptor has a deadline only by the timeout of a socket.
+            number => {
+                let row = table::row(number).filter(|row| row.restarts);
+                let has_descriptor = row.is_some_and(|row| matches!(row.arguments.first(), Some((_, Type::Fd))));
+                has_descriptor && self.deadline.is_some() && self.written == 0
+            }
+        }
     }
 
     /// What its system call returns if a signal ends the wait; `None` if the call begins again.
     pub(crate) fn interrupted(&self) -> Option<i64> {
         if self.written > 0 {
             return Some(self.written as i64);
+        }
+        if matches!(
+            self.futex_command(),
+            Some(libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2 | libc::FUTEX_WAIT_REQUEUE_PI)
+        ) {
+            return None;
         }
         (!self.restarts || self.deadline.is_some()).then_some(-i64::from(libc::EINTR))
     }

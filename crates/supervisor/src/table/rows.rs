@@ -155,8 +155,14 @@ emulated {
     shmat(id: Int, address: Ptr, flags: Flags) => m.shmat(t, id, address, flags);
     shmdt(address: Ptr) => m.shmdt(t, address);
     shmctl(id: Int, command: Int, buffer: Ptr) => m.shmctl(t, id, command, buffer);
+    semget(key: Uint, count: Uint, flags: Flags) => m.semget(t, key, count, flags);
+    semop(id: Int, operations: Ptr, count: Uint) => m.semop(t, id, (operations, count), Ptr::NULL);
+    semtimedop(id: Int, operations: Ptr, count: Uint, timeout: Ptr) => m.semop(t, id, (operations, count), timeout);
+    semctl(id: Int, index: Uint, command: Int, argument: Ptr) => m.semctl(t, (id, index), command, argument);
+    set_robust_list(head: Ptr, size: Size) => m.set_robust_list(t, head, size);
+    get_robust_list(id: Int, head: Ptr, size: Ptr) => m.get_robust_list(t, id, [head, size]);
     futex(word: Ptr, operation: Flags, expected: Uint, timeout: Ptr, other: Ptr, last: Uint) [restarts, buffered]
-        "Priority inheritance is not supported." => m.futex(t, operation, [word, other], [expected, last], timeout);
+        "Priorities only decide the order of waiters." => m.futex(t, operation, [word, other], [expected, last], timeout);
 
     // Sockets
     socket(family: Int, kind: Flags, protocol: Int) "There are TCP, UDP, Unix and `NETLINK_ROUTE` sockets."
@@ -202,22 +208,27 @@ emulated {
         => m.select(t, count, [read, write, except], (timeout, TIMESPEC), mask);
 
     // Time
-    clock_gettime(clock: Int, time: Ptr) "Processor time is a tenth of virtual time." => m.clock_gettime(t, clock, time);
+    clock_gettime(clock: Int, time: Ptr) "Processor time counts system calls, clock readings and busy-waiting, but no computation."
+        => m.clock_gettime(t, clock, time);
     clock_getres(clock: Int, time: Ptr) => m.clock_getres(t, clock, time);
     gettimeofday(time: Ptr, zone: Ptr) => m.store_optional(t, time, &encode_time(m.wall(), TIMEVAL)).and(DONE);
     time(seconds: Ptr) => m.time(t, seconds);
-    times(buffer: Ptr) "Processor time is a tenth of virtual time." => m.times(t, buffer);
-    getrusage(who: Int, usage: Ptr) "Processor time is a tenth of virtual time." => m.getrusage(t, who, usage);
+    times(buffer: Ptr) "Processor time counts system calls, clock readings and busy-waiting, but no computation."
+        => m.times(t, buffer);
+    getrusage(who: Int, usage: Ptr) "Processor time counts system calls, clock readings and busy-waiting, but no computation."
+        => m.getrusage(t, who, usage);
     nanosleep(time: Ptr, remaining: Ptr) => m.clock_nanosleep(t, libc::CLOCK_MONOTONIC, 0, time, remaining);
     clock_nanosleep(clock: Int, flags: Flags, time: Ptr, remaining: Ptr) => m.clock_nanosleep(t, clock, flags, time, remaining);
     alarm(seconds: Uint) => m.alarm(t, seconds);
-    setitimer(which: Int, new: Ptr, old: Ptr) "Timers of processor time cannot be set." => m.setitimer(t, which, new, old);
+    setitimer(which: Int, new: Ptr, old: Ptr) "Processor time counts system calls, clock readings and busy-waiting, but no computation."
+        => m.setitimer(t, which, new, old);
     getitimer(which: Int, current: Ptr) => m.getitimer(t, which, current);
-    timer_create(clock: Int, event: Ptr, id: Ptr) "Timers of processor time cannot be set." => m.timer_create(t, clock, event, id);
+    timer_create(clock: Int, event: Ptr, id: Ptr) "Processor time counts system calls, clock readings and busy-waiting, but no computation."
+        => m.timer_create(t, clock, event, id);
     timer_settime(id: Int, flags: Flags, new: Ptr, old: Ptr) => m.timer_settime(t, id, flags, new, old);
     timer_gettime(id: Int, current: Ptr) => m.timer_gettime(t, id, current);
     timer_getoverrun(id: Int) => value(m.timer(t, id)?.overrun.into());
-    timer_delete(id: Int) => m.process_mut(t).timers.remove(&id).map_or(Err(libc::EINVAL), |_| DONE);
+    timer_delete(id: Int) => m.timer_delete(t, id);
     timerfd_create(clock: Int, flags: Flags) => m.timerfd_create(t, clock, flags);
     timerfd_settime(fd: Fd, flags: Flags, new: Ptr, old: Ptr) => m.timerfd_settime(t, fd, flags, new, old);
     timerfd_gettime(fd: Fd, current: Ptr) => m.timerfd_gettime(t, fd, current);
@@ -250,17 +261,19 @@ emulated {
     personality(persona: Uint) "It cannot be changed." => if matches!(persona, 0 | u32::MAX) { DONE } else { Err(libc::EINVAL) };
 
     // Signals
-    rt_sigaction(signal: Int, new: Ptr, old: Ptr, size: Size) => m.sigaction(t, signal, new);
-    rt_sigpending(set: Ptr, size: Size) => NATIVE;
-    rt_sigsuspend(mask: Ptr, size: Size) => m.sigsuspend(t, mask);
-    rt_sigtimedwait(set: Ptr, info: Ptr, timeout: Ptr, size: Size) => m.sigtimedwait(t, set, info, timeout);
+    rt_sigaction(signal: Int, new: Ptr, old: Ptr, size: Size) => m.sigaction(t, signal, new, size);
+    rt_sigpending(set: Ptr, size: Size) => m.sigpending(t, set, size);
+    rt_sigsuspend(mask: Ptr, size: Size) => m.sigsuspend(t, mask, size);
+    rt_sigtimedwait(set: Ptr, info: Ptr, timeout: Ptr, size: Size) => m.sigtimedwait(t, (set, size), info, timeout);
     pause() => Ok(Answer::Block(Wait::Signal));
-    kill(which: Int, signal: Int) "Processes cannot be stopped." => m.kill_processes(t, which, signal);
-    tgkill(process: Int, id: Int, signal: Int) => m.kill_thread(t, Some(process), id, signal);
-    tkill(id: Int, signal: Int) => m.kill_thread(t, None, id, signal);
-    pidfd_send_signal(fd: Fd, signal: Int, info: Ptr, flags: Flags) => m.pidfd_send_signal(t, fd, signal);
-    signalfd(fd: Fd, mask: Ptr, size: Size) => m.signalfd(t, fd, mask, 0);
-    signalfd4(fd: Fd, mask: Ptr, size: Size, flags: Flags) => m.signalfd(t, fd, mask, flags);
+    kill(which: Int, signal: Int) => m.kill_processes(t, which, signal);
+    tgkill(process: Int, id: Int, signal: Int) => m.kill_thread(t, (Some(process), id), signal, None);
+    tkill(id: Int, signal: Int) => m.kill_thread(t, (None, id), signal, None);
+    rt_sigqueueinfo(process: Int, signal: Int, info: Ptr) => m.sigqueue(t, process, signal, info);
+    rt_tgsigqueueinfo(process: Int, id: Int, signal: Int, info: Ptr) => m.kill_thread(t, (Some(process), id), signal, Some(info));
+    pidfd_send_signal(fd: Fd, signal: Int, info: Ptr, flags: Flags) => m.pidfd_send_signal(t, fd, signal, info, flags);
+    signalfd(fd: Fd, mask: Ptr, size: Size) => m.signalfd(t, fd, (mask, size), 0);
+    signalfd4(fd: Fd, mask: Ptr, size: Size, flags: Flags) => m.signalfd(t, fd, (mask, size), flags);
 
     // Users and capabilities
     getuid() => value(m.credentials(t).user.real.into());
@@ -300,10 +313,10 @@ emulated {
     getcpu(processor: Ptr, node: Ptr) => m.store_optional(t, processor, &[0; 4]).and(m.store_optional(t, node, &[0; 4])).and(DONE);
     getrlimit(resource: Uint, old: Ptr) => m.prlimit(t, 0, resource, [Ptr::NULL, old]);
     setrlimit(resource: Uint, new: Ptr)
-        "`NOFILE`, `NPROC` and `FSIZE` are enforced, and `AS` for each large mapping. The others are only remembered."
+        "`NOFILE`, `NPROC`, `SIGPENDING` and `FSIZE` are enforced, and `AS` for each large mapping. The others are only remembered."
         => m.prlimit(t, 0, resource, [new, Ptr::NULL]);
     prlimit64(id: Int, resource: Uint, new: Ptr, old: Ptr)
-        "`NOFILE`, `NPROC` and `FSIZE` are enforced, and `AS` for each large mapping. The others are only remembered."
+        "`NOFILE`, `NPROC`, `SIGPENDING` and `FSIZE` are enforced, and `AS` for each large mapping. The others are only remembered."
         => m.prlimit(t, id, resource, [new, old]);
 
     // The machine
@@ -316,7 +329,6 @@ native {
     munmap(address: Ptr, length: Size);
     mprotect(address: Ptr, length: Size, protection: Flags);
     arch_prctl(option: Flags, address: Ptr);
-    set_robust_list(head: Ptr, size: Size);
     rt_sigprocmask(how: Int, new: Ptr, old: Ptr, size: Size);
     rt_sigreturn();
     sigaltstack(new: Ptr, old: Ptr);
