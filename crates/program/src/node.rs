@@ -429,6 +429,7 @@ impl Process for Node {
     fn leave_behind(&mut self, now: MonotonicTime, disk: &mut Files) {
         if let Role::Server(server) = &mut self.role {
             disk.held_ports = server.running().sockets().held_after_kill(now.0);
+            server.running().abandon_mutexes(disk);
         }
     }
 

@@ -19,7 +19,7 @@ use seedstorm_machine::files::{Change, Files, LostPage, Tree};
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
 use seedstorm_model::process::os::{Condition, Conditions, Strike};
-use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
+use seedstorm_model::process::{DiskError, Durable, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_search::route::Passage;
@@ -395,6 +395,7 @@ impl Server {
         self.state.inquiries = Inquiry::all(&self.state.program.questions, now);
         self.state.commands.kill(None, &mut self.machine);
         (self.state.is_stopped, self.state.user_command) = (false, None);
+        self.machine.abandon_all_mutexes();
         // Children may have outlived it, with their sockets.
         self.machine.kill();
         let empty = NodeWorld::new((NodeId(0), 0), 0, Tree::default());
@@ -420,6 +421,18 @@ impl Server {
         self.state.may_have_lost = true;
         if let Some((sync, error)) = self.state.syncs.fail(failed, error, now) {
             self.machine.world.end_sync(sync, error);
+        }
+    }
+
+    /// Writes to the disk that the owners of robust mutexes have died. The programs are about to be killed.
+    pub(crate) fn abandon_mutexes(&mut self, disk: &mut Files) {
+        let earlier = self.machine.world.changes.len();
+        self.machine.abandon_all_mutexes();
+        for (change, _) in self.machine.world.changes.drain(earlier..) {
+            // The creation of the file may still be on its way to the disk.
+            if matches!(&change, Change::Write { file, .. } if disk.seen.data.contains_key(file)) {
+                disk.apply(change);
+            }
         }
     }
 

@@ -20,6 +20,7 @@ pub(crate) enum Capability {
     Setuid = 7,
     Setpcap = 8,
     NetRaw = 13,
+    IpcOwner = 15,
     SysChroot = 18,
     SysAdmin = 21,
     SysNice = 23,

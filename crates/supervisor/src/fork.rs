@@ -13,8 +13,6 @@ use crate::guest::{
 };
 use crate::pages::{self, PLACE, Pages, REMOTE_CODE};
 
-/// Signals from this one on wait in a queue, as often as they were sent.
-const FIRST_QUEUED: u32 = 32;
 
 // Makes a call, and stops at another one with the result as its argument.
 global_asm!(
@@ -194,8 +192,7 @@ impl ThreadImage {
 
     /// Whether a signal waits for a stopped thread that a copy would not get in the same way.
     pub(crate) fn awaits_signal(thread: pid_t, is_at_call: bool) -> bool {
-        let pending = guest::pending_signals(thread);
-        pending >> (FIRST_QUEUED - 1) != 0 || !is_at_call && pending & !blocked_signals(thread) != 0
+        !is_at_call && guest::pending_signals(thread) & !blocked_signals(thread) != 0
     }
 
     /// Makes the remote thread that it was taken from what it was before.
@@ -214,7 +211,9 @@ impl ThreadImage {
         unsafe { libc::ptrace(libc::PTRACE_SETREGSET, new.0, NT_X86_XSTATE, &raw const part) };
         let signals = |mask: u64| (1..=64).filter(move |number| mask >> (number - 1) & 1 != 0);
         signals(self.pending[0]).for_each(|number| _ = signal(process, new.0, number));
-        signals(self.pending[1]).for_each(|number| _ = signal_process(process, number));
+        if new.0 == process {
+            signals(self.pending[1]).for_each(|number| _ = signal_process(process, number));
+        }
         self.give_back(new);
     }
 }

@@ -14,24 +14,29 @@ mod limits;
 mod memory;
 mod native;
 mod objects;
+pub(crate) mod pending;
 mod preempt;
 mod preload;
 mod process;
 mod programs;
 mod run;
 mod scheduler;
+pub(crate) mod semaphores;
 mod snapshot;
 mod spin;
+mod switch;
 mod thread;
 mod traced;
 mod visitors;
 
 pub use busy::{EndlessLoop, Work};
-pub(crate) use process::{Alarm, Descriptor, INIT, Memory, Process, SIGNALS, Segment, Timer, View};
+pub(crate) use process::{
+    Abandoned, Action, Alarm, ClockKind, Descriptor, INIT, Memory, Process, SIGNALS, Segment, Timer, View,
+};
 pub use programs::{Helper, Session};
 pub(crate) use scheduler::Event;
 pub use snapshot::Snapshot;
-pub(crate) use thread::{Answer, Inherited, Next, Opening, POLLS_WITHOUT_DELAY, State, Thread, Wait};
+pub(crate) use thread::{Answer, Inherited, LockWait, Next, Opening, POLLS_WITHOUT_DELAY, State, Thread, Wait};
 pub use visitors::UserCommand;
 
 use std::collections::BTreeMap;
@@ -87,6 +92,7 @@ pub struct Machine<W: World> {
     pub(crate) owner: [u32; 2],
     /// System V shared memory, by id.
     pub(crate) segments: BTreeMap<usize, Segment>,
+    pub(crate) semaphores: semaphores::Semaphores,
     pub(crate) preload: Preload,
     pub(crate) buffering: Buffering,
     /// How many bytes its programs have printed.
@@ -143,6 +149,7 @@ impl<W: World> Machine<W> {
             usage: Usage::new(),
             owner: command.owner(),
             segments: BTreeMap::new(),
+            semaphores: semaphores::Semaphores::default(),
             preload: Preload::default(),
             buffering: Buffering::new(pages),
             printed: 0,
@@ -245,7 +252,7 @@ impl<W: World> Machine<W> {
             let stopped = self.scheduler.ready.iter().position(|&it| Some(it) == self.scheduler.stopped_thread);
             let choice = stopped.unwrap_or_else(|| (self.world.random() % self.scheduler.ready.len() as u64) as usize);
             let thread = self.scheduler.ready.swap_remove(choice);
-            self.run_thread(thread);
+            self.switch_to(thread);
             self.scheduler.stopped_thread = self.scheduler.must_stop.then_some(thread);
             if let Some(unknown) = self.fatal.take() {
                 return Err(unknown);
@@ -303,7 +310,8 @@ impl<W: World> Machine<W> {
                     && self.is_waiting(thread, wait)
                 {
                     let next = match what {
-                        Wait::Futex { .. } => Next::Return(-i64::from(libc::ETIMEDOUT)),
+                        Wait::Futex { .. } | Wait::PiFutex { .. } => Next::Return(-i64::from(libc::ETIMEDOUT)),
+                        Wait::Semaphores(_) => Next::Return(-i64::from(libc::EAGAIN)),
                         Wait::Time | Wait::Vfork(_) => Next::Return(0),
                         Wait::Files | Wait::Child | Wait::Disk | Wait::Signal => Next::Call,
                     };
@@ -313,6 +321,8 @@ impl<W: World> Machine<W> {
             Event::Timer { object, set } => self.expire(object, set),
             Event::Alarm { process, set } => self.ring(process, set),
             Event::Interval { process, id, set } => self.end_interval(process, id, set),
+            // It only causes a context switch, which checks the timers of processor time.
+            Event::Tick => {}
         }
     }
 

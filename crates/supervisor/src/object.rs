@@ -266,7 +266,6 @@ pub(crate) enum Kind {
     },
     SignalFd {
         mask: u64,
-        waiting: VecDeque<i32>,
     },
     Inotify(Inotify),
     /// One end of a named pipe. Its data is in [`Fifo`].

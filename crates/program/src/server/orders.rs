@@ -54,6 +54,7 @@ impl Server {
         };
         self.state.inquiries.iter_mut().for_each(|inquiry| inquiry.withdraw(&mut self.machine));
         self.state.commands.kill(None, &mut self.machine);
+        self.machine.abandon_all_mutexes();
         self.machine.kill();
         (self.state.ended, self.state.is_stopped) = (None, true);
         self.machine.world.log.facts.push(Event::Exited(ended.end).into());

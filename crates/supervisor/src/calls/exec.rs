@@ -88,6 +88,7 @@ impl<W: World> Machine<W> {
             Executable::Path(path) => (None, path),
         };
         let result = self.place_arguments(thread, &path, if scripts > 0 { &words } else { &[] }, arguments);
+        self.abandon_mutexes(self.threads[thread].process);
         match result.and_then(|[path, arguments]| self.execute_natively(thread, [path, arguments, environment.0])) {
             Ok(Stop::Gone(status)) => {
                 self.end_process(self.threads[thread].process, status);
@@ -95,6 +96,7 @@ impl<W: World> Machine<W> {
             }
             Ok(_) => self.become_only_thread(thread),
             Err(errno) => {
+                self.keep_mutexes(thread);
                 copy.into_iter().for_each(|fd| _ = self.native_call(thread, libc::SYS_close, &[fd]));
                 return Err(self.unless_shortage(errno));
             }
@@ -108,6 +110,7 @@ impl<W: World> Machine<W> {
             self.threads[thread].inherited.credentials.gain(capabilities, at_most);
         }
         self.process_mut(thread).executable = found.path;
+        self.leave_old_program(thread);
         NATIVE
     }
 

@@ -288,10 +288,7 @@ impl<W: World> Machine<W> {
             }
             Kind::TimerFd { expired, .. } => std::mem::take(expired).to_le_bytes().to_vec(),
             Kind::SignalFd { .. } if most < size_of::<libc::signalfd_siginfo>() => return Err(libc::EINVAL.into()),
-            Kind::SignalFd { waiting, .. } => {
-                let signal = waiting.pop_front().ok_or(Failure::Wait)?;
-                self.signalfd_info(thread, signal)
-            }
+            &mut Kind::SignalFd { mask } => self.read_signals(thread, mask, most).ok_or(Failure::Wait)?,
             Kind::Null | Kind::Reports(_) => Vec::new(),
             Kind::Zero => vec![0; most],
             Kind::Random => self.random_bytes(thread, most),

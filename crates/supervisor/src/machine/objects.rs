@@ -59,7 +59,7 @@ impl<W: World> Machine<W> {
             }
             Kind::EventFd { value, .. } => when(*value < u64::MAX - 1, EPOLLOUT) | when(*value > 0, EPOLLIN),
             Kind::TimerFd { expired, .. } => when(*expired > 0, EPOLLIN),
-            Kind::SignalFd { waiting, .. } => when(!waiting.is_empty(), EPOLLIN),
+            Kind::SignalFd { mask } => when(self.can_read_signals(*mask), EPOLLIN),
             Kind::Netlink(answers) => EPOLLOUT | when(!answers.is_empty(), EPOLLIN),
             Kind::Inotify(watcher) => when(!watcher.events.is_empty(), EPOLLIN),
             Kind::Output | Kind::Captured(_) => EPOLLOUT,

@@ -22,7 +22,7 @@ impl<W: World> Machine<W> {
         if self.preload.has_loader {
             (self.preload.is_active, self.scheduler.turn_ends) = (true, u64::MAX);
             let first = self.scheduler.ready.pop().expect("it has had no turn");
-            self.run_thread(first);
+            self.switch_to(first);
             self.preload.is_active = false;
         }
         !self.preload.has_read_clock && self.fatal.is_none() && self.ended().is_none()
@@ -56,7 +56,7 @@ impl<W: World> Machine<W> {
             libc::SYS_newfstatat => is_open && self.load_path(index, Ptr(r.rsi)).is_ok_and(|path| path.is_empty()),
             libc::SYS_mmap => r.r10 as i32 & libc::MAP_TYPE == libc::MAP_PRIVATE,
             libc::SYS_read | libc::SYS_pread64 | libc::SYS_fstat | libc::SYS_close => is_open,
-            libc::SYS_set_tid_address | libc::SYS_rseq => true,
+            libc::SYS_set_tid_address | libc::SYS_set_robust_list | libc::SYS_rseq => true,
             _ => false,
         }
     }

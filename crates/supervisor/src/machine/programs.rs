@@ -215,8 +215,7 @@ impl<W: World> Machine<W> {
         for process in 0..self.processes.len() {
             if self.processes[process].ended.is_none() && is_meant(&self.processes[process]) {
                 self.tell_debugger(process, None, StopReason::Killed);
-                guest::kill(self.processes[process].real);
-                self.end_process(process, libc::SIGKILL);
+                self.kill_process(process, libc::SIGKILL);
             }
         }
     }

@@ -17,6 +17,7 @@ pub(crate) enum Event {
     Timer { object: usize, set: u64 },
     Alarm { process: usize, set: u64 },
     Interval { process: usize, id: i32, set: u64 },
+    Tick,
 }
 
 /// A fault lets a thread stand still.

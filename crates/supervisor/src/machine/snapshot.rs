@@ -118,6 +118,7 @@ impl<W: World + Clone> Machine<W> {
             files: self.files.with_contents(contents.collect::<Result<_, String>>()?),
             root: self.root.clone(),
             segments: self.segments.clone(),
+            semaphores: self.semaphores.clone(),
             fatal: None,
             attachment: None,
             affinity: None,

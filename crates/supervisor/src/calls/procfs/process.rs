@@ -171,6 +171,7 @@ impl<W: World> Machine<W> {
         let (it, own) = (&self.processes[index], thread.map(|thread| &self.threads[thread]));
         let state = match own.map(|thread| thread.state) {
             None => "Z (zombie)",
+            Some(_) if it.is_stopped => "T (stopped)",
             Some(State::Blocked(_)) if thread != Some(reader) => "S (sleeping)",
             Some(_) => "R (running)",
         };
@@ -200,7 +201,7 @@ impl<W: World> Machine<W> {
     ) -> String {
         let started_at = task.process.map(|process| self.processes[process].started_at);
         let started = started_at.map_or(0, |at| self.boot().saturating_sub(self.now.saturating_sub(at)) / TICK);
-        let used = started_at.map_or(0, |at| self.processor_time().saturating_sub(at / 10) / TICK);
+        let used = task.process.map_or(0, |process| self.process_time(process) / TICK);
         let nice = task.thread.map_or(0, |thread| self.threads[thread].inherited.nice);
         format!(
             "{id} ({name}) {} {parent} {group} {session} 0 -1 0 0 0 0 0 {used} 0 0 0 {} {nice} {threads} 0 {started} {} {} {} \
@@ -237,7 +238,8 @@ impl<W: World> Machine<W> {
              RssFile:\t0 kB\nRssShmem:\t0 kB\nVmData:\t{RESIDENT} kB\nVmStk:\t132 kB\nVmSwap:\t0 kB\nThreads:\t{threads}\n",
             owner.map_or(0o22, |process| process.umask)
         );
-        let signals = [("SigPnd", 0), ("ShdPnd", 0), ("SigBlk", blocked), ("SigIgn", ignored), ("SigCgt", caught)];
+        let [own, all] = [task.thread, None].map(|thread| owner.map_or(0, |it| it.pending.set_of(thread)));
+        let signals = [("SigPnd", own), ("ShdPnd", all), ("SigBlk", blocked), ("SigIgn", ignored), ("SigCgt", caught)];
         let capabilities = [
             ("CapInh", it.inheritable),
             ("CapPrm", it.permitted),
