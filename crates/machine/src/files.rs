@@ -6,12 +6,14 @@ mod calls;
 mod change;
 mod damage;
 mod data;
+mod deleted;
 mod export;
 mod inode;
 mod journal;
 mod losses;
 mod names;
 mod page_cache;
+mod pages;
 mod path_text;
 mod power_failure;
 mod preview;
@@ -31,10 +33,11 @@ use seedstorm_model::process::{Damage, Durable, RandomSource};
 use crate::net::HeldPorts;
 pub use change::{Change, WHOLE_FILE};
 pub use data::{DISK, Data, LARGEST};
+use deleted::Deleted;
 pub use export::names_below;
 pub use inode::{
     BLOCK, FileId, FileKind, FileTime, INSTALLED_AT, OWNER, Status, Times, UMASK, User, inode_of, inode_of_path,
-    timespec,
+    is_initial_time, mounted_time, timespec,
 };
 use journal::Journal;
 use page_cache::PageCache;
@@ -42,7 +45,7 @@ pub use path_text::{decode_path, encode_path};
 pub use preview::Observations;
 pub use resolve::{Found, Last, Mounted};
 pub use sync::LostPage;
-pub use tree::{Tree, folder_of, is_in, renamed};
+pub use tree::{Tree, Usage, exchanged, folder_of, is_in, renamed};
 
 /// The files of a node.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
@@ -51,6 +54,7 @@ pub struct Files {
     durable: Tree,
     journal: Journal,
     cache: PageCache,
+    deleted: Deleted,
     /// The pages that a failed sync has marked clean, by file and offset.
     lost: BTreeSet<(FileId, u64)>,
     /// Overwrites with `O_DIRECT`, which are in the cache of the disk itself.
@@ -83,9 +87,11 @@ impl Debug for Files {
                 files.entry(&format_args!("{path}"), &format_args!("a link to {target}"));
             }
             let Some(data) = self.seen.data.get(file) else { continue };
-            let written = data.written();
-            let end = String::from_utf8_lossy(&written[written.len().saturating_sub(SHOWN_BYTES)..]);
-            let dots = if written.len() > SHOWN_BYTES { "…" } else { "" };
+            let hidden = data.written_length().saturating_sub(SHOWN_BYTES as u64);
+            let mut end = vec![0; (data.written_length() - hidden) as usize];
+            data.read(hidden, &mut end);
+            let end = String::from_utf8_lossy(&end);
+            let dots = if hidden > 0 { "…" } else { "" };
             let is_text = !end.contains(|char: char| char.is_control() && !char.is_whitespace());
             let content = if is_text && place < SHOWN_TEXTS { format!(": {dots}{end:?}") } else { String::new() };
             files.entry(&format_args!("{path}"), &format_args!("{} bytes{content}", data.len()));
@@ -123,7 +129,9 @@ impl Files {
     fn journal_change(&mut self, change: &Change) {
         let mut data_first = None;
         match *change {
-            Change::Create { file, ref kind, mode, time, .. } => self.durable.add_inode(file, kind, mode, time),
+            Change::Create { ref path, file, ref kind, mode, time } => {
+                self.durable.add_inode(path, file, kind, mode, time);
+            }
             // Linux creates a file together with its owner.
             Change::SetOwner { file, .. } if self.journal.has_just_created(file) => return self.durable.apply(change),
             // These two are the heuristics of the mount option `auto_da_alloc`.
@@ -167,6 +175,7 @@ impl Durable for Files {
             Change::Sync { file: None } => return self.sync_names(None),
             Change::SyncDirectory { path } => return self.sync_names(Some(path)),
             Change::SyncAll => return self.sync_all(),
+            Change::Free { file } => return self.free(file),
             Change::Direct { file, range } => return self.direct.push((file, range)),
             Change::Write { file, at, ref data, time } => {
                 self.seen.apply(&change);
@@ -198,7 +207,7 @@ impl Durable for Files {
     fn lose_cache(&mut self, _by_file: bool, keep: &mut dyn FnMut(u64) -> u64) {
         self.keep_some(keep);
         let mut durable = std::mem::take(&mut self.durable);
-        durable.names.retain(|path| path == IN_MEMORY || !is_in(path, IN_MEMORY));
+        durable.names.take_below(IN_MEMORY);
         durable.drop_nameless();
         *self = Self { seen: durable.clone(), durable, clock: self.clock, ..Self::default() };
     }

@@ -141,6 +141,33 @@ impl Tree {
         Ok(Some(Change::Rename { from: from.path.clone(), to: to.path.clone(), time }))
     }
 
+    /// `renameat2` with `RENAME_EXCHANGE`. Nothing changes if both names are those of one file.
+    ///
+    /// # Errors
+    /// One is missing or contains the other, or a directory cannot be written.
+    pub fn exchange(&self, one: &Found, other: &Found, time: FileTime) -> Result<Option<Change>, c_int> {
+        if [one, other].iter().any(|it| it.has_dots || it.path == "/") {
+            return Err(EBUSY);
+        }
+        let both = [(one, one.existing()?), (other, other.existing()?)];
+        if both.iter().any(|&(at, file)| at.has_slash && !self.is_folder(file)) {
+            return Err(ENOTDIR);
+        }
+        if one.file == other.file {
+            return Ok(None);
+        }
+        if is_in(&one.path, &other.path) || is_in(&other.path, &one.path) {
+            return Err(EINVAL);
+        }
+        for (at, file) in both {
+            self.allow_in(&at.user, folder_of(&at.path), W_OK)?;
+            if self.is_folder(file) && folder_of(&one.path) != folder_of(&other.path) {
+                self.allow_as(&at.user, file, W_OK)?;
+            }
+        }
+        Ok(Some(Change::Exchange { paths: [one.path.clone(), other.path.clone()], time }))
+    }
+
     /// `mknod`.
     ///
     /// # Errors

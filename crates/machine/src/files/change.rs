@@ -2,15 +2,16 @@
 //! survive a power failure together with what they tell about.
 
 use std::fmt::{self, Debug};
+use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-use super::inode::{FileId, FileKind, FileTime};
+use super::inode::{FileId, FileKind, FileTime, INSTALLED_AT, is_initial_time};
 
 /// The range of all bytes of a file.
 pub const WHOLE_FILE: [u64; 2] = [0, u64::MAX];
 
 /// One change.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum Change {
     /// Creates a file, a folder or a symbolic link.
     Create {
@@ -174,6 +175,62 @@ pub enum Change {
         /// The time that it has.
         time: FileTime,
     },
+    /// Exchanges two names in one step. Neither is inside the other.
+    Exchange {
+        /// The names, from the root.
+        paths: [String; 2],
+        /// When it happens.
+        time: FileTime,
+    },
+    /// Frees a file that has no name, and that no program has open.
+    Free {
+        /// The file.
+        file: FileId,
+    },
+    /// Frees the blocks of a range that has been overwritten with zeros.
+    Deallocate {
+        /// The file.
+        file: FileId,
+        /// The first byte, and the one after the last.
+        range: [u64; 2],
+    },
+}
+
+/// The digest of a run includes this hash. It leaves out the time that a copy takes over from a mounted file, because
+/// the order of those times differs between checkouts.
+impl Hash for Change {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let fixed = |time: FileTime| if is_initial_time(time) { INSTALLED_AT } else { time };
+        std::mem::discriminant(self).hash(state);
+        match self {
+            Self::Create { path, file, kind, mode, time } => (path, file, kind, mode, time).hash(state),
+            Self::Link { path, file, time } => (path, file, time).hash(state),
+            Self::Remove { path, time } => (path, time).hash(state),
+            Self::Rename { from, to, time } | Self::Exchange { paths: [from, to], time } => {
+                (from, to, time).hash(state)
+            }
+            Self::SetMode { file, mode, time } => (file, mode, time).hash(state),
+            Self::SetTimes { file, accessed, modified, time } => {
+                (file, accessed.map(fixed), modified.map(fixed), time).hash(state)
+            }
+            Self::Write { file, at, data, time } => (file, at, data, time).hash(state),
+            Self::SetLength { file, length, time } => (file, length, time).hash(state),
+            Self::Sync { file } => file.hash(state),
+            Self::SyncAll => {}
+            Self::SetOwner { file, owner, time } => (file, owner, time).hash(state),
+            Self::SetAttribute { file, name, value, time } => (file, name, value, time).hash(state),
+            Self::SyncData { file, range }
+            | Self::Direct { file, range }
+            | Self::Allocate { file, range }
+            | Self::Deallocate { file, range } => (file, range).hash(state),
+            Self::SyncDirectory { path } => path.hash(state),
+            Self::Close { file } | Self::Free { file } => file.hash(state),
+            Self::Evict { file, at, data } => (file, at, data).hash(state),
+            Self::Install { path, file, kind, mode, owner, data, time } => {
+                (path, file, kind, mode, owner, data, fixed(*time)).hash(state);
+            }
+        }
+    }
 }
 
 impl Change {
@@ -184,7 +241,7 @@ impl Change {
                 (vec![path], Some(file))
             }
             Self::Remove { path, .. } | Self::SyncDirectory { path } => (vec![path], None),
-            Self::Rename { from, to, .. } => (vec![from, to], None),
+            Self::Rename { from, to, .. } | Self::Exchange { paths: [from, to], .. } => (vec![from, to], None),
             Self::Sync { file } => (Vec::new(), file.as_mut()),
             Self::SyncAll => (Vec::new(), None),
             Self::SetMode { file, .. }
@@ -196,6 +253,8 @@ impl Change {
             | Self::SyncData { file, .. }
             | Self::Direct { file, .. }
             | Self::Allocate { file, .. }
+            | Self::Deallocate { file, .. }
+            | Self::Free { file }
             | Self::Close { file }
             | Self::Evict { file, .. } => (Vec::new(), Some(file)),
         }
@@ -231,6 +290,9 @@ impl Debug for Change {
             Self::SyncDirectory { path } => write!(f, "sync the directory {path}"),
             Self::Direct { file, .. } => write!(f, "the write to file {file} bypasses the page cache"),
             Self::Allocate { file, range: [from, to] } => write!(f, "allocate file {file} from {from} to {to}"),
+            Self::Exchange { paths: [one, other], .. } => write!(f, "exchange {one} and {other}"),
+            Self::Free { file } => write!(f, "free file {file}"),
+            Self::Deallocate { file, range: [from, to] } => write!(f, "deallocate file {file} from {from} to {to}"),
             Self::Close { file } => write!(f, "close file {file}"),
             Self::Evict { file, at, .. } => write!(f, "evict the lost page of file {file} at {at}"),
             Self::Install { path, file, .. } => write!(f, "install {path} as file {file}"),

@@ -2,15 +2,16 @@
 
 use seedstorm_model::process::{Damage, RandomSource};
 
-use super::inode::{BLOCK, FileId, INSTALLED_AT};
+use super::inode::{BLOCK, FileId, is_initial_time};
 use super::tree::Tree;
 
 /// Selects one of the files that programs have written, whatever its size, and one of its written bytes.
 pub(super) fn strike(tree: &mut Tree, damage: Damage, rng: &mut dyn RandomSource) {
-    let is_own = |file: FileId| tree.status(file).is_ok_and(|status| status.times.modified != INSTALLED_AT);
+    let is_own = |file: FileId| tree.status(file).is_ok_and(|status| !is_initial_time(status.times.modified));
     // Zeros at the end are usually room that was reserved.
-    let used = |written: &[u8]| written.iter().rposition(|&byte| byte != 0).map(|last| last as u64 + 1);
-    let files = tree.data.iter().filter_map(|(&file, data)| Some((file, used(data.written())?)));
+    let used =
+        |(start, page): (u64, &[u8])| page.iter().rposition(|&byte| byte != 0).map(|last| start + last as u64 + 1);
+    let files = tree.data.iter().filter_map(|(&file, data)| Some((file, data.pages().rev().find_map(used)?)));
     let files: Vec<(FileId, u64)> = files.filter(|&(file, _)| is_own(file)).collect();
     let Some(&(file, used)) = files.get(rng.below(files.len().max(1) as u64) as usize) else { return };
     let at = rng.below(used);
@@ -24,8 +25,8 @@ pub(super) fn strike(tree: &mut Tree, damage: Damage, rng: &mut dyn RandomSource
             bytes.resize(length, 0);
         }
         Damage::Block | Damage::Misplaced => bytes.fill(0),
-        Damage::Truncated => return tree.data.get_mut(&file).into_iter().for_each(|data| data.set_length(at)),
-        Damage::Unreadable => return tree.data.get_mut(&file).into_iter().for_each(|data| data.spoil(page)),
+        Damage::Truncated => return tree.edit(file, |data| data.set_length(at)),
+        Damage::Unreadable => return tree.edit(file, |data| data.spoil(page)),
     }
     tree.write(file, page, &bytes, None);
 }

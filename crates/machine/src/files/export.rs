@@ -18,7 +18,7 @@ impl Tree {
     #[must_use]
     pub fn exported(&self, file: FileId, names: Vec<Vec<u8>>) -> Option<ExportedFile> {
         let content = match self.kind(file)? {
-            FileKind::File => FileContent::File(self.data.get(&file)?.written().to_vec(), self.length(file)),
+            FileKind::File => FileContent::File(self.data.get(&file)?.written(), self.length(file)),
             FileKind::Folder => FileContent::Directory,
             FileKind::Symlink(target) => FileContent::Symlink(encode_path(target).into_owned()),
             FileKind::Socket | FileKind::Fifo => return None,

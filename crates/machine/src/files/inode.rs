@@ -21,6 +21,21 @@ pub const INSTALLED_AT: FileTime = 1_735_689_600 * SECOND;
 pub(super) const PERMISSIONS: u32 = 0o7777;
 const SECOND: FileTime = 1_000_000_000;
 
+/// The greatest position in the order of mounted files. Its time is half a year before a run begins.
+const LAST_POSITION: u64 = 180 * 86_400 * 1_000_000;
+
+/// The modification time of a mounted file at this position in their order. Each step is a microsecond.
+#[must_use]
+pub fn mounted_time(position: u64) -> FileTime {
+    INSTALLED_AT + position.min(LAST_POSITION).cast_signed() * 1000
+}
+
+/// Whether this is the modification time of an installed or a mounted file, which no program has written.
+#[must_use]
+pub fn is_initial_time(time: FileTime) -> bool {
+    (INSTALLED_AT..=mounted_time(LAST_POSITION)).contains(&time) && time % 1000 == 0
+}
+
 /// A time as seconds and nanoseconds, of which only the seconds can be negative.
 #[must_use]
 pub fn timespec(time: FileTime) -> [i64; 2] {

@@ -1,6 +1,6 @@
 //! The changes of metadata that are not durable yet: names, lengths, owners and modes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::os::{DiskClock, FileSystem};
@@ -59,7 +59,9 @@ impl Entry {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Journal {
-    entries: Vec<Entry>,
+    entries: VecDeque<Entry>,
+    /// The names that were removed or renamed since the latest commit of everything.
+    vacated: BTreeSet<String>,
     /// How many entries concern each subject.
     counts: BTreeMap<Subject, usize>,
     commits_at: Option<Time>,
@@ -82,7 +84,15 @@ fn subjects(change: &Change, seen: &Tree) -> Vec<Subject> {
             let all = file.filter(|&file| seen.is_folder(file)).map(|_| Subject::AllPaths);
             [directory(from), directory(to)].into_iter().chain(file.map(Subject::Name)).chain(all).collect()
         }
-        Change::SetLength { file, .. } | Change::Allocate { file, .. } => {
+        Change::Exchange { ref paths, .. } => {
+            let mut subjects: Vec<Subject> = paths.iter().map(|path| directory(path)).collect();
+            for file in paths.iter().filter_map(|path| seen.at(path)) {
+                subjects.push(Subject::Name(file));
+                subjects.extend(seen.is_folder(file).then_some(Subject::AllPaths));
+            }
+            subjects
+        }
+        Change::SetLength { file, .. } | Change::Allocate { file, .. } | Change::Deallocate { file, .. } => {
             vec![Subject::Inode(file), Subject::Extent(file)]
         }
         Change::SetMode { file, .. }
@@ -95,7 +105,7 @@ fn subjects(change: &Change, seen: &Tree) -> Vec<Subject> {
 }
 
 impl Journal {
-    pub(super) fn entries(&self) -> &[Entry] {
+    pub(super) fn entries(&self) -> &VecDeque<Entry> {
         &self.entries
     }
 
@@ -106,7 +116,10 @@ impl Journal {
     pub(super) fn add(&mut self, sequence: u64, change: &Change, data_first: Option<FileId>, seen: &Tree) {
         let subjects = subjects(change, seen);
         subjects.iter().for_each(|subject| *self.counts.entry(subject.clone()).or_default() += 1);
-        self.entries.push(Entry { sequence, change: change.clone(), subjects, data_first });
+        if let Change::Remove { path, .. } | Change::Rename { from: path, .. } = change {
+            self.vacated.insert(path.clone());
+        }
+        self.entries.push_back(Entry { sequence, change: change.clone(), subjects, data_first });
     }
 
     /// Starts the timer of the next commit, unless it runs.
@@ -123,22 +136,34 @@ impl Journal {
         self.counts.contains_key(subject)
     }
 
+    /// Whether an entry removes or renames this name.
+    pub(super) fn vacates(&self, name: &str) -> bool {
+        let vacates = |change: &Change| match change {
+            Change::Remove { path, .. } | Change::Rename { from: path, .. } => path == name,
+            _ => false,
+        };
+        self.vacated.contains(name) && self.changes().any(vacates)
+    }
+
     pub(super) fn has_just_created(&self, file: FileId) -> bool {
-        matches!(self.entries.last().map(|entry| &entry.change), Some(Change::Create { file: created, .. }) if *created == file)
+        matches!(self.entries.back().map(|entry| &entry.change), Some(Change::Create { file: created, .. }) if *created == file)
     }
 
     /// Removes all entries. `sequence` is the number of the latest change.
     pub(super) fn take_all(&mut self, sequence: u64) -> Vec<Entry> {
-        std::mem::replace(self, Self { committed: sequence, ..Self::default() }).entries
+        std::mem::replace(self, Self { committed: sequence, ..Self::default() }).entries.into()
     }
 
     /// Removes the entries of an ordered subject, and those that must be durable before them.
     pub(super) fn take_for(&mut self, subject: Subject, file_system: FileSystem) -> Vec<Entry> {
+        if matches!(subject, Subject::Inode(_)) {
+            return self.take_for_inode(&subject, file_system);
+        }
         if !self.concerns(&subject) && !self.concerns(&Subject::AllPaths) {
             return Vec::new();
         }
         let (mut needed, mut taken, mut left) = (BTreeSet::from([subject]), Vec::new(), Vec::new());
-        while let Some(entry) = self.entries.pop() {
+        while let Some(entry) = self.entries.pop_back() {
             if entry.meets(&needed) || file_system != FileSystem::Posix && !taken.is_empty() {
                 needed.extend(entry.ordered_subjects());
                 taken.push(entry);
@@ -147,12 +172,38 @@ impl Journal {
             }
         }
         self.entries.extend(left.into_iter().rev());
-        for subject in taken.iter().flat_map(|entry| &entry.subjects) {
-            if self.counts.get_mut(subject).is_some_and(|count| std::mem::replace(count, *count - 1) == 1) {
-                self.counts.remove(subject);
-            }
+        for entry in &taken {
+            self.uncount(entry);
         }
         taken.reverse();
         taken
+    }
+
+    /// The same for an inode. Each write-back asks for this, so it avoids looking at all entries.
+    fn take_for_inode(&mut self, inode: &Subject, file_system: FileSystem) -> Vec<Entry> {
+        let mut taken = Vec::new();
+        let mut place = self.entries.len();
+        while self.concerns(inode) {
+            place = match file_system {
+                FileSystem::Posix => self.entries.range(..place).rposition(|it| it.subjects[0] == *inode).unwrap_or(0),
+                FileSystem::Ext4 | FileSystem::Xfs => 0,
+            };
+            let Some(entry) = self.entries.remove(place) else { break };
+            self.uncount(&entry);
+            taken.push(entry);
+        }
+        if file_system == FileSystem::Posix {
+            taken.reverse();
+        }
+        taken
+    }
+
+    fn uncount(&mut self, entry: &Entry) {
+        for subject in &entry.subjects {
+            match self.counts.get_mut(subject) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => _ = self.counts.remove(subject),
+            }
+        }
     }
 }

@@ -68,6 +68,7 @@ impl Comparison<'_> {
             Change::Link { path, .. } => (format!("link {path}"), &**path, true),
             Change::Remove { path, .. } => (format!("remove {path}"), &**path, true),
             Change::Rename { from, to, .. } => (format!("rename {from} to {to}"), &**to, true),
+            Change::Exchange { paths: [one, other], .. } => (format!("exchange {one} and {other}"), &**other, true),
             Change::SetLength { file, length, .. } => setting(*file, "length", &format!(" to {}", count(*length)))?,
             Change::SetMode { file, mode, .. } => setting(*file, "mode", &format!(" to {:o}", mode & 0o7777))?,
             Change::SetOwner { file, owner: [user, group], .. } => {

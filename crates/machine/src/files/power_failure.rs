@@ -12,7 +12,6 @@ use super::change::Change;
 use super::inode::{BLOCK, FileId, FileKind};
 use super::journal::{Entry, Subject};
 use super::page_cache::{DirtyFile, Piece};
-use super::tree::is_in;
 
 type Keep<'a> = &'a mut dyn FnMut(u64) -> u64;
 
@@ -65,7 +64,7 @@ impl Files {
                     *limit = length.min(*limit);
                 }
                 Change::Create { path, kind: FileKind::Folder, .. } if self.durable.at(&path).is_none() => {
-                    self.durable.names.retain(|name| !is_in(name, &path));
+                    self.durable.names.take_below(&path);
                 }
                 _ => {}
             }
@@ -139,6 +138,8 @@ impl Files {
                 at += sector.len() as u64;
             }
         }
-        self.durable.data.entry(file).and_modify(|data| data.set_length(data.len().max(length.bytes)));
+        if length.bytes > self.durable.length(file) {
+            self.durable.edit(file, |data| data.set_length(length.bytes));
+        }
     }
 }

@@ -9,8 +9,8 @@ use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
 use super::data::Data;
-use super::inode::{FileId, FileKind, INSTALLED_AT, Inode, Times};
-use super::tree::Tree;
+use super::inode::{FileId, FileKind, INSTALLED_AT, Inode, Times, is_initial_time};
+use super::tree::{Tree, Usage};
 
 /// What is recorded about a preview.
 #[derive(Debug, Default)]
@@ -84,7 +84,7 @@ impl Tree {
     /// Whether a file has data that a program has written. Directories, installed files, the whiteouts that hide such
     /// files, and compiled Python modules have none.
     fn is_withheld(&self, path: &str, file: FileId) -> bool {
-        let is_written = |inode: &Inode| inode.kind != FileKind::Folder && inode.times.modified != INSTALLED_AT;
+        let is_written = |inode: &Inode| inode.kind != FileKind::Folder && !is_initial_time(inode.times.modified);
         self.inodes.get(&file).is_some_and(is_written) && !path.starts_with("//") && !path.contains("/__pycache__/")
     }
 
@@ -118,7 +118,9 @@ impl Tree {
         preview.data.retain(|file, _| !withheld.contains(file));
         let directories = preview.inodes.values_mut().filter(|inode| inode.kind == FileKind::Folder);
         directories.for_each(|inode| inode.times = Times::all(INSTALLED_AT));
-        preview.add_inode(last_file, &FileKind::File, 0, INSTALLED_AT);
+        // The usage would reveal something about the data that is left out.
+        preview.usage = Usage::default();
+        preview.add_inode("", last_file, &FileKind::File, 0, INSTALLED_AT);
         Self { recorder: Recorder(Some(Rc::new(Lookups { withheld, ..Lookups::default() }))), ..preview }
     }
 

@@ -39,6 +39,10 @@ impl Files {
                     self.cache.truncate(file, length, sequence);
                     self.durable.apply(&change);
                 }
+                Change::Deallocate { file, range } => {
+                    self.write_pages(file, range, sequence);
+                    self.durable.apply(&change);
+                }
                 change => self.durable.apply(&change),
             }
         }
@@ -47,6 +51,7 @@ impl Files {
     pub(super) fn commit_all(&mut self) {
         let entries = self.journal.take_all(self.sequence);
         self.commit(entries);
+        self.free_deleted();
     }
 
     fn commit_for(&mut self, subject: Subject) {
@@ -56,13 +61,8 @@ impl Files {
 
     /// An installed file is about to get this name on the disk, which no earlier change may undo.
     pub(super) fn commit_before_install(&mut self, name: &str) {
-        let frees_it = |change: &Change| match change {
-            Change::Remove { path, .. } | Change::Rename { from: path, .. } => path == name,
-            _ => false,
-        };
-        let directory = Subject::Directory(folder_of(name).to_owned());
-        if self.journal.concerns(&directory) && self.journal.changes().any(frees_it) {
-            self.commit_for(directory);
+        if self.journal.vacates(name) {
+            self.commit_for(Subject::Directory(folder_of(name).to_owned()));
         }
     }
 

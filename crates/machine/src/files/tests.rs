@@ -1,5 +1,7 @@
 //! What each file system keeps. `outcomes` collects the results of many power failures.
 
+mod space;
+
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
@@ -217,7 +219,7 @@ fn damage_changes_a_written_file() {
         let mut files = Disk::with(Ext4, &[("/db", &data)]).0;
         files.damage(damage, &mut RngKey::new(Seed(1)).stream());
         let after = &files.seen.data[&1];
-        let changed = data.iter().zip(after.written()).filter(|(old, new)| old != new).count();
+        let changed = data.iter().zip(&after.written()).filter(|(old, new)| old != new).count();
         let expected = match damage {
             Damage::Bit => 1,
             Damage::Block | Damage::Misplaced => PAGE,

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use libc::{ENOENT, c_int};
 
+use super::IN_MEMORY;
 use super::change::Change;
 use super::data::Data;
 use super::inode::{
@@ -34,6 +35,30 @@ pub fn renamed(path: &str, from: &str, to: &str) -> String {
     if is_in(path, from) { format!("{to}{}", &path[from.len()..]) } else { path.to_owned() }
 }
 
+/// What becomes of a path when two names are exchanged.
+#[must_use]
+pub fn exchanged(path: &str, [one, other]: &[String; 2]) -> String {
+    if is_in(path, one) { renamed(path, one, other) } else { renamed(path, other, one) }
+}
+
+/// How many bytes the blocks of all files have.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Usage {
+    /// The bytes of files on the disk.
+    pub disk: u64,
+    /// The bytes of shared memory.
+    pub memory: u64,
+}
+
+impl Usage {
+    /// The blocks of a file had `before` bytes, and now have `after`.
+    fn update(&mut self, data: &Data, before: u64, after: u64) {
+        let total = if data.is_in_memory { &mut self.memory } else { &mut self.disk };
+        // A preview does not count the files that it begins with.
+        *total = (*total + after).saturating_sub(before);
+    }
+}
+
 /// Names, inodes and data. Its paths begin at the root, and lead through no symbolic link.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Tree {
@@ -42,14 +67,25 @@ pub struct Tree {
     /// The data of each file that is neither a folder nor a symbolic link.
     pub data: BTreeMap<FileId, Data>,
     pub(super) recorder: Recorder,
+    pub(super) usage: Usage,
+    /// The highest number of a file. That of a freed file is not used again, because the journal may still name it.
+    pub(super) last_file: FileId,
 }
 
 impl Default for Tree {
     /// Only the root.
     fn default() -> Self {
         let root = Inode::new(FileKind::Folder, 0o755, INSTALLED_AT);
-        let names = Names::from_iter([("/".to_owned(), 0)]);
-        Self { names, inodes: [(0, root)].into(), data: BTreeMap::new(), recorder: Recorder::default() }
+        let mut names = Names::default();
+        names.insert("/".to_owned(), 0);
+        Self {
+            names,
+            inodes: [(0, root)].into(),
+            data: BTreeMap::new(),
+            recorder: Recorder::default(),
+            usage: Usage::default(),
+            last_file: 0,
+        }
     }
 }
 
@@ -57,7 +93,7 @@ impl Tree {
     /// A number for a new file.
     #[must_use]
     pub fn new_file(&self) -> FileId {
-        self.inodes.last_key_value().map_or(1, |(last, _)| last + 1)
+        self.last_file + 1
     }
 
     /// What has this name.
@@ -86,10 +122,22 @@ impl Tree {
         self.data.get(&file).map_or(0, Data::len)
     }
 
-    /// How many bytes of data all files hold in memory.
+    /// How many bytes of data all files hold in memory at most.
     #[must_use]
     pub fn held(&self) -> u64 {
-        self.data.values().map(|data| data.written().len() as u64).sum()
+        self.data.values().map(|data| data.written_length().min(data.allocated())).sum()
+    }
+
+    /// The space that all files take.
+    #[must_use]
+    pub fn usage(&self) -> Usage {
+        self.usage
+    }
+
+    /// Whether a file has blocks but no name. It is to be [freed](Change::Free) once no program has it open.
+    #[must_use]
+    pub fn is_orphan(&self, file: FileId) -> bool {
+        self.names_of(file).next().is_none() && self.data.get(&file).is_some_and(|data| data.allocated() > 0)
     }
 
     /// All names with their files. A directory comes before what is in it.
@@ -110,9 +158,19 @@ impl Tree {
 
     fn children(&self, folder: &str) -> impl Iterator<Item = (&str, FileId)> {
         let inside = if folder == "/" { folder.to_owned() } else { format!("{folder}/") };
-        let later = self.names.range(inside.clone()..);
-        let below = later.map_while(move |(path, file)| Some((path.strip_prefix(&inside)?, *file)));
-        below.filter(|(name, _)| !name.is_empty() && !name.contains('/'))
+        let mut later = self.names.range(inside.clone()..);
+        std::iter::from_fn(move || {
+            loop {
+                let (path, file) = later.next()?;
+                let name = path.strip_prefix(&inside)?;
+                match name.split_once('/') {
+                    // The character after the slash skips all that is in a subdirectory.
+                    Some((subdirectory, _)) => later = self.names.range(format!("{inside}{subdirectory}0")..),
+                    None if name.is_empty() => {}
+                    None => return Some((name, *file)),
+                }
+            }
+        })
     }
 
     /// Checks that the default user has these rights for a file: any of `R_OK`, `W_OK` and `X_OK`.
@@ -163,7 +221,7 @@ impl Tree {
         let Inode { kind, mode, times, .. } = self.inodes.get(&file).ok_or(ENOENT)?;
         let names = self.names_of(file);
         // A folder is also called `.`, and `..` in each of its folders.
-        let of_folder = |path| 2 + self.children(path).filter(|&(_, entry)| self.is_folder(entry)).count();
+        let of_folder = |path| 2 + self.names.subdirectories(path) as usize;
         let (format, links, length) = match kind {
             FileKind::File => (0o100_000, names.count(), self.length(file)),
             FileKind::Folder => (0o040_000, names.map(of_folder).sum(), BLOCK),
@@ -178,11 +236,11 @@ impl Tree {
     pub fn apply(&mut self, change: &Change) {
         match *change {
             Change::Create { ref path, file, ref kind, mode, time } => {
-                self.add_inode(file, kind, mode, time);
+                self.add_inode(path, file, kind, mode, time);
                 self.set_name(path, Some(file), time);
             }
             Change::Install { ref path, file, ref kind, mode, owner, ref data, time } => {
-                self.add_inode(file, kind, mode, time);
+                self.add_inode(path, file, kind, mode, time);
                 self.change(file, time, |inode| inode.owner = owner);
                 self.write(file, 0, data, None);
                 self.names.insert(path.clone(), file);
@@ -194,9 +252,13 @@ impl Tree {
                 self.set_name(from, None, time);
                 self.set_name(to, Some(file), time);
                 if self.is_folder(file) {
-                    self.names = self.names.iter().map(|(path, file)| (renamed(path, from, to), *file)).collect();
+                    for (path, file) in self.names.take_below(from) {
+                        self.names.insert(renamed(&path, from, to), file);
+                    }
                 }
             }
+            Change::Exchange { ref paths, time } => self.swap_names(paths, time),
+            Change::Free { file } => self.free(file),
             Change::SetMode { file, mode, time } => self.change(file, time, |inode| inode.mode = mode & PERMISSIONS),
             Change::SetTimes { file, accessed, modified, time } => {
                 self.change(file, time, |Inode { times, .. }| {
@@ -209,9 +271,10 @@ impl Tree {
                 let length = self.length(file).saturating_sub(at).min(data.len() as u64);
                 self.write(file, at, &data[..length as usize], None);
             }
-            Change::Allocate { file, range } => _ = self.data.entry(file).and_modify(|all| all.allocate(range)),
+            Change::Allocate { file, range } => self.edit(file, |all| all.allocate(range)),
+            Change::Deallocate { file, range } => self.edit(file, |all| all.deallocate(range)),
             Change::SetLength { file, length, time } => {
-                self.data.entry(file).and_modify(|all| all.set_length(length));
+                self.edit(file, |all| all.set_length(length));
                 self.modify(file, time);
             }
             Change::SetOwner { file, owner, time } => self.change(file, time, |inode| inode.owner = owner),
@@ -236,16 +299,48 @@ impl Tree {
         page[..length].into()
     }
 
-    pub(super) fn add_inode(&mut self, file: FileId, kind: &FileKind, mode: u32, time: FileTime) {
+    pub(super) fn add_inode(&mut self, path: &str, file: FileId, kind: &FileKind, mode: u32, time: FileTime) {
         self.inodes.insert(file, Inode::new(kind.clone(), mode, time));
+        self.names.declare(file, *kind == FileKind::Folder);
+        self.last_file = self.last_file.max(file);
         if *kind == FileKind::File {
-            self.data.entry(file).or_default();
+            self.data.entry(file).or_default().is_in_memory = is_in(path, IN_MEMORY);
+        }
+    }
+
+    /// Gives a file the data of one in another tree, without copying its pages.
+    pub fn set_data(&mut self, file: FileId, data: &Data) {
+        self.edit(file, |own| own.clone_from(data));
+    }
+
+    /// Changes the data of a file, and keeps the usage up to date.
+    pub(super) fn edit(&mut self, file: FileId, change: impl FnOnce(&mut Data)) {
+        let Some(data) = self.data.get_mut(&file) else { return };
+        let before = data.allocated();
+        change(data);
+        self.usage.update(data, before, data.allocated());
+    }
+
+    pub(super) fn free(&mut self, file: FileId) {
+        self.inodes.remove(&file);
+        if let Some(data) = self.data.remove(&file) {
+            self.usage.update(&data, data.allocated(), 0);
+        }
+    }
+
+    fn swap_names(&mut self, paths: &[String; 2], time: FileTime) {
+        let [one, other] = paths;
+        let (Some(first), Some(second)) = (self.at(one), self.at(other)) else { return };
+        self.set_name(one, Some(second), time);
+        self.set_name(other, Some(first), time);
+        for (path, file) in [self.names.take_below(one), self.names.take_below(other)].into_iter().flatten() {
+            self.names.insert(exchanged(&path, paths), file);
         }
     }
 
     pub(super) fn write(&mut self, file: FileId, at: u64, bytes: &[u8], time: Option<FileTime>) {
         if !bytes.is_empty() {
-            self.data.entry(file).and_modify(|all| all.write(at, bytes));
+            self.edit(file, |all| all.write(at, bytes));
             time.into_iter().for_each(|time| self.modify(file, time));
         }
     }
@@ -274,7 +369,11 @@ impl Tree {
 
     /// Drops the files that have no name: nothing can reach them once no program has them open.
     pub(super) fn drop_nameless(&mut self) {
-        self.inodes = self.names.values().filter_map(|file| self.inodes.remove_entry(file)).collect();
-        self.data.retain(|file, _| self.inodes.contains_key(file));
+        let nameless: Vec<FileId> =
+            self.inodes.keys().copied().filter(|&file| self.names_of(file).next().is_none()).collect();
+        for file in nameless {
+            self.free(file);
+        }
+        self.last_file = self.inodes.last_key_value().map_or(0, |(last, _)| *last);
     }
 }
