@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::Read;
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seedstorm_base::rng::Digest;
-use seedstorm_kernel::scenario::Environment;
+use seedstorm_kernel::scenario::{Environment, FilePosition};
 use seedstorm_kernel::sim::Outcome;
-use seedstorm_supervisor::{host_kernel, host_processor, listing, project};
+use seedstorm_supervisor::{UsedFile, host_kernel, host_processor, impose_time_order, listing, project};
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
@@ -17,7 +18,7 @@ const ENGINE: u32 = 3;
 /// Of how many passing runs the files are remembered.
 const RECENT_RUNS: usize = 256;
 
-type Paths = BTreeSet<String>;
+type Paths = BTreeSet<UsedFile>;
 
 /// The files that runs have used. Most runs use the same files, and share one set.
 struct UsedFiles {
@@ -44,10 +45,23 @@ pub(crate) fn remember(outcome: &Outcome, files: &Paths) {
 }
 
 /// The files of a run that has failed, or of a recent one.
-pub(crate) fn used_by(run: Digest) -> Vec<String> {
+fn files_of(run: Digest) -> Arc<Paths> {
     let used = USED.lock().unwrap_or_else(PoisonError::into_inner);
     let recent = used.of_recent_runs.iter().find(|(digest, _)| *digest == run).map(|(_, set)| set);
-    used.of_failures.get(&run.to_string()).or(recent).map_or_else(Vec::new, |set| set.iter().cloned().collect())
+    used.of_failures.get(&run.to_string()).or(recent).cloned().unwrap_or_default()
+}
+
+/// The paths of the files whose content such a run has used.
+pub(crate) fn used_by(run: Digest) -> Vec<String> {
+    let path = |file: &UsedFile| match file {
+        UsedFile::Content(path) => Some(path.clone()),
+        UsedFile::Time(_) => None,
+    };
+    files_of(run).iter().filter_map(path).collect()
+}
+
+fn first_digits(hash: Sha256) -> String {
+    hash.finalize()[..8].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// The first 16 digits of the SHA-256 of a regular file, or of the names in a directory.
@@ -63,11 +77,52 @@ fn hash(path: &str) -> Option<String> {
             hash.update(&chunk[..count]);
         }
     }
-    Some(hash.finalize()[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+    Some(first_digits(hash))
+}
+
+/// A hash that shows whether a mounted file has been edited. A large file is no source, so its length is enough.
+fn hash_of_mounted(file: &Path) -> String {
+    const LARGE: u64 = 4 << 20;
+    let of = |bytes: &[u8]| first_digits(Sha256::new_with_prefix(bytes));
+    let known = match file.symlink_metadata() {
+        Ok(status) if status.is_symlink() => file.read_link().ok().map(|it| of(it.as_os_str().as_encoded_bytes())),
+        Ok(status) if status.is_dir() => hash(&(project::in_guest(file) + "/")),
+        Ok(status) if status.len() > LARGE => Some(of(&status.len().to_le_bytes())),
+        _ => hash(&project::in_guest(file)),
+    };
+    known.unwrap_or_default()
+}
+
+/// The environment for the reproducer of a run.
+pub(crate) fn of_run(run: Digest) -> Environment {
+    let mut environment = describe(&used_by(run));
+    for file in files_of(run).iter() {
+        if let UsedFile::Time(file) = file {
+            let position = FilePosition { position: file.position, hash: hash_of_mounted(&file.on_host) };
+            environment.time_order.insert(file.name.clone(), position);
+        }
+    }
+    environment
+}
+
+/// Imposes a recorded order of modification times. An edited file counts as newer, so that a fix is built.
+pub(crate) fn impose(environment: &Environment) {
+    let order = environment.time_order.clone();
+    let Some(last) = order.values().map(|file| file.position).max() else { return };
+    let recorded = move |name: &str, on_host: &Path| {
+        order.get(name).filter(|file| file.hash == hash_of_mounted(on_host)).map(|file| file.position)
+    };
+    impose_time_order(Box::new(recorded), last);
 }
 
 /// This machine, with those of these files that it has.
 pub(crate) fn describe(paths: &[String]) -> Environment {
     let files = paths.iter().filter_map(|path| Some((path.clone(), hash(path)?))).collect();
-    Environment { engine: ENGINE, processor: host_processor(), kernel: host_kernel(), files }
+    Environment {
+        engine: ENGINE,
+        processor: host_processor(),
+        kernel: host_kernel(),
+        files,
+        time_order: BTreeMap::new(),
+    }
 }

@@ -2,6 +2,7 @@
 //! nothing changes them.
 
 mod image;
+mod time_order;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use seedstorm_machine::files::{FileTime, INSTALLED_AT, folder_of, is_in};
+use seedstorm_machine::files::{FileTime, INSTALLED_AT, folder_of, is_in, mounted_time};
 
 use crate::abi::{Errno, SECOND, decode_path, encode_path};
 use crate::command::Command;
@@ -23,6 +24,7 @@ use crate::cpu::sites::{self, Patch};
 use crate::project::{self, text};
 use crate::sdk;
 pub(crate) use image::Executable;
+pub use time_order::{OrderedFile, RecordedPosition, impose_time_order, is_in_system};
 
 /// The directories in which programs are installed.
 const SYSTEM: [&str; 9] = ["/usr", "/lib", "/lib32", "/lib64", "/bin", "/sbin", "/etc", "/opt", "/nix"];
@@ -81,6 +83,15 @@ pub(crate) enum Entry {
     },
 }
 
+/// Something of the host that a run depends on.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum UsedFile {
+    /// The content of the file at this path, or the names in the directory if the path ends with a slash.
+    Content(String),
+    /// The position of a mounted file in the order of modification times.
+    Time(OrderedFile),
+}
+
 #[derive(Clone)]
 pub(crate) struct Root {
     /// The visible paths outside of the system's own directories, which stay read-only.
@@ -98,6 +109,10 @@ pub(crate) struct Root {
     opened: BTreeMap<String, String>,
     /// The times that the class data archives which JVMs have opened may have recorded for jar files.
     archived_times: BTreeSet<i64>,
+    /// The modification times of mounted files that programs have seen.
+    mounted_times: BTreeMap<String, FileTime>,
+    /// The files that were added to those since this was last emptied.
+    ordered: Vec<OrderedFile>,
 }
 
 fn errno(error: io::Error) -> Errno {
@@ -114,7 +129,6 @@ impl Root {
         let on_host = |path: &str| container.on_host(path);
         let libraries = Path::new(program).parent().and_then(Path::parent).map(|prefix| text(&prefix.join("lib")));
         let libraries = libraries.filter(|path| on_host(path).is_dir() && !OWN.contains(&path.as_str()));
-        let is_in_system = |path: &String| SYSTEM.iter().any(|system| is_in(path, system));
         let own: Vec<String> = libraries.into_iter().chain([program.to_owned()]).collect();
         let given = command.read_only.iter().map(|path| text(&Path::new(path).components().collect::<PathBuf>()));
         // Scripts of a virtual environment name their interpreter by its path on the host.
@@ -132,8 +146,8 @@ impl Root {
         aliases.retain(|alias| !named.contains(alias) && is_wanted(alias));
         aliases.dedup();
         let mentioned = words.filter(|word| word.starts_with("/etc/")).map(str::to_owned).collect();
-        let (cache, used, opened, archived_times) = Default::default();
-        Self { named, aliases, mentioned, container, cache, used, opened, archived_times }
+        let (cache, used, opened, archived_times, mounted_times, ordered) = Default::default();
+        Self { named, aliases, mentioned, container, cache, used, opened, archived_times, mounted_times, ordered }
     }
 
     fn on_host(&self, path: &str) -> PathBuf {
@@ -144,7 +158,8 @@ impl Root {
     }
 
     /// Empties [`used`](Self::used). Files of mounts get the paths under which a reproducer finds them.
-    pub(crate) fn take_used(&mut self) -> Vec<String> {
+    pub(crate) fn take_used(&mut self) -> Vec<UsedFile> {
+        let ordered = std::mem::take(&mut self.ordered);
         let used = std::mem::take(&mut self.used);
         let recorded = |path: String| match self.container.mount_at(&path) {
             None => path,
@@ -154,6 +169,8 @@ impl Root {
         used.into_iter()
             .filter(|path| sdk::file(path).is_none() && self.image_at(path).is_none())
             .map(recorded)
+            .map(UsedFile::Content)
+            .chain(ordered.into_iter().map(UsedFile::Time))
             .collect()
     }
 
@@ -279,6 +296,22 @@ impl Root {
         let status = (is_compiled || may_be_archived).then(|| fs::metadata(self.on_host(path)).ok()).flatten();
         let status = status.filter(|status| is_compiled || self.archived_times.contains(&status.mtime()));
         status.map_or(INSTALLED_AT, |status| status.mtime().saturating_mul(SECOND.cast_signed()))
+    }
+
+    /// The time that programs see for a file of the lower layer, if it is mounted and no cache needs its real time.
+    /// The run then depends on the file's position in the order of modification times.
+    pub(crate) fn mounted_time(&mut self, path: &str) -> Option<FileTime> {
+        if !self.is_named(path) || self.image_at(path).is_some() || self.modified(path) != INSTALLED_AT {
+            return None;
+        }
+        if let Some(&known) = self.mounted_times.get(path) {
+            return Some(known);
+        }
+        let file = time_order::place(&self.container.all_mounts, self.on_host(path))?;
+        let time = mounted_time(file.position);
+        self.mounted_times.insert(path.to_owned(), time);
+        self.ordered.push(file);
+        Some(time)
     }
 
     /// The names that a directory has from the start, each with its type as `getdents` reports it.

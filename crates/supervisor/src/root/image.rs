@@ -68,6 +68,8 @@ impl Root {
             used,
             opened: BTreeMap::new(),
             archived_times: Default::default(),
+            mounted_times: BTreeMap::new(),
+            ordered: Vec::new(),
         }
     }
 
