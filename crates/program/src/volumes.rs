@@ -62,9 +62,23 @@ impl Volume {
         self.users.iter().filter(|(other, _)| **other != node).flat_map(|(_, user)| user.locks.clone()).collect()
     }
 
+    /// A deleted file is freed at once, because the machines that have it open have their own copies.
+    fn apply(&mut self, change: &Change) {
+        let unlinked = match change {
+            Change::Remove { path, .. } | Change::Rename { to: path, .. } => self.tree.at(path),
+            _ => None,
+        };
+        self.tree.apply(change);
+        if let Some(file) = unlinked.filter(|&file| self.tree.is_orphan(file)) {
+            self.tree.apply(&Change::Free { file });
+        }
+    }
+
     /// Passes an update on to all others. Returns those that wait for it.
     fn publish(&mut self, node: NodeId, Update { changes, locks }: Update) -> Vec<NodeId> {
-        changes.iter().for_each(|change| self.tree.apply(change));
+        for change in &changes {
+            self.apply(change);
+        }
         let data = |change: &Change| if let Change::Write { data, .. } = change { data.len() } else { 0 };
         let bytes: usize = changes.iter().map(|change| size_of::<Change>() + data(change)).sum();
         let has_changed = [locks.is_some(), !changes.is_empty()];

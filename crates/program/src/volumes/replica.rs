@@ -49,7 +49,7 @@ fn split_whiteout(path: &str) -> (&str, &str) {
     path.split_at(usize::from(path.starts_with("//")))
 }
 
-/// The changes that build a tree from nothing.
+/// The changes that build a tree from nothing, without the data of its files.
 fn changes_of(tree: &Tree) -> Vec<Change> {
     let (mut changes, mut last, mut known) = (Vec::new(), Vec::new(), BTreeSet::new());
     for (path, file) in tree.names().filter(|(path, _)| *path != "/") {
@@ -59,11 +59,8 @@ fn changes_of(tree: &Tree) -> Vec<Change> {
             changes.push(Change::Link { path, file, time });
             continue;
         }
-        let data: Rc<[u8]> = tree.data.get(&file).map_or(&[][..], |data| data.written()).into();
-        let length = Some(tree.length(file)).filter(|&length| length > data.len() as u64);
         let (kind, owner) = (kind.clone(), tree.owner(file));
-        changes.push(Change::Install { path, file, kind, mode, owner, data, time: times.created });
-        changes.extend(length.map(|length| Change::SetLength { file, length, time }));
+        changes.push(Change::Install { path, file, kind, mode, owner, data: Rc::default(), time: times.created });
         let attributes = tree.attributes(file).iter().cloned();
         changes.extend(attributes.map(|(name, value)| Change::SetAttribute { file, name, value: Some(value), time }));
         let [accessed, modified] = [times.accessed, times.modified].map(Some);
@@ -81,6 +78,11 @@ impl Replica {
         for (volume, tree) in trees.iter().enumerate() {
             for change in changes_of(tree) {
                 replica.import(volume, change, files).into_iter().for_each(|change| files.apply(&change));
+            }
+            for (file, &own) in &replica.volumes[volume].files {
+                if let Some(data) = tree.data.get(file) {
+                    files.set_data(own, data);
+                }
             }
         }
         replica
@@ -109,6 +111,13 @@ impl Replica {
     pub(crate) fn export(&mut self, mut change: Change) -> Option<Change> {
         if self.is_empty() {
             return Some(change);
+        }
+        // Each machine frees its own copy of a deleted file.
+        if let Change::Free { file } = change
+            && let Some(place) = self.places.remove(&file)
+        {
+            self.volumes[place.volume].files.remove(&place.file);
+            return None;
         }
         let is_new = matches!(change, Change::Create { .. } | Change::Install { .. });
         let original = if let Change::Install { path, .. } = &change { Some(inode_of_path(path)) } else { None };

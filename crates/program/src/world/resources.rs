@@ -13,6 +13,16 @@ use super::NodeWorld;
 use super::recording::Step;
 use crate::log::Source;
 
+impl NodeWorld {
+    /// Frees the deleted files that killed programs still had open. No program is running.
+    pub(crate) fn free_orphans(&mut self) {
+        let orphans: Vec<FileId> = self.files.data.keys().copied().filter(|&file| self.files.is_orphan(file)).collect();
+        for file in orphans {
+            self.change(Change::Free { file });
+        }
+    }
+}
+
 impl World for NodeWorld {
     #[inline]
     fn settings(&self) -> Settings<'_> {
@@ -52,7 +62,7 @@ impl World for NodeWorld {
             self.log.add(Source::File(index), data, (Time(self.sockets.now), self.sockets.me()));
         }
         self.record(|| Step::Change(change.clone()));
-        self.file_changes += 1;
+        self.file_changes += u64::from(!matches!(change, Change::Free { .. }));
         self.files.apply(&change);
         self.faults.note(&change);
         self.changes.extend(self.volumes.export(change).map(|change| (change, None)));

@@ -1,14 +1,11 @@
 //! Reads and writes the data of files on the simulated disk.
 
-use seedstorm_machine::files::{Change, IN_MEMORY, LARGEST, is_in};
+use seedstorm_machine::files::{Change, IN_MEMORY, is_in};
 
 use crate::abi::Errno;
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::world::World;
-
-/// How many bytes the files of a machine may hold. The simulation keeps three copies of them in memory.
-pub(super) const HELD: u64 = 512 << 20;
 
 impl<W: World> Machine<W> {
     /// Checks that neither a setting nor a fault has made the file system of this path read-only.
@@ -56,21 +53,20 @@ impl<W: World> Machine<W> {
             fits =
                 Some(faults.room(self.world.files(), file, from, fits)).filter(|&fits| fits > 0).ok_or(libc::ENOSPC)?;
         }
-        let bytes = &bytes[..fits];
-        let end = Some(from.saturating_add(fits as u64)).filter(|&end| end <= LARGEST).ok_or(libc::EFBIG)?;
-        let tree = self.world.files();
-        let more = end.saturating_sub(tree.data.get(&file).map_or(0, |data| data.written().len() as u64));
-        if more.saturating_sub(bytes.len() as u64) > HELD {
-            return Err(self.unsupported(
-                thread,
-                &format!("a hole of more than {} MiB in a file", HELD >> 20),
-                libc::EFBIG,
-            ));
+        if fits > 0 {
+            let end = from.saturating_add(fits as u64);
+            // A file that fills the whole disk has run out of space, and is not too large.
+            if from > self.largest_offset() {
+                return Err(libc::EFBIG);
+            }
+            fits = self.fitting(file, [from, end]) as usize;
+            if fits == 0 {
+                return Err(libc::ENOSPC);
+            }
+            self.check_host_memory(fits as u64)?;
         }
-        if more > 0 && tree.held() + more > HELD {
-            self.give_up(thread, &format!("fills files with more than {} MiB; make it store less data", HELD >> 20));
-            return Err(libc::ENOSPC);
-        }
+        let (bytes, end, tree) = (&bytes[..fits], from + fits as u64, self.world.files());
+        let Kind::File(open) = &mut self.objects[object].kind else { return Err(libc::EBADF) };
         if at.is_none() {
             open.position = end;
         }

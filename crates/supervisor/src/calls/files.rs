@@ -6,13 +6,15 @@ use std::collections::btree_map::Entry;
 use std::fs::File;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
+use std::rc::Rc;
 
-use seedstorm_machine::files::{Change, DISK, FileId, FileTime, IN_MEMORY, WHOLE_FILE, is_in};
+use seedstorm_machine::files::{Change, DISK, Data, FileId, FileTime, IN_MEMORY, WHOLE_FILE, is_in};
 
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd};
 use crate::guest::{in_memory, path_of};
 use crate::host;
+use crate::host_memory;
 use crate::machine::{Answer, Machine, Wait};
 use crate::object::Kind;
 use crate::world::World;
@@ -20,6 +22,27 @@ use crate::world::World;
 /// How many closed files keep their memfds, so that opening them again copies no data: if the supervisor is short of
 /// descriptors, and otherwise.
 const KEPT_AFTER_CLOSE: [usize; 2] = [24, 2_048];
+
+/// How many bytes are copied or zeroed at once.
+const CHUNK: usize = 1 << 18;
+
+/// A memfd with the data of a file. Holes stay holes.
+pub(super) fn memfd_of(data: &Data) -> Result<File, String> {
+    let content = in_memory(&[], data.len())?;
+    let mut pages = data.pages().peekable();
+    let mut chunk = Vec::new();
+    while let Some((start, page)) = pages.next() {
+        chunk.extend_from_slice(page);
+        let end = start + page.len() as u64;
+        if chunk.len() >= CHUNK || pages.peek().is_none_or(|&(next, _)| next != end) {
+            host_memory::check(chunk.len() as u64)?;
+            let written = content.write_all_at(&chunk, end - chunk.len() as u64);
+            written.map_err(|error| host::limit_reached(error.raw_os_error().unwrap_or_default()))?;
+            chunk.clear();
+        }
+    }
+    Ok(content)
+}
 
 impl<W: World> Machine<W> {
     /// The object of a descriptor whose data a call uses. Writes through memory reach the disk first.
@@ -33,8 +56,10 @@ impl<W: World> Machine<W> {
 
     /// Up to `most` bytes of a file on the disk, without a hole at its end.
     pub(super) fn read_disk(&self, file: FileId, offset: u64, most: usize) -> Vec<u8> {
-        let rest = self.world.files().data.get(&file).and_then(|data| data.written().get(offset as usize..));
-        rest.map(|rest| rest[..rest.len().min(most)].to_vec()).unwrap_or_default()
+        let Some(data) = self.world.files().data.get(&file) else { return Vec::new() };
+        let mut bytes = vec![0; most.min(data.written_length().saturating_sub(offset) as usize)];
+        data.read(offset, &mut bytes);
+        bytes
     }
 
     /// The time that files get now.
@@ -68,7 +93,7 @@ impl<W: World> Machine<W> {
         self.announce(change);
     }
 
-    /// Frees the memfd of a file that has neither a name nor a descriptor any more. Returns whether it is still open.
+    /// Frees a file that has neither a name nor a descriptor any more. Returns whether it is still open.
     pub(crate) fn forget_content(&mut self, file: FileId) -> bool {
         let is_open = self.files.open.contains_key(&file);
         if !is_open && self.is_unnamed(file) {
@@ -77,6 +102,9 @@ impl<W: World> Machine<W> {
             self.files.windows.remove(&file);
             self.files.mapped.remove(&file);
             self.files.viewed.remove(&file);
+            if self.world.files().is_orphan(file) {
+                self.world.change(Change::Free { file });
+            }
         }
         is_open
     }
@@ -111,7 +139,7 @@ impl<W: World> Machine<W> {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
                 let data = self.world.files().data.get(&file);
-                new.insert(data.map_or_else(|| in_memory(&[], 0), |data| in_memory(data.written(), data.len()))?)
+                new.insert(data.map_or_else(|| in_memory(&[], 0), memfd_of)?)
             }
         }))
     }
@@ -199,7 +227,7 @@ impl<W: World> Machine<W> {
             0 | libc::FALLOC_FL_KEEP_SIZE if end > DISK => Err(libc::EFBIG),
             0 | libc::FALLOC_FL_KEEP_SIZE => {
                 if self.world.files().data.get(&file).is_some_and(|data| data.room_at(at) < end - at) {
-                    if self.world.is_full() {
+                    if self.world.is_full() || self.fitting(file, [at, end]) < end - at {
                         return Err(libc::ENOSPC);
                     }
                     self.world.change(Change::Allocate { file, range: [at, end] });
@@ -207,15 +235,31 @@ impl<W: World> Machine<W> {
                 if mode == 0 { self.set_length(file, before.max(end)) } else { DONE }
             }
             PUNCHES => {
-                let written = self.world.files().data.get(&file).map_or(0, |data| data.written().len() as u64);
-                if let zeros @ 1.. = end.min(written).saturating_sub(at) {
-                    let data = vec![0; zeros as usize].into();
-                    self.change_disk(Change::Write { file, at, data, time: self.file_time() });
-                }
+                self.punch_hole(file, [at, end]);
                 DONE
             }
             _ => Err(self.unsupported(thread, &format!("the mode {mode:#x} of fallocate"), libc::EOPNOTSUPP)),
         }
+    }
+
+    /// Zeroes a range of a file, and frees its blocks.
+    fn punch_hole(&mut self, file: FileId, range: [u64; 2]) {
+        let Some(data) = self.world.files().data.get(&file) else { return };
+        if data.allocated_in(range).next().is_none() {
+            return;
+        }
+        let written: Vec<[u64; 2]> = data.allocated_in([range[0], range[1].min(data.written_length())]).collect();
+        let mut zeros: Rc<[u8]> = Rc::default();
+        for [from, to] in written {
+            for at in (from..to).step_by(CHUNK) {
+                let length = CHUNK.min((to - at) as usize);
+                if zeros.len() != length {
+                    zeros = vec![0; length].into();
+                }
+                self.change_disk(Change::Write { file, at, data: Rc::clone(&zeros), time: self.file_time() });
+            }
+        }
+        self.world.change(Change::Deallocate { file, range });
     }
 
     /// A hint about caching. Also `sync_file_range`, which flushes neither the length of a file nor the disk's cache,

@@ -9,7 +9,7 @@ use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 
-use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, LARGEST, WHOLE_FILE};
+use seedstorm_machine::files::{Change, FileId, FileKind, IN_MEMORY, WHOLE_FILE};
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Fd, Ptr};
@@ -167,17 +167,27 @@ impl<W: World> Machine<W> {
             guest::touched(content).collect()
         };
         let pages = parts.into_iter().flat_map(|part| part.step_by(PAGE)).filter_map(|at| {
-            let (page, known) =
-                (bytes.get(at as usize..length.min(at as usize + PAGE))?, data.written().get(at as usize..));
-            (!is_same(page, known.unwrap_or_default())).then_some((at, page))
+            let page = bytes.get(at as usize..length.min(at as usize + PAGE))?;
+            (!is_same(page, data.page(at))).then_some(at)
         });
-        for (at, page) in pages.collect::<Vec<_>>() {
-            if at >= LARGEST {
-                self.fatal =
-                    Some("a program writes beyond 4 GiB of a mapped file, where simulated files end".to_owned());
+        for at in pages.collect::<Vec<_>>() {
+            let end = length.min(at as usize + PAGE);
+            // Linux would have sent SIGBUS at the store, for which it is too late.
+            if self.fitting(file, [at, end as u64]) == 0 {
+                self.end_run("a program writes to a mapped file for which there is no space".to_owned());
                 return;
             }
-            self.world.change(Change::Write { file, at, data: page.into(), time });
+            if at > self.largest_offset() {
+                let mib = self.largest_offset() >> 20;
+                self.end_run(format!("a program writes beyond {mib} MiB of a mapped file, where simulated files end"));
+                return;
+            }
+            // The page is in memory twice until the disk has got the write.
+            if self.check_host_memory(2 * PAGE as u64).is_err() {
+                return;
+            }
+            let data = self.files.windows[&file].bytes()[at as usize..end].into();
+            self.world.change(Change::Write { file, at, data, time });
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Creates, removes and renames directory entries, and reads symbolic links.
 
-use seedstorm_machine::files::{FileKind, Found, IN_MEMORY, Last, is_in, renamed};
+use seedstorm_machine::files::{BLOCK, FileKind, Found, IN_MEMORY, Last, exchanged, is_in, renamed};
 
 use super::paths::{Node, PathAt, is_of_kernel};
 use super::{CallResult, DONE, value};
@@ -51,7 +51,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn mkdir(&mut self, thread: usize, path: PathAt, mode: u32) -> CallResult {
         let at = self.new_name(thread, path)?;
-        if !is_in(&at.path, IN_MEMORY) && self.world.is_full() {
+        if !is_in(&at.path, IN_MEMORY) && (self.world.is_full() || self.check_space(BLOCK).is_err()) {
             return Err(libc::ENOSPC);
         }
         self.change_as(at.user.ids, self.world.files().make_folder(&at, self.masked(thread, mode), self.file_time())?);
@@ -114,14 +114,24 @@ impl<W: World> Machine<W> {
         }
         self.white_out(thread, &at.path);
         // Their locks must not conflict with those of a new directory at this path.
-        let is_it = |kind: &Kind| matches!(kind, Kind::Directory(open) if open.path == at.path);
-        self.objects.iter_mut().filter(|it| wants_directory && is_it(&it.kind)).for_each(|it| it.flock = None);
+        if wants_directory {
+            for object in self.open_objects() {
+                if matches!(&self.objects[object].kind, Kind::Directory(open) if open.path == at.path) {
+                    self.objects[object].flock = None;
+                }
+            }
+        }
         DONE
     }
 
     pub(super) fn rename(&mut self, thread: usize, from: PathAt, to: PathAt, flags: u32) -> CallResult {
-        if flags & !libc::RENAME_NOREPLACE != 0 {
-            return Err(self.unsupported(thread, &format!("the flags {flags:#x} of renameat2"), libc::EINVAL));
+        if flags == libc::RENAME_EXCHANGE {
+            return self.exchange(thread, from, to);
+        }
+        match flags & !libc::RENAME_NOREPLACE {
+            0 => {}
+            libc::RENAME_WHITEOUT => return Err(self.unsupported(thread, "RENAME_WHITEOUT", libc::EINVAL)),
+            _ => return Err(libc::EINVAL),
         }
         let (mut from, source) = self.locate(thread, from, Last::Name)?;
         self.check_removable(thread, (&from, &source))?;
@@ -154,16 +164,64 @@ impl<W: World> Machine<W> {
         DONE
     }
 
-    /// Open files and working directories move along.
+    /// `renameat2` with `RENAME_EXCHANGE`.
+    fn exchange(&mut self, thread: usize, one: PathAt, other: PathAt) -> CallResult {
+        let mut both = [self.locate(thread, one, Last::Name)?, self.locate(thread, other, Last::Name)?];
+        self.check_same_file_system(&both[0].0, &both[1].0)?;
+        for (found, node) in &both {
+            self.check_removable(thread, (found, node))?;
+        }
+        let paths = both.each_ref().map(|(found, _)| found.path.clone());
+        if paths[0] == paths[1] && both[0].0.file.is_none() {
+            return DONE;
+        }
+        for (found, node) in &mut both {
+            found.file = Some(self.copy_up(thread, (found, node))?);
+        }
+        let Some(change) = self.world.files().exchange(&both[0].0, &both[1].0, self.file_time())? else { return DONE };
+        // The copies cover the whiteouts, so programs see no change before the exchange, even after a power failure.
+        for (found, node) in &both {
+            if self.is_directory(node) && self.is_directory(&self.lower(thread, &found.path)) {
+                for path in self.copy_up_below(thread, &found.path)? {
+                    self.white_out(thread, &path);
+                }
+            }
+            self.white_out(thread, &found.path);
+        }
+        self.change_disk(change);
+        self.follow_exchange(&paths);
+        DONE
+    }
+
+    /// The objects that are not closed. Closed ones keep their numbers, and are looked at only once.
+    fn open_objects(&mut self) -> Vec<usize> {
+        let (open, searched) = &mut self.files.searched_objects;
+        open.extend(*searched..self.objects.len());
+        *searched = self.objects.len();
+        open.retain(|&object| !matches!(self.objects[object].kind, Kind::Closed));
+        open.clone()
+    }
+
     pub(super) fn follow_rename(&mut self, from: &str, to: &str) {
-        let open = self.objects.iter_mut().filter_map(|object| match &mut object.kind {
-            Kind::File(OpenFile { path, .. })
+        self.move_paths(&|path| renamed(path, from, to));
+    }
+
+    pub(super) fn follow_exchange(&mut self, paths: &[String; 2]) {
+        self.move_paths(&|path| exchanged(path, paths));
+    }
+
+    /// Gives open files and working directories their new paths.
+    fn move_paths(&mut self, moved: &dyn Fn(&str) -> String) {
+        for object in self.open_objects() {
+            if let Kind::File(OpenFile { path, .. })
             | Kind::Directory(OpenDirectory { path, .. })
-            | Kind::Fifo(FifoEnd { path, .. }) => Some(path),
-            _ => None,
-        });
-        for path in open.chain(self.processes.iter_mut().map(|process| &mut process.working_directory)) {
-            *path = renamed(path, from, to);
+            | Kind::Fifo(FifoEnd { path, .. }) = &mut self.objects[object].kind
+            {
+                *path = moved(path);
+            }
+        }
+        for process in self.processes.iter_mut() {
+            process.working_directory = moved(&process.working_directory);
         }
     }
 

@@ -5,12 +5,14 @@
 
 use seedstorm_machine::files::{Change, FileId, FileKind, Found, OWNER, folder_of};
 
-use super::file_data::HELD;
 use super::paths::{Node, is_of_kernel};
 use crate::abi::Errno;
 use crate::machine::Machine;
 use crate::root::Entry;
 use crate::world::World;
+
+/// Reading the files of a shared mount copies them only while the disk holds less than this.
+const MOST_COPIED_FOR_READING: u64 = 128 << 20;
 
 impl<W: World> Machine<W> {
     pub(super) fn is_whited_out(&self, path: &str) -> bool {
@@ -45,7 +47,7 @@ impl<W: World> Machine<W> {
     pub(super) fn change_as(&mut self, mut owner: [u32; 2], mut change: Change) {
         if let Change::Create { path, kind, mode, .. } = &mut change
             && let Some(parent) = self.world.files().at(folder_of(path))
-            && self.world.files().status(parent).is_ok_and(|status| status.mode & libc::S_ISGID != 0)
+            && self.world.files().mode_and_times(parent).is_some_and(|(mode, _)| mode & libc::S_ISGID != 0)
         {
             owner[1] = self.world.files().owner(parent)[1];
             *mode |= if *kind == FileKind::Folder { libc::S_ISGID } else { 0 };
@@ -69,15 +71,9 @@ impl<W: World> Machine<W> {
             _ if self.world.files().at(&path).is_some() || self.is_whited_out(&path) => return Err(libc::EROFS),
             Node::Lower(Entry::Directory { mode }) => (FileKind::Folder, mode, Vec::new()),
             Node::Lower(Entry::Symlink { ref text, .. }) => (FileKind::Symlink(text.clone()), 0o777, Vec::new()),
-            Node::Lower(Entry::File { length, .. }) if self.world.files().held() + length > HELD => {
-                let what = format!("changes {path}, whose copy would fill the disk beyond {} MiB", HELD >> 20);
-                self.give_up(
-                    thread,
-                    &format!("{what}; make it change fewer installed files (a change of owner counts too)"),
-                );
-                return Err(libc::ENOSPC);
-            }
-            Node::Lower(Entry::File { mode, .. }) => {
+            Node::Lower(Entry::File { mode, length }) => {
+                self.check_space(length)?;
+                self.check_host_memory(length)?;
                 self.root.used.push(path.clone());
                 (FileKind::File, mode, self.root.read(&path)?)
             }
@@ -105,7 +101,8 @@ impl<W: World> Machine<W> {
     }
 
     fn install(&mut self, path: String, (kind, mode): (FileKind, u32), data: Vec<u8>) -> FileId {
-        let (file, time, owner) = (self.world.files().new_file(), self.root.modified(&path), self.lower_owner(&path));
+        let time = self.root.mounted_time(&path).unwrap_or_else(|| self.root.modified(&path));
+        let (file, owner) = (self.world.files().new_file(), self.lower_owner(&path));
         self.world.change(Change::Install { path, file, kind, mode, owner, data: data.into(), time });
         file
     }
@@ -113,7 +110,10 @@ impl<W: World> Machine<W> {
     /// Copies a file of a shared mount to the disk before it is read, so that the descriptor sees what other machines
     /// write and lock. Programs and very large files are rarely changed, and stay where they are.
     pub(super) fn copy_if_shared(&mut self, path: &str, (mode, length): (u32, u64)) -> Option<FileId> {
-        self.root.container.shared_at(path).filter(|_| self.world.files().held() + length <= HELD / 4)?;
+        self.root.container.shared_at(path)?;
+        if self.world.files().usage().disk + length > MOST_COPIED_FOR_READING.min(self.space(false).size / 4) {
+            return None;
+        }
         let head = self.root.read_at(path, 0, 4).ok()?;
         let data = (head != b"\x7fELF").then(|| self.root.read(path).ok()).flatten()?;
         self.root.used.push(path.to_owned());

@@ -6,6 +6,7 @@ use seedstorm_machine::files::{
 };
 
 use super::paths::{Device, Node, Target, is_of_kernel};
+use super::space::Space;
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Ptr, SECOND, TIMESPEC, u64_at, u64s};
 use crate::credentials::{Capability, UNCHANGED};
@@ -97,12 +98,12 @@ impl<W: World> Machine<W> {
         }
         let status = Status { inode, mode, links, length, times: Times { modified, ..Times::all(INSTALLED_AT) } };
         let device = if matches!(node, Node::Object(_)) { 3 } else { device };
-        Ok(Stat {
-            status,
-            owner: self.owner_in_proc(thread, &found.path).unwrap_or_else(|| self.lower_owner(&found.path)),
-            device,
-            minor,
-        })
+        let owner = match node {
+            Node::Object(object) => self.files.owners.get(object).copied(),
+            _ => None,
+        };
+        let owner = owner.or_else(|| self.owner_in_proc(thread, &found.path));
+        Ok(Stat { status, owner: owner.unwrap_or_else(|| self.lower_owner(&found.path)), device, minor })
     }
 
     /// The same of the directory that a path is in.
@@ -116,24 +117,40 @@ impl<W: World> Machine<W> {
         self.stat_of(thread, (&found, &node))
     }
 
-    pub(super) fn stat(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
+    /// What a program is told about a file. Only here does the time of a mounted file become an input of the run.
+    fn reported_stat(&mut self, thread: usize, target: Target) -> Result<Stat, Errno> {
         let (found, node) = self.locate_target(thread, target)?;
-        self.store(thread, to, &self.stat_of(thread, (&found, &node))?.as_stat()).and(DONE)
+        let mut stat = self.stat_of(thread, (&found, &node))?;
+        if matches!(node, Node::Lower(_))
+            && let Some(time) = self.root.mounted_time(&found.path)
+        {
+            stat.status.times = Times::all(time);
+        }
+        Ok(stat)
+    }
+
+    pub(super) fn stat(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
+        let stat = self.reported_stat(thread, target)?;
+        self.store(thread, to, &stat.as_stat()).and(DONE)
     }
 
     pub(super) fn statx(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
-        let (found, node) = self.locate_target(thread, target)?;
-        self.store(thread, to, &self.stat_of(thread, (&found, &node))?.as_statx()).and(DONE)
+        let stat = self.reported_stat(thread, target)?;
+        self.store(thread, to, &stat.as_statx()).and(DONE)
     }
 
-    /// The disk has 64 GiB, half of them free unless it is full.
     pub(super) fn statfs(&mut self, thread: usize, target: Target, to: Ptr) -> CallResult {
         const KINDS: [(&str, u64); 3] = [("/proc", 0x9fa0), ("/sys/fs/cgroup", 0x6367_7270), ("/sys", 0x6265_6572)];
         const EXT4: u64 = 0xef53;
+        const TMPFS: u64 = 0x0102_1994;
+        const INODES: u64 = 4 << 20;
         let (found, _) = self.locate_target(thread, target)?;
+        let is_in_memory = is_in(&found.path, IN_MEMORY);
+        let Space { size, free } = self.space(is_in_memory);
         let [kind, blocks, free, inodes] = match KINDS.iter().find(|(place, _)| is_in(&found.path, place)) {
             Some(&(_, kind)) => [kind, 0, 0, 0],
-            None => [EXT4, 16 << 20, if self.world.is_full() { 0 } else { 8 << 20 }, 4 << 20],
+            None if is_in_memory => [TMPFS, size / BLOCK, free / BLOCK, INODES],
+            None => [EXT4, size / BLOCK, if self.world.is_full() { 0 } else { free / BLOCK }, INODES],
         };
         // Without `ST_VALID`, glibc ignores the flags.
         let flags = if self.check_writable(&found.path).is_ok() { 0 } else { libc::ST_RDONLY | 0x20 };
@@ -193,7 +210,15 @@ impl<W: World> Machine<W> {
         if wanted != [UNCHANGED; 2] && !(is_own && (owner[1] == old[1] || found.user.is_in_group(owner[1]))) {
             self.credentials(thread).require(Capability::Chown)?;
         }
-        if owner != old && !matches!(node, Node::Object(_) | Node::Device(_)) {
+        if let Node::Object(object) = node {
+            self.files.owners.insert(object, owner);
+            // Both ends of a pipe are one inode.
+            if let Kind::Pipe(pipe) = &self.objects[object].kind
+                && self.is_pipe(object)
+            {
+                self.files.owners.extend(pipe.peer.map(|peer| (peer, owner)));
+            }
+        } else if owner != old && !matches!(node, Node::Device(_)) {
             let file = self.copy_up(thread, (&found, &node))?;
             self.change_disk(Change::SetOwner { file, owner, time: self.file_time() });
         }
