@@ -2,6 +2,7 @@
 
 mod containers;
 mod digests;
+mod disks;
 mod faults;
 mod lifecycle;
 mod search;

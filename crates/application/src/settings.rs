@@ -96,7 +96,7 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cpu: Option<CpuLevel>,
     /// Resource limits for each simulated machine: `open_files` (default 8,192), `processes` (default 2,048, including
-    /// threads) and `memory_mib` (default 4,096).
+    /// threads), `memory_mib` (default 4,096) and `disk_mib` (default 4,096).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<MachineLimits>,
     /// The user that programs run as: "root", "nobody", a numeric id, or `USER:GROUP`. The default is the image's user

@@ -263,6 +263,14 @@ pub trait Runner: Sync {
         None
     }
 
+    /// The environment for the reproducer of the run with this digest.
+    fn environment_of(&self, run: Digest) -> Option<Environment> {
+        self.environment(&self.used_files(run))
+    }
+
+    /// Gives all later runs of this process the recorded order of the modification times of mounted files.
+    fn impose(&self, _environment: &Environment) {}
+
     /// What most often makes two runs of a seed differ, if its nodes are not written in Rust.
     fn sources_of_nondeterminism(&self) -> Option<&'static str> {
         None

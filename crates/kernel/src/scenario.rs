@@ -29,7 +29,7 @@ use serde_json::{Map, Value};
 
 pub use boot::Boot;
 pub use document::{Document, Origin, ProtocolCheck, unreadable_error};
-pub use environment::Environment;
+pub use environment::{Environment, FilePosition};
 pub use error::ScenarioError;
 pub use explore::{Explore, TimerBudget, Timing};
 pub use nodes::{GroupSize, Nodes};

@@ -8,7 +8,7 @@ use libc::{EIO, EMFILE, ENOSPC, EROFS, c_int};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::os::{Condition, Conditions, LookupFault};
 
-use crate::files::{BLOCK, Change, FileId, IN_MEMORY, INSTALLED_AT, LostPage, Tree, is_in};
+use crate::files::{BLOCK, Change, FileId, IN_MEMORY, LostPage, Tree, is_in, is_initial_time};
 
 /// For how long a lost page stays in the cache at most, in nanoseconds.
 const EVICTED_WITHIN: u64 = 10_000_000_000;
@@ -117,7 +117,7 @@ impl ActiveFaults {
             range[0] < tree.length(file).min(range[1])
                 && !self.dirty.contains(&file)
                 && tree.names_of(file).any(|path| !is_in(path, IN_MEMORY))
-                && tree.status(file).is_ok_and(|status| status.times.modified != INSTALLED_AT)
+                && tree.status(file).is_ok_and(|status| !is_initial_time(status.times.modified))
         };
         self.refuse(self.conditions.reads_fail && needs_disk(), Condition::ReadsFail, EIO)
     }

@@ -37,8 +37,8 @@ pub(crate) struct Settings {
     /// The instruction set that nodes see: "x86-64-v3" (the default), or "x86-64-v2" for hosts without AVX2.
     #[serde(skip_serializing_if = "Option::is_none")]
     cpu: Option<CpuLevel>,
-    /// Resource limits for each node: `open_files` (default 8,192), `processes` (default 2,048, including threads) and
-    /// `memory_mib` (default 4,096).
+    /// Resource limits for each node: `open_files` (default 8,192), `processes` (default 2,048, including threads),
+    /// `memory_mib` (default 4,096) and `disk_mib` (default 4,096).
     #[serde(skip_serializing_if = "Option::is_none")]
     limits: Option<MachineLimits>,
     /// Whether seedstorm speeds up runs by handling some system calls inside the node's process. With `false`, runs are

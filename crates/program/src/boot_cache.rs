@@ -18,11 +18,13 @@ use seedstorm_machine::net::{Segment, Sent};
 use seedstorm_model::process::os::Strike;
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
+use seedstorm_supervisor::World;
 
 use crate::context::RunContext;
 use crate::draws::machine_seed;
 use crate::exit::ProgramExit;
 use crate::fact::NodeFact;
+use crate::recorded_writes::{PackedWrite, RecordedWrites, unpack};
 use crate::restarts::Start;
 use crate::server::{BootParams, Server, ServerSnapshot, TurnContext, TurnEffects};
 use crate::slowdowns::note_slowdown;
@@ -86,6 +88,10 @@ struct Turn {
     last_error: Option<Rc<str>>,
     /// The length of its log then.
     logged: u64,
+    /// The data that was taken out of the writes of the output.
+    packed: Vec<PackedWrite>,
+    /// The writes of all turns up to this one.
+    writes: RecordedWrites,
 }
 
 /// The first turns of a server, and what it was after them.
@@ -212,7 +218,9 @@ impl CachedServer {
         if let Some(turn) = self.play_back(&input) {
             self.fingerprint = turn.output.fingerprint;
             self.time_ahead = turn.output.time_ahead;
-            turn.output.clone().pass_on(outside, io);
+            let mut output = turn.output.clone();
+            unpack(&turn.packed, &mut output.written.changes);
+            output.pass_on(outside, io);
             return self.turns.push(turn);
         }
         self.pass_forks(input.situation.now);
@@ -227,11 +235,19 @@ impl CachedServer {
         let noted = noted.map(|input| (input, output.clone()));
         let syncs = output.pass_on(outside, io);
         self.running().await_syncs(&syncs);
-        if let Some((input, output)) = noted {
+        if let Some((input, mut output)) = noted {
             let logged = self.running().world().log.length;
             let known = self.turns.last().filter(|turn| turn.logged == logged).map(|turn| turn.last_error.clone());
             let last_error = known.unwrap_or_else(|| self.running().last_error().map(Rc::from));
-            self.turns.push(Rc::new(Turn { input, output, syncs, last_error, logged }));
+            let mut writes = self.turns.last().map(|turn| turn.writes).unwrap_or_default();
+            let packed = writes.pack(&mut output.written.changes);
+            writes.count(&input.volumes);
+            writes.count(&output.volumes.updates);
+            self.turns.push(Rc::new(Turn { input, output, syncs, last_error, logged, packed, writes }));
+            if writes.is_too_large(self.running().world().files().usage()) {
+                note_slowdown(UNSHARED, "a recording of all that a program writes would take too much memory");
+                (self.forks, self.turns) = Default::default();
+            }
         }
     }
 
@@ -254,9 +270,11 @@ impl CachedServer {
             let is_boot = RunContext::with(|context| context.boot_ends) == Some(fork);
             let node = self.boot_params.node();
             let kind = if is_boot { Kind::Boot(node) } else { Kind::Branch(node) };
+            let usage = self.running().world().files().usage();
             let kept = self.running().snapshot().and_then(|snapshot| {
                 let (boot_params, turns) = (self.boot_params.clone(), self.turns.clone());
-                let bytes = snapshot.bytes() + turns.len() as u64 * BYTES_OF_TURN;
+                let written = turns.last().map_or(0, |turn| turn.writes.unshared(usage));
+                let bytes = snapshot.bytes() + written + turns.len() as u64 * BYTES_OF_TURN;
                 snapshots::keep(Rc::new(Checkpoint { boot_params, turns, snapshot, kind, bytes }))
             });
             if is_boot && let Err(why) = kept {

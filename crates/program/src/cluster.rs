@@ -7,9 +7,10 @@ use seedstorm_application::spec::{Application, SERVER_GROUP, Service};
 use seedstorm_machine::hosts::{Host, Hosts, is_host_name};
 use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
+use seedstorm_supervisor::Mount;
 
 use crate::volumes::Origin;
-use crate::{container, image};
+use crate::{container, image, mounts};
 
 /// An application, and what its machines need from the start of a run.
 #[derive(Debug)]
@@ -19,6 +20,7 @@ pub(crate) struct Cluster {
     /// The image with which each node starts. An upgrade may replace it.
     pub(crate) first_images: Vec<Option<Arc<Image>>>,
     pub(crate) volume_origins: Vec<Origin>,
+    pub(crate) all_mounts: Vec<Mount>,
 }
 
 impl Cluster {
@@ -39,7 +41,14 @@ impl Cluster {
             first_images.push(found.map(|found| found.image));
             volume_origins.extend(container::volume_origins(&service.settings).map_err(in_service)?);
         }
-        Ok(Self { application: Rc::new(application), hosts: Hosts::of(hosts), first_images, volume_origins })
+        let all_mounts = mounts::all_mounts(&application);
+        Ok(Self {
+            application: Rc::new(application),
+            hosts: Hosts::of(hosts),
+            first_images,
+            volume_origins,
+            all_mounts,
+        })
     }
 }
 

@@ -139,6 +139,7 @@ pub(crate) fn of(settings: &Settings, has_project: bool, image: Option<&Arc<Imag
         directories: settings.files.keys().filter_map(|path| guest_path("", folder_of(path), image).ok()).collect(),
         working_directory: working_directory(settings, has_project, image)?,
         mounts,
+        all_mounts: Vec::new(),
         writable: settings.read_only_root.then(|| [&volumes[..], &tmpfs].concat()),
         volumes,
         shared,

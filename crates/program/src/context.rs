@@ -10,8 +10,10 @@ use seedstorm_application::lifecycle::{Purpose, TrialReport};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_search::route::Recorder;
+use seedstorm_supervisor::UsedFile;
 
 use crate::causality::Causality;
+use crate::full_disks::FullDisk;
 use crate::loops::Loops;
 use crate::restarts::{Schedule, Starts};
 
@@ -43,8 +45,9 @@ pub(crate) struct RunContext {
     pub(crate) causality: Causality,
     pub(crate) loops: Loops,
     /// The installed files that programs have used.
-    pub(crate) used_files: BTreeSet<String>,
+    pub(crate) used_files: BTreeSet<UsedFile>,
     pub(crate) unsupported: Unsupported,
+    pub(crate) full_disks: BTreeSet<FullDisk>,
     /// All system calls, if the run records them.
     pub(crate) calls: Option<Vec<RecordedCall>>,
     /// The anchors that programs have reached, if the run records them.

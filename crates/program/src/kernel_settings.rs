@@ -24,6 +24,7 @@ pub(crate) fn limits(limits: MachineLimits) -> Result<Limits, ParamError> {
         open_files: checked("open_files", limits.open_files, 16)?,
         processes: checked("processes", limits.processes, 1)?,
         memory_mib: checked("memory_mib", limits.memory_mib, 16)?,
+        disk_mib: checked("disk_mib", limits.disk_mib, 1)?,
     })
 }
 

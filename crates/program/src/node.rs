@@ -124,6 +124,7 @@ impl Role {
         // What a disk has after a crash is rarely the same in two runs.
         forks.retain(|_| !program.is_plain && disk.seen == Tree::default());
         let volumes = volumes.attach(node, &program.command.container.shared);
+        program.command.container.all_mounts.clone_from(&cluster.all_mounts);
         let mut params = BootParams::new(program, &cluster.hosts, disk, io);
         params.volumes = volumes;
         params.choose_slot(TurnContext::of(io, false));

@@ -12,7 +12,7 @@ use seedstorm_search::route::{self, Recorder};
 use crate::context::RunContext;
 use crate::loops::Computation;
 use crate::restarts::Schedule;
-use crate::{environment, unsupported};
+use crate::{environment, full_disks, unsupported};
 
 /// The context for the run of a plan.
 pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOptions<'_>) -> RunContext {
@@ -67,6 +67,7 @@ pub(crate) fn add_findings(
         }
         environment::remember(outcome, &context.used_files);
     }
+    full_disks::report(&context.full_disks, result);
     unsupported::report(&context.unsupported, result);
     if let Err(error) = result {
         error.message = with_names(&error.message, &names());

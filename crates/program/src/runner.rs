@@ -258,6 +258,14 @@ impl Runner for ProgramRunner {
         Some(environment::describe(files))
     }
 
+    fn environment_of(&self, run: Digest) -> Option<Environment> {
+        Some(environment::of_run(run))
+    }
+
+    fn impose(&self, environment: &Environment) {
+        environment::impose(environment);
+    }
+
     fn sources_of_nondeterminism(&self) -> Option<&'static str> {
         Some(
             "an installed file that has changed between the runs, or a program that executes rdrand or rdseed \

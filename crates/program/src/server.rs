@@ -23,7 +23,7 @@ use seedstorm_model::process::{DiskError, Durable, FaultPoints, Io, Process, Wri
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_search::route::Passage;
-use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand};
+use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UsedFile, UserCommand};
 
 pub(crate) use self::boot::BootParams;
 use crate::commands::Commands;
@@ -31,6 +31,7 @@ use crate::context::{RunContext, Unsupported};
 use crate::draws::machine_seed;
 use crate::exit::ProgramExit;
 use crate::fact::{Fact, NodeFact, RESTARTED};
+use crate::full_disks::FullDisk;
 use crate::log::{MOST_FACTS, last_words, reason};
 use crate::loops::Computation;
 use crate::program::{JudgedExits, Program};
@@ -72,11 +73,12 @@ pub(crate) struct TurnEffects {
     /// The conditions that have given them errors.
     noticed: Vec<Condition>,
     /// Of a sync, also its number.
-    changes: Vec<(Change, Option<u64>)>,
+    pub(crate) changes: Vec<(Change, Option<u64>)>,
     /// What they have used although it is not supported.
     unsupported: Unsupported,
     /// The installed files that they have used.
-    used_files: Vec<String>,
+    used_files: Vec<UsedFile>,
+    full_disk: Option<FullDisk>,
     /// Whether a program is in a loop that may turn out to be endless.
     may_loop: bool,
     /// The computation that has exceeded the `compute_limit`, if any.
@@ -95,6 +97,7 @@ impl TurnEffects {
             } else {
                 context.loops.suspects.remove(&io.me());
             }
+            context.full_disks.extend(self.full_disk);
         });
         self.noticed.into_iter().for_each(|condition| io.affected(condition));
         self.changes.into_iter().filter_map(|(change, sync)| Some(io.write(change)).zip(sync)).collect()
@@ -260,9 +263,12 @@ impl Server {
         });
         let used_files = self.machine.take_used_files();
         let (may_loop, too_long) = (self.may_loop(), self.too_long_computation());
-        let NodeWorld { changes, unsupported, .. } = &mut self.machine.world;
+        let NodeWorld { changes, unsupported, full_disk, .. } = &mut self.machine.world;
         let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
-        (TurnEffects { noticed, changes, unsupported, used_files, may_loop, too_long }, wakes_at)
+        (
+            TurnEffects { noticed, changes, unsupported, used_files, full_disk: full_disk.take(), may_loop, too_long },
+            wakes_at,
+        )
     }
 
     fn check_facts(&self) {
@@ -338,6 +344,7 @@ impl Server {
     fn end_for(&self, why: &str) -> ! {
         activity::check_cancelled();
         RunContext::with(|context| context.add_unsupported(self.machine.world.unsupported.clone()));
+        RunContext::with(|context| context.full_disks.extend(self.machine.world.full_disk.clone()));
         let last = self.last_words();
         let last = if last.is_empty() { last } else { format!("; its last lines{last}") };
         end_run(if self.state.program.judged_exits == JudgedExits::All {

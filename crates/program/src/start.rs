@@ -18,6 +18,7 @@ pub(crate) fn start(
     now: u64,
 ) -> (Box<Machine<NodeWorld>>, Start) {
     furnish(&mut world, program);
+    world.free_orphans();
     (world.processors, world.lag) = (program.processors, 0);
     (world.log.files, world.log.patterns) = (program.logs.clone(), program.facts.clone());
     let in_full = Start { at: now, jump: 0, listener: None };

@@ -21,6 +21,7 @@ use seedstorm_supervisor::{Command, Draw, Limits};
 
 use crate::context::Unsupported;
 use crate::draws::Draws;
+use crate::full_disks::FullDisk;
 use crate::log::Log;
 use crate::volumes::Replica;
 pub(crate) use observer::excerpt;
@@ -86,6 +87,8 @@ pub(crate) struct NodeWorld {
     pub(crate) has_image: bool,
     /// What programs have used in this turn although it is not supported.
     pub(crate) unsupported: Unsupported,
+    /// The file system on which a program has run out of space in this turn.
+    pub(crate) full_disk: Option<FullDisk>,
     /// What a program has done, if this is the world in which it starts in advance.
     recording: Option<Recording>,
     /// How far the machine's own time is behind, because its program has started in advance.
@@ -118,6 +121,7 @@ impl NodeWorld {
             owner: [OWNER; 2],
             has_image: false,
             unsupported: Unsupported::new(),
+            full_disk: None,
             recording: None,
             lag: 0,
         }

@@ -38,6 +38,7 @@ mod shared_volumes;
 mod signals;
 mod sites;
 mod sockets;
+mod space;
 mod splice;
 mod stand_ins;
 mod start_up;

@@ -46,6 +46,8 @@ pub struct Container {
     pub working_directory: Option<String>,
     /// The bind mounts.
     pub mounts: Vec<Mount>,
+    /// What all machines of the run mount. These files keep the order of their modification times.
+    pub all_mounts: Vec<Mount>,
     /// The directories of volumes, which hide what bind mounts have there.
     pub volumes: Vec<String>,
     /// The mounts and the volumes that are shared with other machines.

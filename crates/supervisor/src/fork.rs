@@ -13,7 +13,6 @@ use crate::guest::{
 };
 use crate::pages::{self, PLACE, Pages, REMOTE_CODE};
 
-
 // Makes a call, and stops at another one with the result as its argument.
 global_asm!(
     ".pushsection .rodata",

@@ -219,7 +219,7 @@ impl Inferior {
         };
         let found = files.resolve_as(crate::credentials::superuser(), "/", path, Last::Target, &mounted).ok()?;
         match found.file {
-            Some(file) => files.data.get(&file).map(|data| data.written().to_vec()),
+            Some(file) => files.data.get(&file).map(seedstorm_machine::files::Data::written),
             None => matches!(root.entry(&found.path)?, Entry::File { .. }).then(|| root.read(&found.path).ok())?,
         }
     }

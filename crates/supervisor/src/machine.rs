@@ -53,7 +53,7 @@ use crate::debug::Attachment;
 use crate::exit::Exit;
 use crate::object::{FileState, Kind, Object};
 use crate::pages::Pages;
-use crate::root::Root;
+use crate::root::{Root, UsedFile};
 use crate::world::World;
 use crate::{guest, host};
 use buffered::Buffering;
@@ -180,7 +180,7 @@ impl<W: World> Machine<W> {
 
     /// The installed files that its programs have opened or executed since the last call, by the paths that they see.
     /// A directory that they have listed ends with a slash.
-    pub fn take_used_files(&mut self) -> Vec<String> {
+    pub fn take_used_files(&mut self) -> Vec<UsedFile> {
         self.root.take_used()
     }
 

@@ -343,6 +343,10 @@ pub(crate) struct FileState {
     pub(crate) aio: BTreeMap<(usize, u64), Vec<AioEvent>>,
     /// Decides the order of directory entries. It is drawn when the first directory is listed.
     pub(crate) order: Option<u64>,
+    /// The owners that `chown` has given to objects without a file, such as pipes.
+    pub(crate) owners: BTreeMap<usize, [u32; 2]>,
+    /// The objects that were open at the last search for paths, and how many objects that search has covered.
+    pub(crate) searched_objects: (Vec<usize>, usize),
 }
 
 impl FileState {
@@ -365,6 +369,8 @@ impl FileState {
             fifos: self.fifos.clone(),
             aio: self.aio.clone(),
             order: self.order,
+            owners: self.owners.clone(),
+            searched_objects: self.searched_objects.clone(),
         }
     }
 }

@@ -40,10 +40,12 @@ pub struct MachineLimits {
     /// The maximum memory that programs may write to, in MiB and at least 16. Using more ends the run with an error.
     /// Programs also see this value as the machine's total memory.
     pub memory_mib: u32,
+    /// The size of the disk that `df` shows, in MiB and at least 1. Writing more fails with `ENOSPC`.
+    pub disk_mib: u32,
 }
 
 impl Default for MachineLimits {
     fn default() -> Self {
-        Self { open_files: 8_192, processes: 2_048, memory_mib: 4_096 }
+        Self { open_files: 8_192, processes: 2_048, memory_mib: 4_096, disk_mib: 4_096 }
     }
 }

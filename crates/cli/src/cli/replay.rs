@@ -175,7 +175,11 @@ pub(super) fn load_to_run<'e>(
     runners: &[&'e dyn Runner],
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
-    prepare_to_run(load_checked(file, runners, true)?, file, console)
+    let (reproducer, runner, notes) = load_checked(file, runners, true)?;
+    if let Some(environment) = &reproducer.environment {
+        runner.impose(environment);
+    }
+    prepare_to_run((reproducer, runner, notes), file, console)
 }
 
 /// The same with the images that its names stand for today, in which the bug may be fixed.

@@ -160,6 +160,6 @@ pub(super) fn reproducer_of(
         verdict,
         digest: Some(digest),
         events: Some(events),
-        environment: runner.environment(&runner.used_files(digest)),
+        environment: runner.environment_of(digest),
     }
 }

@@ -17,4 +17,17 @@ pub struct Environment {
     /// The installed files that programs have opened or executed, each with the start of its SHA-256. A path that ends
     /// with a slash is a directory that they have listed, with the hash of its names.
     pub files: BTreeMap<String, String>,
+    /// The mounted files whose modification times programs have seen. A replay imposes their order.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub time_order: BTreeMap<String, FilePosition>,
+}
+
+/// The place of a mounted file in the order of modification times.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FilePosition {
+    /// A newer file has a greater position.
+    pub position: u64,
+    /// The hash of its content. The position no longer applies to a file that has changed.
+    pub hash: String,
 }

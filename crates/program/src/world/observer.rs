@@ -11,6 +11,7 @@ use seedstorm_supervisor::{Inferior, Observer};
 use super::NodeWorld;
 use super::recording::{Step, USES_DATA};
 use crate::context::{RecordedCall, RunContext};
+use crate::full_disks::FullDisk;
 use crate::log::Source;
 use crate::{crashes, unsupported};
 
@@ -113,6 +114,11 @@ impl Observer for NodeWorld {
             self.unsupported.entry(what.to_owned()).or_insert_with(|| program.to_owned());
         }
         tolerates
+    }
+
+    fn note_no_space(&mut self, is_in_memory: bool) {
+        self.note_obstacle("runs out of space during its start-up");
+        self.full_disk = Some(FullDisk::new(&self.name, is_in_memory, self.rules.limits));
     }
 
     fn is_cancelled(&self) -> bool {

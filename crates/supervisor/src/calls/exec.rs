@@ -51,10 +51,10 @@ impl<W: World> Machine<W> {
         let data = &self.world.files().data[&file];
         let copy = match loader.filter(|_| self.root.has_image()) {
             Some(loader) => {
-                let bytes = self.root.with_loader(data.written().to_vec(), loader);
+                let bytes = self.root.with_loader(data.written(), loader);
                 guest::in_memory(&bytes, bytes.len() as u64)
             }
-            None => guest::in_memory(data.written(), data.len()),
+            None => super::files::memfd_of(data),
         };
         copy.map(Executable::Copy)
     }

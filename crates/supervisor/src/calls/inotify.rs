@@ -174,6 +174,15 @@ impl<W: World> Machine<W> {
                 self.notify(&self.watched(from), [IN_MOVE_SELF, 0], "");
                 self.lose_name(to);
             }
+            Change::Exchange { paths: [one, other], .. } => {
+                let cookie = (self.now / 100) as u32 | 1;
+                let moves = [(one, other, is_folder(one), cookie), (other, one, is_folder(other), cookie ^ 1 << 31)];
+                for (from, to, is_folder, cookie) in moves {
+                    self.notify_folder(from, [IN_MOVED_FROM, cookie], is_folder);
+                    self.notify_folder(to, [IN_MOVED_TO, cookie], is_folder);
+                    self.notify(&self.watched(from), [IN_MOVE_SELF, 0], "");
+                }
+            }
             Change::SetMode { file, .. }
             | Change::SetTimes { file, .. }
             | Change::SetOwner { file, .. }

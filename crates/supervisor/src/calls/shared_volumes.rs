@@ -119,6 +119,10 @@ impl<W: World> Machine<W> {
                 self.follow_rename(from, to);
                 self.world.files().at(to)
             }
+            Change::Exchange { paths, .. } => {
+                self.follow_exchange(paths);
+                None
+            }
             &Change::Close { file } => return self.notify_inotify(file, libc::IN_CLOSE_WRITE),
             _ => None,
         };

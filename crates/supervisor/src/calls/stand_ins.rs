@@ -67,7 +67,7 @@ impl<W: World> Machine<W> {
     /// Whether a file needs a stand-in as soon as it is opened. The dynamic loader maps files without a stop, and
     /// closing any descriptor of a file releases record locks.
     pub(super) fn needs_stand_in(&self, file: FileId) -> bool {
-        let is_elf = self.world.files().data.get(&file).is_some_and(|data| data.written().starts_with(b"\x7fELF"));
+        let is_elf = self.world.files().data.get(&file).is_some_and(|data| data.page(0).starts_with(b"\x7fELF"));
         is_elf || self.files.ever_locked.contains(&file)
     }
 

@@ -65,6 +65,9 @@ pub trait Observer {
         false
     }
 
+    /// A program has run out of space in shared memory or on the disk, without any fault.
+    fn note_no_space(&mut self, _is_in_memory: bool) {}
+
     /// Whether the user has cancelled the run. A long computation then ends it with an error.
     fn is_cancelled(&self) -> bool {
         false

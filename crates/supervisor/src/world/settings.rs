@@ -21,11 +21,13 @@ pub struct Limits {
     pub processes: u64,
     /// Memory that programs have written to, in MiB.
     pub memory_mib: u64,
+    /// The size of the disk, in MiB. Writes beyond it fail with `ENOSPC`.
+    pub disk_mib: u64,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { open_files: 8_192, processes: 2_048, memory_mib: 4_096 }
+        Self { open_files: 8_192, processes: 2_048, memory_mib: 4_096, disk_mib: 4_096 }
     }
 }
 
