@@ -10,6 +10,18 @@ pub trait Computer {
     /// It cannot start, for this reason.
     fn start_command(&mut self, words: &[String]) -> Result<(), String>;
 
+    /// Starts a command on a pseudo-terminal, as `docker exec -it` does. Its input is what a user types, and it has
+    /// only one output. It may need another turn after that output was polled.
+    ///
+    /// # Errors
+    /// It cannot start, for this reason.
+    fn start_command_on_terminal(&mut self, _words: &[String]) -> Result<(), String> {
+        Err("its machine has no terminals; redirect the standard input".to_owned())
+    }
+
+    /// Sets the window size of the command's terminal.
+    fn resize_terminal(&mut self, _rows: u16, _columns: u16) {}
+
     /// Adds to the standard input of the command. No bytes close it.
     fn send_input(&mut self, bytes: &[u8]);
 
