@@ -50,6 +50,8 @@ pub(crate) struct Parcel {
     pub(crate) objects: Vec<usize>,
     /// The name of the socket that has sent a message.
     pub(crate) sender: Vec<u8>,
+    /// The process, user and group of its sender, if a socket has asked for them or the sender has stated them.
+    pub(crate) credentials: Option<[u32; 3]>,
     /// Its other control messages, each with its level and its type.
     pub(crate) control: Vec<((i32, i32), Vec<u8>)>,
 }
@@ -82,6 +84,8 @@ pub(crate) struct Pipe {
     pub(crate) other: Identity,
     /// Whether it has come from a listener, whose name it shows.
     pub(crate) is_accepted: bool,
+    /// Whether it is still in the accept queue of that listener.
+    pub(crate) awaits_accept: bool,
     /// What stands for its name on the disk.
     pub(crate) file: Option<FileId>,
     /// If it listens: the connections that wait, and how many may.
@@ -105,6 +109,7 @@ impl Pipe {
             own: Identity::default(),
             other: Identity::default(),
             is_accepted: false,
+            awaits_accept: false,
             file: None,
             backlog: None,
             timeouts: [0; 2],
@@ -115,6 +120,11 @@ impl Pipe {
     /// The type of the Unix socket, unless it is a pipe.
     pub(crate) fn socket_type(&self) -> Option<i32> {
         if let Channel::Sockets(kind) = self.channel { Some(kind) } else { None }
+    }
+
+    /// Whether `SO_PASSCRED` is set.
+    pub(crate) fn passes_credentials(&self) -> bool {
+        self.options.iter().any(|(option, value)| *option == libc::SO_PASSCRED && value[..4] != [0; 4])
     }
 
     /// How many bytes there are to read.
@@ -133,8 +143,9 @@ impl Pipe {
 
     pub(crate) fn push(&mut self, bytes: &[u8], parcel: Parcel) {
         self.inbox.extend(bytes);
+        let may_merge = !self.channel.has_messages() && parcel.objects.is_empty();
         match self.parcels.back_mut() {
-            Some(last) if !self.channel.has_messages() && last.objects.is_empty() && parcel.objects.is_empty() => {
+            Some(last) if may_merge && last.objects.is_empty() && last.credentials == parcel.credentials => {
                 last.length += bytes.len();
             }
             _ => self.parcels.push_back(Parcel { length: bytes.len(), ..parcel }),
@@ -147,6 +158,9 @@ impl Pipe {
         let (mut length, mut last, mut count) = (0, Parcel::default(), 0);
         let has_messages = self.channel.has_messages();
         for parcel in &self.parcels {
+            if count > 0 && parcel.credentials != last.credentials && self.passes_credentials() {
+                break;
+            }
             (length, last, count) = (length + parcel.length, parcel.clone(), count + 1);
             if has_messages || length >= most || !parcel.objects.is_empty() {
                 break;
@@ -158,7 +172,7 @@ impl Pipe {
             self.inbox.drain(..length - left);
             self.parcels.drain(..count);
             if left > 0 {
-                self.parcels.push_front(Parcel { length: left, ..Parcel::default() });
+                self.parcels.push_front(Parcel { length: left, credentials: last.credentials, ..Parcel::default() });
             }
         }
         (bytes, last)
@@ -340,6 +354,8 @@ pub(crate) struct FileState {
     /// The inotify objects.
     pub(crate) watchers: Vec<usize>,
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
+    /// The seals of each open file that `memfd_create` has made.
+    pub(crate) seals: BTreeMap<FileId, i32>,
     /// The AIO contexts, by address space and address.
     pub(crate) aio: BTreeMap<(usize, u64), Vec<AioEvent>>,
     /// Decides the order of directory entries. It is drawn when the first directory is listed.
@@ -364,6 +380,7 @@ impl FileState {
             awaits_foreign_lock: self.awaits_foreign_lock,
             watchers: self.watchers.clone(),
             fifos: self.fifos.clone(),
+            seals: self.seals.clone(),
             aio: self.aio.clone(),
             order: self.order,
         }

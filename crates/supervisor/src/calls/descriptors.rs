@@ -142,6 +142,8 @@ impl<W: World> Machine<W> {
             libc::F_SETOWN if number.cast_unsigned() == self.process(thread).id => DONE,
             libc::F_GETOWN => value(self.objects[object].async_owner.map_or(0, |it| self.processes[it].id.into())),
             SET_WRITE_HINT => DONE,
+            libc::F_GET_SEALS => value(self.seals(object)? as u64),
+            libc::F_ADD_SEALS => self.add_seals(object, number),
             libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ if !self.is_pipe(object) => Err(libc::EBADF),
             libc::F_GETPIPE_SZ => value(self.pipe(object).map_or(PIPE, |pipe| pipe.capacity) as u64),
             libc::F_SETPIPE_SZ => self.resize_pipe(object, number.cast_unsigned() as usize),

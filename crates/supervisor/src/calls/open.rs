@@ -82,6 +82,9 @@ impl<W: World> Machine<W> {
         if flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0 && tree.kind(file) == Some(&FileKind::File) {
             self.check_writable(&found.path)?;
         }
+        if flags & libc::O_TRUNC != 0 {
+            self.check_sealed_length(file, 0)?;
+        }
         change.into_iter().for_each(|change| self.change_as(found.user.ids, change));
         match self.world.files().kind(file) {
             Some(FileKind::Folder) => self.open_new(thread, directory(found.path.clone()), flags),
@@ -140,6 +143,7 @@ impl<W: World> Machine<W> {
         }
         self.check_access(thread, (&found, &node), libc::W_OK)?;
         let file = self.copy_up(thread, (&found, &node))?;
+        self.check_sealed_length(file, length)?;
         match self.world.files().kind(file) {
             Some(FileKind::File) if length > DISK => return Err(libc::EFBIG),
             Some(FileKind::File) => self.change_disk(Change::SetLength { file, length, time: self.file_time() }),

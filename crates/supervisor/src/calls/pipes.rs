@@ -89,7 +89,10 @@ impl<W: World> Machine<W> {
             _ if pipe.is_empty() => return pipe.has_end.then(Default::default).ok_or(Failure::Wait),
             _ => {}
         }
-        let (peer, (bytes, parcel)) = (pipe.peer, pipe.take(most, peeks));
+        let (peer, (bytes, mut parcel)) = (pipe.peer, pipe.take(most, peeks));
+        if pipe.passes_credentials() {
+            parcel.show_credentials();
+        }
         match peer {
             _ if peeks => parcel.objects.iter().for_each(|&object| self.objects[object].users += 1),
             Some(peer) => self.changed(peer),
@@ -98,12 +101,12 @@ impl<W: World> Machine<W> {
         Ok((bytes, parcel))
     }
 
-    /// Writes to an end, or sends a datagram to another socket. These objects travel along.
+    /// Writes to an end, or sends a datagram to another socket. The parcel has what accompanies the bytes.
     pub(super) fn put_into_pair(
         &mut self,
         (object, to): (usize, Option<usize>),
         bytes: &[u8],
-        objects: Vec<usize>,
+        parcel: Parcel,
     ) -> Result<usize, Failure> {
         let pipe = self.pipe(object).filter(|pipe| pipe.can_write).ok_or(libc::EBADF)?;
         let (channel, sender) = (pipe.channel, pipe.own.name.clone());
@@ -119,8 +122,8 @@ impl<W: World> Machine<W> {
             return Err(Failure::Wait);
         }
         if count > 0 || channel.has_messages() {
-            other
-                .push(&bytes[..count], Parcel { length: count, objects: objects.clone(), sender, control: Vec::new() });
+            let objects = parcel.objects.clone();
+            other.push(&bytes[..count], Parcel { sender, ..parcel });
             objects.into_iter().for_each(|object| self.objects[object].users += 1);
         }
         self.changed(peer);

@@ -228,10 +228,7 @@ impl<W: World> Machine<W> {
     /// Stores what comes with the data of a message: its sender, its descriptors and its flags.
     fn finish_message(&mut self, thread: usize, io: Io, parcel: &Parcel, is_truncated: bool) -> Result<(), Errno> {
         let closes = io.flags.unwrap_or(0) & libc::MSG_CMSG_CLOEXEC;
-        let (control, is_control_truncated) = match io.header() {
-            Some(header) if !parcel.control.is_empty() => self.receive_control(thread, header, parcel)?,
-            header => self.receive_rights(thread, header, closes != 0, parcel)?,
-        };
+        let (control, is_control_truncated) = self.receive_control(thread, io.header(), closes != 0, parcel)?;
         let Some(header) = io.header() else {
             let (address, length) = io.address;
             return address.non_null().map_or(Ok(()), |to| self.store_name(thread, [to, Ptr(length)], &parcel.sender));
@@ -261,10 +258,8 @@ impl<W: World> Machine<W> {
                 bytes.truncate(most);
                 return Ok((bytes, Parcel { sender: netlink::address(true), ..Parcel::default() }));
             }
-            Kind::Pipe(pipe) => {
-                let credentials = pipe.credentials();
-                let (bytes, mut parcel) = self.take_from_pair(object, most, peeks)?;
-                parcel.control.extend(credentials.filter(|_| parcel.objects.is_empty()));
+            Kind::Pipe(_) => {
+                let (bytes, parcel) = self.take_from_pair(object, most, peeks)?;
                 let sender = if parcel.sender.is_empty() { Vec::new() } else { unix::address_of(&parcel.sender) };
                 return Ok((bytes, Parcel { sender, ..parcel }));
             }
@@ -406,16 +401,18 @@ impl<W: World> Machine<W> {
             Kind::Netlink(_) => self.netlink_request(thread, object, bytes),
             Kind::Pipe(pipe) => {
                 let to = to.filter(|_| pipe.channel == Channel::Sockets(libc::SOCK_DGRAM));
-                let header = io.header().filter(|_| self.threads[thread].written == 0);
-                let objects = header.map(|header| self.sent_rights(thread, header)).transpose()?.unwrap_or_default();
                 let to = to.map(|to| self.unix_socket_at(thread, libc::SOCK_DGRAM, to)).transpose()?;
-                self.put_into_pair((object, to), bytes, objects)?
+                let parcel = self.sent_parcel(thread, (object, to), io.header())?;
+                self.put_into_pair((object, to), bytes, parcel)?
             }
             Kind::Fifo(end) if end.access[1] => {
                 let file = end.file;
                 self.put_into_fifo(file, bytes)?
             }
-            Kind::File(open) if open.writes => self.put_into_file(thread, object, bytes, io.offset)?,
+            Kind::File(open) if open.writes => {
+                self.check_sealed_write(object, io.offset, bytes.len())?;
+                self.put_into_file(thread, object, bytes, io.offset)?
+            }
             Kind::Null | Kind::Random | Kind::Zero => bytes.len(),
             Kind::Reports(_) => self.put_into_reports(object, bytes),
             Kind::Captured(output) => {

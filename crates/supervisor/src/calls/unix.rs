@@ -38,13 +38,9 @@ pub(super) fn address_of(name: &[u8]) -> Vec<u8> {
     [&[libc::AF_UNIX as u8, 0], name, end].concat()
 }
 
-impl Pipe {
-    /// The credentials of the peer as a control message, if `SO_PASSCRED` asks for them.
-    pub(super) fn credentials(&self) -> Option<((i32, i32), Vec<u8>)> {
-        self.options.iter().find(|(option, value)| *option == libc::SO_PASSCRED && value[..4] != [0; 4])?;
-        let Identity { process, owner: [user, group], .. } = self.other;
-        Some(((libc::SOL_SOCKET, libc::SCM_CREDENTIALS), u32s(&[process, user, group])))
-    }
+/// The abstract name that a socket gets if the program chooses none.
+fn automatic_name(object: usize) -> Vec<u8> {
+    format!("\0{object:05x}").into_bytes()
 }
 
 impl<W: World> Machine<W> {
@@ -100,7 +96,7 @@ impl<W: World> Machine<W> {
             return Err(libc::EINVAL);
         }
         match name.first() {
-            None => name = format!("\0{object:05x}").into_bytes(),
+            None => name = automatic_name(object),
             Some(0) if self.abstract_socket(&name).is_some() => return Err(libc::EADDRINUSE),
             Some(0) => {}
             Some(_) => {
@@ -115,6 +111,16 @@ impl<W: World> Machine<W> {
         }
         self.unix(object)?.own.name = name;
         DONE
+    }
+
+    /// Gives a socket with `SO_PASSCRED` a name before it connects or sends a message, as Linux does.
+    pub(super) fn bind_for_credentials(&mut self, object: usize) {
+        if let Some(pipe) = self.pipe(object)
+            && pipe.passes_credentials()
+            && pipe.own.name.is_empty()
+        {
+            pipe.own.name = automatic_name(object);
+        }
     }
 
     /// The socket of this type at an address.
@@ -140,6 +146,7 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn connect_unix(&mut self, thread: usize, (object, kind): (usize, i32), address: Address) -> CallResult {
+        self.bind_for_credentials(object);
         let target = self.unix_socket_at(thread, kind, address)?;
         let (there, here, mut peer) = (self.unix(target)?.own.clone(), self.named_identity(thread, object)?, target);
         if kind != libc::SOCK_DGRAM {
@@ -155,10 +162,14 @@ impl<W: World> Machine<W> {
                 _ => {}
             }
             let new = Pipe::new(Channel::Sockets(kind), Some(object));
+            let mut options = self.unix(target)?.options.clone();
+            options.retain(|(option, _)| *option == libc::SO_PASSCRED);
             peer = self.add_object(Kind::Pipe(Box::new(Pipe {
                 own: there.clone(),
                 other: here,
                 is_accepted: true,
+                awaits_accept: true,
+                options,
                 ..new
             })));
             // The listener holds it until it is accepted.
@@ -187,6 +198,7 @@ impl<W: World> Machine<W> {
         };
         // Another one may wait for room.
         self.wake_for_files();
+        self.unix(new)?.awaits_accept = false;
         let peer = address_of(&self.unix(new)?.other.name);
         self.open_accepted(thread, new, (to, &peer), flags)
     }

@@ -130,6 +130,9 @@ impl<W: World> Machine<W> {
                     self.world.change(Change::Close { file: open.file });
                 }
                 self.close_content(open.file);
+                if !self.files.open.contains_key(&open.file) {
+                    self.files.seals.remove(&open.file);
+                }
                 self.wake_for_files();
             }
             _ => {}
