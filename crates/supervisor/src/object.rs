@@ -6,6 +6,7 @@ use std::fs::File;
 use seedstorm_machine::files::FileId;
 use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
+use crate::abi::Fd;
 use crate::guest::Window;
 
 /// How many bytes a new pipe holds.
@@ -17,14 +18,44 @@ const PARCELS: usize = 512;
 /// Up to this number of bytes are written to a pipe whole or not at all.
 pub(crate) const WHOLE: usize = 4096;
 
-#[derive(Clone, Debug)]
+/// An entry in the interest list of an `epoll`.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Watch {
+    /// The events and flags that the program has asked for; 0 after a one-shot entry was reported.
     pub(crate) events: u32,
     pub(crate) data: u64,
-    /// The object's changes when it was last reported.
-    pub(crate) told: Option<u64>,
-    /// The time at which it was last reported.
-    pub(crate) told_at: u64,
+    /// Whether it is in the ready list.
+    pub(crate) is_queued: bool,
+}
+
+impl Watch {
+    pub(crate) fn has(&self, flags: i32) -> bool {
+        self.events & flags.cast_unsigned() != 0
+    }
+}
+
+/// The descriptor and the object of a [`Watch`].
+pub(crate) type WatchKey = (Fd, usize);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Epoll {
+    pub(crate) watches: BTreeMap<WatchKey, Watch>,
+    /// The entries that have had an event, the oldest first. Their objects may no longer be ready.
+    pub(crate) ready: VecDeque<WatchKey>,
+}
+
+/// An `epoll` that watches an object, and the descriptor by which it does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Watcher {
+    pub(crate) epoll: usize,
+    pub(crate) fd: Fd,
+}
+
+/// The place of a blocked thread among those that wait for an object. The lowest rank is served first.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct QueuePlace {
+    pub(crate) object: usize,
+    pub(crate) rank: u64,
 }
 
 /// What two ends have between them.
@@ -196,8 +227,8 @@ pub(crate) struct Fifo {
     pub(crate) users: [u32; 2],
     /// How often it has been opened for reading and for writing.
     pub(crate) opens: [u64; 2],
-    /// Counts the events that an edge-triggered `epoll` reports.
-    pub(crate) changes: u64,
+    /// The objects of its open ends.
+    pub(crate) ends: Vec<usize>,
 }
 
 /// An open named pipe.
@@ -266,7 +297,7 @@ pub(crate) enum Kind {
     /// A netlink socket, with its unread replies.
     Netlink(VecDeque<Vec<u8>>),
     Pipe(Box<Pipe>),
-    Epoll(BTreeMap<(i32, usize), Watch>),
+    Epoll(Epoll),
     EventFd {
         value: u64,
         is_semaphore: bool,
@@ -300,10 +331,8 @@ pub(crate) struct Object {
     pub(crate) async_owner: Option<usize>,
     /// The lock that `flock` has taken, unless the real kernel keeps it: whether it is exclusive.
     pub(crate) flock: Option<bool>,
-    /// Counts the events that an edge-triggered `epoll` reports.
-    pub(crate) changes: u64,
-    /// How many writes a fault has cut short. Each is followed by an event, as when a full buffer has room again.
-    pub(crate) short_writes: u64,
+    /// The `epoll` objects that watch it, in the order in which they get its events.
+    pub(crate) watchers: Vec<Watcher>,
 }
 
 /// The number by which the machine's sockets know an object.
@@ -354,6 +383,8 @@ pub(crate) struct FileState {
     /// The inotify objects.
     pub(crate) watchers: Vec<usize>,
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
+    /// The pidfd objects.
+    pub(crate) pidfds: Vec<usize>,
     /// The seals of each open file that `memfd_create` has made.
     pub(crate) seals: BTreeMap<FileId, i32>,
     /// The AIO contexts, by address space and address.
@@ -381,6 +412,7 @@ impl FileState {
             watchers: self.watchers.clone(),
             fifos: self.fifos.clone(),
             seals: self.seals.clone(),
+            pidfds: self.pidfds.clone(),
             aio: self.aio.clone(),
             order: self.order,
         }

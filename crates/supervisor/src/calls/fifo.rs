@@ -22,9 +22,14 @@ impl<W: World> Machine<W> {
     /// Returns a pipe that is about to change, and wakes those who wait for it.
     fn change_fifo(&mut self, file: FileId) -> &mut Fifo {
         self.wake_for_files();
-        let fifo = self.files.fifos.entry(file).or_default();
-        fifo.changes += 1;
-        fifo
+        self.files.fifos.entry(file).or_default()
+    }
+
+    /// Passes these events to the `epoll` objects that watch an end of a pipe.
+    fn notify_fifo_ends(&mut self, file: FileId, events: i32) {
+        for end in self.files.fifos.entry(file).or_default().ends.clone() {
+            self.notify_epolls(end, events);
+        }
     }
 
     /// Blocks until the other end is open, unless the flags say otherwise.
@@ -53,9 +58,11 @@ impl<W: World> Machine<W> {
         self.open_new(thread, Kind::Fifo(FifoEnd { file, path: path.to_owned(), access, earlier_writers }), flags)
     }
 
-    pub(crate) fn close_fifo(&mut self, end: &FifoEnd) {
+    pub(crate) fn close_fifo(&mut self, object: usize, end: &FifoEnd) {
         let fifo = self.change_fifo(end.file);
         (0..2).for_each(|side| fifo.users[side] -= u32::from(end.access[side]));
+        fifo.ends.retain(|&other| other != object);
+        self.notify_fifo_ends(end.file, EPOLLHUP | EPOLLERR);
         if !self.has_user(end.file, READERS) && !self.has_user(end.file, WRITERS) {
             self.change_fifo(end.file).data.clear();
         }
@@ -84,6 +91,7 @@ impl<W: World> Machine<W> {
         }
         if !peeks && !bytes.is_empty() {
             self.change_fifo(file).data.drain(..bytes.len());
+            self.notify_fifo_ends(file, EPOLLOUT);
         }
         Ok(bytes)
     }
@@ -97,6 +105,7 @@ impl<W: World> Machine<W> {
             return Err(Failure::Wait);
         }
         self.change_fifo(file).data.extend(&bytes[..count]);
+        self.notify_fifo_ends(file, EPOLLIN);
         Ok(count)
     }
 }

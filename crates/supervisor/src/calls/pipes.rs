@@ -69,12 +69,15 @@ impl<W: World> Machine<W> {
             return Err(libc::EBUSY);
         }
         ends.iter().for_each(|&end| self.pipe(end).into_iter().for_each(|pipe| pipe.capacity = capacity));
+        for end in ends {
+            self.notify_epolls(end, libc::EPOLLOUT);
+        }
         self.wake_for_files();
         value(capacity as u64)
     }
 
     /// Reads from an end. The caller releases the objects that have come along.
-    pub(super) fn take_from_pair(
+    pub(crate) fn take_from_pair(
         &mut self,
         object: usize,
         most: usize,
@@ -89,16 +92,29 @@ impl<W: World> Machine<W> {
             _ if pipe.is_empty() => return pipe.has_end.then(Default::default).ok_or(Failure::Wait),
             _ => {}
         }
+        let (channel, was_full) = (pipe.channel, pipe.room() < WHOLE);
         let (peer, (bytes, mut parcel)) = (pipe.peer, pipe.take(most, peeks));
         if pipe.passes_credentials() {
             parcel.show_credentials();
         }
         match peer {
             _ if peeks => parcel.objects.iter().for_each(|&object| self.objects[object].users += 1),
-            Some(peer) => self.changed(peer),
-            None => self.wake_for_files(),
+            Some(peer) if was_full || channel != Channel::Pipe => self.changed_for(peer, libc::EPOLLOUT),
+            _ => self.wake_for_files(),
+        }
+        if was_full && !peeks && channel == Channel::Sockets(libc::SOCK_DGRAM) {
+            self.notify_senders_to(object);
         }
         Ok((bytes, parcel))
+    }
+
+    /// A full datagram socket has room again or was closed. Any number of sockets may be connected to it.
+    pub(crate) fn notify_senders_to(&mut self, receiver: usize) {
+        for sender in 0..self.objects.len() {
+            if self.pipe(sender).is_some_and(|pipe| pipe.peer == Some(receiver)) {
+                self.notify_epolls(sender, libc::EPOLLOUT);
+            }
+        }
     }
 
     /// Writes to an end, or sends a datagram to another socket. The parcel has what accompanies the bytes.
@@ -126,7 +142,7 @@ impl<W: World> Machine<W> {
             other.push(&bytes[..count], Parcel { sender, ..parcel });
             objects.into_iter().for_each(|object| self.objects[object].users += 1);
         }
-        self.changed(peer);
+        self.changed_for(peer, libc::EPOLLIN);
         Ok(count)
     }
 
@@ -144,6 +160,10 @@ impl<W: World> Machine<W> {
                 pipe.has_end = true;
                 self.changed(end);
             }
+        }
+        // Both ends hang up once both directions are shut down.
+        for end in std::iter::once(object).chain(peer) {
+            self.notify_epolls(end, libc::EPOLLHUP);
         }
         DONE
     }

@@ -1,19 +1,12 @@
-//! Waits for several descriptors at once: `epoll`, `poll` and `select`.
+//! Waits for several descriptors at once: `poll` and `select`.
 
-use std::collections::BTreeMap;
-
-use super::{CallResult, DONE, value};
-use crate::abi::{Fd, Ptr, encode_time, u32_at, u64_at};
+use super::{CallResult, value};
+use crate::abi::{Fd, Ptr, encode_time, u32_at};
 use crate::machine::{Machine, POLLS_WITHOUT_DELAY};
-use crate::object::{Kind, Watch};
 use crate::world::World;
 
 /// Events that are reported even if the program does not ask for them.
-const ALWAYS_REPORTED: u32 = (libc::EPOLLERR | libc::EPOLLHUP) as u32;
-/// How many levels of `epoll` objects another one may watch.
-const MOST_NESTED: u32 = 4;
-/// The size of an `epoll_event`.
-const EVENT: usize = 12;
+pub(super) const ALWAYS_REPORTED: u32 = (libc::EPOLLERR | libc::EPOLLHUP) as u32;
 
 /// Each further poll waits for an event longer by the first, up to the second: as on a machine that has other work.
 const DELAY: [u64; 2] = [10_000, 2_000_000];
@@ -25,7 +18,7 @@ pub(super) fn milliseconds(timeout: i32) -> Option<u64> {
 
 impl<W: World> Machine<W> {
     /// Whether a poll that has found nothing returns now.
-    fn gives_up(&mut self, thread: usize, mut timeout: Option<u64>) -> bool {
+    pub(super) fn gives_up(&mut self, thread: usize, mut timeout: Option<u64>) -> bool {
         let it = &mut self.threads[thread];
         if it.deadline.is_none() {
             it.empty_polls = if timeout == Some(0) { it.empty_polls + 1 } else { 0 };
@@ -33,108 +26,6 @@ impl<W: World> Machine<W> {
             timeout = timeout.map(|timeout| timeout.saturating_add(delay));
         }
         self.has_expired(thread, timeout)
-    }
-
-    pub(super) fn epoll_create(&mut self, thread: usize, flags: i32) -> CallResult {
-        if flags & !libc::EPOLL_CLOEXEC != 0 {
-            return Err(libc::EINVAL);
-        }
-        self.open_new(thread, Kind::Epoll(BTreeMap::new()), flags)
-    }
-
-    /// Whether `inner` is this object or is watched by it, or whether that leads through more than `depth` objects.
-    fn is_nested_in(&self, inner: usize, object: usize, depth: u32) -> bool {
-        inner == object
-            || matches!(&self.objects[object].kind, Kind::Epoll(watches)
-                if depth == 0 || watches.keys().any(|&(_, watched)| self.is_nested_in(inner, watched, depth - 1)))
-    }
-
-    pub(super) fn epoll_ctl(&mut self, thread: usize, epoll: Fd, operation: i32, fd: Fd, event: Ptr) -> CallResult {
-        let (epoll, object) = (self.object(thread, epoll)?, self.object(thread, fd)?);
-        match self.objects[object].kind {
-            // As on Linux: such files are always ready.
-            Kind::File(_)
-            | Kind::Directory(_)
-            | Kind::Installed(_)
-            | Kind::Text { .. }
-            | Kind::Null
-            | Kind::Reports(_) => {
-                return Err(libc::EPERM);
-            }
-            _ if epoll == object => return Err(libc::EINVAL),
-            _ if self.is_nested_in(epoll, object, MOST_NESTED) => return Err(libc::ELOOP),
-            _ => {}
-        }
-        let event = if operation == libc::EPOLL_CTL_DEL { Vec::new() } else { self.load(thread, event, EVENT)? };
-        let Kind::Epoll(watches) = &mut self.objects[epoll].kind else { return Err(libc::EINVAL) };
-        let key = (fd.0, object);
-        match (operation, watches.contains_key(&key)) {
-            (libc::EPOLL_CTL_ADD, true) => return Err(libc::EEXIST),
-            (libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, false) => return Err(libc::ENOENT),
-            (libc::EPOLL_CTL_DEL, true) => {
-                watches.remove(&key);
-                return DONE;
-            }
-            (libc::EPOLL_CTL_ADD | libc::EPOLL_CTL_MOD, _) => {
-                watches
-                    .insert(key, Watch { events: u32_at(&event, 0), data: u64_at(&event, 4), told: None, told_at: 0 });
-            }
-            _ => return Err(libc::EINVAL),
-        }
-        if self.readiness(object) != 0 {
-            self.changed(epoll);
-        }
-        DONE
-    }
-
-    /// What an `epoll` reports of an object that it watches.
-    fn events_of(&mut self, object: usize, watch: &Watch) -> u32 {
-        let is_reported = watch.events & libc::EPOLLET as u32 != 0 && watch.told == Some(self.changes(object));
-        if is_reported || watch.events == 0 { 0 } else { self.readiness(object) & (watch.events | ALWAYS_REPORTED) }
-    }
-
-    /// Whether an `epoll` would report anything.
-    pub(crate) fn has_events(&mut self, epoll: usize) -> bool {
-        let kind = std::mem::replace(&mut self.objects[epoll].kind, Kind::Closed);
-        let Kind::Epoll(watches) = &kind else { unreachable!("it is an epoll") };
-        let has_events = watches.iter().any(|(&(_, object), watch)| self.events_of(object, watch) != 0);
-        self.objects[epoll].kind = kind;
-        has_events
-    }
-
-    pub(super) fn epoll_wait(
-        &mut self,
-        thread: usize,
-        fd: Fd,
-        (to, most): (Ptr, i32),
-        timeout: i32,
-        mask: Ptr,
-    ) -> CallResult {
-        let epoll = self.object(thread, fd)?;
-        let (Kind::Epoll(watches), 1..) = (&mut self.objects[epoll].kind, most) else { return Err(libc::EINVAL) };
-        let mut watches = std::mem::take(watches);
-        watches.retain(|&(_, object), _| !matches!(self.objects[object].kind, Kind::Closed));
-        let mut events = Vec::new();
-        let each = watches.iter_mut().map(|(&(_, object), watch)| (self.events_of(object, watch), object, watch));
-        let mut found: Vec<(u32, usize, &mut Watch)> = each.filter(|(ready, ..)| *ready != 0).collect();
-        if found.len() > most as usize {
-            // As on Linux, they take turns.
-            found.sort_by_key(|(_, _, watch)| watch.told_at);
-            found.truncate(most as usize);
-        }
-        for (ready, object, watch) in found {
-            (watch.told, watch.told_at) = (Some(self.changes(object)), self.now);
-            if watch.events & libc::EPOLLONESHOT as u32 != 0 {
-                watch.events = 0;
-            }
-            events.extend(ready.to_le_bytes());
-            events.extend(watch.data.to_le_bytes());
-        }
-        self.objects[epoll].kind = Kind::Epoll(watches);
-        if !events.is_empty() || self.gives_up(thread, milliseconds(timeout)) {
-            return self.store(thread, to, &events).and(value((events.len() / EVENT) as u64));
-        }
-        self.await_files(thread, mask)
     }
 
     pub(super) fn poll(

@@ -277,7 +277,7 @@ impl<W: World> Machine<W> {
                 let (taken, was_full) = (if *is_semaphore { 1 } else { *value }, *value >= u64::MAX - 1);
                 *value -= taken;
                 if was_full {
-                    self.changed(object);
+                    self.changed_for(object, libc::EPOLLOUT);
                 }
                 taken.to_le_bytes().to_vec()
             }
@@ -348,8 +348,8 @@ impl<W: World> Machine<W> {
             return length;
         }
         self.world.faults().into_iter().for_each(ActiveFaults::notice_short_write);
-        self.objects[object].short_writes += 1;
-        self.wake_for_files();
+        // An event follows, as when a full buffer has room again.
+        self.changed_for(object, libc::EPOLLOUT);
         1 + (self.world.random() % (length as u64 - 1)) as usize
     }
 
@@ -431,7 +431,7 @@ impl<W: World> Machine<W> {
             Kind::EventFd { value, .. } if bytes.len() >= 8 => {
                 let added = Some(u64_at(bytes, 0)).filter(|&added| added < u64::MAX).ok_or(libc::EINVAL)?;
                 *value = value.checked_add(added).filter(|&sum| sum < u64::MAX).ok_or(Failure::Wait)?;
-                self.changed(object);
+                self.changed_for(object, libc::EPOLLIN);
                 8
             }
             Kind::File(_) | Kind::Fifo(_) | Kind::Directory(_) | Kind::Installed(_) | Kind::Text { .. } => {

@@ -10,8 +10,11 @@ use crate::world::World;
 impl<W: World> Machine<W> {
     pub(crate) fn add_object(&mut self, kind: Kind) -> usize {
         self.usage.open_files += 1;
-        if let Kind::File(open) = &kind {
-            *self.files.open.entry(open.file).or_default() += 1;
+        match &kind {
+            Kind::File(open) => *self.files.open.entry(open.file).or_default() += 1,
+            Kind::Fifo(end) => self.files.fifos.entry(end.file).or_default().ends.push(self.objects.len()),
+            Kind::PidFd(_) => self.files.pidfds.push(self.objects.len()),
+            _ => {}
         }
         self.objects.push(Object {
             kind,
@@ -19,8 +22,7 @@ impl<W: World> Machine<W> {
             is_blocking: true,
             async_owner: None,
             flock: None,
-            changes: 1,
-            short_writes: 0,
+            watchers: Vec::new(),
         });
         self.objects.len() - 1
     }
@@ -52,10 +54,9 @@ impl<W: World> Machine<W> {
                 };
                 ends | when(!pipe.is_empty(), EPOLLIN) | when(pipe.can_write && has_room, EPOLLOUT)
             }
-            Kind::Epoll(watches) => {
-                let watched: Vec<(usize, u32)> =
-                    watches.iter().map(|(&(_, object), watch)| (object, watch.events)).collect();
-                when(watched.into_iter().any(|(object, events)| self.readiness(object) & events != 0), EPOLLIN)
+            Kind::Epoll(_) => {
+                self.collect_socket_events();
+                when(self.has_events(object), EPOLLIN)
             }
             Kind::EventFd { value, .. } => when(*value < u64::MAX - 1, EPOLLOUT) | when(*value > 0, EPOLLIN),
             Kind::TimerFd { expired, .. } => when(*expired > 0, EPOLLIN),
@@ -75,21 +76,27 @@ impl<W: World> Machine<W> {
         events as u32
     }
 
-    pub(crate) fn changes(&mut self, object: usize) -> u64 {
-        match self.objects[object].kind {
-            Kind::Socket => self.world.sockets().changes(socket_of(object)) + self.objects[object].short_writes,
-            Kind::Fifo(ref end) => self.files.fifos.get(&end.file).map_or(0, |fifo| fifo.changes),
-            _ => self.objects[object].changes,
-        }
-    }
-
     /// Something new has happened to this object: wakes the threads that may wait for it.
     pub(crate) fn changed(&mut self, object: usize) {
-        self.objects[object].changes += 1;
+        self.changed_for(object, !0);
+    }
+
+    /// As [`changed`](Self::changed), for a change that concerns only these events of `epoll`.
+    pub(crate) fn changed_for(&mut self, object: usize, events: i32) {
+        self.notify_epolls(object, events);
         if let Some(process) = self.objects[object].async_owner {
             self.send_signal(0, (process, None), libc::SIGIO);
         }
         self.wake_for_files();
+    }
+
+    /// Tells the objects that depend on a process that it has ended.
+    pub(crate) fn notify_objects_of_exit(&mut self, process: usize) {
+        for object in self.files.pidfds.clone() {
+            if matches!(self.objects[object].kind, Kind::PidFd(of) if of == process) {
+                self.notify_epolls(object, EPOLLIN);
+            }
+        }
     }
 
     /// A descriptor of this object was closed.
@@ -102,6 +109,7 @@ impl<W: World> Machine<W> {
         if self.objects[object].flock.take().is_some() {
             self.wake_for_files();
         }
+        self.remove_watches_of(object);
         match std::mem::replace(&mut self.objects[object].kind, Kind::Closed) {
             Kind::Socket => {
                 // It was there until now.
@@ -115,6 +123,9 @@ impl<W: World> Machine<W> {
                     self.changed(peer);
                 }
                 // Others may wait for room in it.
+                if pipe.channel == Channel::Sockets(libc::SOCK_DGRAM) && pipe.room() < WHOLE {
+                    self.notify_senders_to(object);
+                }
                 self.wake_for_files();
                 // The descriptors and the connections that wait in it are closed, too.
                 let passed = pipe.parcels.into_iter().flat_map(|parcel| parcel.objects);
@@ -122,7 +133,8 @@ impl<W: World> Machine<W> {
                 passed.chain(waiting).for_each(|object| self.release(object));
             }
             Kind::Reports(line) if !line.is_empty() => self.world.report(&line),
-            Kind::Fifo(end) => self.close_fifo(&end),
+            Kind::Fifo(end) => self.close_fifo(object, &end),
+            Kind::PidFd(_) => self.files.pidfds.retain(|&pidfd| pidfd != object),
             Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {
                 self.notify_inotify(open.file, if open.writes { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });

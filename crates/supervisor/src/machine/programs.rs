@@ -104,10 +104,7 @@ impl<W: World> Machine<W> {
     /// What a helper has printed since the last call, and whether it has succeeded, once it has ended. If it has
     /// printed anything, it may need another turn.
     pub fn poll_helper(&mut self, helper: Helper) -> (Vec<u8>, Option<bool>) {
-        let printed = self.pipe(helper.output).map(|pipe| pipe.take(usize::MAX, false).0).unwrap_or_default();
-        if !printed.is_empty() {
-            self.wake_for_files();
-        }
+        let printed = self.take_from_pair(helper.output, usize::MAX, false).map(|(bytes, _)| bytes).unwrap_or_default();
         (printed, self.processes[helper.process].ended.map(|status| status == 0))
     }
 

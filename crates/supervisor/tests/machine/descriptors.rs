@@ -28,3 +28,8 @@ fn seals_are_those_of_the_real_kernel() {
 fn credentials_of_senders_are_those_of_the_real_kernel() {
     compare_with_shortcuts("senders");
 }
+
+#[test]
+fn events_and_waiting_threads_have_the_order_of_the_real_kernel() {
+    compare_with_shortcuts("event_order");
+}
