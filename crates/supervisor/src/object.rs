@@ -1,5 +1,9 @@
 //! Open file descriptions: the objects that file descriptors refer to.
 
+mod line_discipline;
+pub(crate) mod terminal;
+pub(crate) mod termios;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 
@@ -8,6 +12,7 @@ use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
 use crate::abi::Fd;
 use crate::guest::Window;
+use terminal::{Terminal, TerminalEnd};
 
 /// How many bytes a new pipe holds.
 pub(crate) const PIPE: usize = 64 << 10;
@@ -318,6 +323,7 @@ pub(crate) enum Kind {
     Fifo(FifoEnd),
     /// A pidfd of the process with this index.
     PidFd(usize),
+    Terminal(TerminalEnd),
     Closed,
 }
 
@@ -385,6 +391,8 @@ pub(crate) struct FileState {
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
     /// The pidfd objects.
     pub(crate) pidfds: Vec<usize>,
+    /// The pseudo-terminals, by their numbers.
+    pub(crate) terminals: BTreeMap<u32, Terminal>,
     /// The seals of each open file that `memfd_create` has made.
     pub(crate) seals: BTreeMap<FileId, i32>,
     /// The AIO contexts, by address space and address.
@@ -413,6 +421,7 @@ impl FileState {
             fifos: self.fifos.clone(),
             seals: self.seals.clone(),
             pidfds: self.pidfds.clone(),
+            terminals: self.terminals.clone(),
             aio: self.aio.clone(),
             order: self.order,
         }

@@ -173,6 +173,7 @@ impl<W: World> Machine<W> {
                 access([file.reads, file.writes]) | modes | when(file.syncs, libc::O_DSYNC)
             }
             Kind::Fifo(end) => access(end.access),
+            Kind::Terminal(end) => access(end.access),
             Kind::Pipe(pipe) if pipe.channel == Channel::Pipe => access([false, pipe.can_write]),
             Kind::Directory(_) | Kind::Installed(_) | Kind::Text { .. } => libc::O_RDONLY,
             Kind::Output | Kind::Captured(_) => libc::O_WRONLY,
@@ -193,6 +194,9 @@ impl<W: World> Machine<W> {
             }
             _ if is(libc::FIOCLEX) || is(libc::FIONCLEX) => {
                 return self.set_close_on_exec(thread, fd, is(libc::FIOCLEX));
+            }
+            _ if matches!(self.objects[object].kind, Kind::Terminal(_)) => {
+                return self.terminal_ioctl(thread, object, request as libc::Ioctl, argument);
             }
             _ if is(libc::FIONREAD) => {
                 let count = match &self.objects[object].kind {

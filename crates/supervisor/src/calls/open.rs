@@ -42,14 +42,8 @@ impl<W: World> Machine<W> {
             }
             Node::Lower(Entry::Symlink { .. }) => return Err(libc::ELOOP),
             Node::Object(object) if self.is_pipe(object) => return value(self.share_object(thread, object, flags)?),
-            Node::Object(_) | Node::Device(Device::Terminal) => return Err(libc::ENXIO),
-            Node::Device(Device::Null) => Kind::Null,
-            Node::Device(Device::Reports) => Kind::Reports(Vec::new()),
-            Node::Device(Device::Random) => Kind::Random,
-            // Programs map it too.
-            Node::Device(Device::Zero) => {
-                return self.open_as(thread, Kind::Zero, "/dev/zero", libc::O_RDWR | flags & libc::O_CLOEXEC);
-            }
+            Node::Object(_) => return Err(libc::ENXIO),
+            Node::Device(device) => return self.open_device(thread, device, flags),
             Node::Generated if writes && is_of_kernel(&found.path) => {
                 super::procfs::ignores_writes(&found.path).then_some(Kind::Null).ok_or(libc::EACCES)?
             }
@@ -69,6 +63,20 @@ impl<W: World> Machine<W> {
             }
         };
         self.open_new(thread, kind, flags)
+    }
+
+    fn open_device(&mut self, thread: usize, device: Device, flags: i32) -> CallResult {
+        match device {
+            Device::Null => self.open_new(thread, Kind::Null, flags),
+            Device::Reports => self.open_new(thread, Kind::Reports(Vec::new()), flags),
+            Device::Random => self.open_new(thread, Kind::Random, flags),
+            // Programs map it too.
+            Device::Zero => self.open_as(thread, Kind::Zero, "/dev/zero", libc::O_RDWR | flags & libc::O_CLOEXEC),
+            Device::Terminal | Device::Multiplexer | Device::Slave(_) => {
+                self.check_terminal_access(thread, device, flags)?;
+                self.open_terminal(thread, device, flags)
+            }
+        }
     }
 
     /// Opens a file of the disk, and first creates or empties it as the flags say.

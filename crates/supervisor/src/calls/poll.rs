@@ -3,6 +3,7 @@
 use super::{CallResult, value};
 use crate::abi::{Fd, Ptr, encode_time, u32_at};
 use crate::machine::{Machine, POLLS_WITHOUT_DELAY};
+use crate::object::Kind;
 use crate::world::World;
 
 /// Events that are reported even if the program does not ask for them.
@@ -26,6 +27,15 @@ impl<W: World> Machine<W> {
             timeout = timeout.map(|timeout| timeout.saturating_add(delay));
         }
         self.has_expired(thread, timeout)
+    }
+
+    /// Notes that a thread polls only this descriptor, if it is a terminal. Line editors wait for a key that way.
+    fn note_sole_descriptor(&mut self, thread: usize, fd: Fd) {
+        if let Ok(object) = self.object(thread, fd)
+            && matches!(self.objects[object].kind, Kind::Terminal(_))
+        {
+            self.join_wait_queue(thread, object);
+        }
     }
 
     pub(super) fn poll(
@@ -53,6 +63,9 @@ impl<W: World> Machine<W> {
         if found > 0 || self.gives_up(thread, timeout) {
             return self.store(thread, list, &entries).and(value(found));
         }
+        if count == 1 {
+            self.note_sole_descriptor(thread, Fd(u32_at(&entries, 0).cast_signed()));
+        }
         self.await_files(thread, mask)
     }
 
@@ -70,8 +83,9 @@ impl<W: World> Machine<W> {
         let highest = self.process(thread).descriptors.keys().next_back().map_or(0, |fd| fd.0 as usize);
         let count = count.min((highest + 1).next_power_of_two().max(1024));
         let timeout = self.load_timeout(thread, limit, unit)?;
-        let events = [libc::EPOLLIN | libc::EPOLLHUP | libc::EPOLLERR, libc::EPOLLOUT | libc::EPOLLERR, 0];
+        let events = [libc::EPOLLIN | libc::EPOLLHUP | libc::EPOLLERR, libc::EPOLLOUT | libc::EPOLLERR, libc::EPOLLPRI];
         let (mut found, mut results) = (0, Vec::new());
+        let (mut lowest_asked, mut highest_asked) = (usize::MAX, 0);
         for (set, events) in sets.into_iter().zip(events).filter(|(set, _)| !set.is_null()) {
             let mut bits = self.load_argument(thread, set, count.div_ceil(64) * 8)?;
             for fd in 0..count {
@@ -79,12 +93,16 @@ impl<W: World> Machine<W> {
                 if bits[fd / 8] & bit == 0 {
                     continue;
                 }
+                (lowest_asked, highest_asked) = (lowest_asked.min(fd), highest_asked.max(fd));
                 let object = self.object(thread, Fd(fd as i32))?;
                 if self.readiness(object) & events as u32 != 0 { found += 1 } else { bits[fd / 8] &= !bit }
             }
             results.push((set, bits));
         }
         if found == 0 && !self.gives_up(thread, timeout) {
+            if lowest_asked == highest_asked {
+                self.note_sole_descriptor(thread, Fd(lowest_asked as i32));
+            }
             let mask = mask.non_null().map(|mask| self.load_u64(thread, mask)).transpose()?;
             return self.await_files(thread, Ptr(mask.unwrap_or(0)));
         }

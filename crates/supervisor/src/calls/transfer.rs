@@ -138,7 +138,7 @@ impl<W: World> Machine<W> {
                 let what = format!("the flag {:#x} of a message", flags & !FLAGS);
                 return Err(self.unsupported(thread, &what, libc::EOPNOTSUPP));
             }
-            _ if io.offset.is_some() && (is_socket || self.is_pipe(object)) => return Err(libc::ESPIPE),
+            _ if io.offset.is_some() && self.is_stream(object) => return Err(libc::ESPIPE),
             _ => {}
         }
         let parts = self.parts(thread, io.buffers)?;
@@ -189,6 +189,9 @@ impl<W: World> Machine<W> {
         let (object, parts) = self.begin_io(thread, fd, io)?;
         if matches!(self.objects[object].kind, Kind::Installed(_)) {
             return NATIVE;
+        }
+        if let Some(result) = self.stop_if_background(thread, object, libc::SIGTTIN) {
+            return result;
         }
         loop {
             let before = self.threads[thread].written;
@@ -270,6 +273,9 @@ impl<W: World> Machine<W> {
             Kind::File(open) if open.reads => self.take_from_file(object, most, at)?,
             Kind::Installed(path) => self.root.read_at(path, at.unwrap_or(0), most)?,
             Kind::Text { .. } => self.take_text(thread, object, most, at),
+            // Only `splice` peeks, and programs then fall back to `read`.
+            Kind::Terminal(_) if peeks => return Err(libc::EINVAL.into()),
+            Kind::Terminal(_) => self.take_from_terminal(thread, object, most)?,
             Kind::Inotify(inotify) => inotify.take(most)?,
             Kind::EventFd { .. } | Kind::TimerFd { .. } if most < 8 => return Err(libc::EINVAL.into()),
             Kind::EventFd { value: 0, .. } | Kind::TimerFd { expired: 0, .. } => return Err(Failure::Wait),
@@ -316,16 +322,15 @@ impl<W: World> Machine<W> {
             return self.await_sync(thread);
         }
         let (object, parts) = self.begin_io(thread, fd, io)?;
+        if let Some(result) = self.stop_background_writer(thread, object) {
+            return result;
+        }
         // What was written before the call had to block is not written again.
         let parts = left_of(&parts, self.threads[thread].written).map(|(from, length)| self.load(thread, from, length));
         let mut bytes = parts.collect::<Result<Vec<_>, _>>()?.concat();
         bytes.truncate(self.length_taken(object, bytes.len(), io));
         let count = match self.put(thread, object, &bytes, io) {
-            Ok(count)
-                if count < bytes.len()
-                    && (self.domain(object).is_ok() || self.is_pipe(object))
-                    && !self.is_log(object) =>
-            {
+            Ok(count) if count < bytes.len() && self.is_stream(object) && !self.is_log(object) => {
                 self.threads[thread].written += count;
                 Err(Failure::Wait)
             }
@@ -354,7 +359,15 @@ impl<W: World> Machine<W> {
     }
 
     fn is_log(&self, object: usize) -> bool {
-        matches!(self.objects[object].kind, Kind::Output)
+        match &self.objects[object].kind {
+            Kind::Terminal(end) => self.files.terminals[&end.number].is_logged,
+            kind => matches!(kind, Kind::Output),
+        }
+    }
+
+    /// Whether an object is a socket, a pipe or a terminal.
+    fn is_stream(&self, object: usize) -> bool {
+        self.domain(object).is_ok() || self.is_pipe(object) || matches!(self.objects[object].kind, Kind::Terminal(_))
     }
 
     /// The result of a write, after its sync or its `SIGPIPE`.
@@ -419,15 +432,8 @@ impl<W: World> Machine<W> {
                 output.extend(bytes);
                 bytes.len()
             }
-            Kind::Output if self.printed > PRINTED => {
-                self.give_up(thread, &format!("has printed more than {} MiB; make it log less", PRINTED >> 20));
-                0
-            }
-            Kind::Output => self.world.answer(bytes).unwrap_or_else(|| {
-                self.printed += bytes.len() as u64;
-                self.world.print(bytes);
-                bytes.len()
-            }),
+            Kind::Output => self.put_into_log(thread, bytes),
+            Kind::Terminal(_) => self.put_into_terminal(thread, object, bytes)?,
             Kind::EventFd { value, .. } if bytes.len() >= 8 => {
                 let added = Some(u64_at(bytes, 0)).filter(|&added| added < u64::MAX).ok_or(libc::EINVAL)?;
                 *value = value.checked_add(added).filter(|&sum| sum < u64::MAX).ok_or(Failure::Wait)?;
@@ -441,6 +447,18 @@ impl<W: World> Machine<W> {
         };
         self.note_data(thread, "writes", &bytes[..count.min(bytes.len())]);
         Ok(count)
+    }
+
+    pub(super) fn put_into_log(&mut self, thread: usize, bytes: &[u8]) -> usize {
+        if self.printed > PRINTED {
+            self.give_up(thread, &format!("has printed more than {} MiB; make it log less", PRINTED >> 20));
+            return 0;
+        }
+        self.world.answer(bytes).unwrap_or_else(|| {
+            self.printed += bytes.len() as u64;
+            self.world.print(bytes);
+            bytes.len()
+        })
     }
 
     /// `sendmmsg` and `recvmmsg`. `transfer` sends or receives one message.

@@ -13,6 +13,7 @@ impl<W: World> Machine<W> {
         match &kind {
             Kind::File(open) => *self.files.open.entry(open.file).or_default() += 1,
             Kind::Fifo(end) => self.files.fifos.entry(end.file).or_default().ends.push(self.objects.len()),
+            Kind::Terminal(end) => self.attach_terminal_end(self.objects.len(), end),
             Kind::PidFd(_) => self.files.pidfds.push(self.objects.len()),
             _ => {}
         }
@@ -33,6 +34,7 @@ impl<W: World> Machine<W> {
         let events = match &self.objects[object].kind {
             Kind::Socket => return self.world.sockets().ready(socket_of(object)),
             Kind::Closed => 0,
+            Kind::Terminal(end) => self.files.terminals[&end.number].readiness(end.is_master),
             Kind::Fifo(end) => self.fifo_readiness(end),
             Kind::PidFd(process) => when(self.processes[*process].ended.is_some(), EPOLLIN),
             Kind::Pipe(pipe) => {
@@ -92,6 +94,7 @@ impl<W: World> Machine<W> {
 
     /// Tells the objects that depend on a process that it has ended.
     pub(crate) fn notify_objects_of_exit(&mut self, process: usize) {
+        self.give_up_terminal(process);
         for object in self.files.pidfds.clone() {
             if matches!(self.objects[object].kind, Kind::PidFd(of) if of == process) {
                 self.notify_epolls(object, EPOLLIN);
@@ -134,6 +137,7 @@ impl<W: World> Machine<W> {
             }
             Kind::Reports(line) if !line.is_empty() => self.world.report(&line),
             Kind::Fifo(end) => self.close_fifo(object, &end),
+            Kind::Terminal(end) => self.close_terminal_end(object, &end),
             Kind::PidFd(_) => self.files.pidfds.retain(|&pidfd| pidfd != object),
             Kind::Inotify(_) => self.files.watchers.retain(|&watcher| watcher != object),
             Kind::File(open) => {

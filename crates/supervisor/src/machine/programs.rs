@@ -39,6 +39,15 @@ pub(super) struct Spawned {
     executable: Option<String>,
 }
 
+impl Command {
+    /// Sets `TERM` as Docker does for a command with a terminal, unless its environment has that variable.
+    pub fn set_terminal_type(&mut self) {
+        if !self.env.iter().any(|variable| variable.starts_with("TERM=")) {
+            self.env.push("TERM=xterm".to_owned());
+        }
+    }
+}
+
 impl Process {
     pub(super) fn how_ended(&self) -> Option<Exit> {
         self.ended.map(Exit::of_status)
@@ -87,6 +96,33 @@ impl<W: World> Machine<W> {
         self.begin_program(thread, executable.is_none());
         executable.into_iter().for_each(|path| self.processes[index].executable = path);
         index
+    }
+
+    /// Adds the first program of the machine, whose output goes to the log. It never gets any input.
+    pub(super) fn add_main_program(&mut self, spawned: Spawned, command: &Command) {
+        if command.container.has_terminal {
+            let (_, terminal) = self.add_program_on_terminal(spawned, command);
+            self.terminal(terminal).is_logged = true;
+            return;
+        }
+        let input = if command.container.has_open_input {
+            let [reader, writer] = self.add_pair(Channel::Pipe, &Identity::default());
+            self.objects[writer].users = 1;
+            reader
+        } else {
+            self.add_object(Kind::Null)
+        };
+        let output = self.add_object(Kind::Output);
+        self.add_program(spawned, command, [input, output, output]);
+    }
+
+    /// Adds a process that has a new controlling terminal as its standard streams. Returns its index and the number of
+    /// the terminal.
+    pub(super) fn add_program_on_terminal(&mut self, spawned: Spawned, command: &Command) -> (usize, u32) {
+        let (terminal, slave) = self.add_held_terminal(command.owner()[0]);
+        let process = self.add_program(spawned, command, [slave; 3]);
+        self.take_terminal(process, terminal);
+        (process, terminal)
     }
 
     /// Starts another program, which runs from the next turn on.

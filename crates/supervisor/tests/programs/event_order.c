@@ -97,7 +97,7 @@ static void nested(void) {
     report(outer, 8), report(inner[2], 8), report(outer, 8);
     put(event[0], 1), close(inner[1]), close(timer);
     report(outer, 8);
-    put(pair[0], 0), await(outer);
+    put(pair[0], 0), await(pidfd);
     shutdown(pair[1], SHUT_WR), shutdown(pair[0], SHUT_WR);
     report(outer, 8);
     SHOW(control(inner[0], EPOLL_CTL_ADD, outer, EPOLLIN, 0));
