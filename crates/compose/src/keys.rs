@@ -9,8 +9,8 @@ use crate::tree::Kind;
 pub const SUPPORTED: &[&str] = &[
     "build", "command", "configs", "container_name", "depends_on", "deploy", "entrypoint", "env_file", "environment",
     "extends", "extra_hosts", "group_add", "healthcheck", "hostname", "image", "init", "links", "networks", "profiles",
-    "read_only", "restart", "scale", "secrets", "stop_grace_period", "stop_signal", "tmpfs", "ulimits", "user",
-    "volumes", "working_dir",
+    "read_only", "restart", "scale", "secrets", "stdin_open", "stop_grace_period", "stop_signal", "tmpfs", "tty",
+    "ulimits", "user", "volumes", "working_dir",
 ];
 
 /// The keys of a service that have no effect when each service is a simulated machine.
@@ -22,7 +22,7 @@ pub const IGNORED: &[&str] = &[
     "deploy.rollback_config", "deploy.update_config", "develop", "device_cgroup_rules", "expose", "isolation",
     "label_file", "labels", "logging", "mac_address", "mem_limit", "mem_reservation", "mem_swappiness", "memswap_limit",
     "oom_kill_disable", "oom_score_adj", "pids_limit", "platform", "ports", "privileged", "pull_policy",
-    "pull_refresh_after", "runtime", "security_opt", "shm_size", "stdin_open", "storage_opt", "tty", "userns_mode",
+    "pull_refresh_after", "runtime", "security_opt", "shm_size", "storage_opt", "userns_mode",
 ];
 
 /// The keys of a service that would matter in a simulation and are not supported.

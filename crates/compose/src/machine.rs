@@ -57,6 +57,8 @@ impl<'a> Machine<'a> {
         self.set_mapping("ulimits", |settings| settings.ulimits.clone_from(&service.ulimits));
         self.set("read_only", |settings| settings.read_only_root = service.read_only);
         self.set("", |settings| settings.init = Some(service.init));
+        self.set("tty", |settings| settings.tty = service.tty);
+        self.set("stdin_open", |settings| settings.stdin_open = service.stdin_open);
         if is_test {
             let is_guess = !self.shared.contains_key("test") && is_ambiguous(self.name);
             self.set("", |settings| {

@@ -69,6 +69,10 @@ pub struct Service {
     pub restart: RestartPolicy,
     /// Whether an init process runs as process 1.
     pub init: bool,
+    /// Whether its standard streams are a terminal.
+    pub tty: bool,
+    /// Whether its standard input stays open.
+    pub stdin_open: bool,
     /// The signal that stops it, as written.
     pub stop_signal: Option<String>,
     /// The time between the stop signal and SIGKILL.

@@ -47,6 +47,8 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
         healthcheck: lifecycle::healthcheck(field),
         restart: lifecycle::restart(field),
         init: field.flag_of("init") == Some(true),
+        tty: field.flag_of("tty") == Some(true),
+        stdin_open: field.flag_of("stdin_open") == Some(true),
         stop_signal: field.text_of("stop_signal"),
         stop_grace_period: field.duration_of("stop_grace_period"),
         hostname: field.text_of("hostname"),
