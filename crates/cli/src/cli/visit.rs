@@ -7,6 +7,7 @@ mod gdb;
 #[cfg(target_os = "linux")]
 mod gdb_link;
 mod instant;
+mod raw_terminal;
 
 use std::path::PathBuf;
 

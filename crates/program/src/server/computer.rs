@@ -7,8 +7,10 @@ use seedstorm_supervisor::{Command, Exit, StopReason};
 use super::Server;
 use crate::local::add_installation;
 
-/// The interactive shells that are tried. There is no terminal, so they get neither job control nor line editing.
+/// The interactive shells that are tried. Without a terminal, they get neither job control nor line editing.
 const SHELLS: [&[&str]; 2] = [&["sh", "+m", "-i"], &["bash", "--noediting", "+m", "-i"]];
+/// On a terminal, bash comes first, because `sh` often has no line editing.
+const TERMINAL_SHELLS: [&[&str]; 2] = [&["bash"], &["sh"]];
 
 impl Server {
     /// A command with the user, the environment and the working directory of the server's own.
@@ -18,21 +20,40 @@ impl Server {
         add_installation(&mut command);
         command
     }
-}
 
-impl Computer for Server {
-    fn start_command(&mut self, words: &[String]) -> Result<(), String> {
+    /// The command that the user has named, or else the first of these shells that exists.
+    fn command_or_shell(&self, words: &[String], shells: &[&[&str]]) -> Result<Command, String> {
         if self.state.is_stopped || self.state.restarts_at.is_some() {
             return Err("its program has exited, and has not been started again".to_owned());
         }
         let command = if words.is_empty() {
-            let shell = SHELLS.iter().map(|words| self.command_like_own(words)).find(|shell| shell.find().is_ok());
+            let shell = shells.iter().map(|words| self.command_like_own(words)).find(|shell| shell.find().is_ok());
             shell.ok_or("it has neither sh nor bash; name a command after --")?
         } else {
             self.command_like_own(words)
         };
+        Ok(command)
+    }
+}
+
+impl Computer for Server {
+    fn start_command(&mut self, words: &[String]) -> Result<(), String> {
+        let command = self.command_or_shell(words, &SHELLS)?;
         self.state.user_command = Some(self.machine.start_user_command(&command).map_err(|why| why.to_string())?);
         Ok(())
+    }
+
+    fn start_command_on_terminal(&mut self, words: &[String]) -> Result<(), String> {
+        let command = self.command_or_shell(words, &TERMINAL_SHELLS)?;
+        let started = self.machine.start_user_command_on_terminal(&command);
+        self.state.user_command = Some(started.map_err(|why| why.to_string())?);
+        Ok(())
+    }
+
+    fn resize_terminal(&mut self, rows: u16, columns: u16) {
+        if let Some(command) = self.state.user_command {
+            self.machine.resize_user_terminal(command, rows, columns);
+        }
     }
 
     fn send_input(&mut self, bytes: &[u8]) {
