@@ -238,6 +238,12 @@ pub struct Settings {
     /// `false` with an `image`, and `true` otherwise.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub init: Option<bool>,
+    /// Whether the program's standard streams are a terminal, as with `docker run --tty`. Its output goes to the log.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tty: bool,
+    /// Whether the program's standard input stays open, so that reading it blocks. Otherwise it is `/dev/null`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stdin_open: bool,
     /// The signal that the fault `terminate` sends, such as "SIGINT". Default: the image's stop signal, or "SIGTERM".
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stop_signal: Option<String>,
@@ -340,6 +346,8 @@ impl Default for Settings {
             read_only_root: false,
             ulimits: BTreeMap::new(),
             init: None,
+            tty: false,
+            stdin_open: false,
             stop_signal: None,
             stop_grace_period: None,
             hostname: None,

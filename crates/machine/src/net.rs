@@ -3,6 +3,7 @@
 
 mod address;
 mod adoption;
+mod arrivals;
 mod calls;
 mod conditions;
 mod connection;
@@ -102,6 +103,8 @@ pub struct Sockets {
     requesters: Vec<(NodeId, u16)>,
     /// Sockets with something new for `epoll`.
     changed: VecDeque<c_int>,
+    /// The events of [followed](Self::follow) sockets that have not been taken, the oldest first.
+    arrivals: VecDeque<(c_int, u32)>,
     next_port: u16,
     /// Whether something has arrived at a socket since the last call of [`take_news`](Self::take_news).
     has_news: bool,
@@ -154,6 +157,7 @@ impl Sockets {
             has_served: false,
             requesters: Vec::new(),
             changed: VecDeque::new(),
+            arrivals: VecDeque::new(),
             next_port: EPHEMERAL_PORTS.start,
             has_news: false,
         }
@@ -344,6 +348,7 @@ impl Sockets {
         if let Some(socket) = self.sockets.get_mut(&fd) {
             socket.changes += 1;
         }
+        self.record_arrival(fd);
         self.note_change(fd);
     }
 

@@ -148,6 +148,8 @@ pub(crate) fn of(settings: &Settings, has_project: bool, image: Option<&Arc<Imag
         limits: settings.ulimits.iter().map(resource_limit).collect::<Result<_, _>>()?,
         lacks_init: settings.init.map_or(image.is_some(), |init| !init),
         stop_signal: stop_signal.transpose()?,
+        has_terminal: settings.tty,
+        has_open_input: settings.stdin_open,
     })
 }
 

@@ -136,6 +136,9 @@ impl Builder<'_> {
             base.read_only = self.read_only_paths(&base)?;
             container::add_search_path(settings, &mut base);
         }
+        if settings.tty {
+            base.set_terminal_type();
+        }
         Ok(base)
     }
 

@@ -64,6 +64,10 @@ pub struct Container {
     pub lacks_init: bool,
     /// The signal that asks it to exit, instead of `SIGTERM`.
     pub stop_signal: Option<i32>,
+    /// Whether the standard streams of the program are a terminal.
+    pub has_terminal: bool,
+    /// Whether its standard input is a pipe that stays open, instead of `/dev/null`.
+    pub has_open_input: bool,
 }
 
 impl Container {

@@ -28,6 +28,7 @@ mod switch;
 mod thread;
 mod traced;
 mod visitors;
+mod wait_queues;
 
 pub use busy::{EndlessLoop, Work};
 pub(crate) use process::{
@@ -51,7 +52,7 @@ use crate::cpu::Cpu;
 use crate::credentials::Credentials;
 use crate::debug::Attachment;
 use crate::exit::Exit;
-use crate::object::{FileState, Kind, Object};
+use crate::object::{FileState, Object};
 use crate::pages::Pages;
 use crate::root::{Root, UsedFile};
 use crate::world::World;
@@ -120,8 +121,7 @@ impl<W: World> Machine<W> {
     pub fn start(world: W, command: &Command) -> Result<Self, StartError> {
         let mut machine = Self::idle(world, command)?;
         let spawned = machine.spawn(command)?;
-        let [input, output] = [Kind::Null, Kind::Output].map(|kind| machine.add_object(kind));
-        machine.add_program(spawned, command, [input, output, output]);
+        machine.add_main_program(spawned, command);
         Ok(machine)
     }
 
@@ -251,6 +251,7 @@ impl<W: World> Machine<W> {
             }
             let stopped = self.scheduler.ready.iter().position(|&it| Some(it) == self.scheduler.stopped_thread);
             let choice = stopped.unwrap_or_else(|| (self.world.random() % self.scheduler.ready.len() as u64) as usize);
+            let choice = stopped.unwrap_or_else(|| self.first_in_wait_queue(choice));
             let thread = self.scheduler.ready.swap_remove(choice);
             self.switch_to(thread);
             self.scheduler.stopped_thread = self.scheduler.must_stop.then_some(thread);
@@ -289,6 +290,7 @@ impl<W: World> Machine<W> {
     }
 
     pub(crate) fn wake_for_files(&mut self) {
+        self.collect_socket_events();
         for thread in 0..self.threads.len() {
             if self.threads[thread].state == State::Blocked(Wait::Files) {
                 self.wake(thread, Next::Call);

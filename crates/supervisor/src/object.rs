@@ -1,12 +1,18 @@
 //! Open file descriptions: the objects that file descriptors refer to.
 
+mod line_discipline;
+pub(crate) mod terminal;
+pub(crate) mod termios;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 
 use seedstorm_machine::files::FileId;
 use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
+use crate::abi::Fd;
 use crate::guest::Window;
+use terminal::{Terminal, TerminalEnd};
 
 /// How many bytes a new pipe holds.
 pub(crate) const PIPE: usize = 64 << 10;
@@ -17,14 +23,44 @@ const PARCELS: usize = 512;
 /// Up to this number of bytes are written to a pipe whole or not at all.
 pub(crate) const WHOLE: usize = 4096;
 
-#[derive(Clone, Debug)]
+/// An entry in the interest list of an `epoll`.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Watch {
+    /// The events and flags that the program has asked for; 0 after a one-shot entry was reported.
     pub(crate) events: u32,
     pub(crate) data: u64,
-    /// The object's changes when it was last reported.
-    pub(crate) told: Option<u64>,
-    /// The time at which it was last reported.
-    pub(crate) told_at: u64,
+    /// Whether it is in the ready list.
+    pub(crate) is_queued: bool,
+}
+
+impl Watch {
+    pub(crate) fn has(&self, flags: i32) -> bool {
+        self.events & flags.cast_unsigned() != 0
+    }
+}
+
+/// The descriptor and the object of a [`Watch`].
+pub(crate) type WatchKey = (Fd, usize);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Epoll {
+    pub(crate) watches: BTreeMap<WatchKey, Watch>,
+    /// The entries that have had an event, the oldest first. Their objects may no longer be ready.
+    pub(crate) ready: VecDeque<WatchKey>,
+}
+
+/// An `epoll` that watches an object, and the descriptor by which it does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Watcher {
+    pub(crate) epoll: usize,
+    pub(crate) fd: Fd,
+}
+
+/// The place of a blocked thread among those that wait for an object. The lowest rank is served first.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct QueuePlace {
+    pub(crate) object: usize,
+    pub(crate) rank: u64,
 }
 
 /// What two ends have between them.
@@ -50,6 +86,8 @@ pub(crate) struct Parcel {
     pub(crate) objects: Vec<usize>,
     /// The name of the socket that has sent a message.
     pub(crate) sender: Vec<u8>,
+    /// The process, user and group of its sender, if a socket has asked for them or the sender has stated them.
+    pub(crate) credentials: Option<[u32; 3]>,
     /// Its other control messages, each with its level and its type.
     pub(crate) control: Vec<((i32, i32), Vec<u8>)>,
 }
@@ -82,6 +120,8 @@ pub(crate) struct Pipe {
     pub(crate) other: Identity,
     /// Whether it has come from a listener, whose name it shows.
     pub(crate) is_accepted: bool,
+    /// Whether it is still in the accept queue of that listener.
+    pub(crate) awaits_accept: bool,
     /// What stands for its name on the disk.
     pub(crate) file: Option<FileId>,
     /// If it listens: the connections that wait, and how many may.
@@ -105,6 +145,7 @@ impl Pipe {
             own: Identity::default(),
             other: Identity::default(),
             is_accepted: false,
+            awaits_accept: false,
             file: None,
             backlog: None,
             timeouts: [0; 2],
@@ -115,6 +156,11 @@ impl Pipe {
     /// The type of the Unix socket, unless it is a pipe.
     pub(crate) fn socket_type(&self) -> Option<i32> {
         if let Channel::Sockets(kind) = self.channel { Some(kind) } else { None }
+    }
+
+    /// Whether `SO_PASSCRED` is set.
+    pub(crate) fn passes_credentials(&self) -> bool {
+        self.options.iter().any(|(option, value)| *option == libc::SO_PASSCRED && value[..4] != [0; 4])
     }
 
     /// How many bytes there are to read.
@@ -133,8 +179,9 @@ impl Pipe {
 
     pub(crate) fn push(&mut self, bytes: &[u8], parcel: Parcel) {
         self.inbox.extend(bytes);
+        let may_merge = !self.channel.has_messages() && parcel.objects.is_empty();
         match self.parcels.back_mut() {
-            Some(last) if !self.channel.has_messages() && last.objects.is_empty() && parcel.objects.is_empty() => {
+            Some(last) if may_merge && last.objects.is_empty() && last.credentials == parcel.credentials => {
                 last.length += bytes.len();
             }
             _ => self.parcels.push_back(Parcel { length: bytes.len(), ..parcel }),
@@ -147,6 +194,9 @@ impl Pipe {
         let (mut length, mut last, mut count) = (0, Parcel::default(), 0);
         let has_messages = self.channel.has_messages();
         for parcel in &self.parcels {
+            if count > 0 && parcel.credentials != last.credentials && self.passes_credentials() {
+                break;
+            }
             (length, last, count) = (length + parcel.length, parcel.clone(), count + 1);
             if has_messages || length >= most || !parcel.objects.is_empty() {
                 break;
@@ -158,7 +208,7 @@ impl Pipe {
             self.inbox.drain(..length - left);
             self.parcels.drain(..count);
             if left > 0 {
-                self.parcels.push_front(Parcel { length: left, ..Parcel::default() });
+                self.parcels.push_front(Parcel { length: left, credentials: last.credentials, ..Parcel::default() });
             }
         }
         (bytes, last)
@@ -182,8 +232,8 @@ pub(crate) struct Fifo {
     pub(crate) users: [u32; 2],
     /// How often it has been opened for reading and for writing.
     pub(crate) opens: [u64; 2],
-    /// Counts the events that an edge-triggered `epoll` reports.
-    pub(crate) changes: u64,
+    /// The objects of its open ends.
+    pub(crate) ends: Vec<usize>,
 }
 
 /// An open named pipe.
@@ -252,7 +302,7 @@ pub(crate) enum Kind {
     /// A netlink socket, with its unread replies.
     Netlink(VecDeque<Vec<u8>>),
     Pipe(Box<Pipe>),
-    Epoll(BTreeMap<(i32, usize), Watch>),
+    Epoll(Epoll),
     EventFd {
         value: u64,
         is_semaphore: bool,
@@ -272,6 +322,7 @@ pub(crate) enum Kind {
     Fifo(FifoEnd),
     /// A pidfd of the process with this index.
     PidFd(usize),
+    Terminal(TerminalEnd),
     Closed,
 }
 
@@ -285,10 +336,8 @@ pub(crate) struct Object {
     pub(crate) async_owner: Option<usize>,
     /// The lock that `flock` has taken, unless the real kernel keeps it: whether it is exclusive.
     pub(crate) flock: Option<bool>,
-    /// Counts the events that an edge-triggered `epoll` reports.
-    pub(crate) changes: u64,
-    /// How many writes a fault has cut short. Each is followed by an event, as when a full buffer has room again.
-    pub(crate) short_writes: u64,
+    /// The `epoll` objects that watch it, in the order in which they get its events.
+    pub(crate) watchers: Vec<Watcher>,
 }
 
 /// The number by which the machine's sockets know an object.
@@ -339,6 +388,12 @@ pub(crate) struct FileState {
     /// The inotify objects.
     pub(crate) watchers: Vec<usize>,
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
+    /// The pidfd objects.
+    pub(crate) pidfds: Vec<usize>,
+    /// The pseudo-terminals, by their numbers.
+    pub(crate) terminals: BTreeMap<u32, Terminal>,
+    /// The seals of each open file that `memfd_create` has made.
+    pub(crate) seals: BTreeMap<FileId, i32>,
     /// The AIO contexts, by address space and address.
     pub(crate) aio: BTreeMap<(usize, u64), Vec<AioEvent>>,
     /// Decides the order of directory entries. It is drawn when the first directory is listed.
@@ -367,6 +422,9 @@ impl FileState {
             awaits_foreign_lock: self.awaits_foreign_lock,
             watchers: self.watchers.clone(),
             fifos: self.fifos.clone(),
+            seals: self.seals.clone(),
+            pidfds: self.pidfds.clone(),
+            terminals: self.terminals.clone(),
             aio: self.aio.clone(),
             order: self.order,
             owners: self.owners.clone(),

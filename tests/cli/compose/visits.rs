@@ -38,6 +38,20 @@ fn a_shell_reads_its_input_and_leaves_the_recorded_run_as_it_is() {
 }
 
 #[test]
+fn a_shell_at_a_terminal_has_line_editing_and_ctrl_c() {
+    if !require("python3") {
+        return;
+    }
+    let lab = store(SWAP);
+    let shell = lab.command(&["run", "compose.yaml", "--at", "1s", "--exec", "db"]);
+    let mut typist = std::process::Command::new("python3");
+    typist.args(["-c", include_str!("typist.py")]).arg(shell.get_program()).args(shell.get_args());
+    typist.envs(shell.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let said = ProgramOutput::of(&typist.current_dir(shell.get_current_dir().unwrap()).output().unwrap());
+    assert_eq!(said.out, "code 130\nrestored True\n", "{}", said.err);
+}
+
+#[test]
 fn a_machine_stays_up_for_a_command_while_its_program_crashes() {
     let Some(lab) = counter() else { return };
     let said = visit(&lab, "run compose.yaml --exec app", &["sh", "-c", "sleep 1; echo still here"]);

@@ -22,6 +22,7 @@ impl Sockets {
         self.sent.append(&mut other.sent);
         self.touched.append(&mut other.touched);
         self.changed.append(&mut other.changed);
+        self.arrivals.append(&mut other.arrivals);
         (self.next_port, self.has_news) = (other.next_port, true);
     }
 }

@@ -61,11 +61,24 @@ pub(super) struct Socket {
     pub(super) options: Options,
     /// How often the network has brought something to it.
     pub(super) changes: u64,
+    /// Whether its events are recorded in their order.
+    pub(super) is_followed: bool,
 }
 
 impl Socket {
     pub(super) fn new(family: Family, kind: Kind, blocks: bool, options: Options) -> Self {
-        Self { family, kind, blocks, address: None, interest: None, told: 0, has_changed: false, options, changes: 1 }
+        Self {
+            family,
+            kind,
+            blocks,
+            address: None,
+            interest: None,
+            told: 0,
+            has_changed: false,
+            is_followed: false,
+            options,
+            changes: 1,
+        }
     }
 
     /// Whether it can be reached by IPv4, and by IPv6, if it is bound to this address.

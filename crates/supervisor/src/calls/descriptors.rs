@@ -142,6 +142,8 @@ impl<W: World> Machine<W> {
             libc::F_SETOWN if number.cast_unsigned() == self.process(thread).id => DONE,
             libc::F_GETOWN => value(self.objects[object].async_owner.map_or(0, |it| self.processes[it].id.into())),
             SET_WRITE_HINT => DONE,
+            libc::F_GET_SEALS => value(self.seals(object)? as u64),
+            libc::F_ADD_SEALS => self.add_seals(object, number),
             libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ if !self.is_pipe(object) => Err(libc::EBADF),
             libc::F_GETPIPE_SZ => value(self.pipe(object).map_or(PIPE, |pipe| pipe.capacity) as u64),
             libc::F_SETPIPE_SZ => self.resize_pipe(object, number.cast_unsigned() as usize),
@@ -171,6 +173,7 @@ impl<W: World> Machine<W> {
                 access([file.reads, file.writes]) | modes | when(file.syncs, libc::O_DSYNC)
             }
             Kind::Fifo(end) => access(end.access),
+            Kind::Terminal(end) => access(end.access),
             Kind::Pipe(pipe) if pipe.channel == Channel::Pipe => access([false, pipe.can_write]),
             Kind::Directory(_) | Kind::Installed(_) | Kind::Text { .. } => libc::O_RDONLY,
             Kind::Output | Kind::Captured(_) => libc::O_WRONLY,
@@ -191,6 +194,9 @@ impl<W: World> Machine<W> {
             }
             _ if is(libc::FIOCLEX) || is(libc::FIONCLEX) => {
                 return self.set_close_on_exec(thread, fd, is(libc::FIOCLEX));
+            }
+            _ if matches!(self.objects[object].kind, Kind::Terminal(_)) => {
+                return self.terminal_ioctl(thread, object, request as libc::Ioctl, argument);
             }
             _ if is(libc::FIONREAD) => {
                 let count = match &self.objects[object].kind {

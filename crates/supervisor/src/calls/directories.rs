@@ -24,6 +24,7 @@ impl<W: World> Machine<W> {
         let mut generated = procfs::generated_names(path);
         generated.extend(self.process_names(thread, path));
         generated.extend(DEVICES.iter().filter(|_| path == "/dev").map(|(name, _)| (*name).to_owned()));
+        generated.extend(self.terminal_names(path));
         for name in generated {
             let kind = match self.lower(thread, &joined(path, &name)) {
                 Node::Lower(Entry::Directory { .. }) => libc::DT_DIR,

@@ -210,6 +210,7 @@ impl<W: World> Machine<W> {
         if length > DISK {
             return Err(libc::EFBIG);
         }
+        self.check_sealed_length(file, length)?;
         if length != self.world.files().length(file) {
             self.change_disk(Change::SetLength { file, length, time: self.file_time() });
         }
@@ -223,6 +224,7 @@ impl<W: World> Machine<W> {
             return Err(libc::EINVAL);
         }
         let (at, end, before) = (at as u64, at as u64 + length as u64, self.world.files().length(file));
+        self.check_sealed_allocation(file, mode, end)?;
         match mode {
             0 | libc::FALLOC_FL_KEEP_SIZE if end > DISK => Err(libc::EFBIG),
             0 | libc::FALLOC_FL_KEEP_SIZE => {

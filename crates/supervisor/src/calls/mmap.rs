@@ -42,6 +42,9 @@ impl<W: World> Machine<W> {
         let object = (flags & libc::MAP_ANONYMOUS == 0).then(|| self.object(thread, fd)).transpose()?;
         let memory = match object.map(|object| &self.objects[object].kind) {
             Some(Kind::File(open)) if !open.reads || is_shared && writes && !open.writes => return Err(libc::EACCES),
+            Some(Kind::File(open)) if is_shared && writes && self.is_write_sealed(open.file) => {
+                return Err(libc::EPERM);
+            }
             Some(Kind::File(open)) if is_shared => {
                 let file = open.file;
                 self.detach_loaded(file);
@@ -94,9 +97,11 @@ impl<W: World> Machine<W> {
     }
 
     pub(super) fn memfd_create(&mut self, thread: usize, flags: u32) -> CallResult {
+        let seals = super::seals::initial(flags)?;
         let (path, file, time) = (format!("{IN_MEMORY}/memfd:"), self.world.files().new_file(), self.file_time());
         self.world.change(Change::Create { path: path.clone(), file, kind: FileKind::File, mode: 0o777, time });
         self.world.change(Change::Remove { path: path.clone(), time });
+        self.seal_new_file(file, seals);
         let closes = if flags & libc::MFD_CLOEXEC == 0 { 0 } else { libc::O_CLOEXEC };
         self.open_file(thread, &path, file, libc::O_RDWR | closes)
     }

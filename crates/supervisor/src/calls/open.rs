@@ -42,14 +42,8 @@ impl<W: World> Machine<W> {
             }
             Node::Lower(Entry::Symlink { .. }) => return Err(libc::ELOOP),
             Node::Object(object) if self.is_pipe(object) => return value(self.share_object(thread, object, flags)?),
-            Node::Object(_) | Node::Device(Device::Terminal) => return Err(libc::ENXIO),
-            Node::Device(Device::Null) => Kind::Null,
-            Node::Device(Device::Reports) => Kind::Reports(Vec::new()),
-            Node::Device(Device::Random) => Kind::Random,
-            // Programs map it too.
-            Node::Device(Device::Zero) => {
-                return self.open_as(thread, Kind::Zero, "/dev/zero", libc::O_RDWR | flags & libc::O_CLOEXEC);
-            }
+            Node::Object(_) => return Err(libc::ENXIO),
+            Node::Device(device) => return self.open_device(thread, device, flags),
             Node::Generated if writes && is_of_kernel(&found.path) => {
                 super::procfs::ignores_writes(&found.path).then_some(Kind::Null).ok_or(libc::EACCES)?
             }
@@ -71,6 +65,20 @@ impl<W: World> Machine<W> {
         self.open_new(thread, kind, flags)
     }
 
+    fn open_device(&mut self, thread: usize, device: Device, flags: i32) -> CallResult {
+        match device {
+            Device::Null => self.open_new(thread, Kind::Null, flags),
+            Device::Reports => self.open_new(thread, Kind::Reports(Vec::new()), flags),
+            Device::Random => self.open_new(thread, Kind::Random, flags),
+            // Programs map it too.
+            Device::Zero => self.open_as(thread, Kind::Zero, "/dev/zero", libc::O_RDWR | flags & libc::O_CLOEXEC),
+            Device::Terminal | Device::Multiplexer | Device::Slave(_) => {
+                self.check_terminal_access(thread, device, flags)?;
+                self.open_terminal(thread, device, flags)
+            }
+        }
+    }
+
     /// Opens a file of the disk, and first creates or empties it as the flags say.
     fn open_on_disk(&mut self, thread: usize, found: &Found, flags: i32, mode: u32) -> CallResult {
         let (tree, is_path_only) = (self.world.files(), flags & libc::O_PATH != 0);
@@ -81,6 +89,9 @@ impl<W: World> Machine<W> {
         };
         if flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0 && tree.kind(file) == Some(&FileKind::File) {
             self.check_writable(&found.path)?;
+        }
+        if flags & libc::O_TRUNC != 0 {
+            self.check_sealed_length(file, 0)?;
         }
         change.into_iter().for_each(|change| self.change_as(found.user.ids, change));
         match self.world.files().kind(file) {
@@ -140,6 +151,7 @@ impl<W: World> Machine<W> {
         }
         self.check_access(thread, (&found, &node), libc::W_OK)?;
         let file = self.copy_up(thread, (&found, &node))?;
+        self.check_sealed_length(file, length)?;
         match self.world.files().kind(file) {
             Some(FileKind::File) if length > DISK => return Err(libc::EFBIG),
             Some(FileKind::File) => self.change_disk(Change::SetLength { file, length, time: self.file_time() }),

@@ -57,16 +57,21 @@ pub(super) enum Device {
     Null,
     Zero,
     Random,
-    /// `/dev/tty`. No process has a terminal.
+    /// `/dev/tty`, the controlling terminal.
     Terminal,
+    /// `/dev/ptmx`, which makes a pseudo-terminal.
+    Multiplexer,
+    /// The file with this number in `/dev/pts`.
+    Slave(u32),
     /// The [file for reports](sdk::OUTPUT). It looks like an empty regular file.
     Reports,
 }
 
-/// The names in `/dev`, besides `shm`.
-pub(super) const DEVICES: [(&str, Result<Device, &str>); 9] = [
+/// The names in `/dev`, besides `pts` and `shm`.
+pub(super) const DEVICES: [(&str, Result<Device, &str>); 10] = [
     ("fd", Err("/proc/self/fd")),
     ("null", Ok(Device::Null)),
+    ("ptmx", Ok(Device::Multiplexer)),
     ("random", Ok(Device::Random)),
     ("stderr", Err("/proc/self/fd/2")),
     ("stdin", Err("/proc/self/fd/0")),
@@ -115,7 +120,11 @@ impl<W: World> Machine<W> {
         if let Some((_, device)) = DEVICES.iter().find(|(name, _)| path.strip_prefix("/dev/") == Some(name)) {
             return device.map_or_else(|target| Node::symlink(target.to_owned()), Node::Device);
         }
+        if let Some(name) = path.strip_prefix("/dev/pts/") {
+            return self.terminal_node(name);
+        }
         match path {
+            "/dev/pts" => Node::directory(0o755),
             "/tmp" | "/var/tmp" | "/dev/shm" | sdk::DIRECTORY => Node::directory(0o1777),
             sdk::OUTPUT => Node::Device(Device::Reports),
             _ if self.root.is_own_directory(path) && self.lower_owner(path)[0] == 0 && path != "/root" => {
@@ -232,6 +241,7 @@ impl<W: World> Machine<W> {
             Kind::Reports(_) => Node::Device(Device::Reports),
             Kind::Zero => Node::Device(Device::Zero),
             Kind::Random => Node::Device(Device::Random),
+            Kind::Terminal(end) => Node::Device(end.device()),
             _ => Node::Object(object),
         };
         let file = if let Node::Disk(file) = node { Some(file) } else { None };
@@ -245,6 +255,7 @@ impl<W: World> Machine<W> {
         Some(match &self.objects[object].kind {
             Kind::File(open) => &open.path,
             Kind::Fifo(end) => &end.path,
+            Kind::Terminal(end) => &end.path,
             Kind::Directory(open) => &open.path,
             Kind::Installed(path) | Kind::Text { path, .. } => path,
             Kind::Null => "/dev/null",

@@ -242,6 +242,7 @@ impl<W: World> Machine<W> {
         for (_, descriptor) in std::mem::take(&mut self.processes[process].descriptors) {
             self.release(descriptor.object);
         }
+        self.notify_objects_of_exit(process);
         // It may have held a lock, or have a pidfd.
         self.wake_for_files();
         self.release_parent(process);

@@ -163,6 +163,7 @@ impl<W: World> Machine<W> {
 
     /// Blocks on an object, unless it is a socket whose timeout in this option has passed.
     pub(super) fn await_object(&mut self, thread: usize, object: usize, option: c_int, errno: Errno) -> CallResult {
+        self.join_wait_queue(thread, object);
         let timeout = match self.pipe(object) {
             Some(pipe) => Some(pipe.timeouts[usize::from(option == libc::SO_SNDTIMEO)]).filter(|&timeout| timeout > 0),
             None => self.world.sockets().timeout(socket_of(object), option),

@@ -19,9 +19,9 @@ use crate::world::World;
 pub(super) struct Stat {
     pub(super) status: Status,
     pub(super) owner: [u32; 2],
-    /// The device that holds the file, and the minor number of the memory device that it is.
+    /// The device that holds the file, and the major and minor number of the device that it is.
     device: u64,
-    minor: Option<u64>,
+    numbers: Option<[u32; 2]>,
 }
 
 fn times(times: &[FileTime]) -> impl Iterator<Item = u64> {
@@ -30,10 +30,11 @@ fn times(times: &[FileTime]) -> impl Iterator<Item = u64> {
 
 impl Stat {
     fn as_stat(&self) -> Vec<u8> {
-        let (Self { status, device, minor, .. }, [user, group]) = (self, self.owner.map(u64::from));
+        let (Self { status, device, numbers, .. }, [user, group]) = (self, self.owner.map(u64::from));
         let Times { accessed, modified, changed, .. } = status.times;
         let mut fields = vec![*device, status.inode, status.links, u64::from(status.mode) | user << 32, group];
-        fields.extend([minor.map_or(0, |minor| 1 << 8 | minor), status.length, BLOCK, status.blocks()]);
+        fields.push(numbers.map_or(0, |[major, minor]| libc::makedev(major, minor)));
+        fields.extend([status.length, BLOCK, status.blocks()]);
         fields.extend(times(&[accessed, modified, changed]));
         fields.resize(size_of::<libc::stat>() / 8, 0);
         u64s(&fields)
@@ -42,12 +43,12 @@ impl Stat {
     fn as_statx(&self) -> Vec<u8> {
         /// All fields of `stat`, and the time of creation.
         const MASK: u64 = 0xfff;
-        let (Self { status, device, minor, .. }, [user, group]) = (self, self.owner.map(u64::from));
+        let (Self { status, device, numbers, .. }, [user, group]) = (self, self.owner.map(u64::from));
         let Times { accessed, modified, changed, created } = status.times;
         let mut fields = vec![MASK | BLOCK << 32, 0, status.links | user << 32, group | u64::from(status.mode) << 32];
         fields.extend([status.inode, status.length, status.blocks(), 0]);
         fields.extend(times(&[accessed, created, changed, modified]));
-        fields.extend([minor.map_or(0, |minor| minor << 32 | 1), device << 32]);
+        fields.extend([numbers.map_or(0, |[major, minor]| u64::from(minor) << 32 | u64::from(major)), device << 32]);
         fields.resize(32, 0);
         u64s(&fields)
     }
@@ -57,13 +58,13 @@ impl<W: World> Machine<W> {
     pub(super) fn stat_of(&self, thread: usize, (found, node): (&Found, &Node)) -> Result<Stat, Errno> {
         // MariaDB does not sync files that are on the same device as this directory.
         let device = if is_in(&found.path, IN_MEMORY) { 2 } else { 1 };
-        let (mut inode, mut modified, mut minor) = (inode_of_path(&found.path), INSTALLED_AT, None);
+        let (mut inode, mut modified, mut numbers) = (inode_of_path(&found.path), INSTALLED_AT, None);
         let (mode, length) = match *node {
             Node::Disk(file) => {
                 let tree = self.world.files();
                 let owner = if found.path == "/" { self.lower_owner("/") } else { tree.owner(file) };
                 let status = Status { inode: self.world.inode(file), ..tree.status(file)? };
-                return Ok(Stat { status, owner, device, minor });
+                return Ok(Stat { status, owner, device, numbers });
             }
             Node::Absent | Node::Unknown => return Err(libc::ENOENT),
             Node::Lower(Entry::Directory { mode }) => (mode, BLOCK),
@@ -76,11 +77,8 @@ impl<W: World> Machine<W> {
             Node::Generated => (libc::S_IFREG | 0o644, self.configuration(&found.path).map_or(0, |it| it.len() as u64)),
             Node::Device(Device::Reports) => (libc::S_IFREG | 0o666, 0),
             Node::Device(kind) => {
-                minor = [(Device::Null, 3), (Device::Zero, 5), (Device::Random, 9), (Device::Terminal, 0)]
-                    .iter()
-                    .find(|it| it.0 == kind)
-                    .map(|it| it.1);
-                (libc::S_IFCHR | 0o666, 0)
+                numbers = Some(kind.numbers());
+                (libc::S_IFCHR | self.terminal_at(node).map_or(0o666, |terminal| terminal.mode), 0)
             }
             Node::Object(object) => {
                 inode = object as u64;
@@ -100,10 +98,10 @@ impl<W: World> Machine<W> {
         let device = if matches!(node, Node::Object(_)) { 3 } else { device };
         let owner = match node {
             Node::Object(object) => self.files.owners.get(object).copied(),
-            _ => None,
+            _ => self.terminal_at(node).map(|terminal| terminal.owner),
         };
         let owner = owner.or_else(|| self.owner_in_proc(thread, &found.path));
-        Ok(Stat { status, owner: owner.unwrap_or_else(|| self.lower_owner(&found.path)), device, minor })
+        Ok(Stat { status, owner: owner.unwrap_or_else(|| self.lower_owner(&found.path)), device, numbers })
     }
 
     /// The same of the directory that a path is in.
@@ -193,10 +191,15 @@ impl<W: World> Machine<W> {
             return DONE;
         }
         self.credentials(thread).require_owner(self.stat_of(thread, (&found, &node))?.owner)?;
+        if let Node::Device(Device::Slave(number)) = node {
+            self.terminal(number).mode = mode & 0o7777;
+            return DONE;
+        }
         let file = self.copy_up(thread, (&found, &node))?;
         if let Some(FileKind::Symlink(_)) = self.world.files().kind(file) {
             return Err(libc::EOPNOTSUPP);
         }
+        self.check_sealed_mode(file, mode)?;
         self.change_disk(Change::SetMode { file, mode, time: self.file_time() });
         DONE
     }
@@ -218,6 +221,8 @@ impl<W: World> Machine<W> {
             {
                 self.files.owners.extend(pipe.peer.map(|peer| (peer, owner)));
             }
+        } else if let Node::Device(Device::Slave(number)) = node {
+            self.terminal(number).owner = owner;
         } else if owner != old && !matches!(node, Node::Device(_)) {
             let file = self.copy_up(thread, (&found, &node))?;
             self.change_disk(Change::SetOwner { file, owner, time: self.file_time() });

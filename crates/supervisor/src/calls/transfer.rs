@@ -138,7 +138,7 @@ impl<W: World> Machine<W> {
                 let what = format!("the flag {:#x} of a message", flags & !FLAGS);
                 return Err(self.unsupported(thread, &what, libc::EOPNOTSUPP));
             }
-            _ if io.offset.is_some() && (is_socket || self.is_pipe(object)) => return Err(libc::ESPIPE),
+            _ if io.offset.is_some() && self.is_stream(object) => return Err(libc::ESPIPE),
             _ => {}
         }
         let parts = self.parts(thread, io.buffers)?;
@@ -190,6 +190,9 @@ impl<W: World> Machine<W> {
         if matches!(self.objects[object].kind, Kind::Installed(_)) {
             return NATIVE;
         }
+        if let Some(result) = self.stop_if_background(thread, object, libc::SIGTTIN) {
+            return result;
+        }
         loop {
             let before = self.threads[thread].written;
             let most = parts.iter().map(|&(_, length)| length).sum::<usize>().saturating_sub(before);
@@ -228,10 +231,7 @@ impl<W: World> Machine<W> {
     /// Stores what comes with the data of a message: its sender, its descriptors and its flags.
     fn finish_message(&mut self, thread: usize, io: Io, parcel: &Parcel, is_truncated: bool) -> Result<(), Errno> {
         let closes = io.flags.unwrap_or(0) & libc::MSG_CMSG_CLOEXEC;
-        let (control, is_control_truncated) = match io.header() {
-            Some(header) if !parcel.control.is_empty() => self.receive_control(thread, header, parcel)?,
-            header => self.receive_rights(thread, header, closes != 0, parcel)?,
-        };
+        let (control, is_control_truncated) = self.receive_control(thread, io.header(), closes != 0, parcel)?;
         let Some(header) = io.header() else {
             let (address, length) = io.address;
             return address.non_null().map_or(Ok(()), |to| self.store_name(thread, [to, Ptr(length)], &parcel.sender));
@@ -261,10 +261,8 @@ impl<W: World> Machine<W> {
                 bytes.truncate(most);
                 return Ok((bytes, Parcel { sender: netlink::address(true), ..Parcel::default() }));
             }
-            Kind::Pipe(pipe) => {
-                let credentials = pipe.credentials();
-                let (bytes, mut parcel) = self.take_from_pair(object, most, peeks)?;
-                parcel.control.extend(credentials.filter(|_| parcel.objects.is_empty()));
+            Kind::Pipe(_) => {
+                let (bytes, parcel) = self.take_from_pair(object, most, peeks)?;
                 let sender = if parcel.sender.is_empty() { Vec::new() } else { unix::address_of(&parcel.sender) };
                 return Ok((bytes, Parcel { sender, ..parcel }));
             }
@@ -275,6 +273,9 @@ impl<W: World> Machine<W> {
             Kind::File(open) if open.reads => self.take_from_file(object, most, at)?,
             Kind::Installed(path) => self.root.read_at(path, at.unwrap_or(0), most)?,
             Kind::Text { .. } => self.take_text(thread, object, most, at),
+            // Only `splice` peeks, and programs then fall back to `read`.
+            Kind::Terminal(_) if peeks => return Err(libc::EINVAL.into()),
+            Kind::Terminal(_) => self.take_from_terminal(thread, object, most)?,
             Kind::Inotify(inotify) => inotify.take(most)?,
             Kind::EventFd { .. } | Kind::TimerFd { .. } if most < 8 => return Err(libc::EINVAL.into()),
             Kind::EventFd { value: 0, .. } | Kind::TimerFd { expired: 0, .. } => return Err(Failure::Wait),
@@ -282,7 +283,7 @@ impl<W: World> Machine<W> {
                 let (taken, was_full) = (if *is_semaphore { 1 } else { *value }, *value >= u64::MAX - 1);
                 *value -= taken;
                 if was_full {
-                    self.changed(object);
+                    self.changed_for(object, libc::EPOLLOUT);
                 }
                 taken.to_le_bytes().to_vec()
             }
@@ -318,16 +319,15 @@ impl<W: World> Machine<W> {
             return self.await_sync(thread);
         }
         let (object, parts) = self.begin_io(thread, fd, io)?;
+        if let Some(result) = self.stop_background_writer(thread, object) {
+            return result;
+        }
         // What was written before the call had to block is not written again.
         let parts = left_of(&parts, self.threads[thread].written).map(|(from, length)| self.load(thread, from, length));
         let mut bytes = parts.collect::<Result<Vec<_>, _>>()?.concat();
         bytes.truncate(self.length_taken(object, bytes.len(), io));
         let count = match self.put(thread, object, &bytes, io) {
-            Ok(count)
-                if count < bytes.len()
-                    && (self.domain(object).is_ok() || self.is_pipe(object))
-                    && !self.is_log(object) =>
-            {
+            Ok(count) if count < bytes.len() && self.is_stream(object) && !self.is_log(object) => {
                 self.threads[thread].written += count;
                 Err(Failure::Wait)
             }
@@ -350,13 +350,21 @@ impl<W: World> Machine<W> {
             return length;
         }
         self.world.faults().into_iter().for_each(ActiveFaults::notice_short_write);
-        self.objects[object].short_writes += 1;
-        self.wake_for_files();
+        // An event follows, as when a full buffer has room again.
+        self.changed_for(object, libc::EPOLLOUT);
         1 + (self.world.random() % (length as u64 - 1)) as usize
     }
 
     fn is_log(&self, object: usize) -> bool {
-        matches!(self.objects[object].kind, Kind::Output)
+        match &self.objects[object].kind {
+            Kind::Terminal(end) => self.files.terminals[&end.number].is_logged,
+            kind => matches!(kind, Kind::Output),
+        }
+    }
+
+    /// Whether an object is a socket, a pipe or a terminal.
+    fn is_stream(&self, object: usize) -> bool {
+        self.domain(object).is_ok() || self.is_pipe(object) || matches!(self.objects[object].kind, Kind::Terminal(_))
     }
 
     /// The result of a write, after its sync or its `SIGPIPE`.
@@ -403,35 +411,30 @@ impl<W: World> Machine<W> {
             Kind::Netlink(_) => self.netlink_request(thread, object, bytes),
             Kind::Pipe(pipe) => {
                 let to = to.filter(|_| pipe.channel == Channel::Sockets(libc::SOCK_DGRAM));
-                let header = io.header().filter(|_| self.threads[thread].written == 0);
-                let objects = header.map(|header| self.sent_rights(thread, header)).transpose()?.unwrap_or_default();
                 let to = to.map(|to| self.unix_socket_at(thread, libc::SOCK_DGRAM, to)).transpose()?;
-                self.put_into_pair((object, to), bytes, objects)?
+                let parcel = self.sent_parcel(thread, (object, to), io.header())?;
+                self.put_into_pair((object, to), bytes, parcel)?
             }
             Kind::Fifo(end) if end.access[1] => {
                 let file = end.file;
                 self.put_into_fifo(file, bytes)?
             }
-            Kind::File(open) if open.writes => self.put_into_file(thread, object, bytes, io.offset)?,
+            Kind::File(open) if open.writes => {
+                self.check_sealed_write(object, io.offset, bytes.len())?;
+                self.put_into_file(thread, object, bytes, io.offset)?
+            }
             Kind::Null | Kind::Random | Kind::Zero => bytes.len(),
             Kind::Reports(_) => self.put_into_reports(object, bytes),
             Kind::Captured(output) => {
                 output.extend(bytes);
                 bytes.len()
             }
-            Kind::Output if self.printed > PRINTED => {
-                self.give_up(thread, &format!("has printed more than {} MiB; make it log less", PRINTED >> 20));
-                0
-            }
-            Kind::Output => self.world.answer(bytes).unwrap_or_else(|| {
-                self.printed += bytes.len() as u64;
-                self.world.print(bytes);
-                bytes.len()
-            }),
+            Kind::Output => self.put_into_log(thread, bytes),
+            Kind::Terminal(_) => self.put_into_terminal(thread, object, bytes)?,
             Kind::EventFd { value, .. } if bytes.len() >= 8 => {
                 let added = Some(u64_at(bytes, 0)).filter(|&added| added < u64::MAX).ok_or(libc::EINVAL)?;
                 *value = value.checked_add(added).filter(|&sum| sum < u64::MAX).ok_or(Failure::Wait)?;
-                self.changed(object);
+                self.changed_for(object, libc::EPOLLIN);
                 8
             }
             Kind::File(_) | Kind::Fifo(_) | Kind::Directory(_) | Kind::Installed(_) | Kind::Text { .. } => {
@@ -441,6 +444,18 @@ impl<W: World> Machine<W> {
         };
         self.note_data(thread, "writes", &bytes[..count.min(bytes.len())]);
         Ok(count)
+    }
+
+    pub(super) fn put_into_log(&mut self, thread: usize, bytes: &[u8]) -> usize {
+        if self.printed > PRINTED {
+            self.give_up(thread, &format!("has printed more than {} MiB; make it log less", PRINTED >> 20));
+            return 0;
+        }
+        self.world.answer(bytes).unwrap_or_else(|| {
+            self.printed += bytes.len() as u64;
+            self.world.print(bytes);
+            bytes.len()
+        })
     }
 
     /// `sendmmsg` and `recvmmsg`. `transfer` sends or receives one message.

@@ -13,6 +13,7 @@ use super::traced::Traced;
 use crate::abi::Ptr;
 use crate::credentials::Credentials;
 use crate::guest;
+use crate::object::QueuePlace;
 use crate::table::{self, Type};
 
 /// How often in a row a thread can poll in vain, with a timeout of zero, before it is delayed. It is then busy-waiting,
@@ -144,6 +145,7 @@ pub(crate) struct Thread {
     /// Where its sleep stores the remaining time if a signal interrupts it.
     pub(crate) remaining_to: Ptr,
     pub(crate) opening: Option<Opening>,
+    pub(crate) queue_place: Option<QueuePlace>,
     /// The site of its system call, if a fault may wait for the return from it.
     pub(super) site: Option<Site>,
     /// Whether it has blocked since its last return was reported.
@@ -230,6 +232,7 @@ impl Thread {
             empty_polls: 0,
             remaining_to: Ptr::NULL,
             opening: None,
+            queue_place: None,
             site: None,
             has_blocked: false,
             has_changed_files: false,
@@ -251,6 +254,7 @@ impl Thread {
 
     /// Forgets how far its system call has come.
     pub(crate) fn end_call(&mut self) {
+        self.queue_place = None;
         (self.deadline, self.sync, self.written, self.opening) = (None, None, 0, None);
         self.lock_wait = None;
     }

@@ -41,7 +41,7 @@ emulated {
     dup2(fd: Fd, new: Fd) => m.duplicate(t, fd, (new.0, true), false);
     dup3(fd: Fd, new: Fd, flags: Flags) => m.duplicate(t, fd, (new.0, true), flags & libc::O_CLOEXEC != 0);
     fcntl(fd: Fd, command: Int, argument: Ptr) [restarts] => m.fcntl(t, fd, command, argument);
-    ioctl(fd: Fd, request: Flags, argument: Ptr) "There is no terminal." => m.ioctl(t, fd, request, argument);
+    ioctl(fd: Fd, request: Flags, argument: Ptr) => m.ioctl(t, fd, request, argument);
     flock(fd: Fd, operation: Flags) [restarts] => m.flock(t, fd, operation);
     pipe(fds: Ptr) => m.open_pair(t, Channel::Pipe, fds, 0);
     pipe2(fds: Ptr, flags: Flags) => m.open_pair(t, Channel::Pipe, fds, flags);
@@ -118,11 +118,11 @@ emulated {
     utimes(path: Str, times: Ptr) => m.set_times(t, Target::path(path), times, TIMEVAL);
     futimesat(base: Fd, path: Str, times: Ptr) => m.set_times(t, Target::at_or_fd(base, path, 0), times, TIMEVAL);
     utimensat(base: Fd, path: Str, times: Ptr, flags: Flags) => m.set_times(t, Target::at_or_fd(base, path, flags), times, TIMESPEC);
-    setxattr(path: Str, name: Str, data: Ptr, size: Size, flags: Flags) "Only the namespace `user` exists."
+    setxattr(path: Str, name: Str, data: Ptr, size: Size, flags: Flags) "Only `user.*` and `security.capability` exist."
         => m.setxattr(t, Target::path(path), name, (data, size), flags);
-    lsetxattr(path: Str, name: Str, data: Ptr, size: Size, flags: Flags) "Only the namespace `user` exists."
+    lsetxattr(path: Str, name: Str, data: Ptr, size: Size, flags: Flags) "Only `user.*` and `security.capability` exist."
         => m.setxattr(t, Target::link(path), name, (data, size), flags);
-    fsetxattr(fd: Fd, name: Str, data: Ptr, size: Size, flags: Flags) "Only the namespace `user` exists."
+    fsetxattr(fd: Fd, name: Str, data: Ptr, size: Size, flags: Flags) "Only `user.*` and `security.capability` exist."
         => m.setxattr(t, Target::fd(fd), name, (data, size), flags);
     getxattr(path: Str, name: Str, buffer: Ptr, size: Size) => m.getxattr(t, Target::path(path), name, (buffer, size));
     lgetxattr(path: Str, name: Str, buffer: Ptr, size: Size) => m.getxattr(t, Target::link(path), name, (buffer, size));

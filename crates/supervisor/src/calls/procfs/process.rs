@@ -203,8 +203,10 @@ impl<W: World> Machine<W> {
         let started = started_at.map_or(0, |at| self.boot().saturating_sub(self.now.saturating_sub(at)) / TICK);
         let used = task.process.map_or(0, |process| self.process_time(process) / TICK);
         let nice = task.thread.map_or(0, |thread| self.threads[thread].inherited.nice);
+        let (terminal, foreground) = self.terminal_fields(task.process);
         format!(
-            "{id} ({name}) {} {parent} {group} {session} 0 -1 0 0 0 0 0 {used} 0 0 0 {} {nice} {threads} 0 {started} {} {} {} \
+            "{id} ({name}) {} {parent} {group} {session} {terminal} {foreground} \
+             0 0 0 0 0 {used} 0 0 0 {} {nice} {threads} 0 {started} {} {} {} \
              0 0 0 0 0 0 0 0 0 0 0 0 17{}\n",
             &state[..1],
             20 + nice,

@@ -45,6 +45,7 @@ pub(super) const CONSTANT: &[(&str, &str)] = &[
     ("/proc/net/netstat", "TcpExt: ListenOverflows ListenDrops\nTcpExt: 0 0\nIpExt: InOctets OutOctets\nIpExt: 0 0\n"),
     ("/proc/net/snmp", "Ip: Forwarding DefaultTTL\nIp: 2 64\nTcp: InSegs OutSegs RetransSegs\nTcp: 0 0 0\n"),
     ("/proc/net/sockstat", "sockets: used 0\nTCP: inuse 0 orphan 0 tw 0 alloc 0 mem 0\nUDP: inuse 0 mem 0\n"),
+    ("/proc/tty/drivers", "/dev/tty /dev/tty 5 0 system:/dev/tty\npty_slave /dev/pts 136 0-1048575 pty:slave\n"),
     ("/proc/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
     ("/proc/sys/fs/aio-max-nr", "65536\n"),
     ("/proc/sys/fs/aio-nr", "0\n"),
