@@ -134,3 +134,23 @@ fn a_missing_feature_is_named_first_but_a_probe_is_not_named() {
     let said = expect(&lab, 2, "run compose.yaml");
     assert_has(&said.err, &["does not support: the file /proc/interrupts (cat); then server exited with code 1"]);
 }
+
+#[test]
+#[ignore = "it starts a browser three times"]
+fn playwright_drives_chromium_and_the_run_repeats() {
+    let modules = std::env::var("SEEDSTORM_TEST_SERVERS").unwrap_or_default() + "/playwright/node_modules";
+    if !require("/usr/bin/chromium") || !require("node") || !require(&modules) {
+        return;
+    }
+    let compose = format!(
+        "services:
+  web: {{command: node server.js}}
+  test: {{command: node test.js, volumes: ['{modules}:/node_modules:ro']}}
+x-seedstorm:
+  strict: true
+  faults: {{timeline: [{{at: 1ms, kind: {{pause: {{}}}}, who: web, lasts: 1s}}]}}"
+    );
+    let files = [("server.js", include_str!("playwright/server.js")), ("test.js", include_str!("playwright/test.js"))];
+    let gate = expect(&project(&compose, &files), 0, "gate compose.yaml --seeds 1");
+    assert_has(&gate.out, &["1 seed re-run in another process: identical"]);
+}

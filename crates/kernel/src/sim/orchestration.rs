@@ -16,15 +16,21 @@ use seedstorm_model::workload::Workload;
 pub(super) struct Orchestration<P: Process> {
     orchestrator: Box<dyn Orchestrator<P>>,
     scheduled: Option<Time>,
-    /// The latest instant at which a node has reported to it, by the clock of that node. It does not react earlier.
+    /// The latest instant at which a node has reported to it, by the clock of that node.
     last_report: Time,
+    /// Whether its event has been put off until then. That happens only once, so that busy nodes cannot starve it.
+    is_postponed: bool,
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Gives the run an orchestrator, before its first event.
     pub(crate) fn orchestrate(&mut self, orchestrator: Option<Box<dyn Orchestrator<P>>>) {
-        self.orchestration =
-            orchestrator.map(|orchestrator| Orchestration { orchestrator, scheduled: None, last_report: Time::ZERO });
+        self.orchestration = orchestrator.map(|orchestrator| Orchestration {
+            orchestrator,
+            scheduled: None,
+            last_report: Time::ZERO,
+            is_postponed: false,
+        });
     }
 
     /// Protocols without sockets need none of this code.
@@ -38,9 +44,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn report_to_orchestrator(&mut self, at: EventContext, fact: &P::Fact) -> bool {
         let reported_at = self.time_of(at.node);
         let Some(it) = self.orchestration.as_mut().filter(|_| P::HAS_SOCKETS) else { return false };
-        it.last_report = it.last_report.max(reported_at);
-        let mut is_for_orchestrator = false;
-        self.tell_orchestrator(|orchestrator| is_for_orchestrator = orchestrator.on_fact(at, fact));
+        let is_for_orchestrator = it.orchestrator.on_fact(at, fact);
+        if is_for_orchestrator {
+            it.last_report = it.last_report.max(reported_at);
+        }
+        self.tell_orchestrator(|_| ());
         is_for_orchestrator
     }
 
@@ -63,6 +71,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return;
         };
         it.scheduled = None;
+        it.is_postponed = now < it.last_report && !it.is_postponed;
+        if it.is_postponed {
+            return self.tell_orchestrator(|_| ());
+        }
         self.tell_orchestrator(|it| actions = it.act(now));
         for action in actions {
             match action {

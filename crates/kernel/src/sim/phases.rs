@@ -251,6 +251,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let mut queue = std::mem::take(&mut self.queue);
         queue.reschedule(|at, event| match event {
             &Event::TurnEnds { node, .. } if core.contains(node) => self.shorten_turn(node, Time(at)).0,
+            // A machine that is ahead may not have sent the message yet.
+            &Event::Deliver { from, .. } if self.is_within(core, event) => {
+                at.min((self.time_of(from) + self.world.settle_delay).0)
+            }
             event if self.is_within(core, event) => at.min(latest.0),
             _ => at,
         });

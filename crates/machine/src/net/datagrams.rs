@@ -98,8 +98,9 @@ impl Sockets {
     }
 
     /// The control messages that the options of a socket ask for with its next datagram: level, type and data.
+    /// `wall` is the present time in nanoseconds since 1970.
     #[must_use]
-    pub fn control_messages(&self, fd: c_int) -> Vec<(Name, Vec<u8>)> {
+    pub fn control_messages(&self, fd: c_int, wall: u64) -> Vec<(Name, Vec<u8>)> {
         const HOPS: [u8; 4] = 64_u32.to_le_bytes();
         let Some(Socket { kind: Kind::Datagrams(it), options, .. }) = self.sockets.get(&fd) else { return Vec::new() };
         let Some(way) = it.waiting.front().map(|(from, _)| Way::to(from.ip())) else { return Vec::new() };
@@ -117,7 +118,10 @@ impl Sockets {
             }
         };
         let info = (libc::IPV6_RECVPKTINFO, libc::IPV6_PKTINFO, [&mapped.octets()[..], &interface].concat());
-        let all = [(IPPROTO_IPV6, info)].into_iter().chain(others);
+        let time = [wall / 1_000_000_000, wall % 1_000_000_000 / 1_000].map(u64::to_le_bytes).concat();
+        let all = [(libc::SOL_SOCKET, (libc::SO_TIMESTAMP, libc::SCM_TIMESTAMP, time)), (IPPROTO_IPV6, info)]
+            .into_iter()
+            .chain(others);
         let asked = all.filter(|&(level, (option, ..))| options.number((level, option)) != 0);
         asked.map(|(level, (_, kind, data))| ((level, kind), data)).collect()
     }

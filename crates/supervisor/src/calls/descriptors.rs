@@ -11,9 +11,9 @@ use crate::world::World;
 /// `F_SET_RW_HINT`, which tells a disk how long data will live.
 const SET_WRITE_HINT: i32 = 1036;
 
-/// The second byte of `ioctl` requests for terminals, and for the flags and extents of files.
+/// The second byte of `ioctl` requests for terminals, and for the flags and extents of files. SQLite probes for F2FS.
 const TERMINAL_REQUEST: u64 = b'T' as u64;
-const FILE_SYSTEM_REQUESTS: [u64; 3] = [b'f' as u64, b'X' as u64, 0x12];
+const FILE_SYSTEM_REQUESTS: [u64; 4] = [b'f' as u64, b'X' as u64, 0x12, 0xf5];
 
 impl<W: World> Machine<W> {
     /// The object that a descriptor refers to.

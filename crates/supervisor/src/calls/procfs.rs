@@ -151,6 +151,12 @@ impl<W: World> Machine<W> {
         }
     }
 
+    /// The number of threads, if this is the directory `task` of a process. Chromium gets it from the link count.
+    pub(super) fn threads_in(&self, thread: usize, path: &str) -> Option<u64> {
+        let (task, _) = self.task_at(thread, path).filter(|(_, rest)| *rest == "task")?;
+        Some(task?.process.map_or(1, |process| self.processes[process].threads.len().max(1) as u64))
+    }
+
     /// The owner of a path in `/proc` or `/sys`.
     pub(super) fn owner_in_proc(&self, thread: usize, path: &str) -> Option<[u32; 2]> {
         let process = self.task_at(thread, path).and_then(|(task, _)| task?.process);
@@ -171,9 +177,10 @@ impl<W: World> Machine<W> {
     pub(super) fn take_text(&mut self, thread: usize, object: usize, mut most: usize, at: Option<u64>) -> Vec<u8> {
         let Kind::Text { path, bytes, position } = &self.objects[object].kind else { return Vec::new() };
         let from = at.map_or(*position, |at| at as usize);
-        // A read stops before the accounts of the host. So only a program that looks for one depends on the host.
-        match Accounts::at(path).map(|accounts| accounts.fixed.len()) {
-            Some(fixed) if from < fixed => most = most.min(fixed - from),
+        // A read stops before the accounts of the host, unless it asks for exactly the whole file. So a program that
+        // looks for a fixed account does not depend on the host.
+        match Accounts::at(path) {
+            Some(it) if from < it.fixed.len() && most != it.text.len() => most = most.min(it.fixed.len() - from),
             Some(_) => self.root.used.push(path.clone()),
             None => {}
         }

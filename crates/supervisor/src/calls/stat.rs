@@ -90,6 +90,7 @@ impl<W: World> Machine<W> {
             }
         };
         let mut links = if mode & libc::S_IFMT == libc::S_IFDIR { 2 } else { 1 };
+        links += self.threads_in(thread, &found.path).unwrap_or(0);
         if let Some(entry) = self.root.in_image(&found.path).filter(|_| matches!(node, Node::Lower(_))) {
             modified = self.root.modified(&found.path);
             (inode, links) = if entry.links > 1 { (1 << 39 | entry.inode, entry.links) } else { (inode, links) };

@@ -169,7 +169,7 @@ impl<W: World> Machine<W> {
                 value(match command {
                     libc::GETVAL => member.value as u64,
                     libc::GETPID => member.last_user.into(),
-                    _ => self.count_waiters(id, index as usize, command == libc::GETZCNT),
+                    _ => self.count_semaphore_waiters(id, index as usize, command == libc::GETZCNT),
                 })
             }
             libc::GETALL => {
@@ -213,7 +213,7 @@ impl<W: World> Machine<W> {
     }
 
     /// How many threads wait for a semaphore to become zero, or else to increase.
-    fn count_waiters(&self, id: i32, index: usize, for_zero: bool) -> u64 {
+    fn count_semaphore_waiters(&self, id: i32, index: usize, for_zero: bool) -> u64 {
         let is_meant = |&waiter: &usize| {
             let operations = &self.threads[waiter].semaphore_operations;
             let obstacle = self.semaphores.sets[&id].obstacle(self.process(waiter).id, operations);

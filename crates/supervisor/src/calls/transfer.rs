@@ -302,8 +302,9 @@ impl<W: World> Machine<W> {
 
     fn take_from_socket(&mut self, object: usize, most: usize, io: Io) -> Result<(Vec<u8>, Parcel), Failure> {
         let (socket, blocks) = (socket_of(object), self.blocks(object, io));
+        let wall = self.wall();
         let (mut bytes, sockets) = (vec![0; most], self.world.sockets());
-        let control = io.header().map(|_| sockets.control_messages(socket)).unwrap_or_default();
+        let control = io.header().map(|_| sockets.control_messages(socket, wall)).unwrap_or_default();
         let (length, sender) = match sockets.read(socket, &mut bytes, io.has(libc::MSG_PEEK)) {
             // A datagram socket that is shut down: only a call that would block reports its end.
             Err(Failure::Wait) if blocks && sockets.ready(socket) & libc::EPOLLRDHUP as u32 != 0 => (0, None),

@@ -154,6 +154,10 @@ impl Busy {
         self.period.slice.calls += 1;
         self.period.last_caller = thread;
         self.period.clock_loops.remove(&thread);
+        for other in self.period.clock_loops.values_mut() {
+            // Processor time is measured for a whole process, and this thread has used some of it.
+            other.last_count = None;
+        }
     }
 
     pub(crate) fn count_bytes(&mut self, bytes: u64) {
@@ -201,7 +205,8 @@ impl<W: World> Machine<W> {
     /// Whether a thread is in a loop that will count as endless unless it ends soon.
     #[must_use]
     pub fn is_suspected_of_looping(&self) -> bool {
-        self.busy.period.closed_for > CLOSED.after.0
+        let (period, limit) = (&self.busy.period, self.world.settings().reading_limit);
+        period.closed_for > CLOSED.after.0 || period.clock_loops.values().any(|it| it.readings >= limit)
     }
 
     /// The loop that has ended the last turn with an error, if that was the reason.

@@ -344,7 +344,7 @@ refused {
     clone3 | openat2 | epoll_pwait2 | futex_waitv | io_pgetevents | sched_getattr | sched_setattr
         => ENOSYS, "Programs fall back to an older call.";
     rseq | io_uring_setup | landlock_create_ruleset | perf_event_open | pkey_alloc | get_mempolicy | set_mempolicy | mbind
-        | userfaultfd | cachestat | map_shadow_stack
+        | userfaultfd | cachestat | map_shadow_stack | name_to_handle_at
         => ENOSYS, "Kernels can be built without it, so programs do without.";
     mount | umount2 | pivot_root | unshare | setns | reboot | swapon | swapoff | sethostname | setdomainname | settimeofday
         | clock_settime | init_module | finit_module | delete_module | bpf | keyctl | add_key | request_key | syslog | iopl | ioperm

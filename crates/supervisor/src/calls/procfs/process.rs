@@ -40,7 +40,7 @@ pub(super) const FILES: &[&str] = &[
 
 /// Names that programs look for, and can do without.
 pub(super) const ABSENT: &[&str] =
-    &["attr", "coredump_filter", "ctty", "ns", "numa_maps", "oom_adj", "uid_map", "gid_map"];
+    &["attr", "clear_refs", "coredump_filter", "ctty", "ns", "numa_maps", "oom_adj", "uid_map", "gid_map"];
 
 /// The size of each process in kB, and how much of it is resident. The real sizes depend on the host.
 const SIZE: usize = 100_000;
