@@ -336,18 +336,9 @@ impl Sockets {
         self.sockets.get(&fd).map_or(0, |socket| self.readiness(&socket.kind))
     }
 
-    /// How often the network has brought something to this socket.
-    #[must_use]
-    pub fn changes(&self, fd: c_int) -> u64 {
-        self.sockets.get(&fd).map_or(0, |socket| socket.changes)
-    }
-
     /// The network has brought something to a socket.
     fn note_news(&mut self, fd: c_int) {
         self.has_news = true;
-        if let Some(socket) = self.sockets.get_mut(&fd) {
-            socket.changes += 1;
-        }
         self.record_arrival(fd);
         self.note_change(fd);
     }

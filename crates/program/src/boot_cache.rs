@@ -120,7 +120,7 @@ impl TurnInput {
         world.begin_turn(now, &self.situation.conditions);
         match self.cause {
             Cause::Boot => {}
-            Cause::Message(from, segment) => world.receive(from, segment),
+            Cause::Message(from, segment) => server.deliver(from, segment),
             Cause::Timer => world.sockets.resend(),
             Cause::Orders(orders) => {
                 world.sockets.resend();

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use seedstorm_base::rng::Digest;
 use seedstorm_kernel::scenario::{Environment, FilePosition};
 use seedstorm_kernel::sim::Outcome;
-use seedstorm_supervisor::{UsedFile, host_kernel, host_processor, impose_time_order, listing, project};
+use seedstorm_supervisor::{RecordedOrder, UsedFile, host_kernel, host_processor, impose_time_order, listing, project};
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
@@ -105,14 +105,16 @@ pub(crate) fn of_run(run: Digest) -> Environment {
     environment
 }
 
-/// Imposes a recorded order of modification times. An edited file counts as newer, so that a fix is built.
+/// Imposes a recorded order of modification times.
 pub(crate) fn impose(environment: &Environment) {
-    let order = environment.time_order.clone();
-    let Some(last) = order.values().map(|file| file.position).max() else { return };
-    let recorded = move |name: &str, on_host: &Path| {
-        order.get(name).filter(|file| file.hash == hash_of_mounted(on_host)).map(|file| file.position)
-    };
-    impose_time_order(Box::new(recorded), last);
+    let files = environment.time_order.clone();
+    if files.is_empty() {
+        return;
+    }
+    impose_time_order(RecordedOrder {
+        positions: files.iter().map(|(name, file)| (name.clone(), file.position)).collect(),
+        is_unchanged: Box::new(move |name, on_host| files[name].hash == hash_of_mounted(on_host)),
+    });
 }
 
 /// This machine, with those of these files that it has.

@@ -1,7 +1,9 @@
 //! The log of a machine: what its programs print, and write to certain files.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::LazyLock;
 
+use regex_lite::Regex;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::{capture, logs};
@@ -24,6 +26,8 @@ pub(crate) const MOST_FACTS: usize = 10_000;
 
 #[derive(Clone, Default)]
 pub(crate) struct Log {
+    /// Whether the program prints to a terminal. Its colours are then removed, so that patterns match as without one.
+    pub(crate) has_terminal: bool,
     /// The paths of its files.
     pub(crate) files: Vec<String>,
     /// The patterns of facts, with their names.
@@ -68,6 +72,9 @@ impl Log {
                 return;
             }
             if part.ends_with(b"\n") {
+                if self.has_terminal {
+                    line = without_colours(&line);
+                }
                 self.read_line(&line, at);
                 self.match_patterns(&line[..line.len().min(LINE)]);
                 // The output of a command is read only after its turn.
@@ -118,6 +125,11 @@ impl Log {
         let (first, second) = self.end.as_slices();
         String::from_utf8_lossy(&[first, second].concat()).into_owned()
     }
+}
+
+fn without_colours(line: &[u8]) -> Vec<u8> {
+    static COLOURS: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\x1b\[[\d;]*[mK]").expect("it is valid"));
+    COLOURS.replace_all(&String::from_utf8_lossy(line), "").into_owned().into_bytes()
 }
 
 /// The lines of a log that say something. Many programs tell why they end, then a stack, and then that they end.

@@ -5,6 +5,7 @@ mod computer;
 mod loops;
 mod orders;
 mod startup_checks;
+mod turn;
 mod volumes;
 
 use std::fmt;
@@ -18,90 +19,30 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::files::{Change, Files, LostPage, Tree};
 use seedstorm_machine::net::{Segment, Sockets};
 use seedstorm_machine::syncs::{RESTARTS_AFTER, Syncs};
-use seedstorm_model::process::os::{Condition, Conditions, Strike};
+use seedstorm_model::process::os::{Condition, Strike};
 use seedstorm_model::process::{DiskError, Durable, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_search::route::Passage;
-use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UsedFile, UserCommand};
+use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand};
 
 pub(crate) use self::boot::BootParams;
+pub(crate) use self::turn::{TurnContext, TurnEffects};
 use crate::commands::Commands;
-use crate::context::{RunContext, Unsupported};
+use crate::context::RunContext;
 use crate::draws::machine_seed;
 use crate::exit::ProgramExit;
 use crate::fact::{Fact, NodeFact, RESTARTED};
-use crate::full_disks::FullDisk;
 use crate::log::{MOST_FACTS, last_words, reason};
-use crate::loops::Computation;
 use crate::program::{JudgedExits, Program};
 use crate::restarts::{Schedule, Start};
 use crate::start::start;
 use crate::status::Inquiry;
-use crate::world::{NodeWorld, START, UPTIME};
+use crate::world::{NodeWorld, UPTIME};
 
 /// Ends the run, which says nothing about the program.
 fn end_run(why: impl Into<String>) -> ! {
     give_up(ScenarioError::new("", why))
-}
-
-/// What the scheduler tells a machine in each turn.
-#[derive(Clone, PartialEq)]
-pub(crate) struct TurnContext {
-    pub(crate) now: u64,
-    wall: u64,
-    pub(crate) conditions: Conditions,
-    lost_pages: Vec<LostPage>,
-    /// The slots for a restart in this turn. A start-up in advance has the true time, so a wrong clock gets none.
-    restarts: Option<Schedule>,
-}
-
-impl TurnContext {
-    /// `may_have_lost` says whether the disk may have lost pages that the machine does not know of.
-    pub(crate) fn of<P: Process<Disk = Files>>(io: &Io<'_, P>, may_have_lost: bool) -> Self {
-        let lost_pages = io.disk().filter(|_| may_have_lost).map(Files::lost_pages).unwrap_or_default();
-        let (now, wall) = (io.now().0, START.saturating_add_signed(io.wall().0));
-        let schedule = RunContext::with(|context| context.restart_schedule);
-        let restarts = schedule.filter(|schedule| schedule.has_begun(now) && wall == START + now);
-        Self { now, wall, conditions: io.conditions(), lost_pages, restarts }
-    }
-}
-
-/// What programs have done to the disk in a turn.
-#[derive(Clone, Default)]
-pub(crate) struct TurnEffects {
-    /// The conditions that have given them errors.
-    noticed: Vec<Condition>,
-    /// Of a sync, also its number.
-    pub(crate) changes: Vec<(Change, Option<u64>)>,
-    /// What they have used although it is not supported.
-    unsupported: Unsupported,
-    /// The installed files that they have used.
-    used_files: Vec<UsedFile>,
-    full_disk: Option<FullDisk>,
-    /// Whether a program is in a loop that may turn out to be endless.
-    may_loop: bool,
-    /// The computation that has exceeded the `compute_limit`, if any.
-    too_long: Option<Computation>,
-}
-
-impl TurnEffects {
-    /// Passes it on to the disk. Returns the syncs, each with its write.
-    pub(crate) fn pass_on<P: Process<Disk = Files>>(self, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
-        RunContext::with(|context| {
-            context.add_unsupported(self.unsupported);
-            context.used_files.extend(self.used_files);
-            context.loops.too_long = context.loops.too_long.or(self.too_long);
-            if self.may_loop {
-                context.loops.suspects.insert(io.me());
-            } else {
-                context.loops.suspects.remove(&io.me());
-            }
-            context.full_disks.extend(self.full_disk);
-        });
-        self.noticed.into_iter().for_each(|condition| io.affected(condition));
-        self.changes.into_iter().filter_map(|(change, sync)| Some(io.write(change)).zip(sync)).collect()
-    }
 }
 
 /// What a server knows besides its machine.
@@ -200,6 +141,15 @@ impl Server {
     /// A message has arrived.
     pub fn receive<P: Process>(&mut self, from: NodeId, segment: Segment, io: &Io<'_, P>) {
         self.machine.world.begin_turn(io.now().0, &io.conditions());
+        self.deliver(from, segment);
+    }
+
+    /// The same in a turn that has begun.
+    pub(crate) fn deliver(&mut self, from: NodeId, segment: Segment) {
+        let world = &self.machine.world;
+        if world.faults.conditions.paused.is_some() {
+            self.machine.expire_timers(world.sockets.now - world.lag);
+        }
         self.machine.world.receive(from, segment);
     }
 

@@ -34,7 +34,9 @@ fn leftovers(files: &Tree, time: i64) -> Vec<Change> {
 pub(crate) fn start(program: &Program, world: &mut NodeWorld, slot: Slot, now: u64) -> Option<Machine<NodeWorld>> {
     let has_faults = Conditions { watches: Vec::new(), ..world.faults.conditions.clone() } != Conditions::default();
     let last_file = FILES_OF_SLOT * (slot.number + 1);
-    if has_faults || world.files().new_file() > last_file {
+    // A preview of the disk is empty, so a start-up on it would not notice a lack of space.
+    let is_filling = world.files().usage().disk > (program.rules.limits.disk_mib << 20) / 4;
+    if has_faults || is_filling || world.files().new_file() > last_file {
         return None;
     }
     let (removals, mut files) = (leftovers(world.files(), (START + slot.at).cast_signed()), world.files().clone());

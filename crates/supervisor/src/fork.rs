@@ -191,7 +191,7 @@ impl ThreadImage {
 
     /// Whether a signal waits for a stopped thread that a copy would not get in the same way.
     pub(crate) fn awaits_signal(thread: pid_t, is_at_call: bool) -> bool {
-        !is_at_call && guest::pending_signals(thread) & !blocked_signals(thread) != 0
+        !is_at_call && guest::pending_signals(thread) & !guest::current_mask(thread) != 0
     }
 
     /// Makes the remote thread that it was taken from what it was before.

@@ -349,6 +349,11 @@ pub(crate) fn has_default_action(thread: pid_t, signal: i32) -> bool {
     signal_masks(thread, ["SigCgt:", "SigIgn:"]).iter().all(|mask| mask >> (signal - 1) & 1 == 0)
 }
 
+/// The signals that a thread blocks now, even if that is the temporary mask of `sigsuspend`.
+pub(crate) fn current_mask(thread: pid_t) -> u64 {
+    signal_masks(thread, ["SigBlk:"; 2])[0]
+}
+
 fn signal_masks(thread: pid_t, names: [&str; 2]) -> [u64; 2] {
     let status = std::fs::read_to_string(format!("/proc/{thread}/status")).unwrap_or_default();
     let mask = |name| u64::from_str_radix(status.lines().find_map(|line| line.strip_prefix(name))?.trim(), 16).ok();

@@ -195,6 +195,14 @@ impl<W: World> Machine<W> {
         self.scheduler.not_before = self.scheduler.not_before.max(time);
     }
 
+    /// Lets the timerfds expire that are due by now, although no thread runs. A paused machine needs this before it gets
+    /// a packet, so that `epoll` reports both in their order.
+    pub fn expire_timers(&mut self, now: u64) {
+        while let Some(event) = self.scheduler.take_timerfd_event(now) {
+            self.handle(event);
+        }
+    }
+
     /// How the first program has ended, if it has.
     #[must_use]
     pub fn ended(&self) -> Option<Exit> {
@@ -350,6 +358,9 @@ impl<W: World> Machine<W> {
 
     pub(crate) fn remove_thread(&mut self, thread: usize) {
         self.threads[thread].state = State::Gone;
+        if let Some(opening) = self.threads[thread].opening.take() {
+            self.notify_fifo_ends(opening.file, libc::EPOLLHUP | libc::EPOLLERR);
+        }
         self.threads[thread].end_call();
         self.scheduler.remove(thread);
     }

@@ -24,7 +24,7 @@ use crate::cpu::sites::{self, Patch};
 use crate::project::{self, text};
 use crate::sdk;
 pub(crate) use image::Executable;
-pub use time_order::{OrderedFile, RecordedPosition, impose_time_order, is_in_system};
+pub use time_order::{OrderedFile, RecordedOrder, impose_time_order, is_in_system};
 
 /// The directories in which programs are installed.
 const SYSTEM: [&str; 9] = ["/usr", "/lib", "/lib32", "/lib64", "/bin", "/sbin", "/etc", "/opt", "/nix"];

@@ -154,3 +154,30 @@ x-seedstorm:
     let gate = expect(&project(&compose, &files), 0, "gate compose.yaml --seeds 1");
     assert_has(&gate.out, &["1 seed re-run in another process: identical"]);
 }
+
+#[test]
+fn colours_on_a_terminal_do_not_reach_the_log() {
+    let script = "#!/bin/sh\ntest -t 1 && printf '\\033[36mterm\\033[0m=3\\n'; sleep 99";
+    let lab = project("services: {db: {command: ./db.sh, tty: true}, test: {command: 'true'}}", &[("db.sh", script)]);
+    assert_eq!(log(&lab, "--faults none"), ["db term=3"]);
+}
+
+#[test]
+fn a_timer_that_expires_in_a_pause_is_reported_before_a_later_connection() {
+    if !require("/usr/bin/python3") {
+        return;
+    }
+    let server = r#"import ctypes, select, socket, struct, time
+libc, epoll, listener = ctypes.CDLL(None), select.epoll(), socket.create_server(("", 7000))
+timer = libc.timerfd_create(1, 0)
+libc.timerfd_settime(timer, 0, struct.pack("4q", 0, 0, 3, 0), None)
+epoll.register(listener, select.EPOLLIN), epoll.register(timer, select.EPOLLIN)
+print([fd == timer for fd, _ in epoll.poll()], flush=True)
+time.sleep(99)
+"#;
+    let client = "import socket, time\ntime.sleep(3); link = socket.create_connection(('server', 7000)); time.sleep(3)";
+    let compose = format!(
+        "{PAIR}x-seedstorm: {{faults: {{timeline: [{{at: 1s, kind: {{pause: {{}}}}, who: server, lasts: 4s}}]}}}}"
+    );
+    assert_eq!(log(&project(&compose, &[("server.py", server), ("client.py", client)]), ""), ["server [True, False]"]);
+}

@@ -16,7 +16,7 @@ fn write_at(project: &Project, seconds: [u64; 2]) {
 }
 
 #[test]
-fn a_replay_imposes_the_order_of_the_files_that_have_not_changed() {
+fn a_replay_imposes_the_order_unless_a_file_has_changed() {
     let project = application("services: {test: {command: /bin/sh -c 'test source -nt built'}}");
     write_at(&project, [1, 2]);
     Run::of(&project, Exit::Safety, "--faults none --out old.json");

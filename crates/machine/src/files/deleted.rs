@@ -2,7 +2,7 @@
 
 use super::Files;
 use super::change::WHOLE_FILE;
-use super::inode::FileId;
+use super::inode::{BLOCK, FileId};
 use super::journal::Subject;
 
 /// If more bytes of deleted files wait for the journal, it commits early, as it does on a disk that is short of space.
@@ -18,7 +18,7 @@ pub(super) struct Deleted {
 impl Files {
     /// Programs can no longer reach this file.
     pub(super) fn free(&mut self, file: FileId) {
-        let bytes = self.seen.data.get(&file).map_or(0, super::Data::allocated);
+        let bytes = self.seen.data.get(&file).map_or(0, |data| data.pages().count() as u64 * BLOCK);
         self.seen.free(file);
         self.emptied.remove(&file);
         self.lost.retain(|&(other, _)| other != file);

@@ -59,8 +59,6 @@ pub(super) struct Socket {
     /// Whether it is in [`Sockets::changed`](super::Sockets).
     pub(super) has_changed: bool,
     pub(super) options: Options,
-    /// How often the network has brought something to it.
-    pub(super) changes: u64,
     /// Whether its events are recorded in their order.
     pub(super) is_followed: bool,
 }
@@ -77,7 +75,6 @@ impl Socket {
             has_changed: false,
             is_followed: false,
             options,
-            changes: 1,
         }
     }
 

@@ -38,6 +38,14 @@ impl<W: World> Machine<W> {
         if start >= LARGE.start && !fits(start, length) {
             start = OVERFLOW.start;
         }
+        // Runtimes such as V8 choose addresses of their own in that region.
+        while OVERFLOW.contains(&start) {
+            match self.first_free(thread, start, length).next_multiple_of(HUGE_PAGE) {
+                free if free == start => break,
+                free if free >= OVERFLOW.end => return 0,
+                free => start = free,
+            }
+        }
         if !fits(start, length) {
             return 0;
         }
@@ -146,9 +154,7 @@ impl<W: World> Machine<W> {
             return Ok(start);
         }
         let at = self.place_large(thread, length);
-        // Runtimes such as V8 choose addresses of their own in that region, which `MREMAP_FIXED` would unmap.
-        let is_taken = OVERFLOW.contains(&at) && self.first_free(thread, at, length) != at;
-        let flags = if at == 0 || is_taken { flags } else { flags | libc::MREMAP_FIXED };
+        let flags = if at == 0 { flags } else { flags | libc::MREMAP_FIXED };
         let result = self.native_call(thread, libc::SYS_mremap, &[old.0, before, length, flags as u64, at]);
         result.map_err(|errno| self.unless_shortage(errno))
     }

@@ -26,7 +26,7 @@ impl<W: World> Machine<W> {
     }
 
     /// Passes these events to the `epoll` objects that watch an end of a pipe.
-    fn notify_fifo_ends(&mut self, file: FileId, events: i32) {
+    pub(crate) fn notify_fifo_ends(&mut self, file: FileId, events: i32) {
         for end in self.files.fifos.entry(file).or_default().ends.clone() {
             self.notify_epolls(end, events);
         }

@@ -8,7 +8,7 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 
-use seedstorm_machine::files::{Change, DISK, Data, FileId, FileTime, IN_MEMORY, WHOLE_FILE, is_in};
+use seedstorm_machine::files::{BLOCK, Change, DISK, Data, FileId, FileTime, IN_MEMORY, WHOLE_FILE, is_in};
 
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd};
@@ -202,6 +202,12 @@ impl<W: World> Machine<W> {
         let object = self.object(thread, fd)?;
         if let Kind::File(open) = &mut self.objects[object].kind {
             open.has_emptied |= length == 0;
+        }
+        // RocksDB gives back preallocated blocks by truncating a file to its own length.
+        let range = [length.next_multiple_of(BLOCK), u64::MAX];
+        let data = self.world.files().data.get(&file);
+        if data.is_some_and(|data| data.len() == length && data.allocated_in(range).next().is_some()) {
+            self.world.change(Change::Deallocate { file, range });
         }
         self.set_length(file, length)
     }

@@ -24,6 +24,7 @@ impl<W: World> Machine<W> {
         let it = &mut self.threads[thread];
         let next = if it.fails_after_stop() { Next::Return(-i64::from(libc::EINTR)) } else { Next::Call };
         it.lock_wait = None;
+        it.queue_place = None;
         match it.state {
             State::Blocked(wait) if wait.ends_by_signals() && wait != Wait::Time => self.wake(thread, next),
             State::Ready(Next::Call) if it.has_waited => it.state = State::Ready(next),

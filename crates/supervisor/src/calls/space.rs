@@ -48,6 +48,11 @@ impl<W: World> Machine<W> {
 
     /// Ends the run unless the host has the memory to store this many more bytes.
     pub(super) fn check_host_memory(&mut self, bytes: u64) -> Result<(), Errno> {
+        // A nearly empty disk is not the reason why memory is short.
+        let usage = self.world.files().usage();
+        if usage.disk + usage.memory + bytes < 16 << 20 {
+            return Ok(());
+        }
         host_memory::check(bytes).map_err(|shortage| {
             let (name, mib) = (self.world.settings().name, self.world.files().held() >> 20);
             self.end_run(format!("simulated disks are kept in memory, and that of {name} holds {mib} MiB; {shortage}"))

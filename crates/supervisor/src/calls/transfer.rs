@@ -190,7 +190,10 @@ impl<W: World> Machine<W> {
         if matches!(self.objects[object].kind, Kind::Installed(_)) {
             return NATIVE;
         }
-        if let Some(result) = self.stop_if_background(thread, object, libc::SIGTTIN) {
+        // Linux checks this only when the call begins.
+        if self.threads[thread].queue_place.is_none()
+            && let Some(result) = self.stop_if_background(thread, object, libc::SIGTTIN)
+        {
             return result;
         }
         loop {

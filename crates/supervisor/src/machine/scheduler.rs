@@ -93,6 +93,16 @@ impl Scheduler {
         Some(event)
     }
 
+    /// Removes the next event of a timerfd, if it is due.
+    pub(super) fn take_timerfd_event(&mut self, now: u64) -> Option<Event> {
+        let is_due = |&Reverse((time, _, event)): &Reverse<(u64, u64, Event)>| {
+            time <= now && matches!(event, Event::Timer { .. })
+        };
+        let next @ Reverse((_, _, event)) = self.events.iter().copied().filter(is_due).max()?;
+        self.events.retain(|other| *other != next);
+        Some(event)
+    }
+
     /// Removes the next event, which has been cancelled.
     pub(super) fn drop_event(&mut self) {
         self.events.pop();

@@ -104,7 +104,7 @@ impl<W: World> Machine<W> {
 
     /// Whether one of its threads waits for its input, and all others wait for each other.
     pub fn awaits_input(&mut self, command: UserCommand) -> bool {
-        let own = self.processes.iter().filter(|process| process.origin == command.process);
+        let own = self.processes.iter().filter(|process| process.origin == command.process && !process.is_stopped);
         let mut reads = false;
         for &index in own.flat_map(|process| &process.threads) {
             let thread = &self.threads[index];

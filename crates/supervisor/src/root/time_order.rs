@@ -40,20 +40,40 @@ pub struct OrderedFile {
     pub position: u64,
 }
 
-/// Returns the recorded position of a file with this name and this path on the host, unless the file has changed.
-pub type RecordedPosition = Box<dyn Fn(&str, &Path) -> Option<u64> + Send>;
-
-struct Imposed {
-    recorded: RecordedPosition,
-    known: BTreeMap<String, Option<u64>>,
-    /// What is added to the positions of the other files.
-    shift: u64,
+/// The order that a reproducer has recorded.
+pub struct RecordedOrder {
+    /// The positions of files, by their names.
+    pub positions: BTreeMap<String, u64>,
+    /// Whether the file with this name has its recorded content, at this path on the host.
+    pub is_unchanged: Box<ContentCheck>,
 }
 
-/// Gives mounted files their recorded positions, of which `last` is the greatest. All other files count as newer.
-pub fn impose_time_order(recorded: RecordedPosition, last: u64) {
-    let shift = (last / STEP + 1).saturating_mul(STEP);
-    *IMPOSED.lock().unwrap_or_else(PoisonError::into_inner) = Some(Imposed { recorded, known: BTreeMap::new(), shift });
+type ContentCheck = dyn Fn(&str, &Path) -> bool + Send;
+
+impl RecordedOrder {
+    /// Whether all of its files are unchanged. Otherwise it could make a stale build look fresh.
+    fn applies(&self, mounts: &[Mount]) -> bool {
+        self.positions
+            .keys()
+            .all(|name| file_named(mounts, name).is_some_and(|file| file.is_dir() || (self.is_unchanged)(name, &file)))
+    }
+}
+
+struct Imposed {
+    order: RecordedOrder,
+    applies: Option<bool>,
+}
+
+/// Gives mounted files their recorded positions, unless one of them has changed. All other files count as older, so
+/// that they are rebuilt.
+pub fn impose_time_order(order: RecordedOrder) {
+    *IMPOSED.lock().unwrap_or_else(PoisonError::into_inner) = Some(Imposed { order, applies: None });
+}
+
+fn imposed_position(mounts: &[Mount], name: &str) -> Option<u64> {
+    let mut imposed = IMPOSED.lock().unwrap_or_else(PoisonError::into_inner);
+    let Imposed { order, applies } = imposed.as_mut()?;
+    applies.get_or_insert_with(|| order.applies(mounts)).then(|| order.positions.get(name).copied().unwrap_or(0))
 }
 
 fn real_time(status: &Metadata) -> RealTime {
@@ -68,16 +88,27 @@ fn is_large_tree(directory: &Path) -> bool {
 struct Scan {
     /// The distinct times of the files, in ascending order.
     times: Vec<RealTime>,
+    /// The time of each file outside of large trees, which a change during a gate must not move. A directory has the
+    /// time of its newest file, because seedstorm's own output changes the real one.
+    by_path: BTreeMap<PathBuf, RealTime>,
     /// The large trees that were left out.
     skipped: BTreeSet<PathBuf>,
 }
 
 impl Scan {
-    /// The times of directories are left out, because any new file changes one.
+    fn add(&mut self, file: PathBuf, time: RealTime) {
+        self.times.push(time);
+        self.by_path.insert(file, time);
+    }
+
     fn of(roots: &BTreeSet<PathBuf>, skips_large_trees: bool) -> Self {
         let mut scan = Self::default();
         let mut left: VecDeque<PathBuf> = roots.iter().cloned().collect();
-        scan.times.extend(roots.iter().flat_map(fs::metadata).filter(Metadata::is_file).map(|it| real_time(&it)));
+        for root in roots {
+            if let Some(status) = fs::metadata(root).ok().filter(Metadata::is_file) {
+                scan.add(root.clone(), real_time(&status));
+            }
+        }
         while let Some(directory) = left.pop_front() {
             if directory.ends_with("__pycache__")
                 || ["/dev", "/proc", "/sys"].iter().any(|it| directory.starts_with(it))
@@ -92,8 +123,12 @@ impl Scan {
                 let Ok(status) = entry.metadata() else { continue };
                 if status.is_dir() {
                     left.extend(Some(entry.path()).filter(|path| !roots.contains(path)));
-                } else if !skips_large_trees || !is_own_output(&entry.path()) {
+                } else if !skips_large_trees {
                     scan.times.push(real_time(&status));
+                } else if !is_own_output(&entry.path()) {
+                    scan.add(entry.path(), real_time(&status));
+                    let newest = scan.by_path.entry(directory.clone()).or_default();
+                    *newest = real_time(&status).max(*newest);
                 }
             }
         }
@@ -121,22 +156,23 @@ impl TimeOrder {
         )
     }
 
-    fn position(&self, file: &Path, status: &Metadata) -> u64 {
-        let time = real_time(status);
+    fn position(&self, file: &Path, status: &Metadata) -> Option<u64> {
         let ordinary = self.ordinary.get_or_init(|| Scan::of(&self.roots, true));
+        let is_in_large_tree = file.ancestors().any(|directory| ordinary.skipped.contains(directory));
+        let time = if is_in_large_tree { real_time(status) } else { *ordinary.by_path.get(file)? };
         let older = match ordinary.times.binary_search(&time) {
-            Ok(index) => return (index as u64 + 1) * STEP,
+            Ok(index) => return Some((index as u64 + 1) * STEP),
             Err(older) => older,
         };
         let previous = ordinary.times[..older].last();
         let start = older as u64 * STEP;
-        if !file.ancestors().skip(1).any(|directory| ordinary.skipped.contains(directory)) {
-            // It is a directory, or has changed since the scan. In doubt it is newer than what was built from it.
-            return start + STEP - 1;
+        if ordinary.skipped.contains(file) {
+            // The time of the tree itself is not worth a scan. In doubt it is newer than what was built from it.
+            return Some(start + STEP - 1);
         }
         let times = &self.in_large_trees.get_or_init(|| Scan::of(&ordinary.skipped, false)).times;
         let between = times.partition_point(|it| *it < time) - times.partition_point(|it| Some(it) <= previous);
-        start + (between as u64 + 1).min(STEP - 1)
+        Some(start + (between as u64 + 1).min(STEP - 1))
     }
 }
 
@@ -151,6 +187,14 @@ fn name_of(mounts: &[Mount], file: &Path) -> Option<String> {
     })
 }
 
+/// The inverse of [`name_of`].
+fn file_named(mounts: &[Mount], name: &str) -> Option<PathBuf> {
+    let path = Path::new(&name[name.find('/')?..]);
+    let in_mount =
+        |mount: &Mount| Some(mount.source.join(path.strip_prefix(&mount.target).ok()?).components().collect());
+    mounts.iter().filter_map(in_mount).find(|file: &PathBuf| name_of(mounts, file).as_deref() == Some(name))
+}
+
 /// Whether a path belongs to the installed system, whose files all have one time.
 #[must_use]
 pub fn is_in_system(path: &str) -> bool {
@@ -161,19 +205,10 @@ pub fn is_in_system(path: &str) -> bool {
 pub(super) fn place(mounts: &[Mount], on_host: PathBuf) -> Option<OrderedFile> {
     let name = name_of(mounts, &on_host)?;
     let status = fs::symlink_metadata(&on_host).ok()?;
-    // seedstorm writes its own files there, even between two runs.
-    if status.is_dir()
-        && (mounts.iter().any(|it| it.source == on_host) || std::env::current_dir().is_ok_and(|it| it == on_host))
-    {
+    if status.is_dir() && mounts.iter().any(|it| it.source == on_host) {
         return None;
     }
-    let (recorded, shift) = match &mut *IMPOSED.lock().unwrap_or_else(PoisonError::into_inner) {
-        Some(Imposed { recorded, known, shift }) => {
-            (*known.entry(name.clone()).or_insert_with(|| recorded(&name, &on_host)), *shift)
-        }
-        None => (None, 0),
-    };
-    let position = recorded.unwrap_or_else(|| TimeOrder::of(mounts).position(&on_host, &status).saturating_add(shift));
+    let position = imposed_position(mounts, &name).or_else(|| TimeOrder::of(mounts).position(&on_host, &status))?;
     Some(OrderedFile { name, on_host, position })
 }
 

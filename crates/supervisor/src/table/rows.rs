@@ -41,7 +41,7 @@ emulated {
     dup2(fd: Fd, new: Fd) => m.duplicate(t, fd, (new.0, true), false);
     dup3(fd: Fd, new: Fd, flags: Flags) => m.duplicate(t, fd, (new.0, true), flags & libc::O_CLOEXEC != 0);
     fcntl(fd: Fd, command: Int, argument: Ptr) [restarts] => m.fcntl(t, fd, command, argument);
-    ioctl(fd: Fd, request: Flags, argument: Ptr) => m.ioctl(t, fd, request, argument);
+    ioctl(fd: Fd, request: Flags, argument: Ptr) [restarts] => m.ioctl(t, fd, request, argument);
     flock(fd: Fd, operation: Flags) [restarts] => m.flock(t, fd, operation);
     pipe(fds: Ptr) => m.open_pair(t, Channel::Pipe, fds, 0);
     pipe2(fds: Ptr, flags: Flags) => m.open_pair(t, Channel::Pipe, fds, flags);

@@ -66,6 +66,10 @@ fn a_restricted_host_gives_the_same_runs_or_an_error() {
         assert!(expected.contains(part), "{part}: {expected}");
     }
     assert_eq!(under("./container docker"), expected);
+    let is_allowed = process::Command::new("sh").args(["-c", "ulimit -s unlimited && setarch -R true"]).status();
+    if !super::require_that("personality and an unlimited stack", is_allowed.unwrap().success()) {
+        return;
+    }
     assert_eq!(under("ulimit -v 16000000;"), expected);
     assert!(under("ulimit -v 16000000; ./container docker").contains("set `ulimit -v` to unlimited"));
     assert!(under("./container old").contains("Linux 5.9 or later"));

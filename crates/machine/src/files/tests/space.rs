@@ -43,7 +43,7 @@ fn a_deleted_file_that_was_never_synced_may_come_back_with_its_data() {
 #[test]
 fn much_deleted_data_commits_the_journal() {
     let mut disk = Disk::with(Xfs, &[("/f", b"old")]);
-    disk.on("/f", |file| Change::Allocate { file, range: [0, 100 << 20] }).delete("/f");
+    disk.on("/f", |file| Change::Write { file, at: 0, data: vec![1; 65 << 20].into(), time: 0 }).delete("/f");
     assert!(disk.0.durable.data.is_empty());
 }
 

@@ -229,7 +229,7 @@ impl<W: World> Machine<W> {
             "/proc/cpuinfo" => each(&|number| self.cpu.info(number)),
             "/proc/meminfo" => meminfo(self.memory_size() >> 10),
             "/proc/stat" => {
-                let (used, passed) = (self.processor_time() / TICK, self.boot() / TICK);
+                let (used, passed) = (self.processor_time() / u64::from(count) / TICK, self.boot() / TICK);
                 let times =
                     |count: u64| format!("{} 0 0 {} 0 0 0 0 0 0\n", count * used, count * passed.saturating_sub(used));
                 format!(
