@@ -69,7 +69,7 @@ fn logs_are_printed_whole_and_once_and_leave_the_run_as_it_is() {
         replayed.err.lines().filter_map(|line| line.split_once(" server ")).unzip();
     let numbers = (1..=9000).map(|number| number.to_string());
     assert_eq!(lines, numbers.chain([r"a\u{1b}b".to_owned()]).collect::<Vec<_>>());
-    assert!(times[0] == "0s" && times[9000].starts_with('1'), "{} {}", times[0], times[9000]);
+    assert!(times[0].ends_with("us") && times[9000].starts_with('1'), "{} {}", times[0], times[9000]);
 }
 
 /// Compiles a file of the sandbox. Returns `false`, and says so, if there is no compiler.

@@ -122,7 +122,7 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work_limit: Option<u64>,
     /// How often in a row a thread may read a clock before its processor time counts towards `compute_limit`. Default:
-    /// 512, or ten times the most in the trial run if that is more. The trial run itself may read 100000 times.
+    /// ten times the most in the trial run. The trial run itself may read 100000 times.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reading_limit: Option<u64>,
     /// The time that is added to every sleep and every wait with a timeout, like Linux's `timerslack_ns`, from 1ns to

@@ -107,6 +107,12 @@ pub fn backtrace(process: &Inferior, thread: u32) -> Vec<String> {
             next = Some(frame);
             continue;
         }
+        if !has_called && Inferior::is_in_vdso(registers[RIP]) {
+            // The functions of the clocks do not use the stack.
+            lines.push("<vdso>".to_owned());
+            next = by_return_address(process, &registers).map(|registers| Frame { registers, has_called: true });
+            continue;
+        }
         let rip = registers[RIP].wrapping_sub(has_called.into());
         let index = code.iter().position(|mapping| mapping.addresses.contains(&rip));
         if index.is_none() && has_called {

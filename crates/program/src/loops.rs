@@ -12,7 +12,7 @@ use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::failure::PROGRESS;
-use seedstorm_supervisor::{READING_LIMIT, WORK_LIMIT, Work};
+use seedstorm_supervisor::{WORK_LIMIT, Work};
 
 /// How many times the work of the trial run other runs may do at a stretch.
 const HEADROOM: u64 = 10;
@@ -41,7 +41,7 @@ impl Loops {
     pub(crate) fn limits(&self) -> LoopLimits {
         let limit = |most: u64, default: u64| Some(most * HEADROOM).filter(|&limit| limit > default);
         let Work { calls, readings } = self.most_work;
-        LoopLimits { work: limit(calls, WORK_LIMIT), readings: limit(readings, READING_LIMIT) }
+        LoopLimits { work: limit(calls, WORK_LIMIT), readings: limit(readings, 0) }
     }
 }
 

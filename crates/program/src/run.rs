@@ -7,6 +7,7 @@ use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::process::anchor::Route;
 use seedstorm_search::route::{self, Recorder};
 
 use crate::context::RunContext;
@@ -53,6 +54,16 @@ pub(crate) fn confirm(
         return Err(ScenarioError::new("params.compute_limit", why));
     }
     Ok(())
+}
+
+/// The route of a run, as far as real time has not influenced it.
+pub(crate) fn route_of(context: RunContext) -> Route {
+    let mut route = context.route.unwrap_or_default().finish();
+    if let Some(computation) = context.loops.too_long {
+        route.visits.retain(|visit| visit.at < computation.at);
+        route.marks.retain(|mark| mark.at < computation.at);
+    }
+    route
 }
 
 /// Adds notes to the result of a run, or the names of nodes to its error, and remembers the files that it has used.

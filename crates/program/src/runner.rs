@@ -15,7 +15,7 @@ use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::process::anchor::Route;
 use seedstorm_model::property::PropertyInfo;
 use seedstorm_model::protocol::{OwnFact, ProtocolInfo};
-use seedstorm_search::{anchors, route, seeds};
+use seedstorm_search::{anchors, is_for_profile, route, seeds};
 use seedstorm_supervisor::Command;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -83,11 +83,11 @@ impl ProgramRunner {
                 Some(prepared) => prepared.run(scenario, plan, options),
                 None => self.typed.run(scenario, plan, options),
             });
-            if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result) {
+            if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result) && !is_for_profile(&same_plan) {
                 run::confirm(computation, first, (self.typed, scenario, same_plan), stop)?;
             }
             run::add_findings(&context, &mut result, &|| self.node_names(scenario));
-            first_route.get_or_init(|| context.route.unwrap_or_default().finish());
+            first_route.get_or_init(|| run::route_of(context));
             result
         };
         let stated = anchors::stated(scenario, &plan);

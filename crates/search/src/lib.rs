@@ -15,3 +15,5 @@ mod moments;
 mod profile;
 pub mod route;
 pub mod seeds;
+
+pub use profile::is_for_profile;

@@ -9,11 +9,11 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Ratio, Seed, Seeds};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::logs;
+use seedstorm_kernel::{activity, logs};
 use seedstorm_kernel::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::{Expect, Scenario, ScenarioError};
 use seedstorm_model::fault::spec::Faults;
-use seedstorm_model::fault::{Fault, FaultEntry, StrikePoint, Target};
+use seedstorm_model::fault::{Fault, FaultEntry, FaultPlan, StrikePoint, Target};
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::anchor::{Anchor, Route};
 use seedstorm_model::process::site::{Call, Site};
@@ -108,6 +108,15 @@ fn summarise(route: &Route, layout: &ClusterLayout, restart: Time, restarted: &B
     profile
 }
 
+/// The name of the kill at the end of the run that makes a profile.
+const RESTART: &str = "(restart)";
+
+/// Whether this is the plan of a run that makes a profile, and whose verdict therefore does not count.
+#[must_use]
+pub fn is_for_profile(plan: &FaultPlan) -> bool {
+    plan.timeline.iter().any(|entry| entry.id == RESTART)
+}
+
 /// Whether an entry stops a program at once, and starts it again.
 pub(crate) fn restarts(entry: &FaultEntry) -> bool {
     matches!(entry.kind, Fault::Crash { .. } | Fault::Kill { .. } | Fault::Power { .. })
@@ -141,7 +150,7 @@ fn measure(runner: &dyn Runner, mut scenario: Scenario, layout: &ClusterLayout) 
     if !restarted.is_empty() {
         scenario.run_for += (boot + Span(boot.0 / 2)).max(Span(scenario.run_for.0 / 8)).max(Span::ms(2));
         scenario.faults.timeline.push(FaultEntry {
-            id: "restart".to_owned(),
+            id: RESTART.to_owned(),
             at: Some(restart),
             after: None,
             lasts: Some(Span::ms(1)),
@@ -175,6 +184,10 @@ pub(crate) fn profile_of(
         Arc::clone(known.entry((service, json::to_string(&calm))).or_default())
     };
     match cell.get_or_init(|| logs::read_during(None, || measure(runner, calm.clone(), layout))) {
+        Err(error) if activity::is_cancelled() => {
+            PROFILES.lock().unwrap_or_else(PoisonError::into_inner).retain(|_, known| !Arc::ptr_eq(known, &cell));
+            Err(error.clone())
+        }
         // Who reads the logs wants to see why it fails.
         Err(_) if logs::reader().is_some() => measure(runner, calm, layout),
         outcome => outcome.clone(),

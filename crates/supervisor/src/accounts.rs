@@ -1,5 +1,5 @@
-//! The users and groups of a machine without an image: three fixed ones, and then the system accounts of the host, which
-//! installed servers switch to. The accounts of people are left out.
+//! The users and groups of a machine without an image: three fixed ones, and then the system accounts of the host,
+//! which installed servers switch to. The accounts of people are left out.
 
 use std::sync::LazyLock;
 

@@ -12,7 +12,7 @@ use seedstorm_machine::files::{Last, Mounted, Tree};
 use crate::abi::u64_at;
 use crate::cpu::sites::{CPUID, REPLACEMENT};
 use crate::guest::{self, Mapping};
-use crate::pages::PAGE;
+use crate::pages::{PAGE, Pages};
 use crate::root::{Entry, Root};
 use crate::syscall_patch::Patches;
 
@@ -77,6 +77,12 @@ impl InferiorThread {
 }
 
 impl Inferior {
+    /// Whether an address is in the code that the supervisor gives each process, such as that of the clocks.
+    #[must_use]
+    pub fn is_in_vdso(address: u64) -> bool {
+        Pages::contain(address)
+    }
+
     /// Its id in the simulation.
     #[must_use]
     pub fn id(&self) -> u32 {

@@ -195,8 +195,8 @@ impl<W: World> Machine<W> {
         self.scheduler.not_before = self.scheduler.not_before.max(time);
     }
 
-    /// Lets the timerfds expire that are due by now, although no thread runs. A paused machine needs this before it gets
-    /// a packet, so that `epoll` reports both in their order.
+    /// Lets the timerfds expire that are due by now, although no thread runs. A paused machine needs this before it
+    /// gets a packet, so that `epoll` reports both in their order.
     pub fn expire_timers(&mut self, now: u64) {
         while let Some(event) = self.scheduler.take_timerfd_event(now) {
             self.handle(event);

@@ -12,7 +12,7 @@ use seedstorm_machine::files::{Change, FileId, Tree, inode_of};
 use seedstorm_machine::net::Sockets;
 
 pub use observer::Observer;
-pub use settings::{COMPUTE_LIMIT, Limits, READING_LIMIT, Settings, TIMER_SLACK, WORK_LIMIT};
+pub use settings::{COMPUTE_LIMIT, Limits, Settings, TIMER_SLACK, WORK_LIMIT};
 
 /// What a lock is on.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -68,7 +68,7 @@ for _ in range(80):
         log(&lab, "--seed 1").iter().map(request).collect::<Vec<_>>()
     };
     let [late, early] =
-        ["9s", "1ms"].map(|at| requests(&format!("{{at: {at}, kind: {{pause: {{}}}}, who: server, lasts: 50ms}}")));
+        ["9s", "1ms"].map(|at| requests(&format!("{{id: f, at: {at}, kind: {{pause: {{}}}}, who: server, lasts: 50ms}}")));
     assert!(early[0].0 > late[0].0 + 0.02, "the pause delays the first request");
     // The server's threads take a few microseconds more or less. Latencies vary by milliseconds.
     let kept = late.iter().zip(&early).filter(|(a, b)| (a.0 - b.0).abs() < 0.000_05 && a.1 == b.1);
@@ -81,7 +81,7 @@ fn the_boot_id_changes_with_a_power_failure_but_not_with_a_kill() {
   db: {command: sh -c 'cat /proc/sys/kernel/random/boot_id; sleep 999'}
   test: {command: sleep 5}
 x-seedstorm:
-  faults: {timeline: [{at: 1s, kind: {kill: {}}, who: db, lasts: 1ms}, {at: 2s, kind: {crash: {}}, who: db, lasts: 1ms}]}";
+  faults: {timeline: [{id: f, at: 1s, kind: {kill: {}}, who: db, lasts: 1ms}, {id: g, at: 2s, kind: {crash: {}}, who: db, lasts: 1ms}]}";
     let ids = log(&project(compose, &[]), "");
     assert!(ids[0].len() == 39 && ids[0] == ids[1] && ids[1] != ids[2], "{ids:?}");
 }
@@ -96,7 +96,7 @@ fn ping_gets_answers_unless_the_machine_is_down() {
   test: {command: ./test.sh, user: root}
 x-seedstorm:
   strict: true
-  faults: {timeline: [{at: 5s, kind: {crash: {}}, who: db, lasts: 10s}]}";
+  faults: {timeline: [{id: f, at: 5s, kind: {crash: {}}, who: db, lasts: 10s}]}";
     let script = "#!/bin/sh -e\nping -c 2 db; busybox ping -c 1 db; ping -c 1 ::1\n\
                   setpriv --reuid 1000 ping -c 3 -i 0.2 db; sleep 5; ping -c 1 -W 1 db || true";
     let lines = log(&project(compose, &[("test.sh", script)]), "").join("\n");
@@ -120,10 +120,10 @@ fn setcap_gives_a_program_its_capabilities() {
 
 #[test]
 fn only_a_run_that_looks_for_a_system_user_depends_on_the_host() {
-    for (user, depends) in [("root", false), ("daemon", true)] {
-        let lab = project(&format!("services: {{test: {{command: whoami, user: {user}}}}}"), &[]);
-        assert_eq!(log(&lab, "--faults none --keep --out run.json"), [format!("test {user}")]);
-        assert_eq!(lab.json("run.json")["environment"]["files"].get("/etc/passwd").is_some(), depends);
+    for (user, id) in [("root", 0), ("daemon", 1)] {
+        let lab = project(&format!("services: {{test: {{command: id -u {user}}}}}"), &[]);
+        assert_eq!(log(&lab, "--faults none --keep --out run.json"), [format!("test {id}")]);
+        assert_eq!(lab.json("run.json")["environment"]["files"].get("/etc/passwd").is_some(), id != 0);
     }
 }
 
@@ -148,7 +148,7 @@ fn playwright_drives_chromium_and_the_run_repeats() {
   test: {{command: node test.js, volumes: ['{modules}:/node_modules:ro']}}
 x-seedstorm:
   strict: true
-  faults: {{timeline: [{{at: 1ms, kind: {{pause: {{}}}}, who: web, lasts: 1s}}]}}"
+  faults: {{timeline: [{{id: f, at: 1ms, kind: {{pause: {{}}}}, who: web, lasts: 1s}}]}}"
     );
     let files = [("server.js", include_str!("playwright/server.js")), ("test.js", include_str!("playwright/test.js"))];
     let gate = expect(&project(&compose, &files), 0, "gate compose.yaml --seeds 1");
@@ -177,7 +177,7 @@ time.sleep(99)
 "#;
     let client = "import socket, time\ntime.sleep(3); link = socket.create_connection(('server', 7000)); time.sleep(3)";
     let compose = format!(
-        "{PAIR}x-seedstorm: {{faults: {{timeline: [{{at: 1s, kind: {{pause: {{}}}}, who: server, lasts: 4s}}]}}}}"
+        "{PAIR}x-seedstorm: {{faults: {{timeline: [{{id: f, at: 1s, kind: {{pause: {{}}}}, who: server, lasts: 4s}}]}}}}"
     );
     assert_eq!(log(&project(&compose, &[("server.py", server), ("client.py", client)]), ""), ["server [True, False]"]);
 }

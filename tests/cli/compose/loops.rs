@@ -31,7 +31,7 @@ fn after_kill(code: &str, is_test: bool, settings: &str) -> Sandbox {
   {other}
 x-seedstorm:
   run_for: 2s
-  faults: {{timeline: [{{at: 1s, kind: {{kill: {{}}}}, who: server, lasts: 100ms}}]}}
+  faults: {{timeline: [{{id: f, at: 1s, kind: {{kill: {{}}}}, who: server, lasts: 100ms}}]}}
   {settings}"
     );
     project(

@@ -7,7 +7,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::logs;
+use seedstorm_kernel::{activity, logs};
 use seedstorm_kernel::scenario::{Expect, OnViolation, Scenario, ScenarioError};
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::failure::Exit;
@@ -107,6 +107,9 @@ impl Discovery {
             return result.clone();
         }
         let result = discover(runner, &scenario);
+        if activity::is_cancelled() {
+            return result;
+        }
         if known.len() >= KEPT {
             known.clear();
         }

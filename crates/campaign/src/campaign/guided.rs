@@ -1,7 +1,7 @@
 //! The guided search of a campaign with a time limit: it runs branches beside the seeds, and collects what they find.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +11,7 @@ use super::run::{Job, SeedResult};
 use super::stated::Stated;
 use crate::runner::RunOptions;
 use seedstorm_base::rng::{Ratio, Seed, Seeds};
+use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Expect, Scenario, ScenarioError};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
@@ -133,8 +134,9 @@ impl GuidedSearch {
             Next::Trunk(seed) => self.run(job, (number, trunk(job, seed)?), stop),
             Next::Branch(branch) => self.run(job, (number, branch), stop),
         };
-        let why = match catch_panic(run) {
+        let why = match catch_panic(|| activity::cancellable(Some(stop), run)) {
             Ok(Ok(found)) => return Step::Ran(found),
+            Ok(Err(_)) if stop.load(Ordering::Relaxed) => return Step::Ran(None),
             Ok(Err(error)) => error.message,
             Err(panic) => panic.evidence().to_string(),
         };

@@ -1,7 +1,7 @@
 //! One seed of a scenario, run as part of a campaign.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::pairs;
 use crate::runner::{DrawnRun, RunOptions, Runner, prepare, runner_for};
@@ -9,6 +9,7 @@ use seedstorm_base::ids::NodeNames;
 use seedstorm_base::intern::intern;
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::activity;
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::{Document, Expect, Scenario, ScenarioError, open_settings, own_bugs};
 use seedstorm_kernel::sim::{Failure, FailureKind, Liveness, OperationCounts, Outcome, PANIC};
@@ -218,8 +219,14 @@ impl<'e> Job<'e> {
     }
 
     pub(super) fn run_with(&self, seed: Seed, options: RunOptions<'_>) -> Result<Option<SeedResult>, ScenarioError> {
+        let stop = options.stop;
         let run = || {
-            let (scenario, result) = self.draw(seed)?.run(options).map_err(|error| self.placed(error))?;
+            // Drawing the plan may take runs of its own.
+            let ran = activity::cancellable(stop, || self.draw(seed)?.run(options).map_err(|error| self.placed(error)));
+            if ran.is_err() && stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
+                return Ok(None);
+            }
+            let (scenario, result) = ran?;
             let settings = pairs::settings(&self.runner.params(&scenario)?, &self.document.value()["params"]);
             Ok((!result.interrupted)
                 .then(|| SeedResult { settings, ..SeedResult::of(seed, &scenario.expect, &result.outcome) }))

@@ -13,7 +13,7 @@ use super::{heartbeat, interrupt};
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long after the deadline all work is cancelled.
-const GRACE: Duration = Duration::from_secs(3);
+const GRACE: Duration = Duration::from_secs(4);
 
 /// How many runs the determinism check takes, with the trial run of its process, and how many the report of a finding.
 const RUNS_TO_RECHECK: u32 = 2;
@@ -39,7 +39,7 @@ impl Allowance {
             reserved += first_run * RUNS_TO_EXPLAIN + self.shrinking;
             end += self.extra;
         }
-        [self.total - reserved.saturating_sub(GRACE).min(self.total / 2), end]
+        [(self.total + GRACE).saturating_sub(reserved).max(self.total / 2), end]
     }
 }
 
@@ -124,10 +124,10 @@ mod tests {
             let [total, shrinking, extra, first_run] = [total, shrinking, extra, first_run].map(Duration::from_secs);
             Allowance { total, shrinking, extra }.ends(first_run, has_finding).map(|end| end.as_secs())
         };
-        assert_eq!(ends([300, 120, 0], 5, false), [293, 303]);
-        assert_eq!(ends([300, 120, 0], 5, true), [158, 303]);
-        assert_eq!(ends([60, 120, 0], 5, true), [30, 63]);
-        assert_eq!(ends([60, 0, 600], 5, true), [38, 663]);
-        assert_eq!(ends([10, 120, 0], 100, false), [5, 103]);
+        assert_eq!(ends([300, 120, 0], 5, false), [294, 304]);
+        assert_eq!(ends([300, 120, 0], 5, true), [159, 304]);
+        assert_eq!(ends([60, 120, 0], 5, true), [30, 64]);
+        assert_eq!(ends([60, 0, 600], 5, true), [39, 664]);
+        assert_eq!(ends([10, 120, 0], 100, false), [5, 104]);
     }
 }

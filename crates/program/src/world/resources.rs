@@ -8,7 +8,7 @@ use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Last, Tree};
 use seedstorm_machine::net::Sockets;
 use seedstorm_supervisor::{
-    COMPUTE_LIMIT, Draw, FileLock, Locked, READING_LIMIT, Settings, TIMER_SLACK, WORK_LIMIT, World,
+    COMPUTE_LIMIT, Draw, FileLock, Locked, Settings, TIMER_SLACK, WORK_LIMIT, World,
 };
 
 use super::NodeWorld;
@@ -34,7 +34,7 @@ impl World for NodeWorld {
             processors: self.processors,
             may_stay_busy: self.may_stay_busy,
             work_limit: self.rules.work_limit.unwrap_or(WORK_LIMIT),
-            reading_limit: self.rules.reading_limit.unwrap_or(READING_LIMIT),
+            reading_limit: self.rules.reading_limit.unwrap_or(0),
             fixed_results: &self.rules.fixed,
             compute_limit: self.rules.compute_limit.unwrap_or(COMPUTE_LIMIT),
             timer_slack: self.rules.timer_slack.unwrap_or(TIMER_SLACK),

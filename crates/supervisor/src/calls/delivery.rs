@@ -236,7 +236,7 @@ impl<W: World> Machine<W> {
             Action::Terminate | Action::DumpCore => self.abandon_mutexes(process),
             _ if is_forced() => self.abandon_mutexes(process),
             Action::Handle if it.signals.has_flag(number, libc::SA_RESETHAND) => {
-                it.signals.handlers[number as usize] = 0
+                it.signals.handlers[number as usize] = 0;
             }
             Action::Handle | Action::Ignore => {}
         }

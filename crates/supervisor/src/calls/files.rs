@@ -231,6 +231,11 @@ impl<W: World> Machine<W> {
         }
         let (at, end, before) = (at as u64, at as u64 + length as u64, self.world.files().length(file));
         self.check_sealed_allocation(file, mode, end)?;
+        let zeroes = mode & !libc::FALLOC_FL_KEEP_SIZE == libc::FALLOC_FL_ZERO_RANGE;
+        if zeroes && self.world.files().data.get(&file).is_some_and(Data::is_in_memory) {
+            return Err(libc::EOPNOTSUPP);
+        }
+        let mode = if zeroes { mode & libc::FALLOC_FL_KEEP_SIZE } else { mode };
         match mode {
             0 | libc::FALLOC_FL_KEEP_SIZE if end > DISK => Err(libc::EFBIG),
             0 | libc::FALLOC_FL_KEEP_SIZE => {
@@ -239,6 +244,9 @@ impl<W: World> Machine<W> {
                         return Err(libc::ENOSPC);
                     }
                     self.world.change(Change::Allocate { file, range: [at, end] });
+                }
+                if zeroes {
+                    self.write_zeros(file, [at, end]);
                 }
                 if mode == 0 { self.set_length(file, before.max(end)) } else { DONE }
             }
@@ -256,6 +264,13 @@ impl<W: World> Machine<W> {
         if data.allocated_in(range).next().is_none() {
             return;
         }
+        self.write_zeros(file, range);
+        self.world.change(Change::Deallocate { file, range });
+    }
+
+    /// Overwrites the written data in a range.
+    fn write_zeros(&mut self, file: FileId, range: [u64; 2]) {
+        let Some(data) = self.world.files().data.get(&file) else { return };
         let written: Vec<[u64; 2]> = data.allocated_in([range[0], range[1].min(data.written_length())]).collect();
         let mut zeros: Rc<[u8]> = Rc::default();
         for [from, to] in written {
@@ -267,7 +282,6 @@ impl<W: World> Machine<W> {
                 self.change_disk(Change::Write { file, at, data: Rc::clone(&zeros), time: self.file_time() });
             }
         }
-        self.world.change(Change::Deallocate { file, range });
     }
 
     /// A hint about caching. Also `sync_file_range`, which flushes neither the length of a file nor the disk's cache,

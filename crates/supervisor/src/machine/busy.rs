@@ -16,7 +16,7 @@ use seedstorm_model::failure::LoopSymptom;
 use super::spin::location;
 use super::{Machine, State};
 use crate::abi::Fd;
-use crate::clock::READINGS;
+use crate::clock::{Clock, READINGS};
 use crate::guest;
 use crate::inferior::Inferior;
 use crate::world::World;
@@ -206,7 +206,7 @@ impl<W: World> Machine<W> {
     #[must_use]
     pub fn is_suspected_of_looping(&self) -> bool {
         let (period, limit) = (&self.busy.period, self.world.settings().reading_limit);
-        period.closed_for > CLOSED.after.0 || period.clock_loops.values().any(|it| it.readings >= limit)
+        period.closed_for > CLOSED.after.0 || period.clock_loops.values().any(|it| it.readings > limit)
     }
 
     /// The loop that has ended the last turn with an error, if that was the reason.
@@ -275,17 +275,26 @@ impl<W: World> Machine<W> {
         *count > CLOSED_CALLS
     }
 
+    /// Counts the call at which a thread has stopped. Returns whether it stands for clock readings.
+    pub(super) fn count_stop(&mut self, thread: usize) -> bool {
+        self.buffering.stops += 1;
+        let reads_clock = Clock::has_polled(self.threads[thread].registers.rip);
+        if reads_clock {
+            self.count_clock_readings(thread);
+        } else {
+            self.busy.count_call(thread);
+        }
+        reads_clock
+    }
+
     /// A thread has made the system call that stands for one in [`READINGS`] clock readings.
-    pub(super) fn count_clock_readings(&mut self, thread: usize) {
+    fn count_clock_readings(&mut self, thread: usize) {
         let (start, real, settings) = (self.position(), self.process(thread).real, self.world.settings());
         let period = &mut self.busy.period;
         period.work += READINGS_WORK;
         period.last_caller = thread;
-        let Some(it) = period.clock_loops.get_mut(&thread) else {
-            period.clock_loops.insert(thread, ClockLoop { start, readings: 0, spent: 0, last_count: None });
-            return;
-        };
-        it.readings += READINGS;
+        let first = ClockLoop { start, readings: 0, spent: 0, last_count: None };
+        let it = period.clock_loops.entry(thread).and_modify(|it| it.readings += READINGS).or_insert(first);
         self.busy.most.readings = self.busy.most.readings.max(it.readings);
         if it.readings >= settings.reading_limit && !settings.may_stay_busy {
             let time = guest::processor_time(real);

@@ -51,7 +51,7 @@ emulated {
     // Open files
     lseek(fd: Fd, offset: Offset, whence: Int) "Files have no holes." => m.seek(t, fd, offset, whence).and_then(value);
     ftruncate(fd: Fd, length: Offset) => m.ftruncate(t, fd, length);
-    fallocate(fd: Fd, mode: Flags, at: Offset, length: Offset) "Files have no holes." => m.fallocate(t, fd, mode, [at, length]);
+    fallocate(fd: Fd, mode: Flags, at: Offset, length: Offset) "Ranges cannot be inserted or collapsed." => m.fallocate(t, fd, mode, [at, length]);
     fsync(fd: Fd) => m.fsync(t, fd, false);
     fdatasync(fd: Fd) => m.fsync(t, fd, true);
     sync() => m.sync_all(t);

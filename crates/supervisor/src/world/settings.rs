@@ -9,8 +9,6 @@ pub const TIMER_SLACK: Span = Span(50_000);
 pub const COMPUTE_LIMIT: Span = Span::secs(20);
 /// The default of [`Settings::work_limit`].
 pub const WORK_LIMIT: u64 = 2_000_000;
-/// The default of [`Settings::reading_limit`].
-pub const READING_LIMIT: u64 = 512;
 
 /// What the programs of a machine may use together. A run in which they use more ends with an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +62,7 @@ impl Default for Settings<'_> {
             processors: 1,
             may_stay_busy: false,
             work_limit: WORK_LIMIT,
-            reading_limit: READING_LIMIT,
+            reading_limit: 0,
             fixed_results: &[],
             compute_limit: COMPUTE_LIMIT,
             timer_slack: TIMER_SLACK,

@@ -24,6 +24,12 @@ fn a_file_takes_space_until_it_is_deleted_and_closed() {
 }
 
 #[test]
+fn a_range_can_be_zeroed() {
+    let script = "printf abcd >f; fallocate -z -o 1 -l 2 f; fallocate -z -o 4 -l 2 f; tr '\\0' . <f";
+    assert_eq!(run(&["sh", "-c", script], 1).printed, "a..d..");
+}
+
+#[test]
 fn a_directory_has_a_link_for_each_subdirectory() {
     let script = "mkdir -p a/b/c a/b/d a/b.x a/b0 e; mv a/b e; rmdir e/b/c; stat -c %h a e e/b; mv e/b a; ls a";
     assert_eq!(run(&["sh", "-c", script], 1).printed, "4\n3\n3\nb\nb.x\nb0\n");

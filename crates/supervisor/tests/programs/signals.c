@@ -65,7 +65,10 @@ static void idle(void) {
     for (mask(SIG_UNBLOCK, SIGUSR1);;) pause();
 }
 
-static void take_one(void) { sigwaitinfo(&all, NULL); }
+// Linux returns EINTR if another waiter has taken the signal for which this one was woken.
+static void take_one(void) {
+    while (sigwaitinfo(&all, NULL) < 0) {}
+}
 
 static pid_t who_takes(void) {
     taker = 0;
