@@ -25,7 +25,7 @@ pub const PROJECT_KEYS: &[&str] = &[
 #[rustfmt::skip]
 pub const COMMON_KEYS: &[&str] = &[
     "compute_limit", "exempt", "facts", "files", "limits", "logs", "path", "processors", "read_only", "status",
-    "strace", "strict", "system_calls", "timer_slack", "test_timeout", "reading_limit", "work_limit",
+    "strace", "strict", "system_calls", "timer_slack", "test_timeout", "may_spin", "reading_limit", "work_limit",
 ];
 
 /// The settings that the translation itself reads, for a project and for a service.

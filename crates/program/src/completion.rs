@@ -45,7 +45,7 @@ impl TrialRunner for Trials<'_> {
             report: context.trial,
             listening: context.listening,
             loop_limits: context.loops.limits(),
-            unsupported: unsupported::note(&context.unsupported),
+            obstacles: unsupported::note(&context.unsupported).or(context.full_disks.first().map(ToString::to_string)),
         }
     }
 }

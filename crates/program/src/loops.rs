@@ -35,13 +35,14 @@ impl Loops {
     pub(crate) fn add_work(&mut self, work: Work) {
         self.most_work.calls = self.most_work.calls.max(work.calls);
         self.most_work.readings = self.most_work.readings.max(work.readings);
+        self.most_work.has_spun |= work.has_spun;
     }
 
     /// The limits for other runs, if this is the trial run.
     pub(crate) fn limits(&self) -> LoopLimits {
         let limit = |most: u64, default: u64| Some(most * HEADROOM).filter(|&limit| limit > default);
-        let Work { calls, readings } = self.most_work;
-        LoopLimits { work: limit(calls, WORK_LIMIT), readings: limit(readings, 0) }
+        let Work { calls, readings, has_spun } = self.most_work;
+        LoopLimits { work: limit(calls, WORK_LIMIT), readings: limit(readings, 0), may_spin: has_spun }
     }
 }
 

@@ -27,7 +27,7 @@ use crate::program::Program;
 use crate::restarts::Schedule;
 use crate::slowdowns::take_slowdowns;
 use crate::version::version_of;
-use crate::{completion, divergence, environment, missing, run};
+use crate::{completion, divergence, environment, missing, run, unsupported};
 
 /// A protocol, which also knows what is installed.
 pub struct ProgramRunner {
@@ -76,6 +76,7 @@ impl ProgramRunner {
     ) -> Result<(RunResult, Route), ScenarioError> {
         let prepared = Cell::new(prepared);
         let first_route = OnceCell::new();
+        let missing_features = Cell::new(None);
         // If a program cannot start, this is called again with other plans.
         let run_once = |plan: FaultPlan, options: RunOptions<'_>| {
             let (same_plan, stop) = (plan.clone(), options.stop);
@@ -83,15 +84,23 @@ impl ProgramRunner {
                 Some(prepared) => prepared.run(scenario, plan, options),
                 None => self.typed.run(scenario, plan, options),
             });
-            if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result) && !is_for_profile(&same_plan) {
+            if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result)
+                && !is_for_profile(&same_plan)
+            {
                 run::confirm(computation, first, (self.typed, scenario, same_plan), stop)?;
             }
             run::add_findings(&context, &mut result, &|| self.node_names(scenario));
+            missing_features.set(unsupported::note(&context.unsupported).filter(|_| result.is_ok()));
             first_route.get_or_init(|| run::route_of(context));
             result
         };
         let stated = anchors::stated(scenario, &plan);
-        let mut result = run_checked((scenario, self.groups()), plan, options, &run_once)?;
+        let mut result = run_checked((scenario, self.groups()), plan, options, &run_once).map_err(|mut error| {
+            if let Some(note) = missing_features.take() {
+                error.message = format!("{note}; then {}", error.message);
+            }
+            error
+        })?;
         let warnings = anchors::unreached(stated, &result.outcome);
         result.outcome.report.notes.extend(warnings);
         Ok((result, first_route.into_inner().unwrap_or_default()))

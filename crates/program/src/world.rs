@@ -44,6 +44,7 @@ pub(crate) struct KernelRules {
     pub(crate) compute_limit: Option<Span>,
     pub(crate) work_limit: Option<u64>,
     pub(crate) reading_limit: Option<u64>,
+    pub(crate) may_spin: bool,
     pub(crate) timer_slack: Option<Span>,
     pub(crate) limits: Limits,
     /// Whether the reader of logs gets each system call too.

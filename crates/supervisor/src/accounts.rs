@@ -38,7 +38,7 @@ impl Accounts {
             match fields[..] {
                 _ if !is_of_system || accounts.id(fields[0]).is_some() => {}
                 [name, _, id, group, _, home, shell] => {
-                    accounts.text += &format!("{name}:x:{id}:{group}::{home}:{shell}\n")
+                    accounts.text += &format!("{name}:x:{id}:{group}::{home}:{shell}\n");
                 }
                 [name, _, id, _] => accounts.text += &format!("{name}:x:{id}:\n"),
                 _ => {}

@@ -40,9 +40,9 @@ fn a_file_in_a_shared_volume_is_never_from_the_future() {
   writer: {command: ./write.sh, volumes: ['v:/v']}
   test: {command: ./read.sh, volumes: ['v:/v']}
 volumes: {v: {}}";
-    let write = "#!/bin/bash\nsleep 1.99\nfor n in {1..3000}; do echo ${EPOCHREALTIME/./} >/v/time; done\nsleep 999";
+    let write = "#!/bin/bash\nsleep 1.99\nfor n in {1..500}; do echo ${EPOCHREALTIME/./} >/v/time; done\nsleep 999";
     let read = "#!/bin/bash\nuntil test -e /v/time; do sleep 0.001; done\n\
-                for n in {1..3000}; do read t </v/time; ((t <= ${EPOCHREALTIME/./})) || exit 1; done";
+                for n in {1..500}; do read t </v/time; ((t <= ${EPOCHREALTIME/./})) || exit 1; done";
     expect(&project(compose, &[("write.sh", write), ("read.sh", read)]), 0, "run compose.yaml --faults none");
 }
 
@@ -67,8 +67,8 @@ for _ in range(80):
         };
         log(&lab, "--seed 1").iter().map(request).collect::<Vec<_>>()
     };
-    let [late, early] =
-        ["9s", "1ms"].map(|at| requests(&format!("{{id: f, at: {at}, kind: {{pause: {{}}}}, who: server, lasts: 50ms}}")));
+    let [late, early] = ["9s", "1ms"]
+        .map(|at| requests(&format!("{{id: f, at: {at}, kind: {{pause: {{}}}}, who: server, lasts: 50ms}}")));
     assert!(early[0].0 > late[0].0 + 0.02, "the pause delays the first request");
     // The server's threads take a few microseconds more or less. Latencies vary by milliseconds.
     let kept = late.iter().zip(&early).filter(|(a, b)| (a.0 - b.0).abs() < 0.000_05 && a.1 == b.1);

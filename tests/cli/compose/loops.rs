@@ -70,6 +70,24 @@ fn a_run_waits_to_see_whether_the_loop_of_a_service_ends() {
 }
 
 #[test]
+fn a_loop_that_repeats_one_state_is_a_finding_unless_the_trial_run_has_one() {
+    for (before_kill, code) in [("sleep 999", 3), ("./spin", 0)] {
+        let compose = format!(
+            "services:
+  db: {{command: sh -c 'test -e /tmp/old && exec ./spin; touch /tmp/old; {before_kill}'}}
+  test: {{command: sleep 2}}
+x-seedstorm: {{faults: {{timeline: [{{id: f, at: 1s, kind: {{kill: {{}}}}, who: db, lasts: 1ms}}]}}}}"
+        );
+        let lab = project(&compose, &[]);
+        if !crate::programs::compile(&lab, "spin", "int main(void) { for (;;) {} }", &[]) {
+            return;
+        }
+        let said = expect(&lab, code, "run compose.yaml");
+        assert_eq!(said.out.contains("main in spin"), code == 3, "{}", said.out);
+    }
+}
+
+#[test]
 fn a_loop_without_a_fault_is_an_error_that_names_the_limit() {
     let compose =
         "services: {test: {command: sh -c 'while true; do test -e /x; done'}}\nx-seedstorm: {work_limit: 9999}";

@@ -7,16 +7,16 @@ use super::{Run, WITHOUT_LIBC, application, application_of, build, store};
 use crate::project::{Project, effective_faults, number, text};
 
 /// The value of `ENGINE` in `crates/program/src/environment.rs` for which `DIGESTS` holds.
-const PINNED_ENGINE: u64 = 3;
+const PINNED_ENGINE: u64 = 4;
 const DIGESTS: &str = "
-pinned.yaml 43502115696da6a085d2e2dc2797a438
-clients.yaml 0f0fc3f242680904211c868beacf2e8a
-store.yaml, seed 0 d5fcb9e3753ced990339c8a0dffb431c
-store.yaml, seed 1 bfdc85a4605a4994f1c104f9067eb1e6
-store.yaml, seed 2 461784e1665a6e12ef8c922333776c05
-store.yaml, seed 3 6ce46e306308820b01fe7154d367c1e9
-store.yaml, seed 4 d753ce7a1398cb5977843ac560bed6c8
-store.yaml, seed 5 4cf9b05c44019501a569b3620c0cb0ce
+pinned.yaml 08b117ebd108aa89fdfc7d58e5b5522c
+clients.yaml 4906018105ae3334a72d06ff7c3ec40f
+store.yaml, seed 0 0a5fc1b27da7804f0108e0ce326a7030
+store.yaml, seed 1 29a82f9a7931f9ed052252bea6d718eb
+store.yaml, seed 2 5be429b0d175e1435576aeb9e4ae0194
+store.yaml, seed 3 f6ea7f236a1afcd371fb1ac58b3820b4
+store.yaml, seed 4 b232434a62b32ea06703553f4f0f4b3a
+store.yaml, seed 5 7342cf8822bf9b49f2649e6e6a081a8d
 ";
 
 const PINNED: &str = include_str!("pinned.yaml");

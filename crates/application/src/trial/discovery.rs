@@ -7,9 +7,9 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
 use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_kernel::{activity, logs};
 use seedstorm_kernel::scenario::{Expect, OnViolation, Scenario, ScenarioError};
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_kernel::{activity, logs};
 use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::spec::Faults;
 use serde_json::Map;
@@ -51,8 +51,8 @@ pub struct TrialRun {
     pub listening: BTreeSet<NodeId>,
     /// The limits that leave enough room for the work of this run.
     pub loop_limits: LoopLimits,
-    /// What programs have used although the simulation does not support it, as a clause for the user.
-    pub unsupported: Option<String>,
+    /// The missing features and the full disks that programs have met, as a clause for the user.
+    pub obstacles: Option<String>,
 }
 
 /// The limits beyond which work counts as an endless loop. `None` stands for the default.
@@ -62,16 +62,19 @@ pub struct LoopLimits {
     pub work: Option<u64>,
     /// The setting `reading_limit`.
     pub readings: Option<u64>,
+    /// The setting `may_spin`.
+    pub may_spin: bool,
 }
 
 impl LoopLimits {
     /// The limits of the trial run, which has nothing to compare its work with.
-    const OF_TRIAL: Self = Self { work: Some(10_000_000), readings: Some(100_000) };
+    const OF_TRIAL: Self = Self { work: Some(10_000_000), readings: Some(100_000), may_spin: true };
 
     /// Sets the limits that the user has not set.
     pub(super) fn apply(self, settings: &mut Settings) {
         settings.work_limit = settings.work_limit.or(self.work);
         settings.reading_limit = settings.reading_limit.or(self.readings);
+        settings.may_spin |= self.may_spin;
     }
 }
 
@@ -212,7 +215,7 @@ fn discover_from(
     let mut failed_starts = 0;
     loop {
         let application = found.apply(&mut scenario)?;
-        let TrialRun { outcome, report, listening, loop_limits, unsupported } =
+        let TrialRun { outcome, report, listening, loop_limits, obstacles } =
             runner.run_trial(&scenario, Seed(failed_starts));
         *observed = Observed {
             has_passed: outcome.as_ref().is_ok_and(|outcome| outcome.violation.is_none()),
@@ -244,7 +247,7 @@ fn discover_from(
         {
             failed_starts += 1;
             if failed_starts == TRIES {
-                return Err(cannot_start(service, end, unsupported));
+                return Err(cannot_start(service, end, obstacles));
             }
         } else if setup == Setup::Unknown && may_need_setup && !report.is_set_up && !found.waits_for_setup {
             found.waits_for_setup = true;
@@ -263,10 +266,10 @@ fn discover_from(
     }
 }
 
-fn cannot_start(service: &Service, end: &ProgramEnd, unsupported: Option<String>) -> ScenarioError {
+fn cannot_start(service: &Service, end: &ProgramEnd, obstacles: Option<String>) -> ScenarioError {
     let ProgramEnd { exit, last_output, .. } = end;
-    let (cause, remedy) = match unsupported {
-        Some(features) => (format!("{features}; then "), "if it needs these features, see `seedstorm guide machine`"),
+    let (cause, remedy) = match obstacles {
+        Some(obstacles) => (format!("{obstacles}; then "), "if that is the reason, see `seedstorm guide machine`"),
         None => (String::new(), "check its command and its files"),
     };
     let message = format!(

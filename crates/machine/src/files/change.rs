@@ -207,11 +207,11 @@ impl Hash for Change {
             Self::Link { path, file, time } => (path, file, time).hash(state),
             Self::Remove { path, time } => (path, time).hash(state),
             Self::Rename { from, to, time } | Self::Exchange { paths: [from, to], time } => {
-                (from, to, time).hash(state)
+                (from, to, time).hash(state);
             }
             Self::SetMode { file, mode, time } => (file, mode, time).hash(state),
             Self::SetTimes { file, accessed, modified, time } => {
-                (file, accessed.map(fixed), modified.map(fixed), time).hash(state)
+                (file, accessed.map(fixed), modified.map(fixed), time).hash(state);
             }
             Self::Write { file, at, data, time } => (file, at, data, time).hash(state),
             Self::SetLength { file, length, time } => (file, length, time).hash(state),

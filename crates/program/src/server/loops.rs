@@ -4,7 +4,7 @@ use seedstorm_application::event::Event;
 use seedstorm_base::time::Time;
 use seedstorm_debugger::backtrace;
 use seedstorm_kernel::activity;
-use seedstorm_model::failure::{LoopSymptom, LoopingProgram};
+use seedstorm_model::failure::LoopingProgram;
 
 use super::Server;
 use crate::context::RunContext;
@@ -44,7 +44,7 @@ impl Server {
 
     /// The computation that has exceeded the `compute_limit`, if any.
     pub(super) fn too_long_computation(&self) -> Option<Computation> {
-        let found = self.machine.endless_loop().filter(|found| matches!(found.symptom, LoopSymptom::Computes(_)))?;
+        let found = self.machine.endless_loop().filter(|found| found.is_timed)?;
         let world = &self.machine.world;
         Some(Computation { node: world.sockets.me(), at: Time(found.at + world.lag), fingerprint: found.fingerprint })
     }

@@ -7,9 +7,7 @@ use seedstorm_base::time::Time;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Last, Tree};
 use seedstorm_machine::net::Sockets;
-use seedstorm_supervisor::{
-    COMPUTE_LIMIT, Draw, FileLock, Locked, Settings, TIMER_SLACK, WORK_LIMIT, World,
-};
+use seedstorm_supervisor::{COMPUTE_LIMIT, Draw, FileLock, Locked, Settings, TIMER_SLACK, WORK_LIMIT, World};
 
 use super::NodeWorld;
 use super::recording::Step;
@@ -35,6 +33,7 @@ impl World for NodeWorld {
             may_stay_busy: self.may_stay_busy,
             work_limit: self.rules.work_limit.unwrap_or(WORK_LIMIT),
             reading_limit: self.rules.reading_limit.unwrap_or(0),
+            may_spin: self.rules.may_spin,
             fixed_results: &self.rules.fixed,
             compute_limit: self.rules.compute_limit.unwrap_or(COMPUTE_LIMIT),
             timer_slack: self.rules.timer_slack.unwrap_or(TIMER_SLACK),

@@ -147,6 +147,9 @@ impl<W: World> Machine<W> {
     /// depends on real time. This raises it again, unless the thread has just stopped to receive it.
     pub(crate) fn restore_sigcont(&mut self, thread: usize, stop: guest::Stop) {
         let process = self.threads[thread].process;
+        if self.processes[process].pending.raised.is_empty() {
+            return;
+        }
         let raised = self.processes[process].pending.raised.iter().copied();
         let received = (stop == guest::Stop::Signal(libc::SIGCONT)).then(|| self.raised_for(thread, libc::SIGCONT));
         let lost: Vec<Queue> = raised.filter(|&queue| queue.1 == libc::SIGCONT && Some(queue) != received).collect();

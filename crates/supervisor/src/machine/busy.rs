@@ -1,10 +1,11 @@
 //! Tells finite work from endless loops, and lets virtual time pass quickly while threads only poll.
 //!
-//! A busy period lasts while some thread of the machine is runnable. It ends the run in three cases:
+//! A busy period lasts while some thread of the machine is runnable. A run ends in four cases:
 //!
 //! 1. A thread has kept reading from a closed connection for [`CLOSED_FOR`].
 //! 2. The period has more system calls than the `work_limit`.
 //! 3. A thread has used more real processor time than the `compute_limit`, and has at most read clocks meanwhile.
+//! 4. A process has been parked for as much virtual time, in a loop that no other thread can end.
 //!
 //! Only the third case depends on real time.
 
@@ -14,12 +15,12 @@ use seedstorm_base::time::Span;
 use seedstorm_model::failure::LoopSymptom;
 
 use super::spin::location;
-use super::{Machine, State};
+use super::{Event, Machine, State};
 use crate::abi::Fd;
 use crate::clock::{Clock, READINGS};
 use crate::guest;
 use crate::inferior::Inferior;
-use crate::world::World;
+use crate::world::{Settings, World};
 
 /// How long a turn may take, and how long while threads only poll.
 const TIME_SLICE: Span = Span::ms(1);
@@ -65,12 +66,16 @@ pub struct Work {
     pub calls: u64,
     /// The clock readings of one thread between two system calls, rounded down.
     pub readings: u64,
+    /// Whether a process has been in a loop that only a signal can end.
+    pub has_spun: bool,
 }
 
 /// The loop that has ended a turn with an error.
 pub struct EndlessLoop {
     /// How it has shown.
     pub symptom: LoopSymptom,
+    /// Whether real time has decided that it is endless.
+    pub is_timed: bool,
     /// The process, which is stopped in the loop.
     pub process: Inferior,
     /// The id of the thread.
@@ -135,6 +140,9 @@ struct Period {
 pub(crate) struct Busy {
     period: Period,
     most: Work,
+    /// The parked threads that are alone in their memory, each with the time since which it is in its loop.
+    lone_spinners: BTreeMap<usize, u64>,
+    first_spin: Option<u64>,
     /// The thread that is in an endless loop.
     found: Option<(usize, LoopSymptom, Position)>,
 }
@@ -206,7 +214,11 @@ impl<W: World> Machine<W> {
     #[must_use]
     pub fn is_suspected_of_looping(&self) -> bool {
         let (period, limit) = (&self.busy.period, self.world.settings().reading_limit);
-        period.closed_for > CLOSED.after.0 || period.clock_loops.values().any(|it| it.readings > limit)
+        // A signal may interrupt a loop again and again, and must not keep the run going for ever.
+        let is_recent =
+            self.busy.first_spin.is_some_and(|since| (self.now - since) / 2 <= self.world.settings().compute_limit.0);
+        let is_parked = is_recent && self.busy.lone_spinners.keys().any(|&thread| self.is_parked(thread));
+        is_parked || period.closed_for > CLOSED.after.0 || period.clock_loops.values().any(|it| it.readings > limit)
     }
 
     /// The loop that has ended the last turn with an error, if that was the reason.
@@ -217,6 +229,7 @@ impl<W: World> Machine<W> {
         let running = matches!(symptom, LoopSymptom::Computes(_)).then_some(index);
         Some(EndlessLoop {
             symptom,
+            is_timed: running.is_some() && thread.spins_at.is_none(),
             process: self.inferior(thread.process, running),
             thread: thread.id,
             at,
@@ -314,6 +327,28 @@ impl<W: World> Machine<W> {
         let start = loops.values().map(|it| it.start).min().filter(|_| loops.contains_key(&thread));
         let symptom = LoopSymptom::Computes(self.world.settings().compute_limit);
         self.end_in_loop(thread, symptom, start.unwrap_or(self.position()));
+    }
+
+    fn is_parked(&self, thread: usize) -> bool {
+        let thread = &self.threads[thread];
+        thread.spins_at.is_some() && thread.state != State::Gone && !thread.is_held
+    }
+
+    /// A thread has been parked in a loop, which it may have been in before.
+    pub(super) fn note_parked(&mut self, thread: usize, is_new_loop: bool) {
+        let (process, Settings { may_spin, compute_limit, .. }) = (self.process(thread), self.world.settings());
+        let sharers = self.processes.iter().filter(|it| it.memory == process.memory).flat_map(|it| &it.threads);
+        let is_alone = process.threads.len() == 1 && sharers.count() == 1 && process.views.is_empty();
+        self.busy.most.has_spun |= is_alone;
+        if !is_alone || may_spin {
+            self.busy.lone_spinners.remove(&thread);
+        } else if is_new_loop || !self.busy.lone_spinners.contains_key(&thread) {
+            self.busy.lone_spinners.insert(thread, self.now);
+            self.busy.first_spin.get_or_insert(self.now);
+            self.scheduler.schedule(self.now.saturating_add(compute_limit.0), Event::Tick);
+        } else if self.now - self.busy.lone_spinners[&thread] >= compute_limit.0 {
+            self.end_in_loop(thread, LoopSymptom::Computes(compute_limit), self.position());
+        }
     }
 
     fn end_in_loop(&mut self, thread: usize, symptom: LoopSymptom, position: Position) {

@@ -44,6 +44,8 @@ pub struct Settings<'a> {
     pub work_limit: u64,
     /// How often in a row a thread may read a clock before its processor time counts towards the `compute_limit`.
     pub reading_limit: u64,
+    /// Whether a process may stay in a loop that only a signal can end.
+    pub may_spin: bool,
     /// The numbers of system calls, each with the result that the user has fixed for it. A negative result is an error.
     pub fixed_results: &'a [(i64, i64)],
     /// How much real processor time a thread may use between two system calls. Beyond it, the run ends with an error.
@@ -63,6 +65,7 @@ impl Default for Settings<'_> {
             may_stay_busy: false,
             work_limit: WORK_LIMIT,
             reading_limit: 0,
+            may_spin: true,
             fixed_results: &[],
             compute_limit: COMPUTE_LIMIT,
             timer_slack: TIMER_SLACK,
