@@ -122,13 +122,13 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub work_limit: Option<u64>,
     /// How often in a row a thread may read a clock before its processor time counts towards `compute_limit`. Default:
-    /// ten times the most in the trial run. The trial run itself may read 100000 times.
+    /// ten times the most in the trial run, or 0 without one. The trial run itself may read 100000 times.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reading_limit: Option<u64>,
     /// Whether a process may stay in a loop that only a signal can end, such as `while True: pass`, for more virtual
-    /// time than `compute_limit`. By default, it may only if the trial run has such a loop.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub may_spin: bool,
+    /// time than `compute_limit`. By default it may, unless a trial run has had no such loop.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub may_spin: Option<bool>,
     /// The time that is added to every sleep and every wait with a timeout, like Linux's `timerslack_ns`, from 1ns to
     /// 1s. A larger value speeds up runs of a program that polls with very short sleeps. Default: 50us.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -322,7 +322,7 @@ impl Default for Settings {
             compute_limit: None,
             work_limit: None,
             reading_limit: None,
-            may_spin: false,
+            may_spin: None,
             timer_slack: None,
             strace: false,
             shortcuts: true,

@@ -212,7 +212,7 @@ impl Builder<'_> {
             compute_limit: settings.compute_limit,
             work_limit: settings.work_limit,
             reading_limit: settings.reading_limit,
-            may_spin: settings.may_spin,
+            may_spin: settings.may_spin.unwrap_or(true),
             limits: kernel_settings::limits(settings.limits.unwrap_or_default())?,
             is_traced: settings.strace,
         })

@@ -144,7 +144,7 @@ impl Server {
         self.deliver(from, segment);
     }
 
-    /// The same in a turn that has begun.
+    /// Delivers a segment in a turn that has already begun.
     pub(crate) fn deliver(&mut self, from: NodeId, segment: Segment) {
         let world = &self.machine.world;
         if world.faults.conditions.paused.is_some() {

@@ -70,8 +70,8 @@ fn a_run_waits_to_see_whether_the_loop_of_a_service_ends() {
 }
 
 #[test]
-fn a_loop_that_repeats_one_state_is_a_finding_unless_the_trial_run_has_one() {
-    for (before_kill, code) in [("sleep 999", 3), ("./spin", 0)] {
+fn a_loop_that_repeats_one_state_is_a_finding_unless_the_trial_run_has_one_or_an_alarm_is_pending() {
+    for (before_kill, alarm, code) in [("sleep 999", 0, 3), ("./spin", 0, 0), ("sleep 999", 999, 0)] {
         let compose = format!(
             "services:
   db: {{command: sh -c 'test -e /tmp/old && exec ./spin; touch /tmp/old; {before_kill}'}}
@@ -79,7 +79,8 @@ fn a_loop_that_repeats_one_state_is_a_finding_unless_the_trial_run_has_one() {
 x-seedstorm: {{faults: {{timeline: [{{id: f, at: 1s, kind: {{kill: {{}}}}, who: db, lasts: 1ms}}]}}}}"
         );
         let lab = project(&compose, &[]);
-        if !crate::programs::compile(&lab, "spin", "int main(void) { for (;;) {} }", &[]) {
+        let source = format!("#include <unistd.h>\nint main(void) {{ alarm({alarm}); for (;;) {{}} }}");
+        if !crate::programs::compile(&lab, "spin", &source, &[]) {
             return;
         }
         let said = expect(&lab, code, "run compose.yaml");

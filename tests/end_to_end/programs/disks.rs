@@ -28,6 +28,29 @@ fn a_replay_imposes_the_order_unless_a_file_has_changed() {
 }
 
 #[test]
+fn a_deleted_source_makes_its_directory_newer_than_the_build() {
+    let project = application("services: {test: {command: /bin/sh -c 'test sources -nt built'}}");
+    write_at(&project, [1, 2]);
+    std::fs::create_dir(project.path("sources")).unwrap();
+    std::fs::rename(project.path("source"), project.path("sources/a")).unwrap();
+    File::open(project.path("sources")).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(1)).unwrap();
+    Run::of(&project, Exit::Safety, "--faults none");
+    std::fs::remove_file(project.path("sources/a")).unwrap();
+    Run::of(&project, Exit::Holds, "--faults none");
+}
+
+#[test]
+fn a_source_that_is_added_before_a_replay_is_newer_than_the_build() {
+    let project = application("services: {test: {command: /bin/sh -c 'test source -nt built || test fix -nt built'}}");
+    write_at(&project, [1, 2]);
+    Run::of(&project, Exit::Safety, "--faults none --out old.json");
+    project.write("fix", "");
+    File::open(project.path("fix")).unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(4_000_000_000)).unwrap();
+    let replay = project.json(Exit::Nondeterministic, "replay old.json");
+    assert_ne!(text(&replay["outcome"]["ending"]), "safety");
+}
+
+#[test]
 fn copying_or_changing_a_mounted_file_gives_one_digest_for_every_order() {
     let project = application(
         "services: {test: {command: /bin/sh -ec 'cp -p source /tmp; echo >>built; test built -nt source'}}",

@@ -74,7 +74,7 @@ impl LoopLimits {
     pub(super) fn apply(self, settings: &mut Settings) {
         settings.work_limit = settings.work_limit.or(self.work);
         settings.reading_limit = settings.reading_limit.or(self.readings);
-        settings.may_spin |= self.may_spin;
+        settings.may_spin.get_or_insert(self.may_spin);
     }
 }
 

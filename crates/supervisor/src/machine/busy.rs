@@ -104,6 +104,16 @@ struct ClockLoop {
     last_count: Option<(libc::pid_t, i64)>,
 }
 
+/// A parked thread is checked at intervals, so that a pause of the machine counts as at most one of them.
+#[derive(Clone, Copy, Default)]
+struct Spinner {
+    checks: u64,
+    next_check: u64,
+}
+
+/// The number of such intervals in the `compute_limit`.
+const SPIN_INTERVALS: u64 = 10;
+
 /// What threads have done in the current time slice.
 #[derive(Clone, Default)]
 struct Slice {
@@ -140,8 +150,8 @@ struct Period {
 pub(crate) struct Busy {
     period: Period,
     most: Work,
-    /// The parked threads that are alone in their memory, each with the time since which it is in its loop.
-    lone_spinners: BTreeMap<usize, u64>,
+    /// The parked threads that are alone in their memory, and that wait for no alarm.
+    lone_spinners: BTreeMap<usize, Spinner>,
     first_spin: Option<u64>,
     /// The thread that is in an endless loop.
     found: Option<(usize, LoopSymptom, Position)>,
@@ -336,19 +346,29 @@ impl<W: World> Machine<W> {
 
     /// A thread has been parked in a loop, which it may have been in before.
     pub(super) fn note_parked(&mut self, thread: usize, is_new_loop: bool) {
-        let (process, Settings { may_spin, compute_limit, .. }) = (self.process(thread), self.world.settings());
+        let Settings { may_spin, may_stay_busy, compute_limit, .. } = self.world.settings();
+        let process = self.process(thread);
         let sharers = self.processes.iter().filter(|it| it.memory == process.memory).flat_map(|it| &it.threads);
         let is_alone = process.threads.len() == 1 && sharers.count() == 1 && process.views.is_empty();
+        let is_suspect = is_alone && !may_spin && !may_stay_busy && !process.has_pending_alarm(self.now);
         self.busy.most.has_spun |= is_alone;
-        if !is_alone || may_spin {
+        if is_new_loop || !is_suspect {
             self.busy.lone_spinners.remove(&thread);
-        } else if is_new_loop || !self.busy.lone_spinners.contains_key(&thread) {
-            self.busy.lone_spinners.insert(thread, self.now);
-            self.busy.first_spin.get_or_insert(self.now);
-            self.scheduler.schedule(self.now.saturating_add(compute_limit.0), Event::Tick);
-        } else if self.now - self.busy.lone_spinners[&thread] >= compute_limit.0 {
-            self.end_in_loop(thread, LoopSymptom::Computes(compute_limit), self.position());
         }
+        if !is_suspect {
+            return;
+        }
+        self.busy.first_spin.get_or_insert(self.now);
+        let spinner = self.busy.lone_spinners.entry(thread).or_default();
+        if self.now < spinner.next_check {
+            return;
+        }
+        if spinner.checks == SPIN_INTERVALS {
+            return self.end_in_loop(thread, LoopSymptom::Computes(compute_limit), self.position());
+        }
+        spinner.checks += 1;
+        spinner.next_check = self.now.saturating_add(compute_limit.0.div_ceil(SPIN_INTERVALS));
+        self.scheduler.schedule(spinner.next_check, Event::Tick);
     }
 
     fn end_in_loop(&mut self, thread: usize, symptom: LoopSymptom, position: Position) {

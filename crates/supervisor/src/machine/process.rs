@@ -163,6 +163,12 @@ pub(crate) struct Process {
 }
 
 impl Process {
+    /// Whether a timer that expires only once is still running.
+    pub(super) fn has_pending_alarm(&self, now: u64) -> bool {
+        let mut alarms = self.timers.values().map(|timer| timer.alarm).chain([self.alarm]);
+        alarms.any(|alarm| alarm.every == 0 && alarm.at > now)
+    }
+
     /// A process that the machine starts, as the leader of a new session.
     pub(super) fn new((real, id, index): (pid_t, u32, usize), program: String, started_at: u64) -> Self {
         Self {

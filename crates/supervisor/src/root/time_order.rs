@@ -51,29 +51,48 @@ pub struct RecordedOrder {
 type ContentCheck = dyn Fn(&str, &Path) -> bool + Send;
 
 impl RecordedOrder {
-    /// Whether all of its files are unchanged. Otherwise it could make a stale build look fresh.
-    fn applies(&self, mounts: &[Mount]) -> bool {
-        self.positions
-            .keys()
-            .all(|name| file_named(mounts, name).is_some_and(|file| file.is_dir() || (self.is_unchanged)(name, &file)))
+    /// Where the order ends. Returns `None` if one of its files has changed, because the order could then make a stale
+    /// build look fresh.
+    fn end(&self, mounts: &[Mount]) -> Option<End> {
+        let mut time = RealTime::default();
+        // The files of Git differ in every clone.
+        for name in self.positions.keys().filter(|name| !name.split('/').any(|part| part == ".git")) {
+            let file = file_named(mounts, name)?;
+            let status = fs::symlink_metadata(&file).ok()?;
+            if !status.is_dir() {
+                time = (self.is_unchanged)(name, &file).then(|| time.max(real_time(&status)))?;
+            }
+        }
+        Some(End { position: *self.positions.values().max()?, time })
     }
+}
+
+/// The greatest recorded position, and the newest real time of a recorded file.
+struct End {
+    position: u64,
+    time: RealTime,
 }
 
 struct Imposed {
     order: RecordedOrder,
-    applies: Option<bool>,
+    end: OnceLock<Option<End>>,
 }
 
-/// Gives mounted files their recorded positions, unless one of them has changed. All other files count as older, so
-/// that they are rebuilt.
+/// Gives mounted files their recorded positions, unless one of them has changed. Another file counts as newer if it
+/// really is newer than all of them, like an added source. Otherwise it counts as older, so that it is rebuilt.
 pub fn impose_time_order(order: RecordedOrder) {
-    *IMPOSED.lock().unwrap_or_else(PoisonError::into_inner) = Some(Imposed { order, applies: None });
+    *IMPOSED.lock().unwrap_or_else(PoisonError::into_inner) = Some(Imposed { order, end: OnceLock::new() });
 }
 
-fn imposed_position(mounts: &[Mount], name: &str) -> Option<u64> {
-    let mut imposed = IMPOSED.lock().unwrap_or_else(PoisonError::into_inner);
-    let Imposed { order, applies } = imposed.as_mut()?;
-    applies.get_or_insert_with(|| order.applies(mounts)).then(|| order.positions.get(name).copied().unwrap_or(0))
+fn imposed_position(mounts: &[Mount], name: &str, time: RealTime, current: impl Fn() -> Option<u64>) -> Option<u64> {
+    let imposed = IMPOSED.lock().unwrap_or_else(PoisonError::into_inner);
+    let Imposed { order, end } = imposed.as_ref()?;
+    let end = end.get_or_init(|| order.end(mounts)).as_ref()?;
+    match order.positions.get(name) {
+        Some(&position) => Some(position),
+        None if time > end.time => Some(end.position.saturating_add(current()?)),
+        None => Some(0),
+    }
 }
 
 fn real_time(status: &Metadata) -> RealTime {
@@ -88,8 +107,7 @@ fn is_large_tree(directory: &Path) -> bool {
 struct Scan {
     /// The distinct times of the files, in ascending order.
     times: Vec<RealTime>,
-    /// The time of each file outside of large trees, which a change during a gate must not move. A directory has the
-    /// time of its newest file, because seedstorm's own output changes the real one.
+    /// The time of each file and directory outside of large trees, which a change during a gate must not move.
     by_path: BTreeMap<PathBuf, RealTime>,
     /// The large trees that were left out.
     skipped: BTreeSet<PathBuf>,
@@ -103,6 +121,7 @@ impl Scan {
 
     fn of(roots: &BTreeSet<PathBuf>, skips_large_trees: bool) -> Self {
         let mut scan = Self::default();
+        let working_directory = std::env::current_dir().unwrap_or_default();
         let mut left: VecDeque<PathBuf> = roots.iter().cloned().collect();
         for root in roots {
             if let Some(status) = fs::metadata(root).ok().filter(Metadata::is_file) {
@@ -119,17 +138,24 @@ impl Scan {
                 scan.skipped.insert(directory);
                 continue;
             }
+            let (mut gets_output, mut newest) = (directory == working_directory, None);
             for entry in fs::read_dir(&directory).into_iter().flatten().flatten() {
                 let Ok(status) = entry.metadata() else { continue };
+                let is_output = skips_large_trees && is_own_output(&entry.path());
+                gets_output |= is_output;
                 if status.is_dir() {
                     left.extend(Some(entry.path()).filter(|path| !roots.contains(path)));
                 } else if !skips_large_trees {
                     scan.times.push(real_time(&status));
-                } else if !is_own_output(&entry.path()) {
+                } else if !is_output {
                     scan.add(entry.path(), real_time(&status));
-                    let newest = scan.by_path.entry(directory.clone()).or_default();
-                    *newest = real_time(&status).max(*newest);
+                    newest = newest.max(Some(real_time(&status)));
                 }
+            }
+            if skips_large_trees {
+                // seedstorm's own output changes the real time of a directory, even between two runs.
+                let time = if gets_output { newest } else { fs::metadata(&directory).ok().as_ref().map(real_time) };
+                scan.by_path.extend(time.map(|time| (directory, time)));
             }
         }
         scan.times.sort_unstable();
@@ -166,8 +192,8 @@ impl TimeOrder {
         };
         let previous = ordinary.times[..older].last();
         let start = older as u64 * STEP;
-        if ordinary.skipped.contains(file) {
-            // The time of the tree itself is not worth a scan. In doubt it is newer than what was built from it.
+        if !is_in_large_tree || ordinary.skipped.contains(file) {
+            // The time of this directory is not worth a scan. In doubt it is newer than what was built from it.
             return Some(start + STEP - 1);
         }
         let times = &self.in_large_trees.get_or_init(|| Scan::of(&ordinary.skipped, false)).times;
@@ -208,7 +234,8 @@ pub(super) fn place(mounts: &[Mount], on_host: PathBuf) -> Option<OrderedFile> {
     if status.is_dir() && mounts.iter().any(|it| it.source == on_host) {
         return None;
     }
-    let position = imposed_position(mounts, &name).or_else(|| TimeOrder::of(mounts).position(&on_host, &status))?;
+    let current = || TimeOrder::of(mounts).position(&on_host, &status);
+    let position = imposed_position(mounts, &name, real_time(&status), current).or_else(current)?;
     Some(OrderedFile { name, on_host, position })
 }
 
