@@ -116,7 +116,7 @@ impl<W: World> Machine<W> {
         self.stat_of(thread, (&found, &node))
     }
 
-    /// What a program is told about a file. Only here does the time of a mounted file become an input of the run.
+    /// The status that a program sees. Only here does the time of a mounted file become an input of the run.
     fn reported_stat(&mut self, thread: usize, target: Target) -> Result<Stat, Errno> {
         let (found, node) = self.locate_target(thread, target)?;
         let mut stat = self.stat_of(thread, (&found, &node))?;
