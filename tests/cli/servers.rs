@@ -141,8 +141,8 @@ fn programs_with_tls_repeat() {
 #[test]
 fn each_invariant_of_raft_finds_a_bug_of_etcd() {
     breaks("etcd", "new-cluster", 0..4, "election_safety");
-    breaks("etcd", "no-fsync", 27..40, "monotone_terms");
-    breaks("etcd-power", "no-fsync", 14..30, "log_matching");
+    breaks("etcd", "no-fsync", 37..50, "monotone_terms");
+    breaks("etcd-power", "no-fsync", 40..56, "log_matching");
 }
 
 #[test]
