@@ -9,12 +9,17 @@ mod identity;
 mod images;
 mod init;
 mod input;
+mod keys;
 mod linux;
 mod loops;
+mod networks;
+mod readiness;
+mod secrets;
 mod services;
 pub(crate) mod stories;
 mod templates;
 mod tests;
+mod traffic;
 mod visits;
 mod volumes;
 

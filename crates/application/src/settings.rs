@@ -3,7 +3,9 @@
 //! The comments on the fields are also the reference in the guide.
 
 mod clients;
+mod image;
 mod kernel;
+mod network;
 mod parts;
 mod service;
 
@@ -15,14 +17,13 @@ use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
 pub use clients::{ClientKind, HttpRequests, Sql, Status};
+pub use image::*;
 pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
+pub use network::*;
 #[cfg(feature = "schema")]
 use parts::FileText;
 pub use parts::{Parts, joined, texts};
-pub use service::{
-    BindMount, Dependency, FaultLevel, Healthcheck, ImageBuild, ImageDigests, RestartPolicy, SharedVolume, TEMPLATES,
-    Test, When,
-};
+pub use service::{BindMount, Dependency, FaultLevel, Healthcheck, RestartPolicy, SharedVolume, TEMPLATES, Test, When};
 
 /// The settings under `params`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -268,6 +269,15 @@ pub struct Settings {
     /// Additional entries for `/etc/hosts`, as a map from host name to IPv4 address.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub extra_hosts: BTreeMap<String, Ipv4Addr>,
+    /// Host names that resolve to the simulated host, as `host-gateway` does in Docker.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub host_gateway: Vec<String>,
+    /// The ports that the machine publishes on the simulated host, such as `[{"published": 8080, "target": 80}]`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub published_ports: Vec<PublishedPort>,
+    /// Whose `localhost` the machine shares: "host", or `{"service": "db"}` for another group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub network_mode: Option<NetworkMode>,
     /// Volumes that this machine shares with other machines, such as `[{"name": "uploads", "target": "/srv/uploads"}]`.
     /// Power failures do not affect a shared volume.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -282,10 +292,13 @@ pub struct Settings {
     /// A command line that replaces the `ENTRYPOINT` of the image. The image's `CMD` is then ignored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entrypoint: Option<String>,
-    /// Builds `image` with Docker, Podman or buildah. It takes the build `context`, and optionally `dockerfile`,
-    /// `target` and `args`.
+    /// Builds `image` with Docker, Podman or buildah. It takes the build `context`, and optionally further keys of
+    /// `build` in a Compose file, such as `dockerfile`, `target` and `args`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build: Option<ImageBuild>,
+    /// When `image` is pulled or built, with the values of `pull_policy` in a Compose file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pull_policy: Option<PullPolicy>,
     /// Where to get images from, as a map from an image, a repository or a registry to its source, such as
     /// `{"docker.io": "mirror.example.com", "api": "docker-archive:api.tar"}`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -359,11 +372,15 @@ impl Default for Settings {
             address: None,
             networks: BTreeMap::new(),
             extra_hosts: BTreeMap::new(),
+            host_gateway: Vec::new(),
+            published_ports: Vec::new(),
+            network_mode: None,
             shared_volumes: Vec::new(),
             group_add: Vec::new(),
             image: None,
             entrypoint: None,
             build: None,
+            pull_policy: None,
             image_sources: BTreeMap::new(),
             image_digests: BTreeMap::new(),
         }

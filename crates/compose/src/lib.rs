@@ -4,6 +4,7 @@
 //! `extends`, merges the files, and then checks types and references. [`yaml::parse`] reads any other YAML file.
 //! [`translate`] turns a project into a scenario.
 
+mod build;
 mod documents;
 mod dotenv;
 mod environment;
@@ -35,8 +36,10 @@ mod variables;
 mod words;
 pub mod yaml;
 
+pub use build::Build;
 pub use keys::{IGNORED, SUPPORTED, UNSUPPORTED};
-pub use model::{Attachment, Build, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
+pub use lifecycle::Healthcheck;
+pub use model::{Attachment, Dependency, Mount, Options, Project, Service, Source};
 pub use place::{Error, Place, Places};
 pub use project::{FILE_NAMES, load};
 pub use proposal::{POSTGRES_SCRIPT, Proposal};

@@ -6,8 +6,23 @@ use seedstorm_application::settings::{Dependency as Condition, RestartPolicy};
 use seedstorm_base::time::Span;
 
 use crate::field::Field;
-use crate::model::{Dependency, Healthcheck};
+use crate::model::Dependency;
 use crate::words;
+
+/// A health check, with Docker's defaults filled in.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Healthcheck {
+    /// The program and its arguments. A shell command becomes `["/bin/sh", "-c", text]`.
+    pub command: Vec<String>,
+    /// The time between checks.
+    pub interval: Span,
+    /// The time after which a check fails.
+    pub timeout: Span,
+    /// How many consecutive failures make the service unhealthy.
+    pub retries: u32,
+    /// The time after the start during which failures do not count.
+    pub start_period: Span,
+}
 
 /// Reads `command` or `entrypoint`.
 pub(crate) fn command(service: &Field, name: &str) -> Option<Vec<String>> {

@@ -1,16 +1,16 @@
 //! Translates one service into the settings of its group of nodes.
 
+mod image;
+mod lifecycle;
 mod mounts;
+mod network;
 mod overrides;
 
-use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
-
 use seedstorm_application::roles::is_ambiguous;
-use seedstorm_application::settings::{Healthcheck, ImageBuild, RestartPolicy, Settings, When};
+use seedstorm_application::settings::{Settings, When};
 use seedstorm_application::stored;
 
-use crate::model::{Build, Project, Service};
+use crate::model::{Project, Service};
 use crate::settings::{AllOverrides, Key, Overrides, Setting};
 use crate::translation::Translation;
 use overrides::command_text;
@@ -126,98 +126,6 @@ impl<'a> Machine<'a> {
         } else {
             self.fail("", "expected a `command`, here or under `x-seedstorm`");
         }
-    }
-
-    fn add_image(&mut self) {
-        let service = self.service;
-        match &service.image {
-            Some(image) => self.set("image", |settings| settings.image = Some(image.clone())),
-            None => {
-                let image = format!("{}-{}", self.project.name, self.name).to_lowercase();
-                self.set("build", |settings| settings.image = Some(image));
-            }
-        }
-        // One service may build the image that others use.
-        let mut others = self.project.services.values().filter(|it| it.image.is_some() && it.image == service.image);
-        let build = service.build.as_ref().or_else(|| others.find_map(|other| other.build.as_ref()));
-        if let Some(Build { context, dockerfile, target, args }) = build.cloned() {
-            let args = args.into_iter().map(|(name, value)| (name, Some(value))).collect();
-            self.set("build", |settings| settings.build = Some(ImageBuild { context, dockerfile, target, args }));
-        }
-        if let Some(words) = &service.entrypoint {
-            let entrypoint = self.join("entrypoint", words);
-            self.set("entrypoint", |settings| settings.entrypoint = Some(entrypoint));
-        }
-        if let Some(words) = &service.command {
-            let command = self.join("command", words);
-            self.set("command", |settings| settings.command = command);
-        }
-        self.set("working_dir", |settings| settings.working_dir.clone_from(&service.working_dir));
-        self.set("user", |settings| settings.user.clone_from(&service.user));
-        self.set("group_add", |settings| settings.group_add.clone_from(&service.group_add));
-        let is_stated = |key: &str| self.project.places.has(&format!("services.{}.healthcheck.{key}", self.name));
-        if service.healthcheck.is_none() && (is_stated("test") || is_stated("disable")) {
-            self.out.add_settings(self.name, stored::without_healthcheck(), &self.key("healthcheck"), false);
-        }
-    }
-
-    fn add_lifecycle(&mut self) {
-        let service = self.service;
-        let awaited = service.depends_on.iter().filter(|(name, _)| self.out.running.contains(*name));
-        let depends_on = awaited.map(|(name, dependency)| (name.clone(), dependency.condition)).collect();
-        self.set_mapping("depends_on", |settings| settings.depends_on = depends_on);
-        if let Some(check) = &service.healthcheck {
-            let command = self.join("healthcheck", &check.command);
-            let check = Healthcheck::of_docker(
-                command,
-                check.interval,
-                check.timeout,
-                check.retries.into(),
-                check.start_period,
-            );
-            self.set("healthcheck", |settings| settings.healthcheck = Some(check));
-        }
-        if service.restart != RestartPolicy::Never {
-            self.set("restart", |settings| settings.restart = Some(service.restart));
-        }
-        self.set("stop_signal", |settings| settings.stop_signal.clone_from(&service.stop_signal));
-        self.set("stop_grace_period", |settings| settings.stop_grace_period = service.stop_grace_period);
-    }
-
-    fn add_names(&mut self) {
-        let service = self.service;
-        let links = self.project.services.values().flat_map(|other| &other.links);
-        let aliases = links.filter(|(_, target)| *target == self.name).map(|(alias, _)| alias);
-        let names = service.container_name.iter().chain(aliases).filter(|name| *name != self.name).cloned().collect();
-        self.set("container_name", |settings| settings.names = names);
-        self.set("hostname", |settings| settings.hostname.clone_from(&service.hostname));
-
-        let mut networks: BTreeMap<String, Vec<String>> =
-            service.networks.iter().map(|(name, attachment)| (name.clone(), attachment.aliases.clone())).collect();
-        if networks.is_empty() {
-            networks.insert(format!("only {}", self.name), Vec::new());
-        }
-        self.set("networks", |settings| settings.networks = networks);
-        let addresses = service.networks.iter().filter_map(|(name, it)| Some((name, it.ipv4_address.as_ref()?)));
-        for (number, (network, address)) in addresses.enumerate() {
-            let key = format!("networks.{network}.ipv4_address");
-            match address.parse() {
-                _ if number > 0 => self.fail(&key, "a machine has only one address; remove this one"),
-                Ok(address) => self.set(&key, |settings| settings.address = Some(address)),
-                Err(_) => self.fail(&key, "expected an IPv4 address, such as 10.1.0.2"),
-            }
-        }
-
-        let mut extra_hosts: BTreeMap<String, Ipv4Addr> = BTreeMap::new();
-        for (name, address) in &service.extra_hosts {
-            if let Ok(address) = address.parse() {
-                extra_hosts.insert(name.clone(), address);
-            } else {
-                let message = format!("{name} is left out, because {address} is not an IPv4 address");
-                self.out.note(&self.key("extra_hosts"), message);
-            }
-        }
-        self.set("extra_hosts", |settings| settings.extra_hosts = extra_hosts);
     }
 
     /// Adds the user and the groups of a service that runs an installed program.

@@ -6,10 +6,12 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use seedstorm_application::settings::{Dependency as Condition, RestartPolicy};
+use seedstorm_application::settings::{Dependency as Condition, NetworkMode, PublishedPort, PullPolicy, RestartPolicy};
 use seedstorm_base::time::Span;
 use serde_json::Value;
 
+use crate::build::Build;
+use crate::lifecycle::Healthcheck;
 use crate::place::{Error, Places};
 
 /// What a project depends on besides its files.
@@ -49,6 +51,8 @@ pub struct Service {
     pub image: Option<String>,
     /// How its image is built.
     pub build: Option<Build>,
+    /// When its image is pulled or built.
+    pub pull_policy: Option<PullPolicy>,
     /// The arguments that replace the image's `CMD`.
     pub command: Option<Vec<String>>,
     /// The arguments that replace the image's `ENTRYPOINT`.
@@ -63,7 +67,7 @@ pub struct Service {
     pub group_add: Vec<String>,
     /// The services that it waits for, including those that `links`, `volumes_from` and `service:NAME` imply.
     pub depends_on: BTreeMap<String, Dependency>,
-    /// Its health check, unless that is absent, disabled or has no `test`.
+    /// The key `healthcheck`.
     pub healthcheck: Option<Healthcheck>,
     /// What happens when its program exits.
     pub restart: RestartPolicy,
@@ -83,6 +87,10 @@ pub struct Service {
     pub container_name: Option<String>,
     /// Its networks: `default` if it names none, and none for `network_mode: none`.
     pub networks: BTreeMap<String, Attachment>,
+    /// The ports that it publishes on the host.
+    pub ports: Vec<PublishedPort>,
+    /// The network stack that it shares.
+    pub network_mode: Option<NetworkMode>,
     /// The service that each alias in `links` stands for.
     pub links: BTreeMap<String, String>,
     /// Names and addresses for its `/etc/hosts`.
@@ -109,19 +117,6 @@ impl Service {
     }
 }
 
-/// The key `build`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Build {
-    /// A host path or a URL.
-    pub context: String,
-    /// The path of the Dockerfile, relative to the context.
-    pub dockerfile: Option<String>,
-    /// The stage to build, instead of the last one.
-    pub target: Option<String>,
-    /// The values of the Dockerfile's arguments.
-    pub args: BTreeMap<String, String>,
-}
-
 /// An entry of `depends_on`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Dependency {
@@ -129,21 +124,6 @@ pub struct Dependency {
     pub condition: Condition,
     /// Whether the service cannot start without it.
     pub is_required: bool,
-}
-
-/// A health check, with Docker's defaults filled in.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Healthcheck {
-    /// The program and its arguments. A shell command becomes `["/bin/sh", "-c", text]`.
-    pub command: Vec<String>,
-    /// The time between checks.
-    pub interval: Span,
-    /// The time after which a check fails.
-    pub timeout: Span,
-    /// How many consecutive failures make the service unhealthy.
-    pub retries: u32,
-    /// The time after the start during which failures do not count.
-    pub start_period: Span,
 }
 
 /// How a service joins a network.

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
+use seedstorm_application::settings::{NetworkMode, PublishedPort};
+
 use crate::field::Field;
 use crate::model::Attachment;
 use crate::place::Error;
@@ -84,4 +86,12 @@ pub(crate) fn extra_hosts(service: &Field) -> Vec<(String, String)> {
         }
     }
     hosts
+}
+
+pub(crate) fn ports(_service: &Field) -> Vec<PublishedPort> {
+    Vec::new()
+}
+
+pub(crate) fn mode(_service: &Field) -> Option<NetworkMode> {
+    None
 }

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::model::{Build, Service};
+use crate::build::Build;
+use crate::model::Service;
 use crate::translation::Translation;
 
 /// The script that starts an installed PostgreSQL: its name beside the Compose file, and its text.

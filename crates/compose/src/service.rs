@@ -6,15 +6,8 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::field::Field;
-use crate::model::{Build, Service};
-use crate::{documents, environment, keys, lifecycle, mounts, network};
-
-#[rustfmt::skip]
-const BUILD_KEYS: &[&str] = &[
-    "additional_contexts", "args", "cache_from", "cache_to", "context", "dockerfile", "dockerfile_inline",
-    "entitlements", "extra_hosts", "isolation", "labels", "network", "no_cache", "no_cache_filter", "platforms",
-    "privileged", "provenance", "pull", "sbom", "secrets", "shm_size", "ssh", "tags", "target", "ulimits",
-];
+use crate::model::Service;
+use crate::{build, environment, keys, lifecycle, mounts, network};
 
 /// Reads the service `field` of the project `root`. `active_profiles` must be sorted.
 pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profiles: &[String]) -> Service {
@@ -36,7 +29,8 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
         is_active,
         profiles,
         image: field.text_of("image"),
-        build: build(field),
+        build: build::read(field),
+        pull_policy: build::pull_policy(field),
         command: lifecycle::command(field, "command"),
         entrypoint: lifecycle::command(field, "entrypoint"),
         environment: environment::read(field, directory, is_active),
@@ -54,6 +48,8 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
         hostname: field.text_of("hostname"),
         container_name: field.text_of("container_name"),
         networks: network::networks(root, field, &mut unsupported),
+        ports: network::ports(field),
+        network_mode: network::mode(field),
         links: network::links(field),
         extra_hosts: network::extra_hosts(field),
         ulimits: ulimits(field),
@@ -69,29 +65,6 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
 pub(crate) fn settings(parent: &Field) -> Value {
     let Some(field) = parent.get("x-seedstorm") else { return Value::Null };
     field.node.to_json(&field.key).map_err(|error| field.report.error(error)).unwrap_or_default()
-}
-
-fn build(service: &Field) -> Option<Build> {
-    let build = service.get("build")?;
-    build.check_keys(BUILD_KEYS);
-    let context = match build.get("context") {
-        Some(context) if documents::is_remote(context.text()?) => context.text().map(str::to_owned),
-        Some(context) => context.path(),
-        None => Some(build.node.origin.base.clone()),
-    };
-    let of_project = |name: &str| Some((name.to_owned(), build.node.origin.variables.get(name)?.clone()));
-    let args = match build.get("args") {
-        Some(list) if list.is_list() => {
-            let pair = |it: &String| it.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()));
-            list.texts().iter().filter_map(|it| pair(it).or_else(|| of_project(it))).collect()
-        }
-        _ => {
-            let pair = |name: &str, it: Field| Some((name.to_owned(), it.text()?.to_owned()));
-            let entries = build.entries_of("args").into_iter();
-            entries.filter_map(|(name, it)| if it.node.is_null() { of_project(name) } else { pair(name, it) }).collect()
-        }
-    };
-    Some(Build { context: context?, dockerfile: build.text_of("dockerfile"), target: build.text_of("target"), args })
 }
 
 fn ulimits(service: &Field) -> BTreeMap<String, [i64; 2]> {

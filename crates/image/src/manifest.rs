@@ -124,6 +124,7 @@ fn healthcheck(check: &Value) -> Option<ImageHealthcheck> {
         _ => return None,
     };
     let number = |name: &str| check[name].as_u64().unwrap_or(0);
-    let [interval, timeout, start_period] = ["Interval", "Timeout", "StartPeriod"].map(|name| Span(number(name)));
-    Some(ImageHealthcheck { command, interval, timeout, start_period, retries: number("Retries") })
+    let [interval, timeout, start_period, start_interval] =
+        ["Interval", "Timeout", "StartPeriod", "StartInterval"].map(|name| Span(number(name)));
+    Some(ImageHealthcheck { command, interval, timeout, start_period, start_interval, retries: number("Retries") })
 }

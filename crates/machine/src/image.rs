@@ -51,6 +51,8 @@ pub struct ImageHealthcheck {
     pub timeout: Span,
     /// The time after the start during which failures do not count.
     pub start_period: Span,
+    /// The time between checks in that period.
+    pub start_interval: Span,
     /// How many consecutive failures make a container unhealthy.
     pub retries: u64,
 }

@@ -39,6 +39,7 @@ mod environment;
 mod exit;
 mod fact;
 mod full_disks;
+mod healthchecks;
 mod image;
 mod kernel_settings;
 mod loading;

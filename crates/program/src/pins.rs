@@ -2,25 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_application::settings::{Healthcheck, Settings};
+use seedstorm_application::settings::Settings;
 use seedstorm_application::spec::{Application, Role};
 use seedstorm_application::stored;
-use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
-use seedstorm_machine::image::ImageHealthcheck;
 
+use crate::healthchecks;
 use crate::image::{self, without_credentials};
 
 /// Parts of the names of build arguments that are taken for secrets.
 const SECRETS: [&str; 6] = ["TOKEN", "SECRET", "PASS", "KEY", "AUTH", "CREDENTIAL"];
-
-/// The health check of an image. Docker takes zero to mean the default.
-fn healthcheck(check: &ImageHealthcheck) -> Healthcheck {
-    let or_default = |span: Span| if span == Span::ZERO { Span::secs(30) } else { span };
-    let retries = if check.retries == 0 { 3 } else { check.retries };
-    let command = shlex::try_join(check.command.iter().map(String::as_str)).unwrap_or_default();
-    Healthcheck::of_docker(command, or_default(check.interval), or_default(check.timeout), retries, check.start_period)
-}
 
 /// A reproducer does not build, so it needs no secrets for that. A later build takes them from the environment.
 fn remove_secrets(settings: &mut Settings) {
@@ -52,12 +43,8 @@ pub(crate) fn pin_images(scenario: &mut Scenario, application: &mut Application)
         }
     };
     for service in application.services.iter().filter(|service| service.role != Role::Clients) {
-        if let Some(image) = pin(&service.settings, &stored::path_of_image(scenario, &service.group))
-            && let Some(check) = &image.config.healthcheck
-            && !stored::states_healthcheck(scenario, &service.group)
-        {
-            stored::edit_group(scenario, &service.group, |settings| settings.healthcheck = Some(healthcheck(check)))
-                .map_err(|error| vec![error])?;
+        if let Some(image) = pin(&service.settings, &stored::path_of_image(scenario, &service.group)) {
+            healthchecks::inherit(scenario, service, &image).map_err(|error| vec![error])?;
         }
     }
     for name in stored::images_of_upgrades(scenario) {
