@@ -2,13 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::process::os::{Conditions, LookupFault, Moves};
 use seedstorm_model::protocol::ParamError;
 
-use crate::net::{address_after, address_of};
+use crate::net::{HOST, Topology, address_after, address_of};
+
+/// The address of the host in Docker's default network.
+const DOCKER_GATEWAY: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
+/// The name of the host in Docker Desktop. A service may have it instead, to stand in for the host.
+const HOST_NAME: &str = "host.docker.internal";
 
 /// The names and the address of a machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,9 +29,15 @@ pub struct Host {
     pub address: Option<Ipv4Addr>,
     /// Further entries of its own `/etc/hosts`.
     pub extra: Vec<(String, Ipv4Addr)>,
+    /// The names that the simulated host has in that file.
+    pub gateway_names: Vec<String>,
 }
 
 impl Host {
+    fn has_name(&self, wanted: &str) -> bool {
+        self.names.iter().chain(self.networks.values().flatten()).any(|name| name == wanted)
+    }
+
     /// The further names by which another machine finds this one; `None` if it does not find it at all.
     fn aliases_for<'a>(&'a self, other: &'a Self) -> Option<impl Iterator<Item = &'a String>> {
         let shared = || self.networks.iter().filter(|(name, _)| other.networks.contains_key(*name));
@@ -36,7 +48,10 @@ impl Host {
 
 /// All machines of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Hosts(Vec<Host>);
+pub struct Hosts {
+    all: Vec<Host>,
+    topology: Arc<Topology>,
+}
 
 /// Whether a text can be the name of a machine.
 #[must_use]
@@ -65,18 +80,37 @@ impl Hosts {
             let more = of_servers.iter().filter(|_| number == 1).map(|name| Self::filled(name, index));
             Host { names: [format!("{}{index}", group.name)].into_iter().chain(more).collect(), ..Host::default() }
         };
-        Ok(Self(layout.nodes().map(host).collect()))
+        Ok(Self { all: layout.nodes().map(host).collect(), topology: Arc::default() })
     }
 
     /// These machines. If any has a static address, the others get free ones near it.
     #[must_use]
-    pub fn of(mut hosts: Vec<Host>) -> Self {
+    pub fn of(mut hosts: Vec<Host>, topology: Topology) -> Self {
         let taken: Vec<Ipv4Addr> = hosts.iter().filter_map(|host| host.address).collect();
         let near = taken.first().into_iter().flat_map(|first| (first.to_bits() & !0xff)..u32::MAX);
         let mut free =
             near.map(Ipv4Addr::from_bits).filter(|ip| (2..255).contains(&ip.octets()[3]) && !taken.contains(ip));
         hosts.iter_mut().filter(|host| host.address.is_none()).for_each(|host| host.address = free.next());
-        Self(hosts)
+        Self { all: hosts, topology: Arc::new(topology) }
+    }
+
+    /// The shared network stacks and the published ports.
+    #[must_use]
+    pub fn topology(&self) -> Arc<Topology> {
+        Arc::clone(&self.topology)
+    }
+
+    /// The static address of a machine or of the host. The host has Docker's usual one, unless a machine has taken it.
+    fn static_address_of(&self, node: NodeId) -> Option<Ipv4Addr> {
+        if node != HOST {
+            return self.all[node.index()].address;
+        }
+        let is_free = self.all.iter().all(|host| host.address != Some(DOCKER_GATEWAY));
+        (self.topology.has_host && is_free).then_some(DOCKER_GATEWAY)
+    }
+
+    fn nodes_and_host(&self) -> impl Iterator<Item = NodeId> {
+        (0..self.all.len() as u32).map(NodeId).chain([HOST])
     }
 
     /// A name for the machine with this number in its group.
@@ -99,7 +133,7 @@ impl Hosts {
     /// What a machine calls itself.
     #[must_use]
     pub fn name_of(&self, node: NodeId) -> &str {
-        &self.0[node.index()].names[0]
+        &self.all[node.index()].names[0]
     }
 
     /// The addresses of a name; none if no machine has it.
@@ -115,25 +149,29 @@ impl Hosts {
     /// The address that programs see for one of the simulated network.
     #[must_use]
     pub fn static_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
-        let owner = (0..).map(NodeId).zip(&self.0).find(|(node, _)| first_address(*node) == ip);
-        owner.and_then(|(_, host)| host.address).unwrap_or(ip)
+        let owner = self.nodes_and_host().find(|&node| first_address(node) == ip);
+        owner.and_then(|node| self.static_address_of(node)).unwrap_or(ip)
     }
 
     /// The inverse of [`static_address`](Self::static_address).
     #[must_use]
     pub fn network_address(&self, ip: Ipv4Addr) -> Ipv4Addr {
-        let owner = (0..).map(NodeId).zip(&self.0).find(|(_, host)| host.address == Some(ip));
-        match owner.map(|(node, _)| first_address(node)) {
+        let owner = self.nodes_and_host().find(|&node| self.static_address_of(node) == Some(ip));
+        match owner.map(first_address) {
             Some(IpAddr::V4(own)) => own,
             _ => ip,
         }
     }
 
+    /// The address that programs see for a machine or for the host.
+    fn shown_address(&self, node: NodeId, moves: &Moves) -> IpAddr {
+        let owner = self.topology.stack_of(node);
+        let fixed = self.static_address_of(owner).filter(|_| moves.of(owner) == 0);
+        fixed.map_or_else(|| address_after(moves, owner, 0).ip(), IpAddr::V4)
+    }
+
     fn machines(&self, moves: &Moves) -> impl Iterator<Item = (NodeId, IpAddr, &Host)> {
-        (0..).map(NodeId).zip(&self.0).map(|(node, host)| {
-            let fixed = host.address.filter(|_| moves.of(node) == 0);
-            (node, fixed.map_or_else(|| address_after(moves, node, 0).ip(), IpAddr::V4), host)
-        })
+        (0..).map(NodeId).zip(&self.all).map(|(node, host)| (node, self.shown_address(node, moves), host))
     }
 
     /// What the name server of a machine knows, and the machine's `/etc/hosts`, both in the format of that file.
@@ -147,12 +185,23 @@ impl Hosts {
             fault => (&conditions.moves, fault.is_none()),
         };
         let [mut served, mut file] = [String::new(), String::new()];
-        let Some(own) = self.0.get(me.index()) else { return [served, file] };
-        for (name, address) in &own.extra {
-            file += &format!("{address} {name}\n");
+        let Some(own) = self.all.get(me.index()) else { return [served, file] };
+        // A machine in the network stack of another one also resolves the names that this one does.
+        let owner = self.topology.joined.get(&me).and_then(|owner| self.all.get(owner.index()));
+        let gateway = self.shown_address(HOST, moves);
+        for host in [own].into_iter().chain(owner) {
+            for (name, address) in &host.extra {
+                file += &format!("{address} {name}\n");
+            }
+            for name in &host.gateway_names {
+                file += &format!("{gateway} {name}\n");
+            }
+        }
+        if self.topology.has_host && !self.all.iter().any(|host| host.has_name(HOST_NAME)) {
+            served += &format!("{gateway} {HOST_NAME}\n");
         }
         for (node, address, host) in self.machines(moves) {
-            let Some(aliases) = host.aliases_for(own) else { continue };
+            let Some(aliases) = host.aliases_for(own).or_else(|| host.aliases_for(owner?)) else { continue };
             let line = format!("{address} {}", host.names.join(" "));
             if node == me || is_working && conditions.moves.of(node) == 0 {
                 file += &format!("{line}\n");

@@ -17,14 +17,17 @@ mod listing;
 mod options;
 mod outgoing;
 mod round_trip;
+mod routing;
 mod segment;
 mod sites;
 mod socket;
 #[cfg(test)]
 mod tests;
+mod topology;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{self, Debug};
+use std::sync::Arc;
 
 use libc::{EBADF, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, c_int};
 use seedstorm_base::ids::NodeId;
@@ -36,9 +39,11 @@ use connection::{Connection, Ends};
 pub use echo::Icmp;
 pub use held_ports::HeldPorts;
 pub use listing::Listed;
+pub use routing::{BoundPort, BoundPorts};
 pub use segment::Segment;
 use segment::{Link, Progress};
 use socket::{Datagrams, Kind, Socket};
+pub use topology::{Forward, HOST, Topology, Transport};
 
 /// The first descriptor of a simulated socket. All smaller ones are those of the operating system.
 pub const FIRST_DESCRIPTOR: c_int = 1 << 24;
@@ -94,6 +99,9 @@ pub struct Sockets {
     late_answers: Vec<(u64, Segment)>,
     has_bad_lookup: bool,
     moves: Moves,
+    topology: Arc<Topology>,
+    /// What the machines in shared network stacks had bound at the beginning of this turn.
+    pub bound_ports: BoundPorts,
     /// Whether its timers stand still.
     is_frozen: bool,
     /// The ports of connections that have ended, also those of earlier processes.
@@ -152,6 +160,8 @@ impl Sockets {
             late_answers: Vec::new(),
             has_bad_lookup: false,
             moves: Moves::default(),
+            topology: Arc::default(),
+            bound_ports: BoundPorts::default(),
             is_frozen: false,
             held_ports: HeldPorts::default(),
             has_served: false,
@@ -179,7 +189,7 @@ impl Sockets {
         {
             // Never 0, which stands for an unknown token.
             let link = Link { token: draw() as u32 | 1, ..link.reverse() };
-            let (place, is_own) = (self.place_of(from), from == self.me);
+            let (place, is_own) = (self.place_of_peer(from, way), from == self.me);
             return self.receive_open(Ends { peer: from, place, is_own, ports: [here, there], way }, link, progress);
         }
         let Some(connection) = self.connections.get_mut(&key).filter(|connection| connection.owns(from, link)) else {

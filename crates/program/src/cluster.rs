@@ -1,5 +1,7 @@
 //! Gives the services of an application their machines: names in the network, images and shared volumes.
 
+mod topology;
+
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -42,13 +44,8 @@ impl Cluster {
             volume_origins.extend(container::volume_origins(&service.settings).map_err(in_service)?);
         }
         let all_mounts = mounts::all_mounts(&application);
-        Ok(Self {
-            application: Rc::new(application),
-            hosts: Hosts::of(hosts),
-            first_images,
-            volume_origins,
-            all_mounts,
-        })
+        let hosts = Hosts::of(hosts, topology::of(&application)?);
+        Ok(Self { application: Rc::new(application), hosts, first_images, volume_origins, all_mounts })
     }
 }
 
@@ -70,7 +67,12 @@ fn host(application: &Application, service: &Service, shared_names: &[String]) -
     names.dedup();
     let is_other_group = |alias: &String| *alias != service.group && layout.named(alias).is_some();
     let mut aliases = vec![service.group.clone(), service.replica_name(), service.numbered_name()];
+    // The project's name often comes from its directory. Aliases are not in `/etc/hosts`, so only a program that asks
+    // for this name can notice it.
+    let default_name = settings.project_name.as_ref().map(|project| format!("{project}-{}", service.replica_name()));
+    aliases.extend(default_name.filter(|name| is_host_name(name)));
     aliases.retain(|alias| !names.contains(alias) && !is_other_group(alias));
     let extra = settings.extra_hosts.iter().map(|(name, address)| (name.clone(), *address)).collect();
-    Ok(Host { names, aliases, networks: settings.networks.clone(), address: settings.address, extra })
+    let gateway_names = settings.host_gateway.clone();
+    Ok(Host { names, aliases, networks: settings.networks.clone(), address: settings.address, extra, gateway_names })
 }

@@ -5,15 +5,18 @@
 //! machine runs at a time, so all see the same files.
 
 mod replica;
+mod sockets;
 mod start;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_machine::files::{Change, Tree};
-use seedstorm_supervisor::{FileLock, SharedVolume};
+use seedstorm_machine::net::BoundPort;
+use seedstorm_supervisor::{FileLock, SharedVolume, SocketOutput};
 
 pub(crate) use replica::Replica;
+pub(crate) use sockets::{BoundSockets, SharedSockets, SocketNews};
 pub(crate) use start::{Origin, first_content};
 
 /// The path of a volume in its own tree.
@@ -33,12 +36,14 @@ pub(crate) struct Update {
 /// By the names of the volumes.
 pub(crate) type Updates = BTreeMap<String, Update>;
 
-/// What a machine has done to its volumes in a turn.
+/// What a machine has done to its volumes and its shared sockets in a turn.
 #[derive(Clone, Default)]
 pub(crate) struct Published {
     pub(crate) updates: Updates,
     /// Whether it needs a turn when the locks of others change, and when files do.
     pub(crate) waits_for: [bool; 2],
+    pub(crate) ports: Vec<BoundPort>,
+    pub(crate) unix: SocketOutput,
 }
 
 /// A machine that has mounted a volume.
@@ -100,9 +105,10 @@ impl Volume {
 #[derive(Default)]
 pub(crate) struct Volumes {
     by_name: BTreeMap<String, Volume>,
+    pub(crate) sockets: SharedSockets,
     /// The machines that need a turn.
     pub(crate) due: BTreeSet<NodeId>,
-    /// Whether the turn that is running has changed any files.
+    /// Whether the turn that is running has changed any files, or has used a Unix socket of another machine.
     pub(crate) has_changed: bool,
 }
 
@@ -123,8 +129,9 @@ impl Volumes {
         mounted.iter().map(attach).collect()
     }
 
-    /// A machine is down, which releases its locks.
+    /// A machine is down, which releases its locks and closes its sockets.
     pub(crate) fn detach(&mut self, node: NodeId) {
+        self.due.extend(self.sockets.remove(node));
         for volume in self.by_name.values_mut() {
             if volume.users.remove(&node).is_some_and(|user| !user.locks.is_empty()) {
                 self.due.extend(volume.publish(node, Update { changes: Vec::new(), locks: Some(Vec::new()) }));
@@ -146,8 +153,12 @@ impl Volumes {
     }
 
     /// Ends a machine's turn. Returns whether others need one because of it.
-    pub(crate) fn publish(&mut self, node: NodeId, Published { mut updates, waits_for }: Published) -> bool {
-        let mut wakes = false;
+    pub(crate) fn publish(&mut self, node: NodeId, published: Published) -> bool {
+        let Published { mut updates, waits_for, ports, unix } = published;
+        self.has_changed |= !unix.messages.is_empty();
+        let receivers = self.sockets.publish(node, ports, unix);
+        let mut wakes = !receivers.is_empty();
+        self.due.extend(receivers);
         self.has_changed |= updates.values().any(|update| !update.changes.is_empty());
         for (name, volume) in &mut self.by_name {
             volume.users.get_mut(&node).into_iter().for_each(|user| user.waits_for = waits_for);

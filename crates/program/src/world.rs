@@ -23,7 +23,7 @@ use crate::context::Unsupported;
 use crate::draws::Draws;
 use crate::full_disks::FullDisk;
 use crate::log::Log;
-use crate::volumes::Replica;
+use crate::volumes::{BoundSockets, Replica};
 pub(crate) use observer::excerpt;
 pub use observer::{POINT_PREFIX, REPORT_PREFIX};
 use recording::Recording;
@@ -58,6 +58,7 @@ pub(crate) struct NodeWorld {
     pub(crate) sockets: Sockets,
     files: Tree,
     pub(crate) volumes: Replica,
+    pub(crate) shared_sockets: BoundSockets,
     /// What was changed in this turn; of a sync, also its number.
     pub(crate) changes: Vec<(Change, Option<u64>)>,
     /// How many changes there have been since the boot.
@@ -104,6 +105,7 @@ impl NodeWorld {
             sockets: Sockets::new(me, nodes),
             files,
             volumes: Replica::default(),
+            shared_sockets: BoundSockets::default(),
             changes: Vec::new(),
             file_changes: 0,
             synced: BTreeMap::new(),
@@ -130,6 +132,7 @@ impl NodeWorld {
 
     /// Gives the machine its name, and those of all others.
     pub(crate) fn set_names(&mut self, names: Hosts) {
+        self.sockets.set_topology(names.topology());
         (self.name, self.names) = (names.name_of(self.sockets.me()).to_owned(), names);
         self.update_hosts();
     }

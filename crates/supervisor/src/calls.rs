@@ -33,6 +33,7 @@ mod prctl;
 mod process;
 mod procfs;
 mod ptrace;
+mod relays;
 mod reports;
 mod sched;
 mod seals;

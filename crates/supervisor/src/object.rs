@@ -1,6 +1,7 @@
 //! Open file descriptions: the objects that file descriptors refer to.
 
 mod line_discipline;
+pub(crate) mod relay;
 pub(crate) mod terminal;
 pub(crate) mod termios;
 
@@ -12,6 +13,7 @@ use seedstorm_machine::net::FIRST_DESCRIPTOR;
 
 use crate::abi::Fd;
 use crate::guest::Window;
+use relay::Relays;
 use terminal::{Terminal, TerminalEnd};
 
 /// How many bytes a new pipe holds.
@@ -88,6 +90,8 @@ pub(crate) struct Parcel {
     pub(crate) sender: Vec<u8>,
     /// The process, user and group of its sender, if a socket has asked for them or the sender has stated them.
     pub(crate) credentials: Option<[u32; 3]>,
+    /// The relay that has delivered it, if it is from another machine.
+    pub(crate) relay: Option<usize>,
     /// Its other control messages, each with its level and its type.
     pub(crate) control: Vec<((i32, i32), Vec<u8>)>,
 }
@@ -208,7 +212,12 @@ impl Pipe {
             self.inbox.drain(..length - left);
             self.parcels.drain(..count);
             if left > 0 {
-                self.parcels.push_front(Parcel { length: left, credentials: last.credentials, ..Parcel::default() });
+                self.parcels.push_front(Parcel {
+                    length: left,
+                    credentials: last.credentials,
+                    relay: last.relay,
+                    ..Parcel::default()
+                });
             }
         }
         (bytes, last)
@@ -385,6 +394,8 @@ pub(crate) struct FileState {
     pub(crate) flocked: BTreeSet<usize>,
     /// Whether a thread may be waiting for a lock of another machine.
     pub(crate) awaits_foreign_lock: bool,
+    /// The Unix sockets that lead to other machines.
+    pub(crate) relays: Relays,
     /// The inotify objects.
     pub(crate) watchers: Vec<usize>,
     pub(crate) fifos: BTreeMap<FileId, Fifo>,
@@ -420,6 +431,7 @@ impl FileState {
             locked: self.locked.clone(),
             flocked: self.flocked.clone(),
             awaits_foreign_lock: self.awaits_foreign_lock,
+            relays: self.relays.clone(),
             watchers: self.watchers.clone(),
             fifos: self.fifos.clone(),
             seals: self.seals.clone(),

@@ -3,6 +3,7 @@
 
 mod observer;
 mod settings;
+pub(crate) mod shared_sockets;
 
 use std::net::Ipv4Addr;
 
@@ -13,6 +14,7 @@ use seedstorm_machine::net::Sockets;
 
 pub use observer::Observer;
 pub use settings::{COMPUTE_LIMIT, Limits, Settings, TIMER_SLACK, WORK_LIMIT};
+use shared_sockets::SharedSocket;
 
 /// What a lock is on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,6 +103,16 @@ pub trait World: Observer {
     /// Whether another machine has created this file.
     fn is_foreign(&self, _file: FileId) -> bool {
         false
+    }
+
+    /// The number by which all machines know a file, if it is in a shared volume.
+    fn shared_id(&self, _file: FileId) -> Option<u64> {
+        None
+    }
+
+    /// The Unix socket that another machine has bound to a file in a shared volume.
+    fn foreign_socket(&self, _file: FileId) -> Option<SharedSocket> {
+        None
     }
 
     /// The locks that other machines hold on something in a shared volume.

@@ -52,6 +52,9 @@ pub enum Way {
 }
 
 impl Way {
+    pub(super) const ALL: [Self; 4] =
+        [Self::Network, Self::Network6, Self::Loopback(Family::V4), Self::Loopback(Family::V6)];
+
     /// The way to an address.
     pub(super) fn to(ip: IpAddr) -> Self {
         let ip = ip.to_canonical();

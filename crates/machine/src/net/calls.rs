@@ -12,7 +12,9 @@ use seedstorm_base::ids::NodeId;
 use super::address::{Family, Way};
 use super::connection::{Connection, Ends};
 use super::options::{Name, Options};
+use super::routing::Route;
 use super::socket::{Datagrams, Kind, Socket};
+use super::topology::Transport;
 use super::{Answer, EPHEMERAL_PORTS, Failure, Key, Sockets};
 
 /// Largest number of connections that wait at a listener (`somaxconn`).
@@ -66,10 +68,14 @@ impl Sockets {
 
     /// A port that no socket uses.
     pub(super) fn free_port(&mut self, is_stream: bool) -> u16 {
+        let mut tried = 0;
         loop {
             let port = self.next_port;
             self.next_port = if port + 1 == EPHEMERAL_PORTS.end { EPHEMERAL_PORTS.start } else { port + 1 };
-            if self.users(port, is_stream).next().is_none() {
+            tried += 1;
+            // A service may publish the whole range.
+            let is_reserved = tried <= EPHEMERAL_PORTS.len() && self.is_used_by_others(Transport::of(is_stream), port);
+            if !is_reserved && self.users(port, is_stream).next().is_none() {
                 return port;
             }
         }
@@ -93,7 +99,7 @@ impl Sockets {
             Kind::Datagrams(Datagrams { port: None, .. }) => false,
             _ => return Err(EINVAL),
         };
-        if self.owner_now(to.ip()) != Some(self.me) {
+        if self.owner_now(to.ip()) != Some(self.me) && self.place_at(to.ip()) != Some(self.shown_place(self.me)) {
             return Err(EADDRNOTAVAIL);
         }
         let address = Some(to.ip().to_canonical()).filter(|ip| !ip.is_unspecified());
@@ -104,6 +110,7 @@ impl Sockets {
                 return Err(EADDRINUSE);
             }
             port if is_stream && self.is_held(port, socket, address) => return Err(EADDRINUSE),
+            port if self.is_taken_by_others(port, socket, address) => return Err(EADDRINUSE),
             port => port,
         };
         let socket = self.socket(fd)?;
@@ -135,7 +142,9 @@ impl Sockets {
         };
         let port = bound.unwrap_or_else(|| self.free_port(true));
         let socket = &self.sockets[&fd];
-        if self.users(port, true).any(|(other_fd, other)| other_fd != fd && socket.excludes(socket.address, other)) {
+        if self.users(port, true).any(|(other_fd, other)| other_fd != fd && socket.excludes(socket.address, other))
+            || self.is_taken_by_others(port, socket, socket.address)
+        {
             return Err(EADDRINUSE);
         }
         self.socket(fd)?.kind = Kind::Listener { port, waiting: VecDeque::new(), backlog: most };
@@ -194,9 +203,11 @@ impl Sockets {
         {
             return Err(libc::EALREADY.into());
         }
-        let (is_own, place) = (node == self.me, self.place_at(to.ip()).unwrap_or(node));
+        let place = self.place_at(to.ip()).unwrap_or(node);
+        let routed = self.route(Transport::Tcp, to);
+        let route = routed.unwrap_or(Route { node, port: to.port(), way: Way::to(to.ip()), is_local: node == self.me });
         let socket = self.socket(fd)?;
-        if !socket.reaches(is_own) {
+        if !socket.reaches(route.is_local) {
             return Err(EINVAL.into());
         }
         let (tuning, port) = match socket.kind {
@@ -205,9 +216,12 @@ impl Sockets {
             Kind::Listener { .. } | Kind::Stream(_) => return Err(EISCONN.into()),
         };
         let port = port.unwrap_or_else(|| self.free_port(true));
-        let (key, ends) =
-            ((drawn, false), Ends { peer: node, place, is_own, ports: [port, to.port()], way: Way::to(to.ip()) });
-        let sent = (place == self.place_of(node)).then_some(&mut self.sent);
+        self.socket(fd)?.dialled = routed.map(|_| Way::to(to.ip()).address(place, to.port()));
+        let Route { node: peer, way, .. } = route;
+        let is_there = routed.is_some() || place == self.place_of(peer);
+        let place = if routed.is_some() { self.place_of_peer(peer, way) } else { place };
+        let ends = Ends { peer, place, is_own: peer == self.me, ports: [port, route.port], way };
+        let (key, sent) = ((drawn, false), is_there.then_some(&mut self.sent));
         self.connections.insert(key, Connection::open(ends, drawn, &tuning, self.now, sent));
         self.streams.insert(key, fd);
         self.socket(fd)?.kind = Kind::Stream(key);
@@ -380,7 +394,7 @@ impl Sockets {
 
     /// The address of this side or of the other.
     pub fn address(&self, fd: c_int, of_peer: bool) -> Result<SocketAddr, c_int> {
-        let me = self.place_of(self.me);
+        let me = self.shown_place(self.me);
         let socket = self.sockets.get(&fd).ok_or(EBADF)?;
         let address = match &socket.kind {
             Kind::Datagrams(it) if of_peer => it.peer.ok_or(ENOTCONN)?,
@@ -392,8 +406,8 @@ impl Sockets {
                 let Ends { place, ports: [own, other], way, .. } = connection.ends;
                 match of_peer {
                     true if !connection.has_peer() => return Err(ENOTCONN),
-                    true => way.address(place, other),
-                    false => way.address(me, own),
+                    true => socket.dialled.unwrap_or(way.address(place, other)),
+                    false => socket.dialled.map_or(way, |dialled| Way::to(dialled.ip())).address(me, own),
                 }
             }
         };

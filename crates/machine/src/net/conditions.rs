@@ -18,7 +18,9 @@ impl Sockets {
         self.lookups = conditions.lookups.as_ref().map(|&(fault, _)| fault);
         if self.moves != conditions.moves {
             self.moves = conditions.moves.clone();
-            let has_moved = |peer: NodeId, place: NodeId| place_after(&conditions.moves, peer) != place;
+            let has_moved = |peer: NodeId, place: NodeId| {
+                [peer, self.topology.stack_of(peer)].iter().all(|&node| place_after(&conditions.moves, node) != place)
+            };
             let stale = self.connections.values_mut().filter(|it| has_moved(it.ends.peer, it.ends.place));
             stale.for_each(|connection| connection.drop_silently());
         }

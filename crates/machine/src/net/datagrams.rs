@@ -7,8 +7,10 @@ use seedstorm_base::ids::NodeId;
 
 use super::address::{Way, place_at};
 use super::options::Name;
+use super::routing::Route;
 use super::segment::{Bytes, Segment};
 use super::socket::{Datagrams, Kind, Socket};
+use super::topology::Transport;
 use super::{Answer, Failure, Sockets};
 use super::{dns, echo};
 
@@ -20,8 +22,8 @@ pub(super) const DATAGRAMS_WAITING: usize = 256;
 impl Sockets {
     /// The socket for datagrams that have come from `source` to this port. One that is connected to the source comes
     /// first. Others with `SO_REUSEPORT` share the sources; with `SO_REUSEADDR` alone, the newest gets all.
-    fn receiver(&mut self, port: u16, source: SocketAddr, way: Way) -> Option<(c_int, &mut Datagrams)> {
-        let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(way));
+    fn receiver(&mut self, port: u16, source: SocketAddr) -> Option<(c_int, &mut Datagrams)> {
+        let fits = self.sockets.iter_mut().filter(|(_, socket)| socket.hears(Way::to(source.ip())));
         let mut are_shared = false;
         let fits = fits.filter_map(|(&fd, socket)| match (socket.has(libc::SO_REUSEPORT), &mut socket.kind) {
             (shares, Kind::Datagrams(it))
@@ -39,9 +41,18 @@ impl Sockets {
         Some(fits.swap_remove(connected.or(unconnected)?))
     }
 
+    /// The address from which a datagram seems to come. A reply comes from the address that the program has sent to.
+    fn source_address(&self, from: NodeId, [source, target]: [u16; 2], way: Way) -> SocketAddr {
+        let dialled = self.sockets.values().find_map(|socket| match &socket.kind {
+            Kind::Datagrams(it) if it.port == Some(target) => it.dialled.get(&(from, source)).copied(),
+            _ => None,
+        });
+        dialled.unwrap_or(way.address(self.shown_place(from), source))
+    }
+
     pub(super) fn receive_datagram(&mut self, from: NodeId, [source, target]: [u16; 2], way: Way, bytes: Bytes) {
-        let address = way.address(self.place_of(from), source);
-        let Some((fd, socket)) = self.receiver(target, address, way) else {
+        let address = self.source_address(from, [source, target], way);
+        let Some((fd, socket)) = self.receiver(target, address) else {
             if from != self.me || target != dns::PORT || !self.serve_names(source, way, &bytes.0) {
                 self.sent.push((from, Segment::Unreachable { ports: [target, source], way }));
             }
@@ -63,8 +74,8 @@ impl Sockets {
     /// A datagram from this node has reached a port without a socket. As on Linux, only a socket that is connected to
     /// it gets an error.
     pub(super) fn receive_unreachable(&mut self, from: NodeId, [there, here]: [u16; 2], way: Way) {
-        let address = way.address(self.place_of(from), there);
-        if let Some((fd, socket)) = self.receiver(here, address, way)
+        let address = self.source_address(from, [there, here], way);
+        if let Some((fd, socket)) = self.receiver(here, address)
             && socket.peer.is_some()
         {
             socket.error = Some(ECONNREFUSED);
@@ -105,7 +116,7 @@ impl Sockets {
         let Some(Socket { kind: Kind::Datagrams(it), options, .. }) = self.sockets.get(&fd) else { return Vec::new() };
         let Some(way) = it.waiting.front().map(|(from, _)| Way::to(from.ip())) else { return Vec::new() };
         let interface = if matches!(way, Way::Loopback(_)) { 1_u32 } else { 2 }.to_le_bytes();
-        let (mapped, others) = match way.address(self.place_of(self.me), 0).ip() {
+        let (mapped, others) = match way.address(self.shown_place(self.me), 0).ip() {
             IpAddr::V4(own) => {
                 let info = (libc::IP_PKTINFO, libc::IP_PKTINFO, [interface, own.octets(), own.octets()].concat());
                 let marks = [(libc::IP_RECVTTL, libc::IP_TTL, HOPS.into()), (libc::IP_RECVTOS, libc::IP_TOS, vec![0])];
@@ -163,17 +174,28 @@ impl Sockets {
         if let Some(error) = socket.error.take() {
             return Err(error);
         }
-        let node = self.owner_now(to.ip());
-        if !self.sockets[&fd].reaches(node == Some(self.me)) {
+        let icmp = socket.icmp;
+        let routed = self.route(Transport::Udp, to);
+        let way = Way::to(to.ip());
+        let direct = |node| Route { node, port: to.port(), way, is_local: node == self.me };
+        let route = routed.or(self.owner_now(to.ip()).map(direct));
+        if !self.sockets[&fd].reaches(route.is_some_and(|route| route.is_local)) {
             return Err(EINVAL);
         }
         let port = self.contact(fd, to)?;
-        let way = Way::to(to.ip());
-        let segment = match self.datagrams(fd)?.icmp {
-            Some(kind) => echo::request(kind, port, way, from)?,
-            None => Some(Segment::Datagram { ports: [port, to.port()], way, bytes: Bytes(from.into()) }),
-        };
-        self.sent.extend(node.zip(segment));
+        if let Some(kind) = icmp {
+            let request = echo::request(kind, port, way, from)?;
+            self.sent.extend(route.map(|route| route.node).zip(request));
+        } else if let Some(route) = route {
+            let place = routed.and(self.place_at(to.ip()));
+            let dialled = &mut self.datagrams(fd)?.dialled;
+            match place {
+                Some(place) => dialled.insert((route.node, route.port), way.address(place, to.port())),
+                None => dialled.remove(&(route.node, route.port)),
+            };
+            let bytes = Bytes(from.into());
+            self.sent.push((route.node, Segment::Datagram { ports: [port, route.port], way: route.way, bytes }));
+        }
         Ok(from.len())
     }
 }

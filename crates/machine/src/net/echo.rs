@@ -90,7 +90,7 @@ impl Sockets {
         if let Some(reply) = reply(way, &message.0) {
             return self.sent.push((from, reply));
         }
-        let ends @ [source, _] = [from, self.me].map(|node| way.address(self.place_of(node), 0));
+        let ends @ [source, _] = [from, self.me].map(|node| way.address(self.shown_place(node), 0));
         let mut receivers = Vec::new();
         for (&fd, socket) in &mut self.sockets {
             let hears = socket.hears(way) && (socket.family == Family::V6) == way.is_of_version_6();

@@ -1,6 +1,6 @@
 //! A single socket: what it is, and what it is bound to.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use libc::{IPPROTO_IPV6, IPV6_V6ONLY, SO_REUSEADDR, SO_REUSEPORT, SOL_SOCKET, c_int};
@@ -23,6 +23,8 @@ pub(super) struct Datagrams {
     pub(super) peer: Option<SocketAddr>,
     /// The port that it has last connected or sent to.
     pub(super) contacted_port: Option<u16>,
+    /// For each machine and port to which its datagrams were routed, the address that the program has named.
+    pub(super) dialled: BTreeMap<(NodeId, u16), SocketAddr>,
     /// Whether a datagram arrived before it connected or sent one.
     pub(super) has_received_first: bool,
     pub(super) waiting: VecDeque<(SocketAddr, Bytes)>,
@@ -52,6 +54,8 @@ pub(super) struct Socket {
     pub(super) blocks: bool,
     /// The address that it is bound to, if it is a certain one.
     pub(super) address: Option<IpAddr>,
+    /// The address that the program has connected it to, if the connection was routed.
+    pub(super) dialled: Option<SocketAddr>,
     /// The events that `epoll` asks for, and the number that it gives them.
     pub(super) interest: Option<(u32, u64)>,
     /// The events that `epoll` was told and that still hold. It is told only what is new.
@@ -70,6 +74,7 @@ impl Socket {
             kind,
             blocks,
             address: None,
+            dialled: None,
             interest: None,
             told: 0,
             has_changed: false,
@@ -97,7 +102,7 @@ impl Socket {
         self.families(address)[usize::from(way.is_of_version_6())] && address.is_none_or(|it| Way::to(it) == way)
     }
 
-    /// Whether it can send to its own node, or to another. One on the loopback interface reaches no other.
+    /// Whether it can send within its own network stack, or to another. One on the loopback interface reaches no other.
     pub(super) fn reaches(&self, is_own: bool) -> bool {
         is_own || !matches!(self.address.map(Way::to), Some(Way::Loopback(_)))
     }

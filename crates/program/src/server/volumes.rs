@@ -1,9 +1,9 @@
-//! Brings the shared volumes of a machine up to date before a turn, and collects its changes afterwards.
+//! Brings the shared volumes and sockets of a machine up to date before a turn, and collects its changes afterwards.
 
 use seedstorm_base::time::Span;
 
 use super::Server;
-use crate::volumes::{Published, Update, Updates};
+use crate::volumes::{Published, SocketNews, Update, Updates};
 
 impl Server {
     /// `ahead` says how far in the future of this turn the last of the changes was made.
@@ -22,11 +22,21 @@ impl Server {
         }
     }
 
+    pub(crate) fn update_sockets(&mut self, news: SocketNews) {
+        self.machine.world.sockets.bound_ports = news.ports;
+        self.machine.world.shared_sockets = news.unix;
+        for mail in news.mail {
+            self.machine.receive_socket_mail(mail);
+        }
+    }
+
     pub(crate) fn publish_volumes(&mut self) -> Published {
+        let ports = self.machine.world.sockets.own_ports();
         if self.machine.world.volumes.is_empty() {
-            return Published::default();
+            return Published { ports, ..Published::default() };
         }
         let (locks, waits_for) = (self.machine.shared_locks(), self.machine.waits_for_volumes());
-        Published { updates: self.machine.world.volumes.take_updates(locks), waits_for }
+        let unix = self.machine.take_socket_output();
+        Published { updates: self.machine.world.volumes.take_updates(locks), waits_for, ports, unix }
     }
 }

@@ -181,6 +181,11 @@ impl Replica {
         self.places.get(&file).map_or_else(|| inode_of(file), |place| place.inode)
     }
 
+    pub(crate) fn shared_id(&self, file: FileId) -> Option<u64> {
+        let place = self.places.get(&file)?;
+        Some(content_hash(&(&self.container.shared[place.volume].name, place.file)))
+    }
+
     pub(crate) fn is_foreign(&self, file: FileId) -> bool {
         self.places.get(&file).is_some_and(|place| place.is_foreign)
     }

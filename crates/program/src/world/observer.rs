@@ -78,6 +78,7 @@ impl Observer for NodeWorld {
     }
 
     fn record_call(&mut self, now: u64, call: String) {
+        let call = self.log.secrets.mask(&call);
         let (me, now) = (self.sockets.me(), now + self.lag);
         if self.rules.is_traced
             && let Some(read) = logs::reader()

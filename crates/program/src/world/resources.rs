@@ -7,7 +7,9 @@ use seedstorm_base::time::Time;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, Last, Tree};
 use seedstorm_machine::net::Sockets;
-use seedstorm_supervisor::{COMPUTE_LIMIT, Draw, FileLock, Locked, Settings, TIMER_SLACK, WORK_LIMIT, World};
+use seedstorm_supervisor::{
+    COMPUTE_LIMIT, Draw, FileLock, Locked, Settings, SharedSocket, TIMER_SLACK, WORK_LIMIT, World,
+};
 
 use super::NodeWorld;
 use super::recording::Step;
@@ -89,6 +91,16 @@ impl World for NodeWorld {
 
     fn is_foreign(&self, file: FileId) -> bool {
         self.volumes.is_foreign(file)
+    }
+
+    fn shared_id(&self, file: FileId) -> Option<u64> {
+        self.volumes.shared_id(file)
+    }
+
+    fn foreign_socket(&self, file: FileId) -> Option<SharedSocket> {
+        let id = self.shared_id(file)?;
+        let mut all = self.shared_sockets.values().flatten();
+        all.find(|socket| socket.file == id && socket.node != self.sockets.me()).cloned()
     }
 
     fn foreign_locks(&self, on: &Locked) -> Vec<FileLock> {

@@ -71,8 +71,12 @@ impl<W: World> Machine<W> {
         if own.channel.has_messages() {
             self.bind_for_credentials(object);
         }
+        let is_relayed = receiver.is_some_and(|receiver| self.files.relays.contains(receiver));
+        if is_relayed && !parcel.objects.is_empty() {
+            return Err(self.unsupported(thread, "passing a file descriptor to another container", libc::EOPNOTSUPP));
+        }
         let receiver = receiver.and_then(|receiver| self.pipe(receiver));
-        if sender_asks || receiver.is_some_and(|it| it.passes_credentials() || it.awaits_accept) {
+        if sender_asks || is_relayed || receiver.is_some_and(|it| it.passes_credentials() || it.awaits_accept) {
             let own = self.credentials(thread);
             parcel.credentials.get_or_insert([self.process(thread).id, own.user.real, own.group.real]);
         }

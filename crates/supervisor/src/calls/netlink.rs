@@ -167,7 +167,7 @@ impl<W: World> Machine<W> {
     /// The interfaces, with the address that the machine has now.
     fn interfaces(&mut self) -> [Interface; 2] {
         let node = self.world.settings().node;
-        let mut all = Interface::all(self.world.sockets().place_of(node));
+        let mut all = Interface::all(self.world.sockets().shown_place(node));
         all[1].address = self.world.static_address(all[1].address.into()).octets();
         all
     }

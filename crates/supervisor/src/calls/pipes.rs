@@ -7,6 +7,7 @@ use crate::abi::{Fd, Ptr, u32s};
 use crate::machine::Machine;
 use crate::object::{Channel, Identity, Kind, PIPE, Parcel, Pipe, WHOLE};
 use crate::world::World;
+use crate::world::shared_sockets::Action;
 
 /// `fs.pipe-max-size`.
 const LARGEST_PIPE: usize = 1 << 20;
@@ -97,6 +98,9 @@ impl<W: World> Machine<W> {
         if pipe.passes_credentials() {
             parcel.show_credentials();
         }
+        if let Some(relay) = parcel.relay.filter(|_| !peeks) {
+            self.note_relayed_read(relay, channel, if channel.has_messages() { parcel.length } else { bytes.len() });
+        }
         match peer {
             _ if peeks => parcel.objects.iter().for_each(|&object| self.objects[object].users += 1),
             Some(peer) if was_full || channel != Channel::Pipe => self.changed_for(peer, libc::EPOLLOUT),
@@ -127,6 +131,7 @@ impl<W: World> Machine<W> {
         let pipe = self.pipe(object).filter(|pipe| pipe.can_write).ok_or(libc::EBADF)?;
         let (channel, sender) = (pipe.channel, pipe.own.name.clone());
         let peer = to.or(pipe.peer).ok_or(libc::ENOTCONN)?;
+        let is_relayed = self.files.relays.contains(peer);
         let other = match self.pipe(peer) {
             Some(other) if !other.has_end => other,
             _ if channel == Channel::Sockets(libc::SOCK_DGRAM) => return Err(libc::ECONNREFUSED.into()),
@@ -138,6 +143,10 @@ impl<W: World> Machine<W> {
             return Err(Failure::Wait);
         }
         if count > 0 || channel.has_messages() {
+            if is_relayed {
+                self.send_through_relay(peer, channel, &bytes[..count], Parcel { sender, ..parcel });
+                return Ok(count);
+            }
             let objects = parcel.objects.clone();
             other.push(&bytes[..count], Parcel { sender, ..parcel });
             objects.into_iter().for_each(|object| self.objects[object].users += 1);
@@ -155,6 +164,9 @@ impl<W: World> Machine<W> {
             libc::SHUT_RDWR => [Some(object), peer],
             _ => return Err(libc::EINVAL),
         };
+        if let Some(peer) = peer {
+            self.files.relays.send(peer, Action::Shutdown(how));
+        }
         for end in ended.into_iter().flatten() {
             if let Some(pipe) = self.pipe(end) {
                 pipe.has_end = true;

@@ -255,7 +255,7 @@ impl<W: World> Machine<W> {
         };
         let address = self.load_address(thread, to)?;
         let (is_blocking, has_waited) = (self.objects[object].is_blocking, self.threads[thread].has_waited);
-        let node = self.world.sockets().node_at(address.ip()).ok_or(libc::ENETUNREACH)?;
+        let node = self.world.sockets().node_behind(address).ok_or(libc::ENETUNREACH)?;
         // How often the call is repeated depends on the timing, and must not change the ids of later connections.
         let is_new = self.world.sockets().would_open(socket);
         let drawn = if is_new { self.world.draw(Draw::Connection { peer: node, port: address.port() }) } else { 0 };

@@ -1,7 +1,5 @@
 //! Finds the end of a program's start-up: the first system call that needs its data or the network.
 
-use std::net::SocketAddr;
-
 use seedstorm_machine::files::Last;
 use syscalls::Sysno;
 
@@ -66,17 +64,12 @@ impl<W: World> Machine<W> {
             .is_ok_and(|found| self.root.container.shared_at(&found.path).is_some())
     }
 
-    /// Whether a socket address is that of another machine. The path of a Unix socket is looked up.
+    /// Whether a socket address involves another machine. The path of a Unix socket is looked up.
     fn leads_outside(&mut self, thread: usize, address: Address) -> bool {
         if let Ok(to) = self.load_address(thread, address) {
-            return self.is_remote(to);
+            return self.world.sockets().involves_others(to.ip());
         }
         let name = self.load_name(thread, address).unwrap_or_default();
         name.first().is_some_and(|&first| first != 0) && self.is_in_shared_volume(thread, Fd::CWD, &decode_path(&name))
-    }
-
-    fn is_remote(&mut self, to: SocketAddr) -> bool {
-        let sockets = self.world.sockets();
-        sockets.node_at(to.ip()).is_some_and(|node| node != sockets.me())
     }
 }

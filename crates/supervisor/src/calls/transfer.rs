@@ -415,7 +415,7 @@ impl<W: World> Machine<W> {
             Kind::Netlink(_) => self.netlink_request(thread, object, bytes),
             Kind::Pipe(pipe) => {
                 let to = to.filter(|_| pipe.channel == Channel::Sockets(libc::SOCK_DGRAM));
-                let to = to.map(|to| self.unix_socket_at(thread, libc::SOCK_DGRAM, to)).transpose()?;
+                let to = to.map(|to| self.datagram_socket_at(thread, to)).transpose()?;
                 let parcel = self.sent_parcel(thread, (object, to), io.header())?;
                 self.put_into_pair((object, to), bytes, parcel)?
             }

@@ -10,8 +10,10 @@ use super::sockets::{Address, Out};
 use super::{CallResult, DONE};
 use crate::abi::{Errno, Fd, TIMEVAL, decode_path, decode_time, encode_time, u32s};
 use crate::machine::Machine;
+use crate::object::relay::RelayRole;
 use crate::object::{Channel, Identity, Kind, PIPE, Pipe};
 use crate::world::World;
+use crate::world::shared_sockets::SharedSocket;
 
 /// The size of a `sockaddr_un`.
 const LONGEST: u32 = 110;
@@ -31,6 +33,13 @@ const REMEMBERED: [i32; 10] = [
     libc::SO_DONTROUTE,
     libc::SO_DEBUG,
 ];
+
+/// The socket that has an address.
+enum Target {
+    /// An object of this machine.
+    Local(usize),
+    Foreign(SharedSocket),
+}
 
 /// A name as a `sockaddr_un`.
 pub(super) fn address_of(name: &[u8]) -> Vec<u8> {
@@ -107,6 +116,9 @@ impl<W: World> Machine<W> {
                 let change = self.world.files().make_socket(&at, self.masked(thread, 0o777), self.file_time())?;
                 self.change_as(at.user.ids, change);
                 self.unix(object)?.file = self.world.files().at(&at.path);
+                if self.root.container.shared_at(&at.path).is_some() {
+                    self.files.relays.bound.insert(object);
+                }
             }
         }
         self.unix(object)?.own.name = name;
@@ -124,7 +136,7 @@ impl<W: World> Machine<W> {
     }
 
     /// The socket of this type at an address.
-    pub(super) fn unix_socket_at(&mut self, thread: usize, kind: i32, address: Address) -> Result<usize, Errno> {
+    fn unix_socket_at(&mut self, thread: usize, kind: i32, address: Address) -> Result<Target, Errno> {
         let name = self.load_name(thread, address)?;
         let found = if *name.first().ok_or(libc::EINVAL)? == 0 {
             self.abstract_socket(&name)
@@ -132,8 +144,8 @@ impl<W: World> Machine<W> {
             match self.locate_path(thread, Fd::CWD, &decode_path(&name), Last::Target)? {
                 (found, Node::Disk(file)) if self.world.files().kind(file) == Some(&FileKind::Socket) => {
                     self.world.files().allow_as(&found.user, file, libc::W_OK)?;
-                    if self.world.is_foreign(file) {
-                        return Err(self.unsupported(thread, "a Unix socket in a shared volume", libc::ECONNREFUSED));
+                    if let Some(socket) = self.world.foreign_socket(file) {
+                        return if socket.kind == kind { Ok(Target::Foreign(socket)) } else { Err(libc::EPROTOTYPE) };
                     }
                     self.socket_where(|pipe| pipe.file == Some(file))
                 }
@@ -142,45 +154,77 @@ impl<W: World> Machine<W> {
             }
         };
         let found = found.ok_or(libc::ECONNREFUSED)?;
-        if self.unix(found)?.channel == Channel::Sockets(kind) { Ok(found) } else { Err(libc::EPROTOTYPE) }
+        if self.unix(found)?.channel == Channel::Sockets(kind) {
+            Ok(Target::Local(found))
+        } else {
+            Err(libc::EPROTOTYPE)
+        }
+    }
+
+    /// The object that takes the datagrams for an address.
+    pub(super) fn datagram_socket_at(&mut self, thread: usize, address: Address) -> Result<usize, Errno> {
+        Ok(match self.unix_socket_at(thread, libc::SOCK_DGRAM, address)? {
+            Target::Local(object) => object,
+            Target::Foreign(socket) => self.datagram_relay(&socket),
+        })
     }
 
     pub(super) fn connect_unix(&mut self, thread: usize, (object, kind): (usize, i32), address: Address) -> CallResult {
         self.bind_for_credentials(object);
-        let target = self.unix_socket_at(thread, kind, address)?;
-        let (there, here, mut peer) = (self.unix(target)?.own.clone(), self.named_identity(thread, object)?, target);
-        if kind != libc::SOCK_DGRAM {
-            let Pipe { backlog: Some((waiting, most)), has_end: false, .. } = self.unix(target)? else {
-                return Err(libc::ECONNREFUSED);
-            };
-            if waiting.len() > *most {
-                return self.await_unix(thread, object, libc::SO_SNDTIMEO);
+        let client = self.named_identity(thread, object)?;
+        let peer = match self.unix_socket_at(thread, kind, address)? {
+            Target::Local(target) if kind == libc::SOCK_DGRAM => target,
+            Target::Foreign(target) if kind == libc::SOCK_DGRAM => self.datagram_relay(&target),
+            Target::Local(target) => {
+                let Pipe { backlog: Some((waiting, most)), has_end: false, .. } = self.unix(target)? else {
+                    return Err(libc::ECONNREFUSED);
+                };
+                if waiting.len() > *most {
+                    return self.await_unix(thread, object, libc::SO_SNDTIMEO);
+                }
+                self.check_unconnected(object)?;
+                self.queue_connection(target, object, client)?
             }
-            match self.unix(object)? {
-                Pipe { peer: Some(_), .. } => return Err(libc::EISCONN),
-                Pipe { backlog: Some(_), .. } => return Err(libc::EINVAL),
-                _ => {}
+            Target::Foreign(target) if target.is_listening => {
+                self.check_unconnected(object)?;
+                self.open_relay(&target, RelayRole::PeerOf(object), client)
             }
-            let new = Pipe::new(Channel::Sockets(kind), Some(object));
-            let mut options = self.unix(target)?.options.clone();
-            options.retain(|(option, _)| *option == libc::SO_PASSCRED);
-            peer = self.add_object(Kind::Pipe(Box::new(Pipe {
-                own: there.clone(),
-                other: here,
-                is_accepted: true,
-                awaits_accept: true,
-                options,
-                ..new
-            })));
-            // The listener holds it until it is accepted.
-            self.objects[peer].users = 1;
-            self.unix(target)?.backlog.iter_mut().for_each(|(waiting, _)| waiting.push_back(peer));
-            self.changed(target);
-        }
+            Target::Foreign(_) => return Err(libc::ECONNREFUSED),
+        };
+        let server = self.unix(peer)?.own.clone();
         let pipe = self.unix(object)?;
-        (pipe.peer, pipe.other) = (Some(peer), there);
+        (pipe.peer, pipe.other) = (Some(peer), server);
         self.changed(object);
         DONE
+    }
+
+    fn check_unconnected(&mut self, object: usize) -> Result<(), Errno> {
+        match self.unix(object)? {
+            Pipe { peer: Some(_), .. } => Err(libc::EISCONN),
+            Pipe { backlog: Some(_), .. } => Err(libc::EINVAL),
+            _ => Ok(()),
+        }
+    }
+
+    /// Adds a connection from the object `peer` to the accept queue of a listener. Returns the server's end.
+    pub(super) fn queue_connection(&mut self, listener: usize, peer: usize, client: Identity) -> Result<usize, Errno> {
+        let Pipe { channel, own, options, .. } = self.unix(listener)?;
+        let pipe = Pipe {
+            own: own.clone(),
+            other: client,
+            is_accepted: true,
+            awaits_accept: true,
+            options: options.iter().filter(|(option, _)| *option == libc::SO_PASSCRED).cloned().collect(),
+            ..Pipe::new(*channel, Some(peer))
+        };
+        let accepted = self.add_object(Kind::Pipe(Box::new(pipe)));
+        // The listener holds it until it is accepted.
+        self.objects[accepted].users = 1;
+        if let Some((waiting, _)) = &mut self.unix(listener)?.backlog {
+            waiting.push_back(accepted);
+        }
+        self.changed(listener);
+        Ok(accepted)
     }
 
     fn await_unix(&mut self, thread: usize, object: usize, option: i32) -> CallResult {

@@ -119,6 +119,7 @@ impl<W: World> Machine<W> {
                 let _ = self.world.sockets().close(socket_of(object));
             }
             Kind::Pipe(pipe) => {
+                self.close_relays_of(object);
                 if let Some(peer) = pipe.peer
                     && let Some(other) = self.pipe(peer)
                 {
