@@ -80,15 +80,32 @@ pub fn load(path: &Path) -> Result<Document, ScenarioError> {
 
 /// As [`load`], with all errors that can be found at once. There is at least one.
 pub fn load_or_all_errors(path: &Path) -> Result<Document, Vec<ScenarioError>> {
+    load_only(path, &[])
+}
+
+/// As [`load_or_all_errors`]. Unless `only` is empty, it selects the services of a Compose project, as `--only` does.
+pub fn load_only(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
     if let Some((name, text)) = scenario(path) {
         return Document::named(name, &with_included_files(name, text)).map_err(|error| vec![error]);
     }
-    formats::load(path).map_err(|mut errors| {
+    formats::load_only(path, only).map_err(|mut errors| {
+        for error in errors.iter_mut().filter(|error| error.path == "only" && !only.is_empty()) {
+            let file = Some(path.display().to_string());
+            *error = ScenarioError { file, ..ScenarioError::new("--only", error.message.clone()) };
+        }
         if let Some(word) = path.to_str().filter(|_| !path.exists()) {
             errors[0].message += &hint(word).unwrap_or_default();
         }
         errors
     })
+}
+
+/// Refuses a selection of services for a scenario that does not come from a Compose file.
+pub fn check_only(document: &Document, only: &[String]) -> Result<(), ScenarioError> {
+    if only.is_empty() || document.origin().is_some_and(|origin| origin.is_compose) {
+        return Ok(());
+    }
+    Err(document.add_place(ScenarioError::new("", "--only needs a Compose file, or a scenario that names one")))
 }
 
 /// Names the built-in scenario that a missing file probably stands for.

@@ -36,6 +36,7 @@ mod maelstrom;
 mod merge;
 mod nearby;
 mod new;
+mod only;
 #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
 mod pack;
 mod progress;
@@ -146,7 +147,7 @@ fn run_command(words: &[OsString], runners: &[&dyn Runner]) -> u8 {
     };
     let _watchdog = interrupt::install();
     #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-    seedstorm_image::on_progress(heartbeat::print);
+    images::print_messages();
     let _heartbeat = (!matches!(cli.command, Command::Digests(_))).then(heartbeat::start);
     let mut console = cli.command.console();
     let exit = match cli.command.execute(runners, &mut console) {

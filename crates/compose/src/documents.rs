@@ -23,7 +23,7 @@ pub(crate) struct Loader<'a> {
     including: Vec<String>,
     /// The files that `extends` has read for the current file, by path.
     extended: BTreeMap<String, Option<Rc<Node>>>,
-    /// Whether a file or service is missing from the result. Checking references would then give misleading errors.
+    /// Whether a file is missing from the result. Checking references would then give misleading errors.
     pub(crate) is_incomplete: bool,
 }
 
@@ -119,6 +119,10 @@ impl<'a> Loader<'a> {
         for item in (Field { node: &document, key: String::new(), report: self.report }).items_of("include") {
             match self.included(&item) {
                 Some(mut project) => {
+                    if let Some(settings) = project.get("x-seedstorm") {
+                        let message = "it is ignored in an included file; move it to the main file";
+                        self.report.warn(settings.error("x-seedstorm", message.to_owned()));
+                    }
                     // As in Compose, an included project contributes only these sections.
                     let sections = ["services", "networks", "volumes", "secrets", "configs", "models"];
                     project.entries_mut().into_iter().for_each(|all| all.retain(|key, _| sections.contains(&&**key)));
@@ -160,13 +164,13 @@ impl<'a> Loader<'a> {
         self.merged(&files, &base, variables)
     }
 
+    /// A service whose `extends` has an error keeps that key.
     fn resolve_extends(&mut self, document: &mut Node) {
         self.extended.clear();
         let mut resolved = Vec::new();
         if let Some(Kind::Map(services)) = document.get("services").map(|node| &node.kind) {
             for (name, service) in services.iter().filter(|(_, service)| service.get("extends").is_some()) {
                 let service = self.extend(document, name, service, &mut Vec::new());
-                self.is_incomplete |= service.is_none();
                 resolved.extend(service.map(|service| (name.clone(), service)));
             }
         }

@@ -174,7 +174,7 @@ impl<'a> Field<'a> {
 }
 
 /// Parses a duration in Go's notation, to which Compose adds days and weeks.
-fn duration(mut text: &str) -> Option<Span> {
+pub(crate) fn duration(mut text: &str) -> Option<Span> {
     const SECOND: u128 = 1_000_000_000;
     let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
     let mut total: u128 = 0;

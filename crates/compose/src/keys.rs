@@ -1,86 +1,126 @@
-//! Classifies each key of a Compose service as supported, ignored or unsupported.
+//! Finds the keys of a service that are unknown, ignored or refused.
+
+mod table;
 
 use crate::field::Field;
-use crate::place::Error;
+use crate::ignored::{Ignored, Reason};
+use crate::model::{Mount, Source};
+use crate::place::{Error, child_key};
 use crate::tree::Kind;
+use table::{HARMLESS_OPTIONS, RULES, Rule, harmless_values};
 
-/// The keys of a service that the model represents.
-#[rustfmt::skip]
-pub const SUPPORTED: &[&str] = &[
-    "build", "command", "configs", "container_name", "depends_on", "deploy", "entrypoint", "env_file", "environment",
-    "extends", "extra_hosts", "group_add", "healthcheck", "hostname", "image", "init", "links", "networks", "profiles",
-    "read_only", "restart", "scale", "secrets", "stdin_open", "stop_grace_period", "stop_signal", "tmpfs", "tty",
-    "ulimits", "user", "volumes", "working_dir",
-];
-
-/// The keys of a service that have no effect when each service is a simulated machine.
-#[rustfmt::skip]
-pub const IGNORED: &[&str] = &[
-    "annotations", "attach", "blkio_config", "cap_add", "cap_drop", "cgroup", "cgroup_parent", "cpu_count",
-    "cpu_percent", "cpu_period", "cpu_quota", "cpu_rt_period", "cpu_rt_runtime", "cpu_shares", "cpus", "cpuset",
-    "credential_spec", "deploy.endpoint_mode", "deploy.labels", "deploy.mode", "deploy.placement", "deploy.resources",
-    "deploy.rollback_config", "deploy.update_config", "develop", "device_cgroup_rules", "expose", "isolation",
-    "label_file", "labels", "logging", "mac_address", "mem_limit", "mem_reservation", "mem_swappiness", "memswap_limit",
-    "oom_kill_disable", "oom_score_adj", "pids_limit", "platform", "ports", "privileged", "pull_policy",
-    "pull_refresh_after", "runtime", "security_opt", "shm_size", "storage_opt", "userns_mode",
-];
-
-/// The keys of a service that would matter in a simulation and are not supported.
-///
-/// Some depend on the value: `network_mode` can be `none` or `bridge`, and `ipc` anything but another service or
-/// container. Some mounts are unsupported, too: Docker's socket, external secrets and configs, volumes with
-/// `driver_opts` or a `subpath`, and the types `image`, `npipe` and `cluster`.
-#[rustfmt::skip]
-pub const UNSUPPORTED: &[&str] = &[
-    "devices", "dns", "dns_opt", "dns_search", "domainname", "external_links", "gpus", "ipc", "models",
-    "network_mode", "networks.*.ipv6_address", "networks.*.link_local_ips", "pid", "post_start", "pre_start",
-    "pre_stop", "provider", "sysctls", "use_api_socket", "uts", "volumes_from",
-];
-
-/// Returns why an unsupported key cannot work and what to do.
-fn advice(name: &str) -> &'static str {
-    match name {
-        "devices" | "gpus" => "a simulated machine has no devices of the host; remove the key",
-        "dns" | "dns_opt" | "dns_search" | "domainname" => "names resolve through /etc/hosts; use `aliases` instead",
-        "external_links" | "models" | "provider" => "nothing outside the project can be reached; add a service instead",
-        "ipc" | "pid" | "uts" => "simulated machines share no namespaces; run the programs in one service",
-        "network_mode" => "each service has its own network stack; use `networks`, and service names as addresses",
-        "post_start" | "pre_start" | "pre_stop" => "hooks do not run; move the command to `entrypoint` or to a service",
-        "sysctls" => "the simulated kernel has no such parameters; remove the key",
-        "use_api_socket" => "there is no Docker daemon in a simulation; remove the key",
-        "volumes_from" => "list the mounts under `volumes` instead",
-        _ => "the simulated network has only IPv4 addresses; remove the key",
-    }
+/// The keys of one service that do not take effect.
+#[derive(Default)]
+pub(crate) struct Findings {
+    pub(crate) ignored: Vec<Ignored>,
+    pub(crate) refused: Vec<Error>,
 }
 
-/// Describes the unsupported key `name`, whose value is `field`.
-pub(crate) fn refusal(name: &str, field: &Field) -> Error {
-    field.error(&format!("`{name}` is not supported: {}", advice(name)))
-}
-
-/// Reports the unknown keys of a service, and returns the unsupported ones.
-pub(crate) fn check(service: &Field) -> Vec<Error> {
-    let mut known = [SUPPORTED, IGNORED, UNSUPPORTED].concat();
+/// Checks the keys of a service, and those of the volumes, networks, secrets and configs that it uses.
+pub(crate) fn check(root: &Field, service: &Field, mounts: &[Mount]) -> Findings {
+    service.check_keys(&names_below(""));
     if let Some(deploy) = service.get("deploy") {
-        let mut known: Vec<&str> = IGNORED.iter().filter_map(|name| name.strip_prefix("deploy.")).collect();
-        known.extend(["replicas", "restart_policy"]);
-        deploy.check_keys(&known);
+        deploy.check_keys(&names_below("deploy"));
     }
-    known.retain(|name| !name.contains('.'));
-    service.check_keys(&known);
-    let mut unsupported = Vec::new();
-    for name in UNSUPPORTED {
-        let Some(field) = service.get(name) else { continue };
-        let is_harmless = match (*name, &field.node.kind) {
-            ("network_mode", Kind::Scalar(mode, _)) => matches!(mode.as_str(), "" | "none" | "bridge" | "default"),
-            ("ipc", Kind::Scalar(mode, _)) => !mode.contains(':'),
-            (_, Kind::Scalar(text, _)) => text.is_empty() || text == "false",
-            (_, Kind::List(items)) => items.is_empty(),
-            (_, Kind::Map(entries)) => entries.is_empty(),
-        };
-        if !is_harmless {
-            unsupported.push(refusal(name, &field));
+    let mut findings = Findings::default();
+    findings.check_children(service, "");
+    findings.check_options(service, "volumes", 2);
+    findings.check_options(service, "tmpfs", 1);
+    for mount in mounts {
+        if let Source::Volume(Some(name)) = &mount.source {
+            findings.check_declaration(root, "volumes", name);
         }
     }
-    unsupported
+    for section in ["secrets", "configs"] {
+        for item in service.items_of(section) {
+            let name = item.node.get("source").unwrap_or(item.node).text();
+            findings.check_declaration(root, section, name.unwrap_or_default());
+        }
+    }
+    if let Some(networks) = service.get("networks").filter(Field::is_map) {
+        for (name, _) in networks.entries() {
+            findings.check_declaration(root, "networks", name);
+        }
+    } else if service.get("network_mode").is_none() {
+        findings.check_declaration(root, "networks", "default");
+    }
+    findings
+}
+
+/// Returns the names that the table has directly below a path.
+fn names_below(parent: &str) -> Vec<&'static str> {
+    let prefix = child_key(parent, "");
+    let mut names = Vec::new();
+    for path in RULES.iter().flat_map(|(_, paths)| *paths) {
+        if let Some(rest) = path.strip_prefix(&prefix).filter(|rest| !rest.starts_with('/')) {
+            names.extend(rest.split('.').next());
+        }
+    }
+    names
+}
+
+fn is_harmless(field: &Field, path: &str) -> bool {
+    match &field.node.kind {
+        _ if field.node.is_null() => true,
+        Kind::Scalar(text, _) => text.is_empty() || harmless_values(path).contains(&text.to_lowercase().as_str()),
+        Kind::List(items) => items.is_empty(),
+        Kind::Map(entries) => entries.is_empty(),
+    }
+}
+
+impl Findings {
+    fn check_declaration(&mut self, root: &Field, section: &str, name: &str) {
+        if let Some(declared) = root.get(section).and_then(|all| all.get(name)) {
+            self.check_children(&declared, &format!("/{section}.*"));
+        }
+    }
+
+    /// Checks what is below `parent`, whose path in the table is `path`.
+    fn check_children(&mut self, parent: &Field, path: &str) {
+        let children = match &parent.node.kind {
+            Kind::Scalar(..) => return,
+            Kind::List(_) => parent.items().into_iter().map(|item| ("*", item)).collect(),
+            Kind::Map(_) => parent.entries(),
+        };
+        let known = names_below(path);
+        for (name, field) in children {
+            let name = if known.contains(&"*") { "*" } else { name };
+            if known.contains(&name) {
+                self.check_key(&field, &child_key(path, name));
+            } else if !name.starts_with("x-") {
+                self.ignore(&field, Reason::Unknown, name.to_owned());
+            }
+        }
+    }
+
+    fn check_key(&mut self, field: &Field, path: &str) {
+        match RULES.iter().find(|(_, paths)| paths.contains(&path)).map(|(rule, _)| *rule) {
+            None => self.check_children(field, path),
+            Some(Rule::Applied | Rule::Irrelevant) => {}
+            Some(_) if is_harmless(field, path) => {}
+            Some(Rule::Ignored(reason)) => {
+                let name = if path.starts_with('/') { field.key.clone() } else { path.replace(".*", "") };
+                self.ignore(field, reason, name);
+            }
+            Some(Rule::Refused(advice)) => {
+                let name = path.rsplit('.').next().unwrap_or(path);
+                self.refused.push(field.error(&format!("`{name}` is not supported: {advice}")));
+            }
+        }
+    }
+
+    /// Checks the options of mounts in the short syntax, which come after this many colons.
+    fn check_options(&mut self, service: &Field, list: &str, colons: usize) {
+        for item in service.items_of(list) {
+            let Some(options) = item.node.text().and_then(|text| text.split(':').nth(colons)) else { continue };
+            let unused: Vec<&str> = options.split(',').filter(|option| !HARMLESS_OPTIONS.contains(option)).collect();
+            if !unused.is_empty() {
+                self.ignore(&item, Reason::MountOptions, unused.join(","));
+            }
+        }
+    }
+
+    fn ignore(&mut self, field: &Field, reason: Reason, name: String) {
+        self.ignored.push(Ignored { reason, name, place: field.node.place() });
+    }
 }

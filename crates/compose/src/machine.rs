@@ -131,7 +131,12 @@ impl<'a> Machine<'a> {
     /// Adds the user and the groups of a service that runs an installed program.
     fn add_user(&mut self) {
         let is_known = |name: &str| ["root", "nobody"].contains(&name) || name.parse::<u32>().is_ok();
-        let groups = self.service.group_add.iter().filter(|name| is_known(name)).cloned().collect();
+        let (groups, unknown): (Vec<_>, Vec<_>) =
+            self.service.group_add.iter().cloned().partition(|name| is_known(name));
+        if !unknown.is_empty() {
+            let message = format!("ignored: {}; without an image, write the number of a group", unknown.join(", "));
+            self.out.note(&self.key("group_add"), message);
+        }
         self.set("group_add", |settings| settings.group_add = groups);
         let Some(user) = self.service.user.as_deref().filter(|user| !user.is_empty()) else { return };
         if user.split(':').all(is_known) {

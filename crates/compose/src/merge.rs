@@ -16,6 +16,7 @@ pub(crate) enum Level {
     Services,
     Service,
     Healthcheck,
+    Build,
     /// A mapping whose values are replaced as a whole.
     Table,
     /// A value that is replaced as a whole, even by null.
@@ -32,6 +33,8 @@ impl Level {
             (Self::Root, "services") => Self::Services,
             (Self::Services, _) => Self::Service,
             (Self::Service, "healthcheck") => Self::Healthcheck,
+            (Self::Service, "build") => Self::Build,
+            (Self::Build, "args" | "ulimits") => Self::Table,
             (Self::Service, "environment" | "ulimits") => Self::Table,
             (Self::Service, "command" | "entrypoint") | (Self::Healthcheck, "test") | (Self::Table, _) => Self::Whole,
             _ => Self::Other,
@@ -79,6 +82,9 @@ pub(crate) fn settle(node: &mut Node) {
 /// Rewrites the keys of a service that have several syntaxes. Invalid values stay, and are reported later.
 pub(crate) fn normalise(service: &mut Node) {
     for (name, node) in service.entries_mut().into_iter().flatten() {
+        if name == "build" {
+            normalise_build(node);
+        }
         let is_text = node.text().is_some();
         node.kind = match (name.as_str(), &node.kind) {
             ("environment" | "depends_on" | "networks", Kind::List(items)) => {
@@ -89,6 +95,19 @@ pub(crate) fn normalise(service: &mut Node) {
                 Kind::Map(BTreeMap::from([("context".to_owned(), node.with(node.kind.clone()))]))
             }
             ("env_file" | "tmpfs", _) if is_text => Kind::List(vec![node.with(node.kind.clone())]),
+            ("extra_hosts", Kind::Map(hosts)) => Kind::List(host_list(hosts)),
+            _ => continue,
+        };
+    }
+}
+
+fn normalise_build(build: &mut Node) {
+    for (name, node) in build.entries_mut().into_iter().flatten() {
+        node.kind = match (name.as_str(), &node.kind) {
+            ("additional_contexts" | "args" | "labels" | "ssh", Kind::List(items)) => {
+                let Some(entries) = items.iter().map(|item| entry("environment", item)).collect() else { continue };
+                Kind::Map(entries)
+            }
             ("extra_hosts", Kind::Map(hosts)) => Kind::List(host_list(hosts)),
             _ => continue,
         };

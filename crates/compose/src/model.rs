@@ -3,14 +3,17 @@
 //! Host paths are lexically normalised. They are relative to [`Project::directory`], unless the file gave an absolute
 //! path or `~`. `~` is replaced by the variable `HOME` if that is set.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use seedstorm_application::settings::{Dependency as Condition, NetworkMode, PublishedPort, PullPolicy, RestartPolicy};
+use seedstorm_application::settings::{
+    Dependency as Condition, NetworkMode, PublishedPort, PullPolicy, RestartPolicy, VolumesFrom,
+};
 use seedstorm_base::time::Span;
 use serde_json::Value;
 
 use crate::build::Build;
+use crate::ignored::Ignored;
 use crate::lifecycle::Healthcheck;
 use crate::place::{Error, Places};
 
@@ -19,6 +22,8 @@ use crate::place::{Error, Places};
 pub struct Options {
     /// The active profiles, where `*` stands for all. If there are none, `COMPOSE_PROFILES` applies.
     pub profiles: Vec<String>,
+    /// The services to select, instead of those under `only` in `x-seedstorm`. An empty list stands for all.
+    pub only: Option<Vec<String>>,
     /// The variables of the process. They take precedence over `.env`.
     pub environment: BTreeMap<String, String>,
 }
@@ -32,6 +37,10 @@ pub struct Project {
     pub directory: PathBuf,
     /// All services, including those of inactive profiles.
     pub services: BTreeMap<String, Service>,
+    /// The services that `only` leaves out. They are not active, and have not been checked.
+    pub left_out: BTreeSet<String>,
+    /// The top-level `volumes`.
+    pub(crate) volumes: BTreeMap<String, Volume>,
     /// The top-level `x-seedstorm`, or null.
     pub settings: Value,
     /// Problems that do not prevent loading, such as unset variables.
@@ -43,7 +52,7 @@ pub struct Project {
 /// A service, after merging and substitution.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Service {
-    /// Whether it has no profiles, or one of them is active.
+    /// Whether `only` selects it or, without that setting, whether it has no profiles or an active one.
     pub is_active: bool,
     /// The profiles that it belongs to.
     pub profiles: Vec<String>,
@@ -103,9 +112,13 @@ pub struct Service {
     pub replicas: u32,
     /// `volumes`, `tmpfs`, `secrets` and `configs`, in that order.
     pub mounts: Vec<Mount>,
+    /// The services whose volumes it mounts too.
+    pub volumes_from: Vec<VolumesFrom>,
     /// Its `x-seedstorm`, or null.
     pub settings: Value,
-    /// The keys that would matter in a simulation but are not supported.
+    /// The keys that have no effect, and get a warning.
+    pub(crate) ignored: Vec<Ignored>,
+    /// The keys with which it cannot run.
     pub unsupported: Vec<Error>,
 }
 
@@ -161,4 +174,22 @@ pub enum Source {
     Tmpfs,
     /// A secret or config from `content` or `environment`.
     Text(String),
+}
+
+/// The declaration of a named volume.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Volume {
+    /// Its name in Docker.
+    pub(crate) name: String,
+    pub(crate) storage: Storage,
+}
+
+/// Where the `driver_opts` of a volume put its files.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Storage {
+    Default,
+    /// A host path.
+    Directory(String),
+    /// Another file system, such as NFS.
+    Other,
 }

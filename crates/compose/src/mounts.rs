@@ -1,9 +1,12 @@
 //! Reads `volumes`, `tmpfs`, `secrets` and `configs` of a service as one list of mounts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_application::settings::VolumesFrom;
 
 use crate::field::Field;
-use crate::model::{Mount, Source};
+use crate::ignored::{Ignored, Reason};
+use crate::model::{Mount, Source, Storage, Volume};
 use crate::network::declaration;
 use crate::place::Error;
 use crate::{merge, paths};
@@ -21,8 +24,11 @@ pub(crate) fn read(root: &Field, service: &Field, unsupported: &mut Vec<Error>) 
         if let Some(Mount { source: Source::Bind(path), .. }) = &volume
             && matches!(path.rsplit('/').next(), Some("docker.sock" | "podman.sock"))
         {
-            reader
-                .refuse(&item, "Docker's socket is not supported: a simulation has no Docker daemon; remove the mount");
+            let advice = "remove the mount, or select the other services with --only";
+            reader.refuse(
+                &item,
+                &format!("Docker's socket is not supported: a simulation has no Docker daemon; {advice}"),
+            );
         } else {
             mounts.extend(volume);
         }
@@ -45,6 +51,44 @@ pub(crate) fn read(root: &Field, service: &Field, unsupported: &mut Vec<Error>) 
     mounts
 }
 
+/// Reads `volumes_from`. Containers outside the project are added to `ignored`.
+pub(crate) fn volumes_from(service: &Field, ignored: &mut Vec<Ignored>) -> Vec<VolumesFrom> {
+    let mut sources = Vec::new();
+    for item in service.items_of("volumes_from") {
+        let Some(text) = item.text() else { continue };
+        match text.split_once(':').unwrap_or((text, "rw")) {
+            ("container", _) => {
+                let name = format!("volumes_from: {text}");
+                ignored.push(Ignored { reason: Reason::ExternalContainers, name, place: item.node.place() });
+            }
+            (name, options) if options.split(',').all(|option| ["ro", "rw", "z", "Z"].contains(&option)) => {
+                sources.push(VolumesFrom { group: name.to_owned(), read_only: is_read_only(options) });
+            }
+            _ => item.expected("SERVICE, SERVICE:ro or SERVICE:rw"),
+        }
+    }
+    sources
+}
+
+/// Reads the top-level `volumes` of the project with this name.
+pub(crate) fn declared_volumes(root: &Field, project: &str) -> BTreeMap<String, Volume> {
+    let mut volumes = BTreeMap::new();
+    for (key, field) in root.entries_of("volumes") {
+        let name = field.text_of("name").unwrap_or_else(|| format!("{project}_{key}"));
+        let storage = field.get("driver_opts").map_or(Storage::Default, |options| storage(&options));
+        volumes.insert(key.to_owned(), Volume { name, storage });
+    }
+    volumes
+}
+
+fn storage(options: &Field) -> Storage {
+    let is_bind = matches!(options.text_of("o").as_deref(), Some("bind" | "rbind" | "bind,rw" | "rw,bind"));
+    match options.text_of("device") {
+        Some(device) if is_bind => Storage::Directory(paths::resolve(&options.node.origin, &device)),
+        _ => Storage::Other,
+    }
+}
+
 fn mount(item: &Field, source: Source, target: &str, read_only: bool) -> Mount {
     Mount { source, target: paths::clean(&format!("/{target}")), read_only, nocopy: false, key: item.key.clone() }
 }
@@ -63,7 +107,7 @@ impl Reader<'_> {
         self.unsupported.push(field.error(message));
     }
 
-    fn short_volume(&mut self, item: &Field) -> Option<Mount> {
+    fn short_volume(&self, item: &Field) -> Option<Mount> {
         let parts: Vec<&str> = item.text()?.splitn(4, ':').collect();
         let (source, target, options) = match parts[..] {
             [target] if !target.is_empty() => return Some(mount(item, Source::Volume(None), target, false)),
@@ -85,9 +129,6 @@ impl Reader<'_> {
     fn long_volume(&mut self, item: &Field) -> Option<Mount> {
         item.check_keys(VOLUME_KEYS);
         let (kind, target, read_only) = (item.require("type"), item.require("target"), item.flag_of("read_only"));
-        if let Some(subpath) = item.get("volume").and_then(|options| options.get("subpath")) {
-            self.refuse(&subpath, "`subpath` is not supported: mount the whole volume");
-        }
         let source = match kind?.choice(&["bind", "volume", "tmpfs", "image", "npipe", "cluster"])? {
             "bind" => Source::Bind(item.require("source")?.path()?),
             "volume" => match item.text_of("source") {
@@ -104,16 +145,13 @@ impl Reader<'_> {
         Some(Mount { nocopy, ..mount(item, source, target?.text()?, read_only == Some(true)) })
     }
 
-    fn named_volume(&mut self, name: &str, item: &Field) -> Option<Source> {
-        if declaration(self.root, "volumes", name, item)?.get("driver_opts").is_some() {
-            let advice = "a volume starts empty; remove them, or use a bind mount";
-            self.refuse(item, &format!("the `driver_opts` of the volume {name:?} are not supported: {advice}"));
-        }
+    fn named_volume(&self, name: &str, item: &Field) -> Option<Source> {
+        declaration(self.root, "volumes", name, item)?;
         Some(Source::Volume(Some(name.to_owned())))
     }
 
     /// Reads an item of `secrets` or `configs`.
-    fn file(&mut self, section: &str, item: &Field) -> Option<Mount> {
+    fn file(&self, section: &str, item: &Field) -> Option<Mount> {
         if item.is_map() {
             item.check_keys(&["source", "target", "uid", "gid", "mode"]);
         }
@@ -132,12 +170,9 @@ impl Reader<'_> {
             if value.is_none() {
                 field.report.warn(field.error(&format!("the variable {variable} is not set, so it is left blank")));
             }
-            Source::Text(value.cloned().unwrap_or_default())
+            Source::Text(value.map(|value| field.report.secrets.conceal(variable, value)).unwrap_or_default())
         } else {
-            self.refuse(
-                item,
-                &format!("external {section} are not supported: give {name:?} a `file` or `environment`"),
-            );
+            // It is external, which gets a warning.
             return None;
         };
         if let Source::Text(text) | Source::Bind(text) = &source {

@@ -68,11 +68,6 @@ impl Places {
         }
     }
 
-    /// Whether exactly this key was written.
-    pub(crate) fn has(&self, key: &str) -> bool {
-        self.0.contains_key(key)
-    }
-
     /// Returns an error at the position of `key`.
     pub fn error(&self, key: &str, message: impl Into<String>) -> Error {
         Error { place: self.of(key).cloned().unwrap_or_default(), key: key.to_owned(), message: message.into() }

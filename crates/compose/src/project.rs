@@ -1,19 +1,19 @@
 //! Loads a Compose project, and checks what concerns several services: names, references and dependency cycles.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+
+use serde_json::Value;
 
 use crate::documents::Loader;
 use crate::field::Field;
 use crate::model::{Options, Project, Service};
 use crate::place::{Error, Place, Places};
 use crate::report::{Report, TOO_LARGE};
+use crate::secrets::Collector;
 use crate::tree::{Origin, Variables};
-use crate::{lifecycle, paths, service, syntax, variables};
-
-/// The names under which Compose looks for a file, in order of preference.
-pub const FILE_NAMES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
+use crate::{lifecycle, mounts, only, paths, service, syntax, variables};
 
 /// The top-level sections that declare resources, each with the keys of a declaration besides the common ones.
 const RESOURCES: [(&str, &[&str]); 4] = [
@@ -29,22 +29,26 @@ const RESOURCES: [(&str, &[&str]); 4] = [
 /// All errors that can be found at once, up to 500, sorted by position. Each file has the limits of
 /// [`yaml::parse`](crate::yaml::parse), except that the 64 MiB apply to the whole project.
 pub fn load(files: &[PathBuf], options: &Options) -> Result<Project, Vec<Error>> {
+    load_with(files, options, &Rc::default())
+}
+
+/// As [`load`], with placeholders for the secrets that `secrets` finds.
+pub(crate) fn load_with(files: &[PathBuf], options: &Options, secrets: &Rc<Collector>) -> Result<Project, Vec<Error>> {
     let directory = files.first().and_then(|file| file.parent()).filter(|parent| *parent != Path::new(""));
     let directory = directory.unwrap_or(Path::new("."));
-    let report = Report::default();
+    let report = Report::new(secrets);
     let mut loader = Loader::new(directory, &report);
     let texts: Vec<_> = files.iter().map(|path| (path.clone(), loader.read(path, None))).collect();
     let mut variables = loader.variables(&options.environment, ".", &[]);
     let name = project_name(&texts, directory, &variables);
     variables.insert("COMPOSE_PROJECT_NAME".to_owned(), name.clone());
     let profiles = active_profiles(options, &variables);
+    check_file_variable(files, &variables, &report);
     let tree = loader.merged(&texts, ".", variables).filter(|_| !loader.is_incomplete && !report.is_exhausted());
-    let project = tree.map(|tree| {
+    let project = tree.and_then(|tree| {
         let root = Field { node: &tree, key: String::new(), report: &report };
-        let mut places = Places::default();
-        tree.record(String::new(), &mut places);
-        let (services, settings) = (services(&root, directory, &profiles, &mut places), service::settings(&root));
-        Project { name, directory: directory.to_owned(), services, settings, warnings: report.warnings.take(), places }
+        let selected = only::select(&root, options.only.as_deref(), &profiles);
+        read(&root, name, directory, &Activation { profiles, selected })
     });
     let mut errors = report.errors.take();
     if errors.is_empty() {
@@ -59,6 +63,54 @@ pub fn load(files: &[PathBuf], options: &Options) -> Result<Project, Vec<Error>>
     }
     errors.sort_by(|a, b| a.place.cmp(&b.place));
     Err(errors)
+}
+
+/// What decides whether a service is active.
+struct Activation {
+    /// The active profiles, sorted.
+    profiles: Vec<String>,
+    /// The services that `only` selects, whatever their profiles are.
+    selected: Option<BTreeSet<String>>,
+}
+
+impl Activation {
+    fn leaves_out(&self, service: &str) -> bool {
+        self.selected.as_ref().is_some_and(|selected| !selected.contains(service))
+    }
+}
+
+/// Reads the merged tree. Returns `None` if an `extends` has failed, because further errors would be misleading.
+fn read(root: &Field, name: String, directory: &Path, activation: &Activation) -> Option<Project> {
+    let fields = root.entries_of("services");
+    if fields.iter().any(|(name, field)| !activation.leaves_out(name) && field.get("extends").is_some()) {
+        return None;
+    }
+    if let Some(selected) = &activation.selected {
+        only::discard_other_problems(root, selected);
+    }
+    let mut places = Places::default();
+    root.node.record(String::new(), &mut places);
+    let services = services(root, directory, activation, &mut places);
+    Some(Project {
+        left_out: services.keys().filter(|name| activation.leaves_out(name)).cloned().collect(),
+        volumes: mounts::declared_volumes(root, &name),
+        name,
+        directory: directory.to_owned(),
+        services,
+        settings: service::settings(root),
+        warnings: root.report.warnings.take(),
+        places,
+    })
+}
+
+/// Warns if `COMPOSE_FILE` makes Compose read a file that is not among `files`.
+fn check_file_variable(files: &[PathBuf], variables: &Variables, report: &Report) {
+    let Some(list) = variables.get("COMPOSE_FILE").filter(|list| !list.is_empty()) else { return };
+    let is_read = |name: &str| files.iter().any(|file| file.file_name() == Path::new(name).file_name());
+    if !list.split([':', ';']).all(is_read) {
+        let message = "this variable is ignored; to merge its files, name them under `compose` in a scenario";
+        report.warn(Error { place: Place::default(), key: "COMPOSE_FILE".to_owned(), message: message.to_owned() });
+    }
 }
 
 /// Finds the name before the files are loaded, because they can refer to it as `${COMPOSE_PROJECT_NAME}`.
@@ -92,17 +144,27 @@ fn active_profiles(options: &Options, variables: &Variables) -> Vec<String> {
     profiles
 }
 
-fn services(root: &Field, directory: &Path, profiles: &[String], places: &mut Places) -> BTreeMap<String, Service> {
+fn services(root: &Field, directory: &Path, activation: &Activation, places: &mut Places) -> BTreeMap<String, Service> {
     root.check_keys(&["version", "name", "include", "services", "networks", "volumes", "secrets", "configs", "models"]);
     root.text_of("name");
     check_resources(root);
-    let fields = root.entries_of("services");
     let mut services = BTreeMap::new();
+    // A service that is left out can still build an image that the others use.
+    let quiet = Field { report: &Report::new(&root.report.secrets), ..root.clone() };
+    for (name, field) in quiet.entries_of("services") {
+        if activation.leaves_out(name) {
+            let service = service::read(&quiet, &field, directory, false);
+            services.insert(name.to_owned(), Service { depends_on: BTreeMap::new(), settings: Value::Null, ..service });
+        }
+    }
+    let mut fields = root.entries_of("services");
+    fields.retain(|(name, _)| !activation.leaves_out(name));
     for (name, field) in &fields {
         if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
             field.fail("expected a service name with only letters, digits and ._-");
         }
-        services.insert((*name).to_owned(), service::read(root, field, directory, profiles));
+        let is_active = activation.selected.is_some() || service::is_in_profiles(field, &activation.profiles);
+        services.insert((*name).to_owned(), service::read(root, field, directory, is_active));
     }
     let mut containers = BTreeMap::new();
     for (name, field) in &fields {

@@ -1,10 +1,12 @@
 //! Collects errors and warnings, and limits how much data a small input can expand to.
 
 use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 
 use seedstorm_base::suggest::closest_name;
 
 use crate::place::Error;
+use crate::secrets::Collector;
 
 /// The most bytes that aliases, variables, `extends`, `include` and `env_file` together may expand to.
 const EXPANDED_BYTES_MAX: usize = 64 << 20;
@@ -14,21 +16,35 @@ const MESSAGES_MAX: usize = 500;
 pub(crate) const TOO_LARGE: &str =
     "the input takes more than 64 MiB once aliases, variables and other files are expanded; repeat less of it";
 
-/// The errors and warnings so far, and the number of bytes that have been produced.
+/// The errors, warnings and secrets so far, and the number of bytes that have been produced.
 #[derive(Default)]
 pub(crate) struct Report {
     pub(crate) errors: RefCell<Vec<Error>>,
     pub(crate) warnings: RefCell<Vec<Error>>,
+    pub(crate) secrets: Rc<Collector>,
     bytes: Cell<usize>,
 }
 
 impl Report {
+    pub(crate) fn new(secrets: &Rc<Collector>) -> Self {
+        Self { secrets: Rc::clone(secrets), ..Self::default() }
+    }
+
     pub(crate) fn error(&self, error: Error) {
         add(&mut self.errors.borrow_mut(), error);
     }
 
     pub(crate) fn warn(&self, warning: Error) {
         add(&mut self.warnings.borrow_mut(), warning);
+    }
+
+    /// Removes errors and warnings. A full list stays as it is, because it may lack the messages that count.
+    pub(crate) fn discard(&self, is_unwanted: &dyn Fn(&Error) -> bool) {
+        for mut list in [self.errors.borrow_mut(), self.warnings.borrow_mut()] {
+            if list.len() < MESSAGES_MAX {
+                list.retain(|message| !is_unwanted(message));
+            }
+        }
     }
 
     /// Counts `bytes` against the limit. Call it before allocating them.

@@ -2,18 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_application::stored::{layer_of, project_path};
+use seedstorm_application::stored::{add_container_latency, layer_of, project_path};
 use serde_json::{Map, Value, json};
 
 use crate::machine::Machine;
 use crate::model::{Options, Project};
 use crate::place::Error;
-use crate::project::load;
-use crate::selection;
-use crate::settings::{AllOverrides, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting};
+use crate::project::load_with;
+use crate::secrets::Collector;
+use crate::settings::{AllOverrides, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting, names_in};
 use crate::translation::{Translation, as_list};
+use crate::{files, ignored, selection, volumes};
 
 /// How many containers a project may have.
 const MOST_CONTAINERS: u64 = 200;
@@ -27,12 +29,15 @@ pub fn translate(
     scenario: &Map<String, Value>,
     environment: BTreeMap<String, String>,
 ) -> Result<Translation, Vec<Error>> {
-    let project = load_with_profiles(files, scenario, &environment)?;
+    let secrets = Rc::new(Collector::new(&environment));
+    let mut project = secrets.repeat(|| load_with_profiles(files, scenario, &environment, &secrets))?;
     let mut settings = AllOverrides::of(&project, scenario);
     let tests = selection::tests(&project, &mut settings);
     let stated =
         settings.services.iter().filter(|(_, own)| selection::is_stated_test(own)).map(|(name, _)| name.clone());
     let running = selection::running(&project, &stated.chain(tests.clone()).collect()).map_err(|error| vec![error])?;
+    check_size(&project, &running).map_err(|error| vec![error])?;
+    volumes::resolve(&mut project, &running);
     let params = layer_of(|settings| {
         settings.containers = true;
         settings.project = Some(project_path(&project.directory));
@@ -40,7 +45,7 @@ pub fn translate(
     });
     let mut translation = Translation {
         scenario: json!({ "seedstorm": 1, "protocol": PROTOCOL, "nodes": {}, "params": params }),
-        notes: project.warnings.iter().map(Error::to_string).collect(),
+        notes: notes(files, &project, &running),
         errors: std::mem::take(&mut settings.errors),
         project: project.clone(),
         running: running.clone(),
@@ -49,12 +54,34 @@ pub fn translate(
         keys: [("nodes".to_owned(), (Key::in_compose("services"), true))].into(),
     };
     translation.add_project_settings(&settings);
-    translation.check_size();
+    add_container_latency(&mut translation.scenario);
     for name in &running {
         Machine::new(name, &project, &settings, &mut translation).translate(tests.contains(name));
     }
+    secrets.declare(&mut translation.scenario, &project.directory);
     translation.errors.sort_by(|a, b| a.place.cmp(&b.place));
     Ok(translation)
+}
+
+fn check_size(project: &Project, running: &BTreeSet<String>) -> Result<(), Error> {
+    let containers: u64 = running.iter().map(|name| u64::from(project.services[name].replicas)).sum();
+    if containers > MOST_CONTAINERS {
+        let message = format!("{containers} containers are too many; the maximum is {MOST_CONTAINERS}");
+        return Err(project.places.error("services", message));
+    }
+    Ok(())
+}
+
+/// Returns the notes about the files, services and keys that do not take effect.
+fn notes(files: &[PathBuf], project: &Project, running: &BTreeSet<String>) -> Vec<String> {
+    let mut notes = files::notes(files);
+    if !project.left_out.is_empty() {
+        let names: Vec<&str> = project.left_out.iter().map(String::as_str).collect();
+        notes.push(format!("`only` leaves out: {}", names.join(", ")));
+    }
+    let ignored: Vec<_> = running.iter().map(|name| (name.as_str(), &project.services[name].ignored[..])).collect();
+    notes.extend(project.warnings.iter().chain(&ignored::warnings(&ignored)).map(Error::to_string));
+    notes
 }
 
 /// The profiles are a setting in the files, so these may have to be read twice.
@@ -62,8 +89,12 @@ fn load_with_profiles(
     files: &[PathBuf],
     scenario: &Map<String, Value>,
     environment: &BTreeMap<String, String>,
+    secrets: &Rc<Collector>,
 ) -> Result<Project, Vec<Error>> {
-    let with = |profiles: Vec<String>| load(files, &Options { profiles, environment: environment.clone() });
+    let only = scenario.get("only").and_then(names_in);
+    let with = |profiles: Vec<String>| {
+        load_with(files, &Options { profiles, only: only.clone(), environment: environment.clone() }, secrets)
+    };
     let stated = |project: &Project| AllOverrides::of(project, scenario).project.get("profiles")?.names();
     let first = with(Vec::new());
     let profiles = first.as_ref().map_or_else(|_| stated(&with(vec!["*".to_owned()]).ok()?), stated);
@@ -82,7 +113,7 @@ impl Translation {
                     self.scenario["params"].as_object_mut().and_then(|params| params.remove("fault_level"));
                     (false, "faults")
                 }
-                "profiles" if setting.names().is_none() => {
+                "only" | "profiles" if setting.names().is_none() => {
                     self.fail(key, "expected a list of names");
                     continue;
                 }
@@ -101,14 +132,6 @@ impl Translation {
             (Some(_), _) => self.scenario["nodes"]["client"] = 1.into(),
             (None, Some(workload)) => self.fail(&workload.key, "name the service that clients use under `servers`"),
             (None, None) => {}
-        }
-    }
-
-    fn check_size(&mut self) {
-        let containers: u64 = self.running.iter().map(|name| u64::from(self.project.services[name].replicas)).sum();
-        if containers > MOST_CONTAINERS {
-            let message = format!("{containers} containers are too many; the maximum is {MOST_CONTAINERS}");
-            self.fail(&Key::in_compose("services"), message);
         }
     }
 }

@@ -1,46 +1,20 @@
-//! Decides which files make up a project, which of its services run, and which of them are tests.
+//! Decides which services of a project run, and which of them are tests.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
 
 use seedstorm_application::roles::has_name_of_test;
 use seedstorm_application::settings::Dependency as Condition;
 use seedstorm_base::suggest::unknown_name;
 
+use crate::lifecycle::Healthcheck;
 use crate::model::{Project, Service};
 use crate::place::Error;
-use crate::project::FILE_NAMES;
 use crate::settings::{AllOverrides, Overrides};
-
-/// The Compose file of a directory.
-#[must_use]
-pub fn file_in(directory: &Path) -> Option<PathBuf> {
-    FILE_NAMES.iter().map(|name| directory.join(name)).find(|file| file.is_file())
-}
-
-/// The file beside a Compose file that only seedstorm merges into it, such as `compose.seedstorm.yaml`.
-#[must_use]
-pub fn own_file(file: &Path) -> PathBuf {
-    let ending = file.extension().unwrap_or_default().to_string_lossy();
-    file.with_extension(format!("seedstorm.{ending}"))
-}
-
-/// The files that are merged for a Compose file: itself, the override file that Compose adds to a file with a standard
-/// name, and [`own_file`]. The latter stands for the same list.
-#[must_use]
-pub fn files_of(file: &Path) -> Vec<PathBuf> {
-    let ending = file.extension().unwrap_or_default();
-    let base = file.with_extension("").with_extension(ending);
-    let base = if own_file(&base) == file && base.is_file() { base } else { file.to_owned() };
-    let is_standard = FILE_NAMES.iter().any(|name| base.file_name() == Some(name.as_ref()));
-    let overrides = ["override.yaml", "override.yml"].map(|ending| base.with_extension(ending));
-    let changes = overrides.into_iter().find(|file| is_standard && file.is_file());
-    [Some(base.clone()), changes, Some(own_file(&base)).filter(|file| file.is_file())].into_iter().flatten().collect()
-}
 
 fn looks_like_test(name: &str, service: &Service, project: &Project) -> bool {
     let mut conditions = project.services.values().filter_map(|other| other.depends_on.get(name));
-    let is_server = service.healthcheck.is_some() || conditions.any(|it| it.condition != Condition::Completed);
+    let is_server = service.healthcheck.as_ref().is_some_and(Healthcheck::has_command)
+        || conditions.any(|it| it.condition != Condition::Completed);
     has_name_of_test(name) && !is_server
 }
 
@@ -73,7 +47,9 @@ pub(crate) fn tests(project: &Project, settings: &mut AllOverrides) -> BTreeSet<
 
 /// The services that run: the active ones, the tests, and what the tests need, as with `docker compose run`.
 pub(crate) fn running(project: &Project, tests: &BTreeSet<String>) -> Result<BTreeSet<String>, Error> {
-    let is_wanted = |(name, service): &(&String, &Service)| service.is_active || tests.contains(*name);
+    let is_wanted = |(name, service): &(&String, &Service)| {
+        service.is_active || tests.contains(*name) && !project.left_out.contains(*name)
+    };
     let mut open: Vec<&String> = project.services.iter().filter(is_wanted).map(|(name, _)| name).collect();
     let mut running = BTreeSet::new();
     while let Some(name) = open.pop() {

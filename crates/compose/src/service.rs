@@ -9,15 +9,19 @@ use crate::field::Field;
 use crate::model::Service;
 use crate::{build, environment, keys, lifecycle, mounts, network};
 
-/// Reads the service `field` of the project `root`. `active_profiles` must be sorted.
-pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profiles: &[String]) -> Service {
-    let mut unsupported = keys::check(field);
+/// Whether a service has no profiles, or an active one. `active_profiles` must be sorted.
+pub(crate) fn is_in_profiles(field: &Field, active_profiles: &[String]) -> bool {
     let profiles = field.get("profiles").map(|list| list.texts()).unwrap_or_default();
-    let is_active = profiles.is_empty()
-        || ["*"]
-            .into_iter()
-            .chain(profiles.iter().map(String::as_str))
-            .any(|name| active_profiles.binary_search_by(|active| active.as_str().cmp(name)).is_ok());
+    let is_active = |name: &str| active_profiles.binary_search_by(|active| active.as_str().cmp(name)).is_ok();
+    profiles.is_empty() || is_active("*") || profiles.iter().any(|name| is_active(name))
+}
+
+/// Reads the service `field` of the project `root`.
+pub(crate) fn read(root: &Field, field: &Field, directory: &Path, is_active: bool) -> Service {
+    let mut unsupported = Vec::new();
+    let mounts = mounts::read(root, field, &mut unsupported);
+    let keys::Findings { mut ignored, refused } = keys::check(root, field, &mounts);
+    unsupported.extend(refused);
     let has_program =
         ["build", "provider", "command", "entrypoint", "x-seedstorm"].iter().any(|name| field.get(name).is_some())
             || field.get("image").is_some_and(|image| image.node.text() != Some(""));
@@ -27,9 +31,9 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
     let dependencies = lifecycle::dependencies(field).into_iter();
     Service {
         is_active,
-        profiles,
+        profiles: field.get("profiles").map(|list| list.texts()).unwrap_or_default(),
         image: field.text_of("image"),
-        build: build::read(field),
+        build: build::read(root, field),
         pull_policy: build::pull_policy(field),
         command: lifecycle::command(field, "command"),
         entrypoint: lifecycle::command(field, "entrypoint"),
@@ -48,14 +52,16 @@ pub(crate) fn read(root: &Field, field: &Field, directory: &Path, active_profile
         hostname: field.text_of("hostname"),
         container_name: field.text_of("container_name"),
         networks: network::networks(root, field, &mut unsupported),
-        ports: network::ports(field),
+        ports: network::published_ports(root, field),
         network_mode: network::mode(field),
         links: network::links(field),
         extra_hosts: network::extra_hosts(field),
         ulimits: ulimits(field),
         read_only: field.flag_of("read_only") == Some(true),
         replicas: lifecycle::replicas(field),
-        mounts: mounts::read(root, field, &mut unsupported),
+        mounts,
+        volumes_from: mounts::volumes_from(field, &mut ignored),
+        ignored,
         settings: settings(field),
         unsupported,
     }

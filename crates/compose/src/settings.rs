@@ -18,8 +18,8 @@ pub const SCENARIO_KEYS: &[&str] = &[
 /// The settings of a project that become `params` of the scenario.
 #[rustfmt::skip]
 pub const PROJECT_KEYS: &[&str] = &[
-    "client", "cpu", "fault_level", "image_sources", "plain_reads", "port", "servers", "shortcuts", "sql",
-    "start_date", "wait_for_setup",
+    "client", "cpu", "fault_level", "image_sources", "plain_reads", "port", "quiet_after", "servers", "shortcuts",
+    "sql", "start_date", "wait_for_setup",
 ];
 
 /// The settings that a project has for all services, or a service for itself.
@@ -32,8 +32,8 @@ pub const COMMON_KEYS: &[&str] = &[
 
 /// The settings that the translation itself reads, for a project and for a service.
 pub const OWN_KEYS: [&[&str]; 2] = [
-    &["faults", "installed", "profiles", "services", "test"],
-    &["command", "installed", "job", "templates", "test", "tests"],
+    &["faults", "installed", "only", "profiles", "services", "test"],
+    &["command", "driver", "installed", "job", "templates", "test", "tests"],
 ];
 
 /// Where the user has written something.
@@ -67,12 +67,16 @@ pub(crate) struct Setting {
 }
 
 impl Setting {
-    /// Its value as a list of names; a single one needs no list.
     pub(crate) fn names(&self) -> Option<Vec<String>> {
-        match &self.value {
-            Value::String(name) => Some(vec![name.clone()]),
-            list => list.as_array()?.iter().map(|name| name.as_str().map(str::to_owned)).collect(),
-        }
+        names_in(&self.value)
+    }
+}
+
+/// Reads a list of names. A single name needs no list.
+pub(crate) fn names_in(value: &Value) -> Option<Vec<String>> {
+    match value {
+        Value::String(name) => Some(vec![name.clone()]),
+        list => list.as_array()?.iter().map(|name| name.as_str().map(str::to_owned)).collect(),
     }
 }
 
@@ -104,6 +108,9 @@ impl AllOverrides {
             let mut layer = all.entries((value, &key), &of_project, project);
             if let Some(Setting { value, key }) = layer.remove("services") {
                 for (name, Setting { value, key }) in all.entries((&value, &key), &names, project) {
+                    if project.left_out.contains(&name) {
+                        continue;
+                    }
                     let own = all.entries((&value, &key), &of_service, project);
                     all.services.entry(name).or_default().extend(own);
                 }

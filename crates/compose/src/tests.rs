@@ -1,6 +1,5 @@
 //! Tests of the public API. `tests/oracle.rs` compares valid projects with Docker Compose itself.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use seedstorm_base::time::Span;
@@ -114,7 +113,14 @@ fn files_merge() {
     assert_eq!(json!([db.environment, api.environment]), json!([{"A": "1", "B": "two", "D": "4"}, {"B": "2"}]));
     let command = ["/bin/sh", "-c", "ping -q"].map(str::to_owned).into();
     let (interval, timeout) = (Span::secs(90), Span::ms(1500));
-    assert_eq!(db.healthcheck, Some(Healthcheck { command, interval, timeout, retries: 5, start_period: Span::ZERO }));
+    let check = seedstorm_application::settings::DockerHealthcheck {
+        command,
+        interval,
+        timeout,
+        retries: 5,
+        ..Default::default()
+    };
+    assert_eq!(db.healthcheck, Some(Healthcheck::Stated(check)));
     assert_eq!(json!(db.ulimits), json!({"memlock": [-1, -1], "nofile": [30, 30]}));
     let mounts: Vec<_> = db.mounts.iter().map(|it| format!("{:?} {} {}", it.source, it.target, it.read_only)).collect();
     let expected = [
@@ -144,7 +150,10 @@ fn paths_start_from_the_file_that_names_them() {
         json!(["lib/src", {"ID": "2", "ROLE": "node"}, null])
     );
     assert_eq!(first.mounts[0].source, Source::Bind("lib/conf".to_owned()));
-    assert!(first.healthcheck.is_some() && second.healthcheck.is_none());
+    assert!(
+        first.healthcheck.as_ref().is_some_and(Healthcheck::has_command)
+            && second.healthcheck == Some(Healthcheck::Disabled)
+    );
     let project = sample(&["include/compose.yaml"]);
     let store = &project.services["store"];
     assert_eq!(json!([store.image, store.environment]), json!(["store:outer", {"SIZE": "3", "PROJECT": "include"}]));
@@ -182,7 +191,7 @@ fn profiles_activate_services() {
     let text = "services: {a: {image: a}, b: {image: b, profiles: [x]}, c: {image: c, profiles: [y]}}";
     let active = |variables: &str, profiles: &[&str]| {
         let profiles = profiles.iter().map(|&name| name.to_owned()).collect();
-        let options = Options { profiles, environment: BTreeMap::new() };
+        let options = Options { profiles, ..Options::default() };
         let services = load_texts(&[("compose.yaml", text), (".env", variables)], &options).unwrap().services;
         services.into_iter().filter(|(_, service)| service.is_active).map(|(name, _)| name).collect::<String>()
     };
@@ -192,14 +201,12 @@ fn profiles_activate_services() {
 
 #[test]
 fn unsupported_keys_are_listed_and_ignored_ones_are_not() {
-    let text = "services:\n a:\n  image: a\n  ports: [80]\n  ipc: host\n  dns: 10.0.0.9\n  network_mode: host\n  \
+    let text = "services:\n a:\n  image: a\n  ports: [80]\n  ipc: host\n  pre_stop: [command: x]\n  post_start: []\n  \
                 volumes: [./docker.sock:/s]\n  secrets: [s]\nsecrets: {s: {external: true}}";
     let project = load_texts(&[("compose.yaml", text)], &Options::default()).unwrap();
     let expected = [
-        "compose.yaml:6 services.a.dns: `dns` is not supported",
-        "compose.yaml:7 services.a.network_mode: `network_mode` is not",
         "compose.yaml:8 services.a.volumes[0]: Docker's socket",
-        "compose.yaml:9 services.a.secrets[0]: external secrets",
+        "compose.yaml:6 services.a.pre_stop: `pre_stop` is not supported",
     ];
     assert_starts(&project.services["a"].unsupported, &expected);
     assert!(project.services["a"].mounts.is_empty());

@@ -79,8 +79,10 @@ fn compare(program: &Path, files: &[PathBuf]) -> Result<bool, String> {
     command.args(["--profile", "*", "config", "--format", "json"]).env_clear().envs(ENVIRONMENT).stdin(Stdio::null());
     let output = command.output().unwrap();
     let environment = ENVIRONMENT.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
-    let project = match (load(files, &Options { profiles: vec!["*".to_owned()], environment }), output.status.success())
-    {
+    let project = match (
+        load(files, &Options { profiles: vec!["*".to_owned()], only: None, environment }),
+        output.status.success(),
+    ) {
         (Ok(project), true) => project,
         (Err(_), false) => return Ok(false),
         (Ok(_), false) => return Err(format!("  only Compose rejects: {}", String::from_utf8_lossy(&output.stderr))),
@@ -161,7 +163,10 @@ fn actual(project: &Project, it: &Service) -> Value {
         };
         (name, json!([condition, dependency.is_required]))
     });
-    let health = it.healthcheck.as_ref();
+    let health = match &it.healthcheck {
+        Some(seedstorm_compose::Healthcheck::Stated(check)) if !check.command.is_empty() => Some(check),
+        _ => None,
+    };
     json!({
         "is_active": it.is_active, "profiles": it.profiles, "image": it.image,
         "build": it.build.as_ref().map(|build| absolute(&project.directory, &build.context)),
@@ -222,9 +227,9 @@ fn healthcheck(it: &Value) -> Value {
         ["CMD-SHELL", rest @ ..] => [&["/bin/sh", "-c"], rest].concat(),
         _ => return Value::Null,
     };
-    let span = |key: &str, default| nanoseconds(it[key].as_str().filter(|text| *text != "0s").unwrap_or(default));
-    let retries = it["retries"].as_u64().filter(|&count| count != 0).unwrap_or(3);
-    json!([command, span("interval", "30s"), span("timeout", "30s"), retries, span("start_period", "0s")])
+    let span = |key: &str| nanoseconds(it[key].as_str().unwrap_or("0s"));
+    let retries = it["retries"].as_u64().unwrap_or(0);
+    json!([command, span("interval"), span("timeout"), retries, span("start_period")])
 }
 
 fn restart(service: &Value) -> Value {

@@ -145,6 +145,8 @@ pub(crate) fn of(settings: &Settings, has_project: bool, image: Option<&Arc<Imag
         shared,
         groups: groups(settings, image)?,
         tmpfs,
+        empty_volumes: guest_paths("nocopy", &settings.nocopy, image)?,
+        read_only_volumes: guest_paths("read_only_directories", &settings.read_only_directories, image)?,
         limits: settings.ulimits.iter().map(resource_limit).collect::<Result<_, _>>()?,
         lacks_init: settings.init.map_or(image.is_some(), |init| !init),
         stop_signal: stop_signal.transpose()?,

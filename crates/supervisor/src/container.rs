@@ -56,6 +56,10 @@ pub struct Container {
     pub groups: Vec<u32>,
     /// The directories that hide all that is installed there.
     pub tmpfs: Vec<String>,
+    /// The volumes that hide what the image has there.
+    pub empty_volumes: Vec<String>,
+    /// The private volumes and `tmpfs` in which changes fail with `EROFS`.
+    pub read_only_volumes: Vec<String>,
     /// If the root file system is read-only: the directories that can be changed all the same.
     pub writable: Option<Vec<String>>,
     /// Resources of `setrlimit`, each with its soft and its hard limit.
@@ -102,10 +106,14 @@ impl Container {
         self.shared.iter().position(|it| is_in(path, &it.target) && innermost() == Some(&it.target))
     }
 
-    /// Whether a volume or a `tmpfs` hides what is installed at this path. A private volume shows what an image has.
+    /// Whether a volume or a `tmpfs` hides what is installed at this path. Most volumes show what an image has.
     pub(crate) fn hides(&self, path: &str) -> bool {
         let is_in_mount = |volume: &str| self.mounts.iter().any(|mount| is_in(volume, &mount.target));
-        let hides = |volume: &String| self.tmpfs.contains(volume) || self.image.is_none() && is_in_mount(volume);
+        let hides = |volume: &String| {
+            self.tmpfs.contains(volume)
+                || self.empty_volumes.contains(volume)
+                || self.image.is_none() && is_in_mount(volume)
+        };
         self.volume_at(path).is_some_and(|it| hides(it) || self.shared_at(path).is_some())
             && self.mount_at(path).is_none()
     }
@@ -128,10 +136,13 @@ impl Container {
         self.mounts.iter().rev().filter_map(seen).find(|seen| self.on_host(seen) == file)
     }
 
-    /// Whether a read-only root file system or a read-only shared volume forbids changes at this path.
+    /// Whether a read-only root file system or a read-only volume forbids changes at this path.
     pub(crate) fn protects(&self, path: &str) -> bool {
         if let Some(volume) = self.shared_at(path) {
             return self.shared[volume].is_read_only;
+        }
+        if self.volume_at(path).is_some_and(|it| self.read_only_volumes.contains(it)) && self.mount_at(path).is_none() {
+            return true;
         }
         let is_mounted = || ["/dev", "/proc", crate::sdk::DIRECTORY].iter().any(|own| is_in(path, own));
         self.writable.as_ref().is_some_and(|writable| {

@@ -38,7 +38,7 @@ fn mistakes_name_their_place() {
             &["compose.yaml:4:40: services.app.x-seedstorm.tests[0].when: unknown value"],
         ),
         ("    stop_signal: SIGFOO\n", &["compose.yaml:4:5: services.app.stop_signal"]),
-        ("    network_mode: host\n", &["compose.yaml:4:5: services.app.network_mode: `network_mode` is not supported"]),
+        ("    pre_stop: [command: x]\n", &["compose.yaml:4:5: services.app.pre_stop: `pre_stop` is not supported"]),
         ("    deploy: {replicas: 100000}\n", &["compose.yaml:1:1: services: 100000 containers are too many"]),
         (
             "    volumes: ['d:/d', 'd:/e']\n  b: {command: x, volumes: ['d:/d']}\nvolumes: {d: {}}\n",

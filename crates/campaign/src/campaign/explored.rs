@@ -123,6 +123,7 @@ impl ScenarioResults {
             file: job.document.file().unwrap_or_default().to_owned(),
             protocol: job.runner.name().to_owned(),
             bug: bug.map(str::to_owned),
+            only: Vec::new(),
             seeds: Vec::new(),
             asked: None,
             tally: Tally { findings, expected: run.as_ref().and_then(Finding::expected), ..Tally::default() },

@@ -71,6 +71,9 @@ pub struct ScenarioResults {
     /// The bug that was injected in addition to what the file says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,
+    /// The services that `--only` has named.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
     /// The seeds that were run, as pairs of the first seed and the one after the last.
     pub seeds: Vec<[u64; 2]>,
     /// The seeds requested from all shards together, if known.
@@ -281,8 +284,10 @@ impl Results {
             return Err(format!("it was written by seedstorm {}, the others by {}", other.version, self.version));
         }
         for scenario in other.scenarios {
-            let known =
-                self.scenarios.iter_mut().find(|known| known.file == scenario.file && known.bug == scenario.bug);
+            let known = self
+                .scenarios
+                .iter_mut()
+                .find(|known| known.file == scenario.file && known.bug == scenario.bug && known.only == scenario.only);
             let Some(known) = known else {
                 self.scenarios.push(scenario);
                 continue;

@@ -112,6 +112,7 @@ fn run(job: &Job<'_>, seeds: Range<u64>, failures: &FailureArgs) -> Ended {
         },
         asked: Some(seeds),
         bug: None,
+        only: &[],
         is_shard: false,
         is_guided: false,
         time_limit: None,

@@ -14,6 +14,7 @@ use super::error::CliError;
 use super::exit::Exit;
 use super::failure_files::FailureArgs;
 use super::interrupt;
+use super::only::OnlyArgs;
 use super::progress::Progress;
 use super::reproducer_file::create_reproducer;
 use super::run::check_bug;
@@ -56,6 +57,8 @@ pub(super) struct Args {
     /// Inject this bug, as the scenario field "bug" does
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    only: OnlyArgs,
     /// Number of parallel runs [default: number of cores]
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -120,7 +123,7 @@ impl Tally {
 
 impl<'e> Baseline<'e> {
     fn run(args: &Args, runners: &[&'e dyn Runner], console: &Console) -> Result<Self, CliError> {
-        let mut document = load_or_read(&args.scenario)?;
+        let mut document = load_or_read(&args.scenario, &args.only.services)?;
         check_is_scenario(&document)?;
         note_origin(&document, console);
         let runner = Job::new(runners, document.clone())?.runner;
@@ -148,7 +151,10 @@ impl<'e> Baseline<'e> {
         if let Some(failure) = result.outcome.failure() {
             let exit = Exit::from(&run_verdict(&Expect::Holds, &result.outcome));
             let message = format!("{} is violated without any crash: {}", failure.property, failure.evidence);
-            return Err(CliError::new(exit, format!("{message}; `gate --faults none` shows more")));
+            return Err(CliError::new(
+                exit,
+                format!("{message}; `gate --faults none{}` shows more", args.only.suffix()),
+            ));
         }
         let options = CrashOptions { occurrences: args.occurrences.get(), states: args.states.into(), down: DOWN };
         Ok(Self { job, scenario, plan, route, options })

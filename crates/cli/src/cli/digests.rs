@@ -7,6 +7,7 @@ use super::error::CliError;
 use super::exit::Exit;
 use super::fault_level::FaultLevelArgs;
 use super::interrupt;
+use super::only::OnlyArgs;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
@@ -23,6 +24,8 @@ pub(super) struct Args {
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
+    only: OnlyArgs,
+    #[command(flatten)]
     faults: FaultLevelArgs,
     /// Seeds to run
     #[arg(value_name = "SEED", required = true)]
@@ -32,7 +35,7 @@ pub(super) struct Args {
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     #[cfg(unix)]
     let _watch = exit_with_parent();
-    let mut document = shipped::load(&args.scenario)?;
+    let mut document = shipped::load_only(&args.scenario, &args.only.services)?;
     args.bug.iter().for_each(|bug| document.inject_bug(bug));
     args.faults.apply(&mut document)?;
     let job = Job::new(runners, document)?;

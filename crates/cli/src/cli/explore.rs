@@ -87,7 +87,7 @@ struct ExploreDocument<'a> {
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let document = load_or_read(&args.scenario)?;
+    let document = load_or_read(&args.scenario, &[])?;
     check_is_scenario(&document)?;
     let mut job = Job::new(runners, document)?;
     if let Some(bug) = &args.bug {

@@ -17,6 +17,7 @@ use super::explore::ModelRun;
 use super::failure_files::FailureArgs;
 use super::fault_level::FaultLevelArgs;
 use super::interrupt;
+use super::only::OnlyArgs;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
 use super::scenario_files::{check_is_scenario, files, note_built_in, note_origin, note_roles};
@@ -93,6 +94,8 @@ pub(super) struct Args {
     /// Inject this bug, and run only scenarios whose protocol has it
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    only: OnlyArgs,
     #[command(flatten)]
     faults: FaultLevelArgs,
     /// Directory of regression tests: saved reproducers and shrunk scenarios. They run first, and the report shows
@@ -211,7 +214,7 @@ impl Args {
 
     /// The files that can be read.
     fn documents(&self) -> impl Iterator<Item = Document> {
-        files(&self.paths, None).into_iter().flatten().flat_map(|file| shipped::load(&file))
+        files(&self.paths, None).into_iter().flatten().flat_map(|file| shipped::load_only(&file, &self.only.services))
     }
 
     /// Rejects invalid and contradictory options before anything runs.
@@ -221,6 +224,9 @@ impl Args {
         }
         if self.save_frequencies && self.count() < DEFAULT_SEEDS {
             return Err(CliError::input("--save-frequencies: reliable frequencies need at least 1,000 seeds"));
+        }
+        if self.paths.is_empty() && !self.only.services.is_empty() {
+            return Err(CliError::input("--only needs a Compose file; the files of a corpus keep their own services"));
         }
         if self.max_failures == Some(0) {
             return Err(CliError::input("--max-failures must be at least 1"));
@@ -309,11 +315,12 @@ impl Args {
     fn job<'e>(&self, file: &Path, runners: &[&'e dyn Runner], console: &Console) -> Result<Loaded<'e>, CliError> {
         let is_named =
             self.paths.iter().any(|path| path == file || compose::file_in(path).is_some_and(|it| it == file));
-        let mut document = shipped::load_or_all_errors(file)?;
+        let mut document = shipped::load_only(file, &self.only.services)?;
         if is_sweep(&document) && !is_named && document.value().get("cells").is_none() {
             return Ok(Loaded::Sweep);
         }
         check_is_scenario(&document)?;
+        shipped::check_only(&document, &self.only.services)?;
         if self.save_frequencies && shipped::scenario(file).is_some() {
             let message = "it is built in, so its frequencies cannot be saved; `new` copies it to a file";
             return Err(document.add_place(ScenarioError::new("", message)).into());
@@ -437,6 +444,7 @@ impl Campaign<'_> {
             },
             asked: args.requested_seeds(job),
             bug: args.bug.as_deref(),
+            only: &args.only.services,
             is_shard: args.shard.is_some(),
             is_guided: time.is_some() && args.seeds.is_none() && !args.no_guided_search,
             time_limit: time.filter(|_| args.time.is_some() && job.is_expensive()),

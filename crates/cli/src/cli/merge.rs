@@ -59,7 +59,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         if Path::new(&scenario.file).metadata().is_ok_and(|about| !about.is_file()) {
             return Err(CliError::input(format!("{}: this is not a regular file", scenario.file)));
         }
-        let mut document = seedstorm_campaign::shipped::load(Path::new(&scenario.file))?;
+        let mut document = seedstorm_campaign::shipped::load_only(Path::new(&scenario.file), &scenario.only)?;
         scenario.bug.iter().for_each(|bug| document.inject_bug(bug));
         let usual = Frequencies::load(&document).map_err(CliError::input)?;
         scenario.find_coverage_gaps(&Job::new(runners, document)?, usual.as_ref());

@@ -9,6 +9,7 @@ use super::error::CliError;
 use super::exit::Exit;
 use super::fault_level::FaultLevelArgs;
 use super::interrupt;
+use super::only::OnlyArgs;
 use super::recording::Recording;
 use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use super::run_output::RunOutput;
@@ -43,6 +44,8 @@ pub(super) struct Args {
     /// Inject this bug, as the scenario field "bug" does (see `list bugs`)
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    only: OnlyArgs,
     #[command(flatten)]
     faults: FaultLevelArgs,
     #[command(flatten)]
@@ -85,7 +88,7 @@ struct Prepared<'e> {
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let mut document = load_or_read(&args.scenario)?;
+    let mut document = load_or_read(&args.scenario, &args.only.services)?;
     check_is_scenario(&document)?;
     note_origin(&document, console);
     args.faults.apply(&mut document)?;
@@ -97,6 +100,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         document.inject_bug(bug);
         words += &format!(" --bug {}", quote(bug));
     }
+    words += &args.only.suffix();
     words.extend(args.faults.level.iter().map(|level| format!(" --faults {level}")));
     if args.visit.is_requested() {
         let prepared = prepare(runner, &document, &args.options, words)?;

@@ -30,6 +30,8 @@ pub(super) struct ScenarioCampaign<'a> {
     /// The seeds that all shards run together, if their number is known.
     pub(super) asked: Option<Range<u64>>,
     pub(super) bug: Option<&'a str>,
+    /// The services that `--only` names.
+    pub(super) only: &'a [String],
     pub(super) is_shard: bool,
     /// Whether a guided search may run beside the seeds.
     pub(super) is_guided: bool,
@@ -70,6 +72,7 @@ impl ScenarioCampaign<'_> {
             file: scenario_path(job),
             protocol: job.runner.name().to_owned(),
             bug: self.bug.map(str::to_owned),
+            only: self.only.to_vec(),
             seeds,
             asked: self.asked.as_ref().map(|asked| [asked.start, asked.end]),
             tally,
@@ -143,7 +146,7 @@ impl ScenarioCampaign<'_> {
             return Ok(());
         }
         let bug = self.bug;
-        let digests_of = |seeds: &[Seed]| digests_command(job, bug, seeds);
+        let digests_of = |seeds: &[Seed]| digests_command(job, bug, self.only, seeds);
         let processes = if job.is_expensive() { self.options.jobs } else { NonZeroUsize::MIN };
         recheck.compare_with_subprocesses(processes, digests_of, stop).map_err(|error| {
             let hint = "use --recheck-every 0 to disable this check";
@@ -177,9 +180,10 @@ pub(super) fn scenario_path(job: &Job<'_>) -> String {
 }
 
 /// The command that runs seeds of this scenario in another process.
-fn digests_command(job: &Job<'_>, bug: Option<&str>, seeds: &[Seed]) -> io::Result<Command> {
+fn digests_command(job: &Job<'_>, bug: Option<&str>, only: &[String], seeds: &[Seed]) -> io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     command.arg("digests").args(bug.iter().flat_map(|bug| ["--bug", bug]));
+    command.args(only.iter().map(|service| format!("--only={service}")));
     command.args(fault_level::options(&job.document)).args(["--", &scenario_path(job)]);
     #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
     command.envs([seedstorm_image::pins_for_child()]);

@@ -38,12 +38,15 @@ pub(super) fn check_is_scenario(document: &Document) -> Result<(), ScenarioError
     Err(document.add_place(ScenarioError::new("", message)))
 }
 
-/// Loads a file, a built-in scenario, or standard input for `-`.
-pub(super) fn load_or_read(path: &Path) -> Result<Document, Vec<ScenarioError>> {
+/// Loads a file, a built-in scenario, or standard input for `-`. `only` has the services of `--only`.
+pub(super) fn load_or_read(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+    let document = if path == Path::new("-") { read_standard_input()? } else { shipped::load_only(path, only)? };
+    shipped::check_only(&document, only).map_err(|error| vec![error])?;
+    Ok(document)
+}
+
+fn read_standard_input() -> Result<Document, Vec<ScenarioError>> {
     const MAX_BYTES: u64 = 64 << 20;
-    if path != Path::new("-") {
-        return shipped::load_or_all_errors(path);
-    }
     let refuse = |why: String| ScenarioError { file: Some(STANDARD_INPUT.to_owned()), ..ScenarioError::new("", why) };
     let mut text = String::new();
     let document = match io::stdin().take(MAX_BYTES).read_to_string(&mut text) {

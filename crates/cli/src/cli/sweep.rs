@@ -11,6 +11,7 @@ use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::interrupt;
+use super::only::OnlyArgs;
 use super::progress::Progress;
 use super::shard;
 use super::shell::quote;
@@ -59,6 +60,8 @@ pub(super) struct Args {
     /// Inject this bug
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
+    #[command(flatten)]
+    only: OnlyArgs,
     /// Directory for the results [default: reports/NAME, where NAME is the name of the input file]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -94,7 +97,7 @@ pub(super) struct Args {
 const CELLS_MAX: usize = 10_000;
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let design = args.design()?.with_probabilities(runners);
+    let design = args.design(console)?.with_probabilities(runners);
     let tolerance = tolerance(&args.tolerance)?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
     let header = Header::new(args.command(), args.shard, design);
@@ -283,7 +286,7 @@ fn tolerance(texts: &[String]) -> Result<Tolerance, CliError> {
 }
 
 impl Args {
-    fn design(&self) -> Result<Design, CliError> {
+    fn design(&self, console: &Console) -> Result<Design, CliError> {
         let overrides = SweepOverrides {
             vary: self.vary.clone(),
             seeds: self.seeds,
@@ -292,7 +295,7 @@ impl Args {
             metrics: self.metrics.clone(),
             bug: self.bug.clone(),
         };
-        let design = Design::load(&self.file, overrides)?;
+        let design = Design::load_only(&self.file, overrides, &self.only.services, &|note| console.print_note(note))?;
         if design.vary.is_empty() {
             let file = self.file.display();
             let message = format!(
@@ -390,7 +393,7 @@ impl Args {
             .for_each(|target| option("--precision", format!("{}={}", target.metric, String::from(target.width))));
         self.metrics.iter().for_each(|metric| option("--metric", metric.clone()));
         self.bug.iter().for_each(|bug| option("--bug", bug.clone()));
-        words.join(" ")
+        words.join(" ") + &self.only.suffix()
     }
 }
 

@@ -149,9 +149,30 @@ impl Design {
     /// # Errors
     /// The file or a setting is invalid.
     pub fn load(path: &Path, overrides: SweepOverrides) -> Result<Self, ScenarioError> {
-        let document = shipped::load(path)?;
+        Self::load_only(path, overrides, &[], &|_| ())
+    }
+
+    /// As [`load`](Self::load), with the services of `--only`. `note` gets the notes about a Compose file.
+    pub(crate) fn load_only(
+        path: &Path,
+        overrides: SweepOverrides,
+        only: &[String],
+        note: &dyn Fn(&str),
+    ) -> Result<Self, ScenarioError> {
+        let load = |path: &Path| {
+            let document = shipped::load_only(path, only).map_err(|mut errors| errors.swap_remove(0))?;
+            let names_scenario = is_sweep(&document) && document.value()["scenario"].is_string();
+            if !names_scenario {
+                shipped::check_only(&document, only)?;
+            }
+            for text in document.origin().into_iter().flat_map(|origin| &origin.notes) {
+                note(text);
+            }
+            Ok::<_, ScenarioError>(document)
+        };
+        let document = load(path)?;
         let mut design = if is_sweep(&document) {
-            Self::read(&document, path)?
+            Self::read(&document, path, &load)?
         } else if document.value().get("plan").is_some() && document.protocol().is_none() {
             let message = "this is a reproducer; a sweep needs a scenario";
             return Err(document.add_place(ScenarioError::new("", message)));
@@ -199,16 +220,20 @@ impl Design {
         }
     }
 
-    fn read(document: &Document, path: &Path) -> Result<Self, ScenarioError> {
+    fn read(
+        document: &Document,
+        path: &Path,
+        load: &dyn Fn(&Path) -> Result<Document, ScenarioError>,
+    ) -> Result<Self, ScenarioError> {
         let file: SweepFile = parse_settings(document.value(), "").map_err(|error| document.add_place(error))?;
         let scenario = match &file.scenario {
             Value::String(name) if shipped::scenario(path).is_some() => {
-                shipped::load(Path::new(name.trim_start_matches("../").trim_end_matches(".json")))?.value().clone()
+                load(Path::new(name.trim_start_matches("../").trim_end_matches(".json")))?.value().clone()
             }
             Value::String(name) => {
                 let beside = parent_directory(path).join(name);
                 let is_built_in = !beside.is_file() && shipped::scenario(Path::new(name)).is_some();
-                shipped::load(if is_built_in { Path::new(name) } else { &beside })?.value().clone()
+                load(if is_built_in { Path::new(name) } else { &beside })?.value().clone()
             }
             embedded => {
                 let mut scenario = embedded.clone();

@@ -13,25 +13,23 @@ use crate::translation::Topic;
 
 /// Where a build context outside of the project is mounted, unless the service has a working directory.
 const CONTEXT: &str = "/app";
-/// Files that are mounted to give a container the time zone of its host. A run must not depend on that.
-const TIME_ZONE_FILES: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
 
 impl Machine<'_> {
     pub(super) fn add_mounts(&mut self) {
         let sharing = Sharing::of(self.project, &self.out.running);
         let mut shared_names = Vec::new();
         for mount in sharing.mounts_of(self.name) {
-            if matches!(&mount.source, Source::Bind(path) if TIME_ZONE_FILES.contains(&path.as_str())) {
-                continue;
-            }
             self.add_mount(&mount);
-            let Some(name) = sharing.name(&mount.source) else { continue };
+            let Some(name) = sharing.name(&mount.source) else {
+                self.add_private_options(&mount);
+                continue;
+            };
+            let key = Key::in_compose(&mount.key);
             let is_bind = matches!(mount.source, Source::Bind(_));
-            // A second bind mount of one directory is a private copy.
             if is_bind && shared_names.contains(&name) {
+                self.out.note(&key, format!("{name} is mounted twice, so {} is a private copy", mount.target));
                 continue;
             }
-            let key = Key::in_compose(&mount.key);
             let what = if let Source::Bind(path) = &mount.source { path.clone() } else { format!("the volume {name}") };
             let message = format!("{what} is shared, so power failures do not affect it");
             self.out.note_once(Topic::Shared(name.clone()), &key, message);
@@ -39,6 +37,21 @@ impl Machine<'_> {
             let Mount { target, read_only, nocopy, .. } = mount;
             let volume = SharedVolume { name, target, read_only, nocopy: nocopy || is_bind };
             self.set_from(&key, |settings| settings.shared_volumes.push(volume));
+        }
+        let mut sources = self.service.volumes_from.clone();
+        sources.retain(|source| self.out.running.contains(&source.group));
+        self.set("volumes_from", |settings| settings.image_volumes_from = sources);
+    }
+
+    /// Adds the options of a volume or `tmpfs` that is not shared.
+    fn add_private_options(&mut self, mount: &Mount) {
+        let key = Key::in_compose(&mount.key);
+        let is_volume = matches!(mount.source, Source::Volume(_));
+        if mount.nocopy && is_volume && self.out.with_image.contains(self.name) {
+            self.set_from(&key, |settings| settings.nocopy.push(mount.target.clone()));
+        }
+        if mount.read_only && (is_volume || mount.source == Source::Tmpfs) {
+            self.set_from(&key, |settings| settings.read_only_directories.push(mount.target.clone()));
         }
     }
 
@@ -52,11 +65,6 @@ impl Machine<'_> {
             Source::Volume(None) if holds_packages && !self.out.with_image.contains(self.name) => {}
             Source::Volume(_) => self.set_from(&key, |settings| settings.directories.push(target)),
             Source::Text(text) => self.set_from(&key, |settings| settings.files = [(target, text.clone())].into()),
-            Source::Bind(path)
-                if path == "/" || ["/dev", "/proc", "/sys"].iter().any(|it| Path::new(path).starts_with(it)) =>
-            {
-                self.out.fail(&key, format!("a simulated machine cannot see {path} of the host; remove this mount"));
-            }
             Source::Bind(path) if !self.project.directory.join(path).exists() => {
                 let message = format!("{path} does not exist, so {target} is an empty directory");
                 self.out.note_once(Topic::Missing(path.clone()), &key, message);

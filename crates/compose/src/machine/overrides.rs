@@ -25,7 +25,7 @@ impl Machine<'_> {
                 }
                 ("test", Value::Bool(is_test)) => value = is_test.then_some("once").into(),
                 ("tests", Value::Array(tests)) => tests.iter_mut().for_each(normalise_test),
-                ("test" | "tests" | "job", _) => {}
+                ("test" | "tests" | "job" | "driver", _) => {}
                 (name, _) if COMMON_KEYS.contains(&name) => as_list(name, &mut value),
                 _ => continue,
             }
