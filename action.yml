@@ -17,8 +17,9 @@ runs:
       run: |
         hash=$(find Cargo.* crates src scenarios docs/src tools -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
         echo "hash=${hash%% *}" >>"$GITHUB_OUTPUT"
-    - if: inputs.tarball == ''
-      uses: actions/cache@v4
+    - id: cache
+      if: inputs.tarball == ''
+      uses: actions/cache/restore@v4
       with:
         path: ${{ runner.temp }}/seedstorm
         key: seedstorm-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.hash }}
@@ -26,3 +27,9 @@ runs:
       env:
         TARBALL: ${{ inputs.tarball }}
       run: '"$GITHUB_ACTION_PATH/tools/install_action.sh" "$RUNNER_TEMP/seedstorm" "$TARBALL"'
+    # actions/cache itself would save only at the end of a job that passes, and a gate may fail for days.
+    - if: inputs.tarball == '' && steps.cache.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ runner.temp }}/seedstorm
+        key: ${{ steps.cache.outputs.cache-primary-key }}

@@ -3,9 +3,10 @@
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+use seedstorm_application::secrets::replace_placeholders;
 use serde_json::Value;
 
-use crate::build::Build;
+use crate::build::{Build, dockerfile_text};
 use crate::model::Service;
 use crate::translation::Translation;
 
@@ -66,21 +67,24 @@ fn instruction(dockerfile: &str, target: Option<&str>, name: &str) -> Option<Vec
 
 /// The command of a service that is built, if its Dockerfile has a part of it.
 fn built_command(service: &Service, directory: &Path) -> Option<Vec<String>> {
-    let Build { context, dockerfile, target, .. } = service.build.as_ref()?;
-    let file = directory.join(context).join(dockerfile.as_deref().unwrap_or("Dockerfile"));
-    let text = std::fs::read_to_string(Some(file).filter(|file| file.is_file())?).ok()?;
+    let build @ Build { target, .. } = service.build.as_ref()?;
+    let text = dockerfile_text(build, directory)?;
     let entrypoint = instruction(&text, target.as_deref(), "ENTRYPOINT");
     let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());
     let command = service.command.clone().or_else(|| instruction(&text, target.as_deref(), "CMD"));
     Some(entrypoint.into_iter().chain(command).flatten().collect()).filter(|it: &Vec<_>| is_needed && !it.is_empty())
 }
 
-/// A text in YAML, in which Compose substitutes nothing.
+/// A text in YAML, in which Compose substitutes nothing but the variables of secrets.
 fn scalar(text: &str) -> String {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || " -_./=".contains(char);
     let is_plain =
         text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/') && text.chars().all(is_plain);
-    if is_plain { text.to_owned() } else { Value::from(text.replace('$', "$$")).to_string() }
+    if is_plain {
+        return text.to_owned();
+    }
+    let mut variable = |name: &str| (!name.contains([':', '-'])).then(|| format!("${{{name}}}"));
+    Value::from(replace_placeholders(&text.replace('$', "$$"), &mut variable)).to_string()
 }
 
 fn command_line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {

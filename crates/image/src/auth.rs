@@ -1,16 +1,13 @@
-//! Answers the challenge of a registry, with the credentials in Docker's or Podman's configuration.
+//! Answers the challenge of a registry with a password or a token.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential, get_podman_credential};
 use serde_json::Value;
 
+use crate::credentials::{Credential, Credentials};
 use crate::http::{Client, is_loopback, parse_url};
 use crate::manifest;
-use crate::name::{DEFAULT_REGISTRY, Name};
-
-/// The name under which Docker stores the credentials of the default registry.
-const DEFAULT_SERVER: &str = "https://index.docker.io/v1/";
+use crate::name::Name;
 
 /// A parameter of a challenge such as `Bearer realm="…",service="…"`.
 fn parameter<'a>(challenge: &'a str, name: &str) -> Option<&'a str> {
@@ -24,19 +21,16 @@ fn encoded(text: &str) -> String {
     text.bytes().map(escaped).collect()
 }
 
-fn credential(registry: &str) -> Option<DockerCredential> {
-    let of_docker = get_credential(if registry == DEFAULT_REGISTRY { DEFAULT_SERVER } else { registry });
-    // The error of a credential helper has its output, which may be secret.
-    of_docker.or_else(|_: CredentialRetrievalError| get_podman_credential(registry)).ok()
-}
-
 /// The header `Authorization` that this challenge asks for, or `None` if the credentials are missing or refused.
-pub(crate) fn authorization(client: &Client, name: &Name, challenge: &str) -> Result<Option<String>, String> {
-    let credential = credential(&name.registry);
-    let basic = match &credential {
-        Some(DockerCredential::UsernamePassword(user, password)) => {
-            Some(format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))))
-        }
+pub(crate) fn authorization(
+    client: &Client,
+    name: &Name,
+    challenge: &str,
+    credentials: &mut Credentials,
+) -> Result<Option<String>, String> {
+    let credential = &credentials.found;
+    let basic = match credential {
+        Some(Credential::Login(pair)) => Some(format!("Basic {}", STANDARD.encode(pair))),
         _ => None,
     };
     if !challenge.to_ascii_lowercase().starts_with("bearer ") {
@@ -50,8 +44,8 @@ pub(crate) fn authorization(client: &Client, name: &Name, challenge: &str) -> Re
     }
     let (service, scope) =
         (parameter(challenge, "service").unwrap_or_default(), format!("repository:{}:pull", name.repository));
-    let answer = match &credential {
-        Some(DockerCredential::IdentityToken(token)) => {
+    let answer = match credential {
+        Some(Credential::IdentityToken(token)) => {
             let form = [("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", "seedstorm")];
             client.send(realm, &[], (None, &[&form[..], &[("service", service), ("scope", &scope)]].concat()))?
         }
@@ -62,6 +56,8 @@ pub(crate) fn authorization(client: &Client, name: &Name, challenge: &str) -> Re
         }
     };
     if answer.status() != 200 {
+        let status = answer.response.status();
+        credentials.problems.push(format!("its token service answers {status}{}", answer.explanation()));
         return Ok(None);
     }
     let document: Value = manifest::parse(&answer.bytes()?, "the answer with the token")?;

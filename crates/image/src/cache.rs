@@ -7,7 +7,7 @@
 //! | `files` | the content of each file of a layer |
 //! | `layers` | the index of each layer, which is written after its files |
 //! | `images` | an empty file for each complete image, whose time says when it was used last |
-//! | `names` | the image that each name stood for |
+//! | `names` | the image that each name stood for; the time of the file says when it was pulled |
 //! | `programs` | the copies of programs that the supervisor executes |
 //! | `partial` | what is not complete |
 
@@ -15,7 +15,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -108,6 +108,16 @@ impl Cache {
         if self.named(&named.name).is_some_and(|known| known.id == named.id && known.manifest == named.manifest) {
             return Ok(());
         }
+        self.renew_name(named)
+    }
+
+    /// How long ago the record of a name was written.
+    pub(crate) fn age_of_name(&self, name: &str) -> Option<Duration> {
+        self.path("names", &Digest::of(name.as_bytes())).metadata().ok()?.modified().ok()?.elapsed().ok()
+    }
+
+    /// Writes the record of a name, even if it has not changed.
+    pub(crate) fn renew_name(&self, named: &Named) -> Result<(), String> {
         let text = serde_json::to_vec(named).map_err(|error| error.to_string())?;
         self.write(&self.path("names", &Digest::of(named.name.as_bytes())), &text)
     }

@@ -1,26 +1,11 @@
-//! Uses the commands of Docker, Podman and buildah: to build an image, and to copy one out of their local stores.
+//! Uses the commands of Docker, Podman and buildah to find an image in their local stores, and to copy it out.
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use crate::cache::Cache;
-use crate::progress;
 
 pub(crate) const ENGINES: [&str; 3] = ["docker", "podman", "buildah"];
-
-/// How to build an image.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Build {
-    /// The directory of the context, or its URL.
-    pub context: PathBuf,
-    /// The Dockerfile, relative to the context.
-    pub dockerfile: Option<String>,
-    /// The stage to build.
-    pub target: Option<String>,
-    /// The values of the Dockerfile's arguments. One that is missing comes from the environment.
-    pub args: BTreeMap<String, Option<String>>,
-}
 
 /// Returns what a command prints, or the end of its errors.
 fn output(command: &mut Command) -> Result<String, String> {
@@ -32,7 +17,7 @@ fn output(command: &mut Command) -> Result<String, String> {
 }
 
 /// The id under which an engine has this image, if it works and has it.
-pub(crate) fn stored_id(engine: &str, name: &str) -> Option<String> {
+fn stored_id(engine: &str, name: &str) -> Option<String> {
     let words: &[&str] = match engine {
         "buildah" => &["inspect", "--type", "image", "--format", "{{.FromImageID}}"],
         _ => &["image", "inspect", "--format", "{{.Id}}"],
@@ -54,44 +39,19 @@ pub(crate) fn save(engine: &str, id: &str, cache: &Cache) -> Result<(tempfile::T
     Ok((directory, file))
 }
 
-impl Build {
-    fn options(&self, name: &str, has_values: bool) -> Vec<String> {
-        let file = self.dockerfile.as_ref().map(|file| self.context.join(file).display().to_string());
-        let named = [("--tag", Some(name.to_owned())), ("--file", file), ("--target", self.target.clone())];
-        let named = named.into_iter().filter_map(|(option, value)| Some(format!("{option}={}", value?)));
-        // Other users can read a command line, so a value that the builder finds in its environment is left out.
-        let args = self.args.iter().map(|(name, value)| match value {
-            Some(value) if has_values && std::env::var(name).as_ref() != Ok(value) => {
-                format!("--build-arg={name}={value}")
-            }
-            _ => format!("--build-arg={name}"),
-        });
-        let is_url = self.context.to_string_lossy().contains(':') && !self.context.exists();
-        let context =
-            if is_url { self.context.clone() } else { Path::new(".").join(&self.context).components().collect() };
-        ["build", "--platform=linux/amd64"]
-            .map(str::to_owned)
-            .into_iter()
-            .chain(named)
-            .chain(args)
-            .chain([context.display().to_string()])
-            .collect()
-    }
+/// The first engine that is installed and answers.
+pub(crate) fn first_working() -> Option<&'static str> {
+    ENGINES.into_iter().find(|engine| output(Command::new(engine).arg("info")).is_ok())
+}
 
-    /// Builds it with the first engine that works. Returns that engine, and the id of the image there.
-    pub(crate) fn run(&self, name: &str) -> Result<(&'static str, String), String> {
-        let Some(engine) = ENGINES.into_iter().find(|engine| output(Command::new(engine).arg("info")).is_ok()) else {
-            return Err(format!(
-                "neither Docker, Podman nor buildah works here; elsewhere, run `docker {}` and `docker save --output \
-                 {name}.tar {name}`, and then set SEEDSTORM_IMAGE_SOURCES={name}=docker-archive:{name}.tar",
-                self.options(name, false).join(" ")
-            ));
-        };
-        progress::report(&format!("building {name} with {engine}"));
-        let mut command = Command::new(engine);
-        // Without these, buildah would not cache layers, and neither would keep a health check.
-        command.args(self.options(name, true)).env("BUILDAH_LAYERS", "true").env("BUILDAH_FORMAT", "docker");
-        output(&mut command).map_err(|why| format!("{engine} cannot build it: {why}"))?;
-        Ok((engine, stored_id(engine, name).ok_or_else(|| format!("{engine} has built it, but does not have it"))?))
-    }
+/// An image in the local store of an engine.
+#[derive(Clone)]
+pub(crate) struct Stored {
+    pub(crate) engine: &'static str,
+    pub(crate) id: String,
+}
+
+/// Finds an image in the first of these engines that has it.
+pub(crate) fn find(engines: &[&'static str], name: &str) -> Option<Stored> {
+    engines.iter().find_map(|engine| Some(Stored { engine, id: stored_id(engine, name)? }))
 }

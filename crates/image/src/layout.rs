@@ -13,7 +13,9 @@ use crate::cache::Cache;
 use crate::digest::Digest;
 use crate::layer::{MOST_BYTES, compression, decompressed};
 use crate::manifest::{self, Descriptor, Document, LARGEST};
+use crate::mapping::Scope;
 use crate::name::Name;
+use crate::progress;
 use crate::source::{Blob, Found, Source};
 
 /// The annotations that name an image in a layout.
@@ -28,10 +30,46 @@ enum Files {
 pub(crate) struct Layout {
     path: PathBuf,
     files: Files,
-    /// Which image is meant. It may be left out if there is only one.
-    tag: Option<String>,
-    /// The name that is looked for otherwise.
-    name: Option<Name>,
+    wanted: Wanted,
+}
+
+/// Which image of a layout is meant.
+pub(crate) enum Wanted {
+    /// The only one.
+    Only,
+    /// The one with this name, which the user has written after the path.
+    Tagged(String),
+    /// The one that stands for this name, which an entry of this scope has mapped to the layout.
+    Mapped(Name, Scope),
+}
+
+/// Whether `known`, a name in a layout, is `name`. Podman and buildah put `localhost/` before a short name.
+fn is_same(known: &str, name: &Name) -> bool {
+    let spellings = [known, known.trim_start_matches("localhost/")];
+    let mut parsed = spellings.into_iter().filter_map(|it| Name::parse(it).ok());
+    parsed.any(|it| it.has_repository_of(name) && it.reference() == name.reference())
+}
+
+/// Finds the image for a mapped name. `all` has the names of each image.
+fn position_of(name: &Name, scope: Scope, all: &[Vec<String>]) -> Option<usize> {
+    let find = |fits: &dyn Fn(&str) -> bool| all.iter().position(|names| names.iter().any(|known| fits(known)));
+    // An OCI layout often has only tags, which name an image once the user has said what the repository is.
+    let is_bare = |known: &str| known == name.reference() && scope != Scope::Registry;
+    if let Some(position) = find(&|known| is_same(known, name)).or_else(|| find(&is_bare)) {
+        return Some(position);
+    }
+    let by_tag = Name { digest: None, ..name.clone() };
+    if let Some(position) = find(&|known| name.tag.is_some() && is_same(known, &by_tag)) {
+        progress::warn(&format!("the digest of {name} cannot be verified, because its archive has only the tag"));
+        return Some(position);
+    }
+    let [names] = all else { return None };
+    let has_tag = names.iter().any(|known| Name::parse(known).is_ok_and(|it| it.reference() == name.reference()));
+    let is_replaced = scope == Scope::Image || scope == Scope::Repository && (has_tag || names.is_empty());
+    if is_replaced && let Some(other) = names.first() {
+        progress::warn(&format!("{name} is replaced by {other:.200}, the only image in its source"));
+    }
+    is_replaced.then_some(0)
 }
 
 /// An entry of the `manifest.json` that `docker save` writes.
@@ -69,14 +107,14 @@ fn blob_path(digest: &Digest) -> String {
 }
 
 impl Layout {
-    pub(crate) fn new(path: &Path, (tag, name): (Option<&str>, Option<Name>), cache: &Cache) -> Result<Self, String> {
+    pub(crate) fn new(path: &Path, wanted: Wanted, cache: &Cache) -> Result<Self, String> {
         let files = match path.metadata() {
             Ok(status) if status.is_dir() => Ok(Files::Directory(path.to_owned())),
             Ok(status) if !status.is_file() => Err(io::Error::other("it is neither a file nor a directory")),
             _ => File::open(path).and_then(|file| index(file, cache)),
         };
         let files = files.map_err(|error| format!("{} cannot be read: {error}", path.display()))?;
-        Ok(Self { path: path.to_owned(), files, tag: tag.map(str::to_owned), name })
+        Ok(Self { path: path.to_owned(), files, wanted })
     }
 
     /// A file with its length. Its name cannot lead out of the layout.
@@ -103,19 +141,28 @@ impl Layout {
     }
 
     /// The one of these images that is meant.
-    fn choose<T>(&self, mut all: Vec<(Vec<String>, T)>) -> Result<T, String> {
-        let is_meant = |known: &String| match (&self.tag, &self.name) {
-            (Some(tag), _) => known == tag || Name::parse(known).ok().is_some_and(|it| Ok(it) == Name::parse(tag)),
-            (None, Some(name)) => Name::parse(known).is_ok_and(|it| it.to_string() == name.to_string()),
-            (None, None) => false,
+    fn choose<T>(&self, all: Vec<(Vec<String>, T)>) -> Result<T, String> {
+        let (names, mut images): (Vec<Vec<String>>, Vec<T>) = all.into_iter().unzip();
+        let position = match &self.wanted {
+            Wanted::Only => (names.len() == 1).then_some(0),
+            Wanted::Tagged(tag) => {
+                let fits = |known: &String| Name::parse(tag).is_ok_and(|name| is_same(known, &name));
+                let exact = names.iter().position(|own| own.contains(tag));
+                exact.or_else(|| names.iter().position(|own| own.iter().any(fits)))
+            }
+            Wanted::Mapped(name, scope) => position_of(name, *scope, &names),
         };
-        let only = (all.len() == 1 && self.tag.is_none()).then_some(0);
-        let Some(place) = all.iter().position(|(names, _)| names.iter().any(is_meant)).or(only) else {
-            let names: Vec<&str> = all.iter().flat_map(|(names, _)| names).take(20).map(String::as_str).collect();
-            let (path, names) = (self.path.display(), names.join(", "));
-            return Err(format!("{path} does not have it; add a colon and one of its names to the path: {names}"));
-        };
-        Ok(all.swap_remove(place).1)
+        if let Some(position) = position {
+            return Ok(images.swap_remove(position));
+        }
+        let names: Vec<&str> = names.iter().flatten().take(20).map(String::as_str).collect();
+        let (path, names) = (self.path.display(), if names.is_empty() { "none".to_owned() } else { names.join(", ") });
+        Err(match self.wanted {
+            Wanted::Mapped(_, Scope::Repository | Scope::Registry) => format!(
+                "{path} does not have it (its names: {names}); save the image there, or name a source for this image"
+            ),
+            _ => format!("{path} does not have it; add a colon and one of its names to the path: {names}"),
+        })
     }
 
     fn find_saved(&self, list: &[u8]) -> Result<Found, String> {
@@ -135,9 +182,15 @@ impl Source for Layout {
         let mut index: Document = manifest::parse(&self.document("index.json")?, "index.json")?;
         let names = |it: &Descriptor| NAMES.iter().filter_map(|key| it.annotations.get(*key).cloned()).collect();
         let all: Vec<(Vec<String>, _)> = index.manifests.iter().flatten().map(|it| (names(it), it.clone())).collect();
-        // Without names, it is an index of platforms.
-        if self.tag.is_some() || all.iter().any(|(names, _)| !names.is_empty()) {
+        if let Wanted::Mapped(Name { digest: Some(digest), .. }, _) = &self.wanted
+            && let Some((_, exact)) = all.iter().find(|(_, it)| it.digest == *digest)
+        {
+            index.manifests = Some(vec![exact.clone()]);
+        } else if all.iter().any(|(names, _)| !names.is_empty()) {
             index.manifests = Some(vec![self.choose(all)?]);
+        } else {
+            // Without names, it is the index of one image's platforms.
+            index = self.choose(vec![(Vec::new(), index)])?;
         }
         let manifest = index.select(&mut |digest| self.document(&blob_path(digest)))?;
         let config = self.document(&blob_path(&manifest.config.digest))?;

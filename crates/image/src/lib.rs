@@ -8,7 +8,9 @@
 
 mod auth;
 mod blob;
+mod build;
 mod cache;
+mod credentials;
 mod digest;
 mod engines;
 mod export;
@@ -17,16 +19,19 @@ mod import;
 mod layer;
 mod layout;
 mod manifest;
+mod mapping;
 mod name;
+mod output;
 mod progress;
 mod prune;
 mod registry;
 mod request;
 mod source;
+mod tls;
 mod tree;
 
-pub use engines::Build;
+pub use build::{Base, Build, Secret};
 pub use export::export;
-pub use progress::on_progress;
+pub use progress::{on_progress, on_warning};
 pub use prune::{Listed, list, prune};
-pub use request::{Pin, Request, get, pins_for_child};
+pub use request::{Pin, Pull, Request, get, pins_for_child};

@@ -53,6 +53,10 @@ impl Name {
         })
     }
 
+    pub(crate) fn has_repository_of(&self, other: &Self) -> bool {
+        self.registry == other.registry && self.repository == other.repository
+    }
+
     /// Its digest, or else its tag.
     pub(crate) fn reference(&self) -> String {
         self.digest.as_ref().map_or_else(|| self.tag.as_deref().unwrap_or("latest").to_owned(), Digest::to_string)

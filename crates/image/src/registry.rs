@@ -3,6 +3,7 @@
 use std::io::Read;
 
 use crate::auth::authorization;
+use crate::credentials::Credentials;
 use crate::digest::Digest;
 use crate::http::{Answer, Client, is_loopback, parse_url};
 use crate::manifest::{self, Descriptor, Document};
@@ -18,44 +19,55 @@ pub(crate) struct Registry {
     base: String,
     client: Client,
     authorization: Option<String>,
+    /// What has gone wrong in the last attempt to log in.
+    login_problems: Vec<String>,
 }
 
 impl Registry {
     /// As in Docker, a registry on loopback needs no TLS.
     pub(crate) fn new(name: Name) -> Result<Self, String> {
         let host = if name.registry == DEFAULT_REGISTRY { "registry-1.docker.io" } else { &name.registry };
-        let client = Client::new();
-        let has_tls = || client.send(&format!("https://{host}/v2/"), &[], (None, &[])).is_ok();
+        let client = Client::new(&name.registry)?;
         let is_local = is_loopback(&parse_url(&format!("http://{host}/"))?);
-        let answers_plainly =
-            || client.send(&format!("http://{host}/v2/"), &[], (None, &[])).map(|it| it.status() != 400);
-        let is_plain = name.is_plain_http || is_local && (answers_plainly()? || !has_tls());
+        let is_plain = name.is_plain_http || is_local && !client.has_tls(host)?;
         let base = format!("{}://{host}/v2/{}", if is_plain { "http" } else { "https" }, name.repository);
-        Ok(Self { name, base, client, authorization: None })
+        Ok(Self { name, base, client, authorization: None, login_problems: Vec::new() })
+    }
+
+    fn get(&mut self, path: &str, headers: &[(&str, &str)]) -> Result<Answer, String> {
+        let answer = self.send(path, headers);
+        answer.map_err(|why| [&[why], &self.login_problems[..]].concat().join("; "))
     }
 
     /// A token may expire at any time, so each request can lead to a new one.
-    fn get(&mut self, path: &str, headers: &[(&str, &str)]) -> Result<Answer, String> {
+    fn send(&mut self, path: &str, headers: &[(&str, &str)]) -> Result<Answer, String> {
         let url = format!("{}/{path}", self.base);
         let mut answer = self.client.send(&url, headers, (self.authorization.as_deref(), &[]))?;
         if let Some(challenge) =
             answer.header("WWW-Authenticate").filter(|_| answer.status() == 401 && answer.is_direct)
         {
-            self.authorization = authorization(&self.client, &self.name, challenge)?;
+            let mut credentials = Credentials::find(&self.name);
+            self.authorization = authorization(&self.client, &self.name, challenge, &mut credentials)?;
+            self.login_problems = credentials.problems;
             if self.authorization.is_some() {
                 answer = self.client.send(&url, headers, (self.authorization.as_deref(), &[]))?;
             }
         }
         let Name { registry, repository, .. } = &self.name;
-        match answer.status() {
-            200 | 206 => Ok(answer),
+        let status = answer.response.status();
+        if matches!(status.as_u16(), 200 | 206) {
+            return Ok(answer);
+        }
+        // The answer of another host may repeat its signed address.
+        let said = if answer.is_direct { answer.explanation() } else { String::new() };
+        match status.as_u16() {
             401 | 403 => Err(format!(
-                "{registry} refuses access to {repository}; check the name, or run `docker login {registry}`"
+                "{registry} refuses access to {repository}{said}; check the name, or run `docker login {registry}`"
             )),
             404 if path.starts_with("manifests/") => {
-                Err(format!("there is no image {}; check its name and its tag", self.name))
+                Err(format!("there is no image {}; check its name and its tag{said}", self.name))
             }
-            _ => Err(format!("{registry} answers {} for {path}", answer.response.status())),
+            _ => Err(format!("{registry} answers {status} for {path}{said}")),
         }
     }
 

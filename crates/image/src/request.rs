@@ -5,25 +5,29 @@
 //! 3. A builder, if the image has a build context.
 //! 4. The local store of Docker, Podman or buildah.
 //! 5. Its registry, unless the cache has an image of that name from there.
+//!
+//! A [`Pull`] policy can put the registry before the builder and the stores, or rule it out.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use seedstorm_machine::image::Image;
 use serde::{Deserialize, Serialize};
 
+use crate::build::{Build, Builder};
 use crate::cache::{Cache, Named};
 use crate::digest::Digest;
-use crate::engines::{self, Build, ENGINES};
+use crate::engines::{self, ENGINES, Stored};
 use crate::import::{import, load};
-use crate::layout::Layout;
+use crate::layout::{Layout, Wanted};
+use crate::mapping::{self, Mapped, Place, SOURCES, Scope};
 use crate::name::Name;
+use crate::progress;
 use crate::registry::Registry;
 use crate::source::Source;
 
-/// `NAME=SOURCE`, separated by commas. It takes precedence over the setting.
-const SOURCES: &str = "SEEDSTORM_IMAGE_SOURCES";
 /// Gives another process the images of this one, so that it neither builds nor pulls others.
 const PINS: &str = "SEEDSTORM_IMAGE_PINS";
 
@@ -36,6 +40,22 @@ pub struct Pin {
     pub manifest: Option<String>,
 }
 
+/// When the registry is asked for an image.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pull {
+    /// If the image is not on this machine, and there is no way to build it.
+    #[default]
+    IfNeeded,
+    /// If the image is not on this machine, even if it could be built.
+    IfMissing,
+    /// If it was last asked longer ago than this.
+    After(Duration),
+    /// By each process.
+    Always,
+    /// Only for a pinned image.
+    Never,
+}
+
 /// An image that is needed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Request {
@@ -43,6 +63,8 @@ pub struct Request {
     pub name: String,
     /// How to build it. A pinned image is never built.
     pub build: Option<Build>,
+    /// When to pull it.
+    pub pull: Pull,
     /// Which image it must be.
     pub pin: Option<Pin>,
     /// Other sources for names and for registries.
@@ -59,7 +81,7 @@ struct Known {
     cache: Option<Cache>,
     answers: BTreeMap<Request, Result<Resolved, String>>,
     images: BTreeMap<String, Arc<Image>>,
-    builds: BTreeMap<Build, Result<(&'static str, String), String>>,
+    builder: Builder,
 }
 
 static KNOWN: Mutex<Option<Known>> = Mutex::new(None);
@@ -97,43 +119,6 @@ impl Request {
     fn inherited_pin(&self) -> Option<Pin> {
         serde_json::from_str::<BTreeMap<String, Pin>>(&std::env::var(PINS).ok()?).ok()?.remove(&self.key())
     }
-
-    /// The source that it is mapped to, with the directory that its path is relative to.
-    fn mapped(&self, name: Option<&Name>) -> Option<(String, &Path)> {
-        let variable = std::env::var(SOURCES).unwrap_or_default();
-        let of_variable =
-            variable.split(',').filter_map(|pair| pair.trim().split_once('=')).map(|it| (it, Path::new("")));
-        let of_setting = self.sources.iter().map(|(from, to)| ((from.as_str(), to.as_str()), self.directory.as_path()));
-        let mapping = |((from, to), directory): ((&str, &str), _)| match (Name::parse(from), name) {
-            _ if from == self.name => Some((0, to.to_owned(), directory)),
-            (_, Some(name)) if from == name.registry && self.build.is_none() && is_layout(to) => {
-                Some((2, to.to_owned(), directory))
-            }
-            (_, Some(name)) if from == name.registry && self.build.is_none() => {
-                let rest = name.to_string().split_off(from.len());
-                Some((2, format!("{}{rest}", to.trim_end_matches('/')), directory))
-            }
-            (Ok(from), Some(name)) if from.to_string() == name.to_string() => Some((0, to.to_owned(), directory)),
-            (Ok(from), Some(name))
-                if (&from.registry, &from.repository) == (&name.registry, &name.repository) && from.tag.is_none() =>
-            {
-                Some((1, to.to_owned(), directory))
-            }
-            _ => None,
-        };
-        let best = of_variable.chain(of_setting).filter_map(mapping).min_by_key(|(rank, ..)| *rank);
-        best.map(|(_, source, directory)| (source, directory))
-    }
-}
-
-fn is_layout(source: &str) -> bool {
-    ["oci:", "oci-archive:", "docker-archive:"].iter().any(|kind| source.starts_with(kind))
-}
-
-/// The engine and the name in a source such as `docker-daemon:api:latest`.
-fn in_store(source: &str) -> Option<(&'static [&'static str], &str)> {
-    let of_docker = source.strip_prefix("docker-daemon:").map(|name| (&ENGINES[..1], name));
-    of_docker.or(source.strip_prefix("containers-storage:").map(|name| (&ENGINES[1..], name)))
 }
 
 impl Known {
@@ -145,11 +130,11 @@ impl Known {
         }
         let cache = if let Some(cache) = &self.cache { cache } else { self.cache.insert(Cache::open()?) };
         let found = match id.and_then(|id| load(cache, &id)) {
-            Some(image) => Ok((image, None)),
-            None => find(cache, &mut self.builds, request, pin.as_ref()),
+            Some(image) => Ok(Obtained { image, manifest: None }),
+            None => Search { cache, request, pin: pin.as_ref() }.find(&mut self.builder),
         };
-        let (image, manifest) = match (found, &pin) {
-            (Ok((image, _)), Some(pin)) if image.id != pin.id => {
+        let Obtained { image, manifest } = match (found, &pin) {
+            (Ok(Obtained { image, .. }), Some(pin)) if image.id != pin.id => {
                 return Err(lost(pin, &format!("it is now {}", image.id)));
             }
             (Err(why), Some(pin)) => return Err(lost(pin, &why)),
@@ -165,74 +150,166 @@ fn lost(pin: &Pin, why: &str) -> String {
     format!("the run has used {}, but {why}; {remedy}", pin.id)
 }
 
-/// Returns the image, and the digest of its manifest if it comes from a registry.
-fn find(
-    cache: &Cache,
-    builds: &mut BTreeMap<Build, Result<(&'static str, String), String>>,
-    request: &Request,
-    pin: Option<&Pin>,
-) -> Result<(Image, Option<Digest>), String> {
-    let is_source = is_layout(&request.name) || in_store(&request.name).is_some();
-    let name = (!is_source).then(|| Name::parse(&request.name)).transpose()?;
-    let mapped = request.mapped(name.as_ref()).or(is_source.then(|| (request.name.clone(), &*request.directory)));
-    let stored =
-        |engines: &[&'static str], name: &str| engines.iter().find_map(|it| Some((*it, engines::stored_id(it, name)?)));
-    let from_store = |(engine, id): (&str, String)| Ok((from_store(cache, (engine, &id), &request.name)?, None));
-    match (mapped, &request.build) {
-        (Some((source, directory)), _) if is_layout(&source) => {
-            let place = source.split_once(':').unwrap_or_default().1;
-            let (path, tag) = place.split_once(':').map_or((place, None), |(path, tag)| (path, Some(tag)));
-            let mut layout = Layout::new(&directory.join(path), (tag, name), cache)?;
-            let found = layout.find()?;
-            let image = import(cache, &mut layout, &found, &request.name)?;
-            cache.set_name(&Named { name: request.name.clone(), id: Digest::of(&found.config), manifest: None })?;
-            Ok((image, None))
-        }
-        (Some((source, _)), _) => match in_store(&source) {
-            Some((engines, name)) => {
-                from_store(stored(engines, name).ok_or(format!("{} does not have {name}", engines[0]))?)
-            }
-            None => from_registry(cache, Name::parse(&source)?, pin),
-        },
-        (None, Some(build)) if pin.is_none() => {
-            from_store(builds.entry(build.clone()).or_insert_with(|| build.run(&request.name)).clone()?)
-        }
-        (None, build) => {
-            let is_right =
-                |found: &Result<(Image, _), _>| pin.is_none_or(|pin| found.as_ref().is_ok_and(|it| it.0.id == pin.id));
-            match (stored(&ENGINES, &request.name).map(from_store), name) {
-                (Some(found), _) if is_right(&found) || build.is_some() => found,
-                (_, Some(name)) if build.is_none() => from_registry(cache, name, pin),
-                _ => Err("it was built on another machine".to_owned()),
-            }
-        }
-    }
+/// An image, and the digest of its manifest if it comes from a registry.
+struct Obtained {
+    image: Image,
+    manifest: Option<Digest>,
 }
 
-fn from_store(cache: &Cache, (engine, stored): (&str, &str), name: &str) -> Result<Image, String> {
-    // The id in a store need not be the digest of the configuration.
-    let key = format!("{name} ({engine} {:.12})", stored.trim_start_matches("sha256:"));
-    if let Some(image) = cache.named(&key).and_then(|named| load(cache, &named.id)) {
-        return Ok(image);
-    }
-    let (_directory, file) = engines::save(engine, stored, cache)?;
-    let mut archive = Layout::new(&file, (None, None), cache)?;
-    let found = archive.find()?;
-    let image = import(cache, &mut archive, &found, name)?;
-    cache.set_name(&Named { name: key, id: Digest::of(&found.config), manifest: None }).map(|()| image)
+/// The search for the image of one request.
+struct Search<'a> {
+    cache: &'a Cache,
+    request: &'a Request,
+    pin: Option<&'a Pin>,
 }
 
-fn from_registry(cache: &Cache, mut name: Name, pin: Option<&Pin>) -> Result<(Image, Option<Digest>), String> {
-    name.digest = pin.and_then(|pin| pin.manifest.clone()?.try_into().ok()).or(name.digest);
-    let key = name.to_string();
-    if let Some(known) =
-        cache.named(&key).filter(|_| pin.is_none()).and_then(|it| Some((load(cache, &it.id)?, it.manifest)))
-    {
-        return Ok(known);
+impl Search<'_> {
+    fn find(&self, builder: &mut Builder) -> Result<Obtained, String> {
+        let Request { name: written, build, sources, directory, .. } = self.request;
+        let own = Place::parse(written, directory);
+        let name = matches!(own, Place::Registry(_)).then(|| Name::parse(written)).transpose()?;
+        match (mapping::lookup(written, name.as_ref(), sources, directory), name) {
+            (Some(mapped), name) if mapped.scope != Scope::Registry => self.get_mapped(mapped, name),
+            (_, None) => self.get_mapped(Mapped { scope: Scope::Image, place: own }, None),
+            (mirror, Some(name)) => match build {
+                Some(build) if self.pin.is_none() => self.pull_or_build(name, mirror, build, builder),
+                Some(_) if self.pin.is_some_and(|pin| pin.manifest.is_none()) => {
+                    self.get_stored(&self.stored().ok_or("it was built on another machine")?)
+                }
+                _ => self.get_stored_or_pull(name, mirror),
+            },
+        }
     }
-    let mut registry = Registry::new(name)?;
-    let found = registry.find()?;
-    let image = import(cache, &mut registry, &found, &key)?;
-    cache.set_name(&Named { name: key, id: Digest::of(&found.config), manifest: found.manifest.clone() })?;
-    Ok((image, found.manifest))
+
+    fn stored(&self) -> Option<Stored> {
+        engines::find(&ENGINES, &self.request.name)
+    }
+
+    /// As in Compose, an image that cannot be pulled is built. One in a local store may be stale, and is built again.
+    fn pull_or_build(
+        &self,
+        name: Name,
+        mirror: Option<Mapped>,
+        build: &Build,
+        builder: &mut Builder,
+    ) -> Result<Obtained, String> {
+        let written = &self.request.name;
+        let is_pulled = match self.request.pull {
+            Pull::Always | Pull::After(_) => true,
+            Pull::IfMissing => self.stored().is_none(),
+            Pull::IfNeeded | Pull::Never => false,
+        };
+        if is_pulled {
+            match self.pull(name, mirror) {
+                Ok(obtained) => {
+                    progress::warn(&format!("{written} is pulled and not built, because of its `pull_policy`"));
+                    return Ok(obtained);
+                }
+                Err(why) => progress::warn(&format!("{written} is built, because it cannot be pulled: {why}")),
+            }
+        }
+        self.get_stored(&builder.build(written, build)?)
+    }
+
+    fn get_stored_or_pull(&self, name: Name, mirror: Option<Mapped>) -> Result<Obtained, String> {
+        let prefers_store = match self.request.pull {
+            Pull::Never => mirror.as_ref().is_none_or(|it| matches!(it.place, Place::Registry(_))),
+            Pull::Always | Pull::After(_) if self.pin.is_none() => false,
+            _ => mirror.is_none(),
+        };
+        if prefers_store && let Some(stored) = self.stored() {
+            let found = self.get_stored(&stored);
+            if self.pin.is_none_or(|pin| found.as_ref().is_ok_and(|it| it.image.id == pin.id)) {
+                return found;
+            }
+        }
+        let pulled = self.pull(name, mirror);
+        // The age of an image in a store is not known, so it may be recent enough.
+        if let (Err(why), Pull::After(_)) = (&pulled, self.request.pull)
+            && let Some(stored) = self.stored()
+        {
+            progress::warn(&format!("{} comes from {}, and may be outdated: {why}", self.request.name, stored.engine));
+            return self.get_stored(&stored);
+        }
+        pulled
+    }
+
+    /// Gets an image from its registry, or from what replaces that registry.
+    fn pull(&self, name: Name, mirror: Option<Mapped>) -> Result<Obtained, String> {
+        match mirror {
+            Some(mirror) => self.get_mapped(mirror, Some(name)),
+            None => self.get_from_registry(name),
+        }
+    }
+
+    fn get_mapped(&self, Mapped { scope, place }: Mapped, name: Option<Name>) -> Result<Obtained, String> {
+        let from_store = |engines: &[&'static str], name: &str| {
+            self.get_stored(&engines::find(engines, name).ok_or(format!("{} does not have {name}", engines[0]))?)
+        };
+        match place {
+            Place::Layout { path, tag } => {
+                let wanted = match (tag, name) {
+                    (Some(tag), _) => Wanted::Tagged(tag),
+                    // The id of a pinned image is verified, so its name does not matter.
+                    (None, Some(name)) if self.pin.is_some() => Wanted::Mapped(name, Scope::Image),
+                    (None, Some(name)) => Wanted::Mapped(name, scope),
+                    (None, None) => Wanted::Only,
+                };
+                self.get_from_layout(&path, wanted, self.request.name.clone())
+            }
+            Place::Docker(name) => from_store(&ENGINES[..1], &name),
+            Place::Containers(name) => from_store(&ENGINES[1..], &name),
+            Place::Registry(name) => self.get_from_registry(Name::parse(&name)?),
+        }
+    }
+
+    /// The image that the cache has under this name.
+    fn cached(&self, key: &str) -> Option<Obtained> {
+        let named = self.cache.named(key)?;
+        Some(Obtained { image: load(self.cache, &named.id)?, manifest: named.manifest })
+    }
+
+    /// `key` becomes the name of the image in the cache.
+    fn get_from_layout(&self, path: &Path, wanted: Wanted, key: String) -> Result<Obtained, String> {
+        let mut layout = Layout::new(path, wanted, self.cache)?;
+        let found = layout.find()?;
+        let image = import(self.cache, &mut layout, &found, &self.request.name)?;
+        self.cache.set_name(&Named { name: key, id: Digest::of(&found.config), manifest: None })?;
+        Ok(Obtained { image, manifest: None })
+    }
+
+    fn get_stored(&self, Stored { engine, id }: &Stored) -> Result<Obtained, String> {
+        // The id in a store need not be the digest of the configuration.
+        let key = format!("{} ({engine} {:.12})", self.request.name, id.trim_start_matches("sha256:"));
+        if let Some(known) = self.cached(&key) {
+            return Ok(known);
+        }
+        let (_directory, file) = engines::save(engine, id, self.cache)?;
+        self.get_from_layout(&file, Wanted::Only, key)
+    }
+
+    fn get_from_registry(&self, mut name: Name) -> Result<Obtained, String> {
+        name.digest = self.pin.and_then(|pin| pin.manifest.clone()?.try_into().ok()).or(name.digest);
+        let key = name.to_string();
+        let may_use_cache = match self.request.pull {
+            _ if self.pin.is_some() => false,
+            _ if name.digest.is_some() => true,
+            Pull::Always => false,
+            Pull::After(limit) => self.cache.age_of_name(&key).is_some_and(|age| age < limit),
+            Pull::IfNeeded | Pull::IfMissing | Pull::Never => true,
+        };
+        // Without a manifest, it is an image from an archive that was once mapped to this name.
+        if may_use_cache && let Some(known) = self.cached(&key).filter(|it| it.manifest.is_some()) {
+            return Ok(known);
+        }
+        if self.request.pull == Pull::Never && self.pin.is_none() {
+            let advice = "build or load it first, or remove that key";
+            return Err(format!("it is not on this machine, and its `pull_policy` forbids pulling it; {advice}"));
+        }
+        let mut registry = Registry::new(name)?;
+        let found = registry.find()?;
+        let image = import(self.cache, &mut registry, &found, &key)?;
+        self.cache.renew_name(&Named { name: key, id: Digest::of(&found.config), manifest: found.manifest.clone() })?;
+        Ok(Obtained { image, manifest: found.manifest })
+    }
 }

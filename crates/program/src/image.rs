@@ -1,10 +1,16 @@
 //! Gets the image of a group, and applies its configuration: the entry point, the environment and the user.
 
+#[cfg(feature = "images")]
+mod request;
+
 use std::sync::Arc;
 
 use seedstorm_application::settings::{ImageDigests, Settings};
 use seedstorm_machine::image::Image;
 use seedstorm_model::protocol::ParamError;
+
+#[cfg(feature = "images")]
+use request::request;
 
 /// Docker's default.
 pub(crate) const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -34,21 +40,6 @@ pub(crate) fn get(settings: &Settings) -> Result<Option<Found>, ParamError> {
     let field = if settings.build.is_some() { "build" } else { "image" };
     let error = |why: String| ParamError::new(field, without_credentials(&format!("the image {name:.200}: {why}")));
     request(settings, name).map(Some).map_err(error)
-}
-
-#[cfg(feature = "images")]
-fn request(settings: &Settings, name: &str) -> Result<Found, String> {
-    use seedstorm_image::{Build, Pin, Request};
-    let pin = settings.image_digests.get(name).cloned().map(|ImageDigests { id, manifest }| Pin { id, manifest });
-    let build = settings.build.clone().map(|build| {
-        let is_url = build.context.contains(':');
-        let context = if is_url { build.context.into() } else { settings.in_project(&build.context) };
-        Build { context, dockerfile: build.dockerfile, target: build.target, args: build.args }
-    });
-    let sources = settings.image_sources.clone();
-    let request = Request { name: name.to_owned(), build, pin, sources, directory: settings.in_project("") };
-    let (image, Pin { id, manifest }) = seedstorm_image::get(&request)?;
-    Ok(Found { image, digests: ImageDigests { id, manifest } })
 }
 
 #[cfg(not(feature = "images"))]

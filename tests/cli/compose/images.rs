@@ -1,11 +1,14 @@
 //! Container images. They are made of the installed packages `busybox-static`, `gosu`, `tini` and `musl-tools`.
 
 mod bad_input;
+mod builds;
 mod layers;
 mod registries;
 mod reproducers;
 mod running;
+mod sources;
 mod stores;
+mod volumes;
 
 use std::fs;
 use std::io::Write;

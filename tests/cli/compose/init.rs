@@ -43,12 +43,16 @@ fn it_reports_all_problems_at_once_and_overwrites_nothing() {
     let compose = r"
 services:
   proxy: {image: nginx}
-  api: {image: api, command: no-such-program, pid: host}
+  api: {image: api, command: no-such-program, use_api_socket: true}
   test: {command: ./missing, healthcheck: {test: [CMD, absent]}}
 ";
     let lab = project(compose, &[]);
-    let problems =
-        ["3:11: services.proxy.image", "4:21: services.api.command", "services.api.pid", "5:10: services.test.command"];
+    let problems = [
+        "3:11: services.proxy.image",
+        "4:21: services.api.command",
+        "api.use_api_socket",
+        "5:10: services.test.command",
+    ];
     assert_has(&expect(&lab, 2, "init").err, &problems);
     lab.write("compose.seedstorm.yaml", "# mine\nservices: {}");
     assert_has(&expect(&lab, 2, "init").out, &["exists already", "installed: true"]);

@@ -103,3 +103,16 @@ fn a_verdict_says_what_was_not_looked_at() {
     assert!(said.contains("fault points that were never hit: \"idle\"\n"), "{said}");
     assert!(said.replace('\n', " ").contains("confidence; but linearizable had no verdict 2 times"), "{said}");
 }
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn the_summary_does_not_take_a_message_for_markup() {
+    let lab = Sandbox::new();
+    let line = r#"{"seedstorm": {"unreachable": "List<Order> of my_shop is *empty* in __init__"}}"#;
+    lab.write("compose.yaml", &format!("services: {{test: {{command: [echo, '{line}']}}}}"));
+    let mut command = lab.command(&["gate", "compose.yaml", "--seeds", "1", "--no-shrink"]);
+    command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", lab.path("summary.md")).output().unwrap();
+    let summary = lab.read("summary.md");
+    assert!(summary.contains(r"List&lt;Order&gt; of my_shop is \*empty\* in \_\_init\_\_"), "{summary}");
+    assert!(!summary.contains("<Order>"), "{summary}");
+}

@@ -1,18 +1,20 @@
 //! `images`: lists and prunes the cache of container images.
 
+use std::io::{self, Write};
 use std::time::Duration;
 
 use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::gate::wall_time;
-use crate::report::terminal::{Table, TextReport, TextStyle, count, plural};
+use super::heartbeat;
+use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visible};
 use seedstorm_image::Listed;
 
 /// List or remove the cached container images
 ///
 /// The cache is the directory in SEEDSTORM_CACHE, or ~/.cache/seedstorm if that variable is not set. A tag is pulled
-/// only once; to get a newer image, remove the cached one.
+/// only once, unless `pull_policy` says otherwise; to get a newer image, remove the cached one.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Select only images whose name or id contains this text
@@ -24,6 +26,15 @@ pub(super) struct Args {
     /// Remove the selected images, and files left over from interrupted pulls
     #[arg(long)]
     prune: bool,
+}
+
+/// Prints the progress and the warnings of pulls and builds, in any command.
+pub(super) fn print_messages() {
+    seedstorm_image::on_progress(heartbeat::print);
+    seedstorm_image::on_warning(|text| {
+        // A closed pipe is not an error.
+        let _ = io::stderr().write_all(format!("note: {}\n", visible(text)).as_bytes());
+    });
 }
 
 fn megabytes(bytes: u64) -> String {

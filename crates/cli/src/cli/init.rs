@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::console::Console;
 use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
+use super::only::OnlyArgs;
 use super::run_request::RunRequest;
 use super::scenario_files::note_origin;
 use super::shell::{command, quote};
@@ -16,16 +17,16 @@ use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::set_fault_level;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
-use seedstorm_campaign::formats::{load_compose, placed};
+use seedstorm_campaign::formats::{load_compose_only, placed};
 use seedstorm_campaign::runner::{RunOptions, Runner, runner_for};
 use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, Translation};
 use seedstorm_kernel::scenario::ScenarioError;
 
 /// Set up a test for a Compose file, and check that the application runs without faults
 ///
-/// If an image cannot be pulled or built, seedstorm proposes programs that are installed on this machine instead. It
-/// writes these settings to a file next to the Compose file, such as compose.seedstorm.yaml, which only seedstorm
-/// reads. It never overwrites a file.
+/// If none of the images can be pulled or built, seedstorm proposes programs that are installed on this machine
+/// instead. It writes these settings to a file next to the Compose file, such as compose.seedstorm.yaml, which only
+/// seedstorm reads. It never overwrites a file.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Compose file, or a directory that contains one
@@ -34,6 +35,8 @@ pub(super) struct Args {
     /// Propose programs that are installed on this machine, without trying the container images
     #[arg(long)]
     installed: bool,
+    #[command(flatten)]
+    only: OnlyArgs,
 }
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
@@ -42,14 +45,10 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         CliError::input("init needs a build of seedstorm that runs unmodified binaries (x86-64 Linux)")
     })?;
     let file = compose_file(&args.path)?;
-    let (document, translation) = load_compose(&file)?;
-    let is_of_image = |error: &ScenarioError| error.path.ends_with(".image") || error.path.ends_with(".build");
-    let unusable = || Job { runner, document }.all_missing().into_iter().find(is_of_image);
-    let unusable = (!args.installed).then(unusable).flatten();
-    unusable.iter().for_each(|error| console.print_note(&format!("{error}; looking for installed programs instead")));
-    let keeps_images = !translation.with_image.is_empty() && !args.installed && unusable.is_none();
+    let (document, translation) = load_compose_only(&file, &args.only.services)?;
+    let keeps_images = !args.installed && has_usable_image(&Job { runner, document }, &translation, console);
     let mut errors = if keeps_images { Vec::new() } else { propose(&file, &translation, console)? };
-    let (mut document, translation) = load_compose(&file)?;
+    let (mut document, translation) = load_compose_only(&file, &args.only.services)?;
     note_origin(&document, console);
     errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));
     errors.extend(translation.errors.is_empty().then(|| runner_for(&[runner], &document).err()).flatten());
@@ -60,7 +59,22 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         errors.sort_by_key(|error| (error.file.clone(), error.place));
         return Err(errors.into());
     }
-    check(&job, console)
+    check(&job, &args.only, console)
+}
+
+/// Whether at least one service gets its image. If none does, a note gives the first reason.
+fn has_usable_image(job: &Job<'_>, translation: &Translation, console: &mut Console) -> bool {
+    let missing = job.all_missing();
+    let mut first = None;
+    for name in &translation.with_image {
+        let keys = ["image", "build"].map(|key| format!("services.{name}.{key}"));
+        let Some(error) = missing.iter().find(|error| keys.contains(&error.path)) else { return true };
+        first.get_or_insert(error);
+    }
+    if let Some(error) = first {
+        console.print_note(&format!("{error}; looking for installed programs instead"));
+    }
+    false
 }
 
 fn compose_file(path: &Path) -> Result<PathBuf, CliError> {
@@ -118,7 +132,7 @@ fn write_new(path: &Path, text: &str) -> Result<bool, CliError> {
     }
 }
 
-fn check(job: &Job<'_>, console: &mut Console) -> Result<Exit, CliError> {
+fn check(job: &Job<'_>, only: &OnlyArgs, console: &mut Console) -> Result<Exit, CliError> {
     let (scenario, plan) = job.prepare(Seed(0))?;
     let placed = |error: CliError| match error.origin {
         ErrorLocation::Scenario(error) => job.document.add_place(*error).into(),
@@ -129,7 +143,7 @@ fn check(job: &Job<'_>, console: &mut Console) -> Result<Exit, CliError> {
     let verdict = verdict::run_verdict(&scenario.expect, &outcome);
     console.print(&services::text(&scenario, &outcome, console.format()));
     console.print(&verdict::text_in((job.runner, &scenario), &verdict, &outcome, None, console.format()));
-    let file = quote(job.document.file().unwrap_or_default());
+    let file = quote(job.document.file().unwrap_or_default()) + &only.suffix();
     let (what, words) = match outcome.violation {
         Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),
         None if outcome.assertions.is_empty() && outcome.by_operation.is_empty() => {

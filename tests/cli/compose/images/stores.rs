@@ -1,7 +1,6 @@
 //! Builders, and their local stores.
 
 use super::*;
-use crate::require::require_that;
 
 /// Answers as Docker does, with the image in `saved.tar`.
 const DOCKER: &str = r#"#!/bin/sh
@@ -50,22 +49,4 @@ services:
     // The registry of this name does not exist.
     lab.write("compose.yaml", "services: {test: {image: '127.0.0.1:1/app'}}");
     assert_has(&run(&bin, 0, "run compose.yaml --faults none --logs"), &["test hello"]);
-}
-
-#[test]
-fn buildah_builds_a_dockerfile() {
-    let works = || Command::new("buildah").arg("info").output().is_ok_and(|it| it.status.success());
-    if !are_installed(&["/usr/bin/buildah"]) || !require_that("a working `buildah info`", works()) {
-        return;
-    }
-    let dockerfile = "FROM scratch\nADD base.tar /\nARG WORD\nENV WORD=$WORD\nUSER app\nCMD echo $WORD $(id -u)\n";
-    let compose = "services: {test: {build: {context: app, args: {WORD: built}}}}";
-    let refuses = "#!/bin/sh\nexit 1";
-    let lab = project(compose, &[("app/Dockerfile", dockerfile), ("bin/docker", refuses), ("bin/podman", refuses)]);
-    fs::write(lab.path("app/base.tar"), &*BASE).unwrap();
-    let [store, run, file] = ["store", "run", "storage.conf"].map(|name| lab.path(name).display().to_string());
-    lab.write("storage.conf", &format!("[storage]\ndriver = \"vfs\"\ngraphroot = {store:?}\nrunroot = {run:?}\n"));
-    let path = format!("{}:/usr/bin:/bin", lab.path("bin").display());
-    let variables = [("PATH", path.as_str()), ("CONTAINERS_STORAGE_CONF", &file)];
-    assert_has(&expect_with(&lab, &variables, 0, "run compose.yaml --faults none --logs").err, &["test built 70"]);
 }

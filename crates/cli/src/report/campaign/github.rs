@@ -97,10 +97,10 @@ pub fn summary(results: &Results) -> String {
             | CampaignVerdict::Safety
             | CampaignVerdict::Liveness => "**fails**",
         };
-        let caveat = escape_cell(&super::caveats::undecided(std::slice::from_ref(scenario)));
+        let caveat = escape(&super::caveats::undecided(std::slice::from_ref(scenario)));
         text += &format!(
             "| {} | {} | {} | {verdict}{caveat} |\n",
-            escape_cell(&scenario_name(scenario)),
+            escape(&scenario_name(scenario)),
             scenario
                 .explored
                 .as_ref()
@@ -117,10 +117,10 @@ pub fn summary(results: &Results) -> String {
         text += &format!("\n{} of {} corpus cases failed\n", failing.len(), results.corpus.len());
     }
     for case in failing {
-        text += &format!("\n- {}: {}\n", escape_cell(&case.file), escape_cell(&case.to_string()));
+        text += &format!("\n- {}: {}\n", escape(&case.file), escape(&case.to_string()));
     }
     for unusable in &results.unusable {
-        text += &format!("\n- {}\n", escape_cell(&unusable.error));
+        text += &format!("\n- {}\n", escape(&unusable.error));
     }
     text
 }
@@ -129,10 +129,10 @@ pub fn summary(results: &Results) -> String {
 fn warnings(results: &Results) -> String {
     let of = |scenario: &ScenarioResults| -> String {
         let line = |warning| format!("{}: {}", scenario_name(scenario), warning_text(warning, scenario));
-        scenario.tally.warnings.iter().map(|warning| format!("- {}\n", escape_cell(&line(warning)))).collect()
+        scenario.tally.warnings.iter().map(|warning| format!("- {}\n", escape(&line(warning)))).collect()
     };
     let each_skipped =
-        results.skipped.iter().map(|it| format!("- {}\n", escape_cell(&format!("skipped: {}: {}", it.file, it.error))));
+        results.skipped.iter().map(|it| format!("- {}\n", escape(&format!("skipped: {}: {}", it.file, it.error))));
     let skipped = results.all_skipped.then(|| "- every file was skipped or left out\n".to_owned());
     let lines: String = results.scenarios.iter().map(of).chain(each_skipped).chain(skipped).collect();
     if lines.is_empty() { lines } else { format!("\n### Warnings\n\n{lines}") }
@@ -140,27 +140,25 @@ fn warnings(results: &Results) -> String {
 
 /// The section about a scenario that does not hold.
 fn problems(scenario: &ScenarioResults) -> String {
-    let mut text = format!("\n### {}\n\n{}\n", escape_cell(&scenario_name(scenario)), proven(scenario));
+    let mut text = format!("\n### {}\n\n{}\n", escape(&scenario_name(scenario)), escape(&proven(scenario)));
     for finding in &scenario.tally.findings {
         text += &format!(
             "\n- **{}**: {}, first {}\n",
-            finding_title(finding),
-            escape_cell(&finding.shape.kind),
+            escape(&finding_title(finding)),
+            escape(&finding.shape.kind),
             finding.first.name()
         );
         if let Some(artifacts) = &finding.kept {
-            text += &format!("\n  ```\n  {}\n  ```\n", artifacts.replay);
-            text += &artifacts
-                .report
-                .as_ref()
-                .map_or_else(String::new, |page| format!("\n  Report: {}\n", escape_cell(page)));
+            text += &code_block(&artifacts.replay);
+            text +=
+                &artifacts.report.as_ref().map_or_else(String::new, |page| format!("\n  Report: {}\n", escape(page)));
         }
     }
     if let Some(difference) = scenario.recheck.differed.first() {
-        text += &format!("\n- **not deterministic**: seed {}: {}\n", difference.seed, escape_cell(&difference.what));
+        text += &format!("\n- **not deterministic**: seed {}: {}\n", difference.seed, escape(&difference.what));
     }
     for missing in &scenario.missing {
-        text += &format!("\n- {}\n", escape_cell(&missing.to_string()));
+        text += &format!("\n- {}\n", escape(&missing.to_string()));
     }
     text
 }
@@ -169,8 +167,33 @@ fn scenario_name(scenario: &ScenarioResults) -> String {
     scenario.bug.as_ref().map_or_else(|| scenario.file.clone(), |bug| format!("{} + {bug}", scenario.file))
 }
 
-fn escape_cell(text: &str) -> String {
-    text.replace('|', "\\|").replace('\n', " ")
+/// Escapes a text for one line of Markdown, which may be a cell of a table.
+fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    for (at, char) in text.char_indices() {
+        match char {
+            '<' => escaped += "&lt;",
+            '>' => escaped += "&gt;",
+            '&' => escaped += "&amp;",
+            // An underscore inside a word is not markup.
+            '_' if text[..at].ends_with(char::is_alphanumeric) && text[at + 1..].starts_with(char::is_alphanumeric) => {
+                escaped.push(char);
+            }
+            '\\' | '`' | '*' | '_' | '[' | ']' | '|' | '~' | '$' | '#' => escaped.extend(['\\', char]),
+            _ if char.is_control() => escaped.push(' '),
+            _ => escaped.push(char),
+        }
+    }
+    escaped
+}
+
+/// Formats a command as a block of code in an item of a list.
+fn code_block(command: &str) -> String {
+    let mut fence = "```".to_owned();
+    while command.contains(&fence) {
+        fence.push('`');
+    }
+    format!("\n  {fence}\n  {}\n  {fence}\n", command.replace(['\n', '\r'], "\n  "))
 }
 
 #[cfg(test)]
