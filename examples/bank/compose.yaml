@@ -2,7 +2,7 @@
 services:
   db:
     command: sh db.sh
-    healthcheck: {test: pg_isready -h db, interval: 1s}
+    healthcheck: {test: pg_isready -U postgres, interval: 1s}
   teller:
     command: ./teller
     depends_on: {db: {condition: service_healthy}}

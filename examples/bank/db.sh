@@ -9,4 +9,5 @@ if [ ! -e $PGDATA ]; then
   echo "CREATE TABLE accounts AS SELECT unnest('{ann,bob}'::text[]) AS name, 100 AS balance" |
     postgres --single postgres >/dev/null
 fi
-exec postgres -h '*' -k /tmp
+mkdir -p /var/run/postgresql
+exec postgres -h '*'

@@ -9,7 +9,7 @@ services:
     image: postgres:15
     environment: {POSTGRES_DB: shop, POSTGRES_HOST_AUTH_METHOD: trust}
     volumes: [./schema.sql:/docker-entrypoint-initdb.d/schema.sql]
-    healthcheck: {test: pg_isready -h db, interval: 1s}
+    healthcheck: {test: pg_isready -U postgres, interval: 5s}
   queue:
     image: redis:7
     command: redis-server --appendonly yes --appendfsync always

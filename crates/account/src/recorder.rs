@@ -12,7 +12,7 @@ use seedstorm_model::process::site::Call;
 use seedstorm_model::property::Phase;
 
 use crate::connections::Connections;
-use crate::entry::{Account, Entry, Impact, Kind};
+use crate::entry::{Account, Entry, Impact, Kind, rounded};
 use crate::faults;
 use crate::text::{LONGEST, clipped};
 use crate::timeline::{EntryId, Timeline};
@@ -53,6 +53,8 @@ pub struct Recorder {
     paths: BTreeSet<(NodeId, String)>,
     /// The lifecycle events of each node whose facts are not in the trace yet, each with the detail of its fact.
     announced: BTreeMap<NodeId, Vec<(String, LifecycleEvent)>>,
+    /// When the faults have stopped.
+    healed: Option<Time>,
 }
 
 impl Recorder {
@@ -89,7 +91,10 @@ impl Recorder {
             }
             RecordKind::Refuse => lifecycle(&record.detail, true),
             RecordKind::Point => lifecycle(&format!("hits the fault point {:?}", record.detail), false),
-            RecordKind::Phase if record.phase() == Some(Phase::Liveness) => lifecycle("all faults stop", false),
+            RecordKind::Phase if record.phase() == Some(Phase::Liveness) => {
+                self.healed = Some(record.at);
+                lifecycle("all faults stop", false)
+            }
             RecordKind::Fact => match self.take_announced(record) {
                 Some(LifecycleEvent::Internal) => return,
                 Some(LifecycleEvent::Killed(signal)) => lifecycle(&format!("is ended by signal {signal}"), true),
@@ -236,6 +241,11 @@ impl Recorder {
             }
             let after = anchors.get(&*fault.id).copied();
             (entry.text, impact.stops_nodes) = faults::describe(fault, (&impact.nodes, &impact.links), after, names);
+            if let Some(until) = entry.until.filter(|&until| Some(until) == self.healed)
+                && Some(until.since(entry.at)) < fault.lasts
+            {
+                entry.text += &format!(", cut short after {}", rounded(until.since(entry.at)));
+            }
             entry.until = entry.until.or(fault.lasts.map(|lasts| entry.at + lasts));
         }
         self.timeline.finish()

@@ -90,6 +90,10 @@ pub enum Event {
     SetupComplete,
     /// A program asks for a period without faults.
     StopFaults(Span),
+    /// A program pauses the faults (`true`), or lets them go on (`false`).
+    PauseFaults(bool),
+    /// The TCP ports on which other machines can reach this one have changed to these.
+    Listening(Vec<u16>),
     /// A program reports a metric for sweeps.
     Measured {
         /// The name of the metric.

@@ -5,10 +5,13 @@
 //! in each run a [`lifecycle::Lifecycle`] starts the services and the tests.
 
 pub mod event;
+pub mod fault_times;
 pub mod lifecycle;
 pub mod presets;
 pub mod roles;
+pub mod secrets;
 pub mod settings;
+pub mod shrunk;
 pub mod spec;
 pub mod stored;
 pub mod trial;

@@ -10,13 +10,17 @@
 
 mod agenda;
 mod assertions;
+mod fault_control;
+mod ports;
 mod selection;
 mod services;
+mod test_clock;
 mod test_runs;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
@@ -24,17 +28,24 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_model::orchestrator::{Action, Conclusion};
+use seedstorm_model::orchestrator::{Action, Conclusion, Transit};
+use seedstorm_model::process::capture::PacketContent;
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
 use crate::event::{Event, Order, ProgramEnd};
+use crate::settings::Driver;
 use crate::spec::{Application, Role, StartUp};
 use agenda::Agenda;
 use assertions::Reports;
+use fault_control::FaultControl;
+pub use ports::Ports;
 pub use services::RECOVERY;
 use services::Services;
+use test_clock::Activity;
 use test_runs::TestRuns;
+use traffic::TrafficRecorder;
+pub use traffic::TrafficReport;
 
 /// How long programs may take to report that the setup is complete, once all services are ready.
 const SETUP_WITHIN: Span = Span::secs(60);
@@ -42,7 +53,8 @@ const SETUP_WITHIN: Span = Span::secs(60);
 const VOLUME_CHANGE_NOTICED_AFTER: Span = Span(20_000);
 /// How long a trial run watches services that are ready, because some turn out to be jobs.
 const WATCHED_FOR_JOBS: Span = Span::secs(5);
-/// How long it watches them if nothing checks the application, because one may turn out to be the test.
+/// How long it watches them if nothing checks the application, because one may turn out to be the test. It waits
+/// as long for a driver to exit.
 const WATCHED_FOR_TEST: Span = Span::secs(60);
 
 /// Why a run is made.
@@ -58,6 +70,8 @@ pub enum Purpose {
 /// What a trial run has shown about an application.
 #[derive(Clone, Debug, Default)]
 pub struct TrialReport {
+    /// When the first test could begin.
+    pub tests_begin: Option<Time>,
     /// When the services were ready and the tests for `first` had run.
     pub ready: Option<Time>,
     /// When faults could begin.
@@ -72,6 +86,14 @@ pub struct TrialReport {
     pub unexpected_exit: Option<(NodeId, ProgramEnd)>,
     /// The nodes whose own command has exited.
     pub exited: BTreeSet<NodeId>,
+    /// The drivers that have exited with 0, and when.
+    pub finished_drivers: BTreeMap<NodeId, Time>,
+    /// The services that have not passed their health check in time.
+    pub unhealthy: BTreeSet<NodeId>,
+    /// The ports of the services.
+    pub ports: Ports,
+    /// The traffic during the tests.
+    pub traffic: TrafficReport,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,8 +117,11 @@ pub struct Lifecycle {
     stage: Stage,
     boot_ends: Time,
     services_ready: Option<Time>,
-    /// Until when a test has asked for no faults.
-    quiet_until: Time,
+    faults: FaultControl,
+    traffic: TrafficRecorder,
+    /// Whether the last packet of any test or driver was a request.
+    is_test_waiting: bool,
+    has_connection: bool,
     has_had_faults: bool,
 }
 
@@ -115,7 +140,10 @@ impl Lifecycle {
             },
             boot_ends: plan.start(),
             services_ready: None,
-            quiet_until: Time::ZERO,
+            faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
+            traffic: TrafficRecorder::default(),
+            is_test_waiting: false,
+            has_connection: false,
             has_had_faults: false,
             application,
         }
@@ -133,28 +161,89 @@ impl Lifecycle {
                 let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
                 let may_be_job = is_early && !self.agenda.is_trial();
                 self.services.on_exit(node, end, may_be_job, &mut self.agenda);
+                self.services.ports.on_change(now, node, &[]);
+                self.faults.forget_pauses(node);
             }
             Event::CommandEnded(end) => {
                 self.services.on_command_end(node, end, now);
                 if self.tests.on_end(end, &mut self.reports, &mut self.agenda) {
                     self.services.complete(node);
                 }
+                self.check_end_of_tests();
             }
             // Tests wait for the setup, so the report of a test does not count.
             Event::SetupComplete if self.is_orchestrated() && !self.tests.runs_on(node) => {
                 self.agenda.report.is_set_up = true;
             }
-            Event::StopFaults(span) => {
-                self.quiet_until = self.quiet_until.max(now + *span);
-                if self.agenda.healed.is_none() {
-                    self.agenda.actions.push(Action::EndFaults);
-                }
-            }
+            Event::StopFaults(span) => self.faults.stop_for(*span, &mut self.agenda),
+            Event::PauseFaults(true) => self.faults.pause(node, &mut self.agenda),
+            Event::PauseFaults(false) => self.faults.unpause(node),
+            Event::Listening(ports) => self.services.ports.on_change(now, node, ports),
             Event::EndlessLoop(program) => self.on_endless_loop(node, program),
             Event::VolumeChanged => return self.agenda.wake(now + VOLUME_CHANGE_NOTICED_AFTER),
             event => return self.reports.add(now, node, event),
         }
         self.agenda.wake(now);
+    }
+
+    /// A packet between two machines has been sent, or has arrived.
+    pub fn on_packet(&mut self, now: Time, transit: &Transit) {
+        self.has_connection |= traffic::shows_connection(&transit.packet);
+        if self.stage == Stage::Done {
+            return;
+        }
+        self.agenda.now = now;
+        let has_ordinary_test = |node: NodeId| self.tests.ordinary_nodes().any(|other| other == node);
+        if self.agenda.is_trial() && transit.is_departure && self.tests.ordinary_nodes().next().is_some() {
+            self.traffic.add(now, &transit.packet, has_ordinary_test(transit.from));
+        }
+        let Some((client, activity)) = traffic::client_activity(transit) else { return };
+        if has_ordinary_test(client) {
+            self.begin_activity(Some(activity));
+        }
+        if self.tests.runs_on(client) || self.application.service(client).settings.driver.is_some() {
+            self.is_test_waiting = activity == Activity::Waiting;
+            if let PacketContent::Open([_, port]) = transit.packet.content {
+                self.services.ports.on_connect(transit.to, port, &mut self.agenda);
+            }
+        }
+    }
+
+    fn begin_activity(&mut self, activity: Option<Activity>) {
+        self.traffic.begin(self.agenda.now, activity);
+        self.faults.clock.begin(self.agenda.now, activity);
+        self.faults.work(&mut self.agenda);
+    }
+
+    /// A test that has ended is not blocked.
+    fn check_end_of_tests(&mut self) {
+        if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() {
+            self.begin_activity(None);
+        }
+    }
+
+    /// The earliest time at which the test can get as far as it is at `mark` without faults, unless it is blocked.
+    #[must_use]
+    pub fn test_reaches(&self, mark: Time, now: Time) -> Option<Time> {
+        self.faults.clock.reaches(mark, now)
+    }
+
+    /// Whether a test waits for an answer.
+    #[must_use]
+    pub fn is_test_waiting(&self) -> bool {
+        self.is_test_waiting
+    }
+
+    /// The end of the fault period has ended a fault before its time.
+    pub fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span) {
+        if self.is_orchestrated() {
+            self.faults.on_cut_short(id, lasted, planned);
+        }
+    }
+
+    /// A machine is being instructed. `last_output` returns the end of its log.
+    pub fn on_output(&mut self, node: NodeId, last_output: impl FnOnce() -> Option<String>) {
+        self.services.ports.on_output(node, last_output);
     }
 
     /// A loop is a finding if a fault or the seed may have caused it. Otherwise the application cannot run as it is.
@@ -182,6 +271,9 @@ impl Lifecycle {
                 self.agenda.take_orders(node);
                 self.services.on_down(node, !matches!(event, WorldEvent::Crash { .. }));
                 self.tests.on_down(node, now);
+                self.services.ports.on_change(now, node, &[]);
+                self.faults.forget_pauses(node);
+                self.check_end_of_tests();
             }
             WorldEvent::Phase(Phase::Liveness) if self.stage != Stage::Done => {
                 self.agenda.healed = Some(now);
@@ -222,11 +314,13 @@ impl Lifecycle {
         }
         while let Some(next) = self.work_on_stage() {
             if next == Stage::FirstOfTemplate {
+                self.faults.clock.begin(now, None);
                 // A machine takes its snapshot in its first turn after the boot, which an idle one would never have.
                 self.agenda.actions.extend(self.services.completed().map(Action::Instruct));
             }
             self.stage = next;
         }
+        self.faults.work(&mut self.agenda);
         match self.agenda.mistake.take() {
             Some(mistake) => Err(mistake),
             None => Ok(std::mem::take(&mut self.agenda.actions)),
@@ -239,6 +333,7 @@ impl Lifecycle {
         match self.stage {
             Stage::Starting => self.is_set_up().then_some(Stage::First),
             Stage::First => {
+                self.agenda.report.tests_begin.get_or_insert(now);
                 let have_run = self.tests.run_first(false, &self.services, &mut self.agenda);
                 // Services may have waited for these tests.
                 let needs_grace = !self.agenda.report.is_set_up;
@@ -278,7 +373,9 @@ impl Lifecycle {
     fn has_watched_since(&mut self, since: Time) -> bool {
         let has_clients = self.application.services.iter().any(|service| service.role == Role::Clients);
         let is_checked = self.application.has_tests() || has_clients || self.reports.has_assertions();
-        self.agenda.has_come(since + if is_checked { WATCHED_FOR_JOBS } else { WATCHED_FOR_TEST })
+        let mut drivers = self.application.services.iter().filter(|it| it.settings.driver == Some(Driver::Finite));
+        let is_driven = drivers.any(|driver| !self.agenda.report.finished_drivers.contains_key(&driver.node));
+        self.agenda.has_come(since + if is_checked && !is_driven { WATCHED_FOR_JOBS } else { WATCHED_FOR_TEST })
     }
 
     /// Takes the orders that wait for a machine.
@@ -292,7 +389,7 @@ impl Lifecycle {
         if self.stage < Stage::Faults {
             return Some("the application is not ready");
         }
-        (now < self.quiet_until).then_some("a test has requested a period without faults")
+        self.faults.objection(now)
     }
 
     /// Whether the run must go on.
@@ -305,7 +402,12 @@ impl Lifecycle {
     #[must_use]
     pub fn trial_report(&self) -> TrialReport {
         let is_service = |&node: &NodeId| self.application.service(node).role != Role::Test;
-        TrialReport { uses_sdk: self.reports.with_sdk.iter().any(is_service), ..self.agenda.report.clone() }
+        TrialReport {
+            uses_sdk: self.reports.with_sdk.iter().any(is_service),
+            ports: self.services.ports.clone(),
+            traffic: self.traffic.report.clone(),
+            ..self.agenda.report.clone()
+        }
     }
 
     /// The results of the run so far.
@@ -320,6 +422,10 @@ impl Lifecycle {
             conclusion.recovery = self.services.recovery();
         }
         conclusion.notes.extend(self.tests.notes());
+        conclusion.notes.extend(self.services.ports.notes(&self.application, self.agenda.has_failed));
+        conclusion.notes.extend(self.faults.note.clone());
+        conclusion.is_unconnected =
+            self.is_orchestrated() && self.application.services.len() > 1 && !self.has_connection;
         let TrialReport { ready, test_time, .. } = self.agenda.report;
         if self.is_orchestrated() {
             let times = Reading::Times(Vec::from_iter(ready.map(|at| at.since(Time::ZERO))));

@@ -13,17 +13,53 @@ use crate::spec::{Application, Role, Service};
 /// The kinds of fault that end a program.
 const KILLS: [&str; 9] =
     ["kill", "crash", "power", "wipe", "damage", "terminate", "kill_child", "new_address", "retire"];
-/// The kinds of fault that affect the network.
-const OF_LINKS: [&str; 6] = ["partition", "clog", "loss", "delay", "duplicate", "reset"];
 
 /// The grace period of `terminate` that a service's own replaces.
 const DEFAULT_GRACE: Span = Span::secs(10);
 
-/// The faults of a level, if faults go on for `window`. Each kind strikes a few times in it.
-fn kinds_of(level: FaultLevel, window: Span) -> Value {
-    let part = |divisor: u64, most: Span| Span((window.0 / divisor / 1_000).max(1) * 1_000).min(most);
+/// The longest outage of the level `severe`.
+pub(crate) const LONGEST_OUTAGE: Span = Span::secs(180);
+
+/// The periods to which a preset is scaled.
+#[derive(Clone, Copy)]
+pub(crate) struct Scale {
+    /// Each kind of fault strikes a few times in this period.
+    pub(crate) rates: Span,
+    /// A fault lasts for up to a quarter of this period.
+    pub(crate) lengths: Span,
+}
+
+fn affects_links(kind: &str) -> bool {
+    FaultKind::ALL.iter().any(|known| known.name() == kind && known.affects_links())
+}
+
+fn part_of(period: Span, divisor: u64) -> Span {
+    Span((period.0 / divisor / 1_000).max(1) * 1_000)
+}
+
+/// What `severe` adds to `harsh`. A run has about one outage that exceeds ordinary timeouts, and every second run has
+/// one that exceeds ordinary retry limits.
+fn severe_kinds(period: Span) -> [Value; 3] {
+    let outages = |every: Span, lasts: [Span; 2]| {
+        json!({
+            "pause": { "every": every, "lasts": lasts },
+            "partition": { "every": every, "lasts": lasts, "shapes": ["isolate", "link", "one_way"] },
+            "kill": { "every": every, "down": lasts },
+        })
+    };
+    let period = period.min(Span::secs(600));
+    [
+        json!({ "reset": { "every": period, "silent": true } }),
+        outages(period.times(3), [Span::secs(2), Span::secs(30)]),
+        outages(period.times(6), [Span::secs(30), LONGEST_OUTAGE]),
+    ]
+}
+
+/// The faults of a level, apart from [`severe_kinds`].
+fn kinds_of(level: FaultLevel, scale: Scale) -> Value {
+    let part = |divisor: u64, most: Span| part_of(scale.lengths, divisor).min(most);
     let lasting = |most: Span| [part(40, Span(most.0 / 10)), part(4, most)];
-    let [often, rarely] = [part(4, Span::secs(5)), part(2, Span::secs(10))];
+    let [often, rarely] = [part_of(scale.rates, 4).min(Span::secs(5)), part_of(scale.rates, 2).min(Span::secs(10))];
     let (long, down) = (lasting(Span::secs(2)), [Span::ZERO, part(4, Span::secs(2))]);
     let delay =
         |most: Span| json!({ "every": often, "lasts": long, "by": lasting(most), "shapes": ["isolate", "link"] });
@@ -32,14 +68,14 @@ fn kinds_of(level: FaultLevel, window: Span) -> Value {
         FaultLevel::Mild => {
             json!({ "delay": delay(Span::ms(50)), "pause": { "every": often, "lasts": lasting(Span::ms(200)) } })
         }
-        FaultLevel::Default | FaultLevel::Harsh => json!({
+        FaultLevel::Default | FaultLevel::Harsh | FaultLevel::Severe => json!({
             "delay": delay(Span::ms(400)),
             "pause": { "every": often, "lasts": long },
             "partition": { "every": rarely, "lasts": long, "shapes": ["isolate", "link", "one_way"] },
             "kill": { "every": rarely, "down": down },
         }),
     };
-    if level == FaultLevel::Harsh {
+    if matches!(level, FaultLevel::Harsh | FaultLevel::Severe) {
         kinds["crash"] = json!({ "every": rarely, "down": down });
         kinds["terminate"] = json!({ "every": rarely, "down": down });
         kinds["reset"] = json!({ "every": often });
@@ -48,14 +84,14 @@ fn kinds_of(level: FaultLevel, window: Span) -> Value {
     kinds
 }
 
-/// Whether a kind of fault can strike this node if the scenario names no target. Tests and clients are only affected
-/// through their links.
+/// Whether a kind of fault can strike this node if the scenario names no target. Tests, drivers and clients are only
+/// affected through their links.
 #[must_use]
 pub fn is_exposed(service: &Service, kind: &str) -> bool {
     let is_exempt = |name: &String| name == "all" || name == kind || (name == "kill" && KILLS.contains(&kind));
     let fits_role = match service.role {
-        Role::Server => true,
-        Role::Test | Role::Clients => OF_LINKS.contains(&kind),
+        Role::Server if service.settings.driver.is_none() => true,
+        Role::Server | Role::Test | Role::Clients => affects_links(kind),
         Role::Job => false,
     };
     fits_role && !service.is_late && !service.settings.exempt.iter().any(is_exempt)
@@ -80,14 +116,22 @@ fn aim(kinds: &mut Map<String, Value>, application: &Application) {
 pub(crate) fn completed(
     faults: &Faults,
     level: Option<FaultLevel>,
-    window: Span,
+    scale: Scale,
     application: &Application,
 ) -> Result<Faults, ScenarioError> {
     let Value::Object(mut all) = json::to_value(faults) else { return Ok(faults.clone()) };
-    if let Some(Value::Object(mut kinds)) = level.map(|level| kinds_of(level, window)) {
-        let has_links = application.services.iter().filter(|service| service.role != Role::Job).count() > 1;
-        kinds.retain(|kind, _| !all.contains_key(kind) && (has_links || !OF_LINKS.contains(&kind.as_str())));
-        all.extend(kinds);
+    let has_links = application.services.iter().filter(|service| service.role != Role::Job).count() > 1;
+    let stated = all.clone();
+    let unstated = |kinds: Value| {
+        let Value::Object(mut kinds) = kinds else { return Map::new() };
+        kinds.retain(|kind, _| !stated.contains_key(kind) && (has_links || !affects_links(kind)));
+        kinds
+    };
+    all.extend(unstated(kinds_of(level.unwrap_or(FaultLevel::None), scale)));
+    if level == Some(FaultLevel::Severe)
+        && let Value::Array(further) = all.entry("also").or_insert(json!([]))
+    {
+        further.extend(severe_kinds(scale.rates).map(|kinds| Value::Object(unstated(kinds))));
     }
     aim(&mut all, application);
     if let Some(Value::Array(further)) = all.get_mut("also") {

@@ -46,7 +46,7 @@ pub(crate) fn role_after_success(service: &Service, application: &Application) -
     if is_job && service.tests.is_empty() { Role::Job } else { Role::Test }
 }
 
-/// Says which roles were inferred. `stated` is the scenario as its file has it, before the trial run completed it.
+/// Says which roles and settings were inferred. `stated` is the scenario as its file has it.
 #[must_use]
 pub fn notes(stated: &Value, completed: &Scenario) -> Vec<String> {
     let Some(Ok(application)) = (completed.protocol == PROTOCOL).then(|| Application::of(completed)) else {
@@ -56,7 +56,18 @@ pub fn notes(stated: &Value, completed: &Scenario) -> Vec<String> {
     let is_found_test = |service: &Service| service.role == Role::Test && stated_role(service) == StatedRole::Missing;
     let has_stated_tests = application.services.iter().any(|it| !it.tests.is_empty() && !is_found_test(it));
     let mut notes = Vec::new();
+    if let Some(date) = stored::inferred_date(stated, completed) {
+        notes.push(format!(
+            "the clock starts at {date}, when all certificates are valid; `start_date` sets another date"
+        ));
+    }
     for service in application.first_of_groups() {
+        if stored::has_dropped_healthcheck(stated, completed, &service.group) {
+            notes.push(format!(
+                "{} does not pass the health check of its image, and no service waits for it, so the check is left out",
+                service.group
+            ));
+        }
         let note = match (stated_role(service), service.role) {
             (StatedRole::TestByName, Role::Test) => {
                 "is treated as a test because of its name; if it is none, give it the setting `test: false`"

@@ -3,9 +3,12 @@
 //! The comments on the fields are also the reference in the guide.
 
 mod clients;
+mod fault_period;
+mod health;
 mod image;
 mod kernel;
 mod network;
+mod origin;
 mod parts;
 mod service;
 
@@ -17,13 +20,18 @@ use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
 pub use clients::{ClientKind, HttpRequests, Sql, Status};
+pub use fault_period::{QuietAfter, Traffic};
+pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
 pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
 pub use network::*;
+pub use origin::{AfterTrial, ComposeOrigin, Secret, SecretSource};
 #[cfg(feature = "schema")]
 use parts::FileText;
 pub use parts::{Parts, joined, texts};
-pub use service::{BindMount, Dependency, FaultLevel, Healthcheck, RestartPolicy, SharedVolume, TEMPLATES, Test, When};
+pub use service::{
+    BindMount, Dependency, Driver, FaultLevel, RestartPolicy, SharedVolume, TEMPLATES, Test, VolumesFrom, When,
+};
 
 /// The settings under `params`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -158,6 +166,18 @@ pub struct Settings {
     /// the durations `interval`, `timeout` and `within`. Faults begin when all programs are ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub healthcheck: Option<Healthcheck>,
+    /// The `healthcheck` of a Compose file. seedstorm merges it with that of the image, and so gets `healthcheck`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compose_healthcheck: Option<DockerHealthcheck>,
+    /// The TCP ports on which the program must listen before faults and tests begin. The default is the ports that it
+    /// opens in the trial run. Another open port stands in for a missing one, because some programs choose their ports
+    /// at random. With `[]`, faults can strike while the program initialises.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wait_for_ports: Option<Vec<u16>>,
+    /// Makes the program the driver of a test template, which may exit with code 0 and is affected by faults only
+    /// through its links. Runs wait for a "finite" driver to exit, but not for an "endless" one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub driver: Option<Driver>,
     /// Whether the program is a one-off job, such as a migration, which must exit with code 0 before faults begin. A
     /// group is also a job if another group depends on it with the condition "completed".
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -190,10 +210,26 @@ pub struct Settings {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub wait_for_setup: bool,
     /// Adds a preset of faults whose rates and durations are scaled to the run: "none", "mild" (network delays and
-    /// short pauses), "default" (also partitions and killed processes) or "harsh" (also power failures, stop signals,
-    /// connection resets and disk stalls). A kind of fault under `faults` replaces the same kind in the preset.
+    /// short pauses), "default" (also partitions and killed processes), "harsh" (also power failures, stop signals,
+    /// connection resets and disk stalls) or "severe" (also silently dropped connections and long outages). A kind of
+    /// fault under `faults` replaces the same kind in the preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault_level: Option<FaultLevel>,
+    /// Stops the faults when the test has got far enough, even if `run_for` has not passed. seedstorm sets this from
+    /// the trial run, unless the scenario states `run_for` or a timeline.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quiet_after: Option<QuietAfter>,
+    /// When services send requests without faults. seedstorm sets this together with `quiet_after`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub traffic: Option<Traffic>,
+    /// How long a kill or a power failure waits for its program to write or send, before it strikes anyway. After a
+    /// trial run, the default is 100ms, or less for a short test. Otherwise there is no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kill_within: Option<Span>,
+    /// The date at the start of a run, in UTC, such as "2027-03-01" or "2027-03-01T12:00:00Z". The default is
+    /// 2026-01-01, or after a trial run the time from which the newest certificate in a mount or an image is valid.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_date: Option<String>,
     /// The kinds of fault that skip this group unless their `who` names it, such as `["pause"]` or `["all"]`. "kill"
     /// stands for every kind of fault that ends the program.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -208,6 +244,15 @@ pub struct Settings {
     /// scenario file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub project_file: Option<String>,
+    /// How the Compose project was loaded, so that a shrunk scenario can refer to it. seedstorm sets this field itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compose: Option<ComposeOrigin>,
+    /// Where the value of each placeholder `[secret:NAME]` comes from. seedstorm sets this field itself.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub secrets: BTreeMap<String, Secret>,
+    /// What a shrunk scenario changes after the trial run of its Compose project. seedstorm sets this field itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after_trial: Option<AfterTrial>,
     /// Whether machines are set up like the containers of Docker Compose: they have names such as `db` or `worker-2`,
     /// and programs start in the project directory. A scenario without the group `server` always behaves this way.
     /// Setting this to `true` also turns off placeholders such as `{index}`.
@@ -230,6 +275,16 @@ pub struct Settings {
     /// The absolute paths of directories that are empty each time the program starts, like tmpfs mounts.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub tmpfs: Vec<String>,
+    /// The entries of `directories` that start empty even if the image has files there.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub nocopy: Vec<String>,
+    /// The entries of `directories` and `tmpfs` in which programs cannot change anything.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub read_only_directories: Vec<String>,
+    /// The groups whose images declare volumes (`VOLUME`) that this machine mounts too, such as
+    /// `[{"group": "assets", "read_only": true}]`. At the same path, an earlier entry takes precedence.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub image_volumes_from: Vec<VolumesFrom>,
     /// Whether the root file system is read-only, so that programs can change files only in `mounts`, `directories` and
     /// `tmpfs`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -269,6 +324,9 @@ pub struct Settings {
     /// Additional entries for `/etc/hosts`, as a map from host name to IPv4 address.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub extra_hosts: BTreeMap<String, Ipv4Addr>,
+    /// The name of the Compose project. With "shop", the first machine of the group `db` also resolves as `shop-db-1`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub project_name: Option<String>,
     /// Host names that resolve to the simulated host, as `host-gateway` does in Docker.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub host_gateway: Vec<String>,
@@ -292,11 +350,10 @@ pub struct Settings {
     /// A command line that replaces the `ENTRYPOINT` of the image. The image's `CMD` is then ignored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entrypoint: Option<String>,
-    /// Builds `image` with Docker, Podman or buildah. It takes the build `context`, and optionally further keys of
-    /// `build` in a Compose file, such as `dockerfile`, `target` and `args`.
+    /// Builds `image` with Docker, Podman or buildah. Its fields have the names and meanings that Compose gives them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub build: Option<ImageBuild>,
-    /// When `image` is pulled or built, with the values of `pull_policy` in a Compose file.
+    /// When `image` is pulled. By default, it is built if there is a `build`, and otherwise pulled if it is missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pull_policy: Option<PullPolicy>,
     /// Where to get images from, as a map from an image, a repository or a registry to its source, such as
@@ -344,6 +401,9 @@ impl Default for Settings {
             servers: None,
             depends_on: BTreeMap::new(),
             healthcheck: None,
+            compose_healthcheck: None,
+            wait_for_ports: None,
+            driver: None,
             job: false,
             restart: None,
             test: None,
@@ -352,15 +412,25 @@ impl Default for Settings {
             test_timeout: None,
             wait_for_setup: false,
             fault_level: None,
+            quiet_after: None,
+            traffic: None,
+            kill_within: None,
+            start_date: None,
             exempt: Vec::new(),
             project: None,
             project_file: None,
+            compose: None,
+            secrets: BTreeMap::new(),
+            after_trial: None,
             containers: false,
             working_dir: None,
             path: Vec::new(),
             mounts: Vec::new(),
             directories: Vec::new(),
             tmpfs: Vec::new(),
+            nocopy: Vec::new(),
+            read_only_directories: Vec::new(),
+            image_volumes_from: Vec::new(),
             read_only_root: false,
             ulimits: BTreeMap::new(),
             init: None,
@@ -372,6 +442,7 @@ impl Default for Settings {
             address: None,
             networks: BTreeMap::new(),
             extra_hosts: BTreeMap::new(),
+            project_name: None,
             host_gateway: Vec::new(),
             published_ports: Vec::new(),
             network_mode: None,

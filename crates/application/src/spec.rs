@@ -10,7 +10,7 @@ use seedstorm_model::fault::FaultKind;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::ParamError;
 
-use crate::settings::{Dependency, Healthcheck, Settings, Test};
+use crate::settings::{Dependency, Healthcheck, Settings, Test, When};
 
 /// The name of the protocol that runs applications.
 pub const PROTOCOL: &str = "program";
@@ -127,7 +127,7 @@ impl Settings {
         let has_lifecycle =
             !self.depends_on.is_empty() || self.healthcheck.is_some() || self.job || self.restart.is_some();
         let needs_trial = self.wait_for_setup || self.fault_level.is_some();
-        has_tests || has_lifecycle || needs_trial || !self.shared_volumes.is_empty()
+        has_tests || has_lifecycle || needs_trial || !self.shared_volumes.is_empty() || self.network_mode.is_some()
     }
 }
 
@@ -187,7 +187,7 @@ impl Service {
             return Err(self.error("exempt", unknown_name(&format!("there is no fault {wrong:?}"), wrong, kinds())));
         }
         if let Some(check) = &self.settings.healthcheck
-            && (check.interval == Span::ZERO || check.timeout == Span::ZERO)
+            && [Some(check.interval), Some(check.timeout), check.start_interval].contains(&Some(Span::ZERO))
         {
             return Err(self.error("healthcheck", "\"interval\" and \"timeout\" must be longer than zero"));
         }
@@ -215,6 +215,12 @@ impl Service {
     /// An error in one of its settings, with the whole path.
     pub fn error(&self, field: &str, message: impl Into<String>) -> ParamError {
         ParamError::new(&self.path(field), message)
+    }
+
+    /// Whether one of its tests runs once during the faults, and so checks its results at its end.
+    #[must_use]
+    pub fn has_ordinary_test(&self) -> bool {
+        self.tests.iter().any(|test| test.when == When::Once && test.template.is_none())
     }
 
     /// Whether it waits for this node before it starts.
@@ -254,6 +260,12 @@ impl Application {
     #[must_use]
     pub fn service(&self, node: NodeId) -> &Service {
         &self.services[node.index()]
+    }
+
+    /// The settings of any node, for those that all nodes share.
+    #[must_use]
+    pub fn shared_settings(&self) -> &Settings {
+        &self.services[0].settings
     }
 
     /// The first node of each group.

@@ -9,7 +9,9 @@ mod project;
 
 use std::rc::Rc;
 
+use seedstorm_base::distribution::Distribution;
 use seedstorm_base::json;
+use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError, parse_settings};
 use serde_json::{Map, Value};
 
@@ -109,6 +111,28 @@ pub fn edit_group(
 /// A layer cannot be [`read`].
 pub fn edit_all(scenario: &mut Scenario, mut change: impl FnMut(&mut Settings)) -> Result<(), ScenarioError> {
     scenario.params_of.values_mut().chain([&mut scenario.params]).try_for_each(|layer| edit(layer, &mut change))
+}
+
+/// The one-way latency between containers on one host.
+pub(crate) const CONTAINER_LATENCY: Distribution = Distribution::Uniform(Span::us(20), Span::us(100));
+
+/// Gives the JSON of a scenario the latency of a container network, unless it states another.
+pub fn add_container_latency(scenario: &mut Value) {
+    let network = &mut scenario["network"];
+    if (network.is_null() || network.is_object()) && network["latency"].is_null() && network["one_of"].is_null() {
+        network["latency"] = json::to_value(&CONTAINER_LATENCY);
+    }
+}
+
+/// Whether the trial run has dropped the health check of a group.
+pub(crate) fn has_dropped_healthcheck(stated: &Value, completed: &Scenario, group: &str) -> bool {
+    let is_off = completed.params_of.get(group).and_then(|layer| layer.get("healthcheck")).is_some_and(Value::is_null);
+    is_off && !stated["params_of"][group].get("healthcheck").is_some_and(Value::is_null)
+}
+
+/// The date at which a scenario starts, if its file does not state that date.
+pub(crate) fn inferred_date<'a>(stated: &Value, completed: &'a Scenario) -> Option<&'a str> {
+    completed.params.get("start_date")?.as_str().filter(|_| stated["params"].get("start_date").is_none())
 }
 
 /// A layer that turns off the health check of an image.

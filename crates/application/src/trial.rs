@@ -5,23 +5,35 @@
 //! states these answers, so a reproducer needs no trial run.
 
 mod discovery;
+mod fault_period;
+mod readiness;
 
 use std::num::NonZeroU64;
 
 use seedstorm_base::json;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::logs;
 use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError, parse_settings};
+use seedstorm_kernel::sim::config::NetworkConfig;
 use serde_json::Value;
 
-use crate::settings::When;
-use crate::spec::{Application, StartUp};
+use crate::presets::Scale;
+use crate::settings::FaultLevel;
+use crate::spec::{Application, Role, StartUp};
 use crate::{presets, stored};
 use discovery::Discovery;
 pub use discovery::{LoopLimits, TrialRun, TrialRunner};
+use fault_period::{FaultPeriod, rounded_up};
 
-/// How long faults go on, unless a test that runs once decides that.
-const DEFAULT_WINDOW: Span = Span::secs(20);
-const SHORTEST_WINDOW: Span = Span::ms(10);
+/// How long a kill waits at most for its program to write or send.
+const KILL_WITHIN: Span = Span::ms(100);
+
+/// Whether a scenario is completed by trial runs. One that seedstorm has stored states their results instead.
+#[must_use]
+pub fn is_needed(application: &Application, scenario: &Scenario, stated: &Value) -> bool {
+    let lacks_length = |boot: Boot| boot.lasts == Span::ZERO && stated["boot"].get("lasts").is_none();
+    application.start_up == StartUp::Orchestrated && scenario.boot.is_none_or(lacks_length)
+}
 
 /// Fills in the roles, the boot, the length and the faults of an application. `stated` is the scenario as its file has
 /// it. Returns `false` if the scenario is a plain cluster, which needs none of that.
@@ -38,37 +50,82 @@ pub fn complete(
     if !is_orchestrated && application.services.iter().all(|service| service.settings.exempt.is_empty()) {
         return Ok(false);
     }
-    let lacks_length = |boot: Boot| boot.lasts == Span::ZERO && stated["boot"].get("lasts").is_none();
-    if is_orchestrated && scenario.boot.is_none_or(lacks_length) {
+    let length = scenario.run_for - scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
+    let mut scale = Scale { rates: length, lengths: length };
+    if is_needed(&application, scenario, stated) {
         runner.check_installed(&application)?;
         let discovery = Discovery::of(runner, scenario)?;
-        stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
         application = discovery.apply(scenario)?;
-        add_boot(scenario, &application, &discovery, stated.get("run_for").is_some())?;
+        let period = match stated.get("run_for") {
+            Some(_) => FaultPeriod::fixed(scenario.run_for),
+            None => fault_period(runner, &application, scenario, &discovery),
+        };
+        scale = period.scale;
+        stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
+        add_boot(scenario, &application, &discovery, period)?;
     }
     let mut level = None;
     stored::edit(&mut scenario.params, |settings| level = settings.fault_level.take())?;
-    let window = scenario.run_for - scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
-    scenario.faults = presets::completed(&scenario.faults, level, window, &application)?;
+    scenario.faults = presets::completed(&scenario.faults, level, scale, &application)?;
     Ok(true)
 }
 
-/// Gives a scenario its boot. The times that the scenario states count from the end of that boot.
+/// The fault period of a scenario that does not state `run_for`.
+fn fault_period(
+    runner: &dyn TrialRunner,
+    application: &Application,
+    scenario: &Scenario,
+    discovery: &Discovery,
+) -> FaultPeriod {
+    let by_length = FaultPeriod::by_length(application, discovery.test_time);
+    if !scenario.faults.timeline.is_empty() || scenario.workload.contains_key("script") {
+        return FaultPeriod::fixed(by_length.longest.max(scenario.run_for));
+    }
+    // The operations of clients are spread over a period of a fixed length.
+    if application.services.iter().any(|service| service.role == Role::Clients) {
+        return by_length;
+    }
+    let level = application.shared_settings().fault_level.unwrap_or(FaultLevel::None);
+    let has_faults = level != FaultLevel::None || scenario.faults.kinds().next().is_some();
+    let slow = has_faults.then(|| on_slow_network(runner, scenario, discovery)).flatten();
+    let mut period = FaultPeriod::of_test(application, discovery, slow.as_ref().unwrap_or(discovery));
+    if level == FaultLevel::Severe {
+        period.make_room_for_outages();
+    }
+    period
+}
+
+/// Repeats the trial run with the default latency, if the scenario has a container network that its test uses.
+fn on_slow_network(runner: &dyn TrialRunner, scenario: &Scenario, fast: &Discovery) -> Option<Discovery> {
+    let uses_network = fast.has_passed && fast.test_time.is_some() && fast.is_connected;
+    if scenario.network.latency != stored::CONTAINER_LATENCY || !uses_network {
+        return None;
+    }
+    let mut slow = scenario.clone();
+    slow.network.latency = NetworkConfig::default().latency;
+    // The test may fail there because of its own time limits. How long it has run until then is still useful.
+    let slow = logs::read_during(None, || Discovery::once(runner, &slow)).ok()?;
+    (slow.test_time >= fast.test_time).then_some(slow)
+}
+
+/// Gives a scenario its boot and its fault period. The times that the scenario states count from the end of that boot.
 fn add_boot(
     scenario: &mut Scenario,
     application: &Application,
     discovery: &Discovery,
-    has_run_for: bool,
+    mut period: FaultPeriod,
 ) -> Result<(), ScenarioError> {
     const MILLISECOND: u64 = Span::ms(1).0;
     let lasts = rounded_up(discovery.ready.since(Time::ZERO));
     let start = lasts + Span(discovery.faults_begin.since(discovery.ready).0 / MILLISECOND * MILLISECOND);
-    if !has_run_for {
-        let has_times = !scenario.faults.timeline.is_empty() || scenario.workload.contains_key("script");
-        let least = if has_times { scenario.run_for } else { Span::ZERO };
-        scenario.run_for = window(application, discovery.test_time).max(least);
-    }
-    scenario.run_for = start + scenario.run_for;
+    period.postpone(start - lasts);
+    scenario.run_for = lasts + period.longest;
+    stored::edit(&mut scenario.params, |settings| {
+        settings.quiet_after = settings.quiet_after.or(period.quiet_after);
+        settings.traffic = settings.traffic.take().or(period.traffic);
+        let short = settings.quiet_after.map_or(KILL_WITHIN, |quiet| Span(quiet.time.0 / 10));
+        settings.kill_within.get_or_insert(short.min(KILL_WITHIN));
+    })?;
     for entry in &mut scenario.faults.timeline {
         entry.at = entry.at.map(|at| at.max(Time(1)) + start);
     }
@@ -84,22 +141,4 @@ fn add_boot(
         boot.seeds.get_or_insert(NonZeroU64::MIN);
     }
     Ok(())
-}
-
-/// How long faults go on. An ordinary test checks its results at its end, so its second half has none. The driver of a
-/// template expects them throughout.
-fn window(application: &Application, test_time: Option<Span>) -> Span {
-    let has_ordinary_test = application.tests().any(|test| test.when == When::Once && test.template.is_none());
-    let has_repeated_driver = application.tests().any(|test| matches!(test.when, When::Parallel | When::Serial));
-    let window = match test_time {
-        Some(time) if has_ordinary_test => Span(time.0 / 2),
-        Some(time) if !has_repeated_driver => time,
-        _ => DEFAULT_WINDOW,
-    };
-    rounded_up(window.max(SHORTEST_WINDOW))
-}
-
-fn rounded_up(span: Span) -> Span {
-    let unit = if span < Span::secs(1) { Span::ms(1) } else { Span::ms(10) };
-    Span(span.0.next_multiple_of(unit.0))
 }

@@ -2,26 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_application::settings::{Dependency as Condition, RestartPolicy};
-use seedstorm_base::time::Span;
+use seedstorm_application::settings::{Dependency as Condition, DockerHealthcheck, RestartPolicy};
 
 use crate::field::Field;
 use crate::model::Dependency;
 use crate::words;
 
-/// A health check, with Docker's defaults filled in.
+/// The key `healthcheck`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Healthcheck {
-    /// The program and its arguments. A shell command becomes `["/bin/sh", "-c", text]`.
-    pub command: Vec<String>,
-    /// The time between checks.
-    pub interval: Span,
-    /// The time after which a check fails.
-    pub timeout: Span,
-    /// How many consecutive failures make the service unhealthy.
-    pub retries: u32,
-    /// The time after the start during which failures do not count.
-    pub start_period: Span,
+pub enum Healthcheck {
+    /// The service has no health check, even if its image has one.
+    Disabled,
+    /// These fields replace those of the image. A shell command becomes `["/bin/sh", "-c", text]`.
+    Stated(DockerHealthcheck),
+}
+
+impl Healthcheck {
+    /// Whether the Compose file itself gives the service a command to check.
+    #[must_use]
+    pub fn has_command(&self) -> bool {
+        matches!(self, Self::Stated(check) if !check.command.is_empty())
+    }
 }
 
 /// Reads `command` or `entrypoint`.
@@ -88,17 +89,24 @@ pub(crate) fn names<'a>(service: &Field<'a>, key: &str) -> Vec<(&'a str, Field<'
 pub(crate) fn healthcheck(service: &Field) -> Option<Healthcheck> {
     let field = service.get("healthcheck")?;
     field.check_keys(&["test", "interval", "timeout", "retries", "start_period", "start_interval", "disable"]);
-    // Docker takes zero to mean the default.
-    let span = |name, default| field.duration_of(name).filter(|&span| span != Span::ZERO).unwrap_or(default);
-    let (interval, timeout) = (span("interval", Span::secs(30)), span("timeout", Span::secs(30)));
-    let start_period = span("start_period", Span::ZERO);
-    field.duration_of("start_interval");
-    let retries = field.count_of("retries").filter(|&count| count != 0).unwrap_or(3);
+    let span = |name| field.duration_of(name).unwrap_or_default();
+    let check = DockerHealthcheck {
+        command: Vec::new(),
+        interval: span("interval"),
+        timeout: span("timeout"),
+        retries: field.count_of("retries").unwrap_or_default().into(),
+        start_period: span("start_period"),
+        start_interval: span("start_interval"),
+    };
     let is_disabled = field.flag_of("disable") == Some(true);
-    let command = test(&field.get("test")?)?;
-    (!is_disabled).then_some(Healthcheck { command, interval, timeout, retries, start_period })
+    let stated = field.get("test").filter(|test| !test.is_list() || !test.items().is_empty());
+    match stated.map_or(Some(Vec::new()), |stated| test(&stated)) {
+        Some(command) if !is_disabled => Some(Healthcheck::Stated(DockerHealthcheck { command, ..check })),
+        _ => Some(Healthcheck::Disabled),
+    }
 }
 
+/// Returns `None` if the test turns the health check off, or is invalid.
 fn test(field: &Field) -> Option<Vec<String>> {
     let mut command = vec!["/bin/sh".to_owned(), "-c".to_owned()];
     if !field.is_list() {

@@ -412,6 +412,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Event::Flap { entry } => self.flap(entry),
             Event::Reseed { seed } => self.reseed(seed),
             Event::Booted => self.draw_from(self.plan.seeds),
+            Event::KillIsOverdue { entry } => self.kill_idle_nodes(entry),
             Event::Orchestrate => self.run_orchestrator(),
         }
         self.check_event_budget();

@@ -214,6 +214,12 @@ pub struct FaultEntry {
 }
 
 impl FaultEntry {
+    /// Whether its time is postponed by the time for which the test was blocked.
+    #[must_use]
+    pub fn follows_test(&self) -> bool {
+        self.after.as_ref().is_some_and(|after| after.fact == AfterFact::TEST_PROGRESS)
+    }
+
     /// Its name without its number. Drawn entries that have it in common follow one another.
     #[must_use]
     pub fn sequence(&self) -> &str {
@@ -249,6 +255,8 @@ pub struct AfterFact {
 impl AfterFact {
     /// Stands for a fact in all protocols: a node or a link returns.
     pub const ANY_REPAIR: &'static str = "any repair";
+    /// Stands for a fact in applications: the test has got as far as it is at the entry's time without faults.
+    pub const TEST_PROGRESS: &'static str = "test progress";
 }
 
 const fn first() -> u64 {

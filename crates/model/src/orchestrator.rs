@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::process::Process;
+use crate::process::capture::Packet;
 use crate::property::measure::Measure;
 use crate::property::{EventContext, Violation, WorldEvent};
 use seedstorm_base::ids::NodeId;
@@ -23,6 +24,10 @@ pub enum Action {
     Instruct(NodeId),
     /// Ends all active faults, and restarts the nodes that are down.
     EndFaults,
+    /// Ends the safety phase now, before `run_for` has passed.
+    Heal,
+    /// Ends the safety phase when the active faults have ended.
+    HealAfterActiveFaults,
     /// Ends the run, because a safety property is violated.
     Violate(Violation),
     /// Ends the run, because a liveness property is violated.
@@ -122,6 +127,20 @@ pub struct Conclusion {
     pub measures: Vec<Measure>,
     /// Warnings.
     pub notes: Vec<String>,
+    /// Whether no two services have connected, so that network faults could not matter.
+    pub is_unconnected: bool,
+}
+
+/// A packet between two nodes, when it is sent or when it arrives.
+pub struct Transit {
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// Whether it is leaving the sender, and not reaching the receiver.
+    pub is_departure: bool,
+    /// The packet.
+    pub packet: Packet,
 }
 
 /// The orchestrator of one run.
@@ -131,6 +150,17 @@ pub trait Orchestrator<P: Process> {
     fn on_fact(&mut self, at: EventContext, fact: &P::Fact) -> bool;
     /// Something has happened to nodes or links, or the phase has changed.
     fn on_world_event(&mut self, now: Time, event: &WorldEvent);
+    /// A packet has been sent, or has arrived.
+    fn on_packet(&mut self, now: Time, transit: &Transit);
+    /// The earliest time at which the test can get as far as it is at the time `mark` without faults, or `None` while
+    /// it is blocked.
+    fn test_reaches(&self, mark: Time, now: Time) -> Option<Time>;
+    /// Whether a test waits for an answer.
+    fn is_test_waiting(&self) -> bool;
+    /// How long a kill or a power failure waits for its program to write or send, if there is a limit.
+    fn kill_within(&self) -> Option<Span>;
+    /// The end of the safety phase has ended this fault after it `lasted` for less than its `planned` length.
+    fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span);
     /// A fault has taken effect.
     fn on_fault(&mut self);
     /// When [`act`](Orchestrator::act) has to be called next, if ever.

@@ -29,7 +29,7 @@ use crate::restarts::Start;
 use crate::server::{BootParams, Server, ServerSnapshot, TurnContext, TurnEffects};
 use crate::slowdowns::note_slowdown;
 use crate::snapshots::{self, Kind, Stored};
-use crate::volumes::{Published, Updates, Volumes};
+use crate::volumes::{Published, SocketNews, Updates, Volumes};
 
 /// About what a recorded turn takes.
 const BYTES_OF_TURN: u64 = 1 << 10;
@@ -60,6 +60,7 @@ struct TurnInput {
     cause: Cause,
     situation: TurnContext,
     volumes: Updates,
+    sockets: SocketNews,
     /// How far the clock of the machine that has last changed a volume was ahead of this turn.
     volumes_ahead: Span,
     seed: u64,
@@ -130,6 +131,7 @@ impl TurnInput {
             Cause::SyncFailed(write, error) => server.sync_failed(write, error, now),
         }
         server.update_volumes(self.volumes, self.volumes_ahead);
+        server.update_sockets(self.sockets);
         let (written, wakes_at) = server.work(self.situation, points);
         let (sent, next_turn) = server.world().outgoing(wakes_at);
         TurnOutput {
@@ -153,11 +155,12 @@ impl TurnOutput {
         let syncs = self.written.pass_on(io);
         RunContext::with(|context| {
             context.starts.add(io.me(), self.start);
+            context.has_volume_traffic |= self.volumes.is_communication();
             let (causality, at) = (&mut context.causality, io.true_time() + self.time_ahead);
             for (_, segment) in &self.sent {
                 causality.note_sent(segment, at);
             }
-            if has_changes(&self.volumes.updates) {
+            if has_changes(&self.volumes.updates) || !self.volumes.unix.messages.is_empty() {
                 causality.volumes_changed_at = causality.volumes_changed_at.max(at);
             }
         });
@@ -212,9 +215,11 @@ impl CachedServer {
     pub(crate) fn turn<P: Host>(&mut self, cause: Cause, outside: Outside<'_>, io: &mut Io<'_, P>) {
         let situation = TurnContext::of(io, matches!(cause, Cause::Boot | Cause::SyncFailed(..)));
         let volumes = outside.1.borrow_mut().take_unseen(io.me());
+        let sockets = outside.1.borrow_mut().sockets.take_news(io.me());
+        let has_news = has_changes(&volumes) || !sockets.mail.is_empty();
         let changed_at = RunContext::with(|context| context.causality.volumes_changed_at).max(io.true_time());
-        let volumes_ahead = if has_changes(&volumes) { changed_at.since(io.true_time()) } else { Span::ZERO };
-        let input = TurnInput { cause, situation, volumes, volumes_ahead, seed: machine_seed(io) };
+        let volumes_ahead = if has_news { changed_at.since(io.true_time()) } else { Span::ZERO };
+        let input = TurnInput { cause, situation, volumes, sockets, volumes_ahead, seed: machine_seed(io) };
         if let Some(turn) = self.play_back(&input) {
             self.fingerprint = turn.output.fingerprint;
             self.time_ahead = turn.output.time_ahead;

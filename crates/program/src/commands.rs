@@ -63,9 +63,9 @@ impl Running {
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
         let mut report = CommandEnd { id: self.id, exit, last_output: String::new(), case: None };
         if exit != Some(Exit::Code(0)) {
-            report.last_output = why_failed(&String::from_utf8_lossy(end));
+            report.last_output = why_failed(&world.log.secrets.mask(&String::from_utf8_lossy(end)));
             if exit.is_some() && self.task != Task::Healthcheck {
-                report.case = TestCase::in_output(&String::from_utf8_lossy(&self.output));
+                report.case = TestCase::in_output(&world.log.secrets.mask(&String::from_utf8_lossy(&self.output)));
             }
         }
         world.log.facts.push(Event::CommandEnded(report).into());

@@ -7,7 +7,6 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::lifecycle::{Purpose, TrialReport};
-use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_search::route::Recorder;
 use seedstorm_supervisor::UsedFile;
@@ -52,10 +51,12 @@ pub(crate) struct RunContext {
     pub(crate) calls: Option<Vec<RecordedCall>>,
     /// The anchors that programs have reached, if the run records them.
     pub(crate) route: Option<Recorder>,
+    /// Whether machines have communicated through a shared volume.
+    pub(crate) has_volume_traffic: bool,
     /// The result of a trial run.
     pub(crate) trial: TrialReport,
-    /// The nodes that have listened on a reachable port, in a trial run.
-    pub(crate) listening: BTreeSet<NodeId>,
+    /// When the test had got far enough for the faults to stop.
+    pub(crate) quiet_from: Option<Time>,
 }
 
 impl RunContext {

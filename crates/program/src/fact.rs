@@ -85,6 +85,8 @@ impl NodeFact {
             Event::UsesSdk => ("UsesSdk", Vec::new()),
             Event::SetupComplete => ("SetupComplete", Vec::new()),
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),
+            Event::PauseFaults(is_paused) => ("PauseFaults", vec![is_paused.to_string()]),
+            Event::Listening(ports) => ("Listening", ports.iter().map(u16::to_string).collect()),
             Event::Measured { name, thousandths } => ("Measured", vec![name, thousandths.to_string()]),
             Event::MalformedReport(why) => ("MalformedReport", vec![why]),
             Event::EndlessLoop(found) => ("EndlessLoop", vec![found.program]),

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the engine as a protocol of seedstorm | `protocol`, `runner` |
 //! | the options of one run, and what it collects | `context`, `run` |
-//! | what is filled into a scenario before its runs | `completion`, `pins`, `templates` |
+//! | what is filled into a scenario before its runs | `completion`, `pins`, `healthchecks`, `templates`, `start_date` |
 //! | how settings become commands | `programs`, `placeholders`, `container`, `kernel_settings`, `missing` |
 //! | the names and the images of all machines | `cluster` |
 //! | the connection to the lifecycle of an application | `orchestrator`, `commands`, `reports` |
@@ -41,6 +41,7 @@ mod fact;
 mod full_disks;
 mod healthchecks;
 mod image;
+mod image_volumes;
 mod kernel_settings;
 mod loading;
 mod local;
@@ -66,6 +67,7 @@ mod server;
 mod slowdowns;
 mod snapshots;
 mod start;
+mod start_date;
 mod status;
 mod talker;
 mod templates;

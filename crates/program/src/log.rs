@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
+use seedstorm_application::secrets::Secrets;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::{capture, logs};
@@ -28,6 +29,8 @@ pub(crate) const MOST_FACTS: usize = 10_000;
 pub(crate) struct Log {
     /// Whether the program prints to a terminal. Its colours are then removed, so that patterns match as without one.
     pub(crate) has_terminal: bool,
+    /// The values that are masked in all that leaves the log.
+    pub(crate) secrets: Secrets,
     /// The paths of its files.
     pub(crate) files: Vec<String>,
     /// The patterns of facts, with their names.
@@ -79,7 +82,8 @@ impl Log {
                 self.match_patterns(&line[..line.len().min(LINE)]);
                 // The output of a command is read only after its turn.
                 if !matches!(source, Source::Command(_)) {
-                    self.anchors.reach_line(&line[..line.len().min(ANCHORED)], at);
+                    let masked = self.secrets.mask_bytes(&line);
+                    self.anchors.reach_line(&masked[..masked.len().min(ANCHORED)], at);
                 }
                 line.clear();
             }
@@ -89,6 +93,7 @@ impl Log {
 
     fn read_line(&mut self, line: &[u8], (now, node): (Time, NodeId)) {
         let text = || String::from_utf8_lossy(&line[..line.len().min(LINE)]).trim_end_matches(['\r', '\n']).to_owned();
+        let text = || self.secrets.mask(&text());
         logs::reader().into_iter().for_each(|read| read(now, node, &text()));
         capture::report(|| NodeEvent::Line(text()));
         reports::in_output(line).into_iter().for_each(|report| self.report(report, now));
@@ -98,13 +103,15 @@ impl Log {
         for (name, pattern) in &self.patterns {
             let text = String::from_utf8_lossy(line);
             let found = pattern.matches(text.trim_end_matches(['\r', '\n'])).next();
-            self.facts.extend(found.map(|values| Fact::new(name, values).into()));
+            if let Some(values) = found {
+                self.facts.push(Fact::new(name, values.iter().map(|value| self.secrets.mask(value)).collect()).into());
+            }
         }
     }
 
     /// A program has reported a line of JSON.
     pub(crate) fn report(&mut self, line: &[u8], at: Time) {
-        self.facts.extend(self.reports.read(line).into_iter().map(NodeFact::Event));
+        self.facts.extend(self.reports.read(&self.secrets.mask_json(line)).into_iter().map(NodeFact::Event));
         if let Some((subject, value)) = self.reports.progress.take() {
             self.anchors.mark(Mark { at, subject, value });
         }
@@ -123,7 +130,7 @@ impl Log {
     /// Its end, as text.
     pub(crate) fn end(&self) -> String {
         let (first, second) = self.end.as_slices();
-        String::from_utf8_lossy(&[first, second].concat()).into_owned()
+        self.secrets.mask(&String::from_utf8_lossy(&[first, second].concat()))
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt::{self, Debug};
 use std::rc::Rc;
 
 use seedstorm_application::event::Order;
-use seedstorm_application::lifecycle::Purpose;
+use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::Settings;
 use seedstorm_application::spec::{self, Naming, SERVER_GROUP, StartUp};
 use seedstorm_base::ids::{NodeId, OpId};
@@ -140,7 +140,9 @@ impl Role {
         }
         let Settings { client, sql, port, plain_reads, .. } = Settings::clone(settings);
         let servers = settings.server_nodes(layout).len();
-        let config = Rc::new(ClientConfig { kind: client, sql, port, plain_reads, servers });
+        let secrets = Secrets::of(settings);
+        let (kind, sql) = (secrets.reveal_in(&client), secrets.reveal_in(&sql));
+        let config = Rc::new(ClientConfig { kind, sql, port, plain_reads, servers });
         Self::Clients(Clients::new(config, Sockets::new(node, layout.len())))
     }
 }
@@ -160,11 +162,6 @@ impl Node {
             Role::Server(server) => {
                 server.turn(cause, (&mut self.alarm, &self.volumes), io);
                 self.has_changed_volume = std::mem::take(&mut self.volumes.borrow_mut().has_changed);
-                if RunContext::with(|context| context.purpose == Purpose::Trial)
-                    && server.running().sockets().listened().any(|(_, is_reachable)| is_reachable)
-                {
-                    RunContext::with(|context| context.listening.insert(io.me()));
-                }
             }
             Role::Waiting => {
                 if let Cause::Message(from, segment) = cause {

@@ -5,13 +5,14 @@ use std::rc::Rc;
 
 use seedstorm_application::lifecycle::{Lifecycle, Purpose, RECOVERY};
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_history::operations::History;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_model::fault::FaultPlan;
-use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator};
+use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
+use seedstorm_model::process::Process;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
 
 use crate::cluster::Cluster;
@@ -23,6 +24,7 @@ use crate::volumes::{Volumes, first_content};
 /// The orchestrator of programs. It also holds their shared volumes, which outlive any machine.
 pub(crate) struct ProgramOrchestrator {
     lifecycle: Lifecycle,
+    kill_within: Option<Span>,
     volumes: Rc<RefCell<Volumes>>,
 }
 
@@ -34,6 +36,7 @@ impl ProgramOrchestrator {
         let purpose = RunContext::with(|context| context.purpose);
         Self {
             lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
+            kill_within: cluster.application.shared_settings().kill_within,
             volumes: Rc::new(RefCell::new(Volumes::new(volumes))),
         }
     }
@@ -62,6 +65,26 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.on_world_event(now, event);
     }
 
+    fn on_packet(&mut self, now: Time, transit: &Transit) {
+        self.lifecycle.on_packet(now, transit);
+    }
+
+    fn test_reaches(&self, mark: Time, now: Time) -> Option<Time> {
+        self.lifecycle.test_reaches(mark, now)
+    }
+
+    fn is_test_waiting(&self) -> bool {
+        self.lifecycle.is_test_waiting()
+    }
+
+    fn kill_within(&self) -> Option<Span> {
+        self.kill_within
+    }
+
+    fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span) {
+        self.lifecycle.on_cut_short(id, lasted, planned);
+    }
+
     fn on_fault(&mut self) {
         self.lifecycle.on_fault();
     }
@@ -74,13 +97,18 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         for node in std::mem::take(&mut self.volumes.borrow_mut().due) {
             self.lifecycle.wake_machine(node);
         }
-        self.lifecycle.act(now).unwrap_or_else(|mistake| {
+        let actions = self.lifecycle.act(now).unwrap_or_else(|mistake| {
             self.report_trial();
             give_up(mistake)
-        })
+        });
+        if actions.iter().any(|action| matches!(action, Action::Heal | Action::HealAfterActiveFaults)) {
+            RunContext::with(|context| context.quiet_from = Some(now));
+        }
+        actions
     }
 
     fn instruct(&mut self, node: NodeId, state: &mut Node) {
+        self.lifecycle.on_output(node, || state.last_error());
         state.orders.extend(self.lifecycle.take_orders(node));
         state.volumes = Rc::clone(&self.volumes);
     }
@@ -95,7 +123,9 @@ impl Orchestrator<Node> for ProgramOrchestrator {
 
     fn conclusion(&self) -> Conclusion {
         self.report_trial();
-        self.lifecycle.conclusion()
+        let mut conclusion = self.lifecycle.conclusion();
+        conclusion.is_unconnected &= !RunContext::with(|context| context.has_volume_traffic);
+        conclusion
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::Path;
 
+use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::{CpuLevel, MachineLimits, PROCESSORS};
 use seedstorm_base::rng::content_hash;
 use seedstorm_model::protocol::ParamError;
@@ -21,6 +22,8 @@ pub struct Program {
     pub(crate) files: Vec<(String, String)>,
     /// How many processors it sees.
     pub(crate) processors: u32,
+    /// How many nanoseconds after the default date its run starts.
+    pub(crate) date_offset: u64,
     /// The port that clients ask, if it is known.
     pub(crate) port: Option<u16>,
     /// Whether it is stopped at each system call.
@@ -30,6 +33,8 @@ pub struct Program {
     /// The paths of files that belong to its log, and the patterns of facts in that.
     pub(crate) logs: Vec<String>,
     pub(crate) facts: Vec<(String, Pattern)>,
+    /// The values that its log masks.
+    pub(crate) secrets: Secrets,
     pub(crate) questions: Vec<Question>,
     pub(crate) rules: KernelRules,
     /// Directories that it has from the start, and those that are emptied whenever it starts.
@@ -62,11 +67,13 @@ impl Program {
             command,
             files: Vec::new(),
             processors: PROCESSORS,
+            date_offset: 0,
             port: None,
             is_plain: false,
             is_idle: false,
             logs: Vec::new(),
             facts: Vec::new(),
+            secrets: Secrets::default(),
             questions: Vec::new(),
             rules: KernelRules::default(),
             directories: Vec::new(),

@@ -1,6 +1,7 @@
 //! Turns the settings of a node into the program that it runs.
 
-use seedstorm_application::settings::{ClientKind, Settings};
+use seedstorm_application::secrets::Secrets;
+use seedstorm_application::settings::{ClientKind, Settings, Status};
 use seedstorm_application::spec::Naming;
 use seedstorm_base::time::Span;
 use seedstorm_model::protocol::ParamError;
@@ -11,7 +12,7 @@ use crate::placeholders::{Placement, expand};
 use crate::program::{JudgedExits, Program};
 use crate::status::Question;
 use crate::world::KernelRules;
-use crate::{declared_facts, image, kernel_settings, local};
+use crate::{declared_facts, image, kernel_settings, local, start_date};
 
 /// The variables by which the SDKs of Antithesis find the simulator. They replace those of the scenario.
 const SDK_VARIABLES: [(&str, &str); 3] = [
@@ -20,9 +21,12 @@ const SDK_VARIABLES: [(&str, &str); 3] = [
     ("ANTITHESIS_STOP_FAULTS", sdk::STOP_FAULTS),
 ];
 
+/// Only containers and machines with tests have this variable.
+const FAULT_CONTROL: &str = "ANTITHESIS_FAULT_CONTROL=";
+
 /// The program that a server runs.
 pub(crate) fn of_server(settings: &Settings, at: &Placement<'_>) -> Result<Program, ParamError> {
-    Builder { settings, at }.program()
+    Builder { settings, at, secrets: Secrets::of(settings) }.program()
 }
 
 /// The program that the clients on a node run, if any. It has the environment and the files of servers.
@@ -58,6 +62,7 @@ fn command_of(words: &[String], base: &Command, example: &str) -> Result<Command
 struct Builder<'a> {
     settings: &'a Settings,
     at: &'a Placement<'a>,
+    secrets: Secrets,
 }
 
 impl Builder<'_> {
@@ -74,8 +79,10 @@ impl Builder<'_> {
         };
         let mut program = Program {
             facts: declared_facts::patterns(settings)?,
+            secrets: self.secrets.clone(),
             questions: Vec::new(),
             files: self.files(&base)?,
+            date_offset: start_date::offset(settings.start_date.as_deref())?,
             processors: settings.processors,
             port: Some(settings.port).filter(|&port| port != 0 && self.gets_requests()),
             is_plain: !settings.shortcuts,
@@ -95,7 +102,8 @@ impl Builder<'_> {
         }
         for (name, status) in &settings.status {
             let command = |text: &str| other_command(text, "redis-cli role");
-            program.questions.push(Question::new((name, status), settings.port, command)?);
+            let status = Status { command: status.command.clone(), ..self.secrets.reveal_in(status) };
+            program.questions.push(Question::new((name, &status), settings.port, command)?);
         }
         if let Some(check) = &settings.healthcheck {
             let command = other_command(&check.command, "pg_isready");
@@ -119,9 +127,16 @@ impl Builder<'_> {
         let mut env = Vec::new();
         for (name, value) in settings.env.iter().filter(|(name, _)| SDK_VARIABLES.iter().all(|it| it.0 != *name)) {
             let value = self.filled(value).map_err(|why| ParamError::new(&format!("env.{name}"), why))?;
-            env.push(format!("{name}={value}"));
+            env.push(format!("{name}={}", self.secrets.reveal(&value)));
         }
         env.extend(SDK_VARIABLES.map(|(name, value)| format!("{name}={value}")));
+        if settings.naming(self.at.layout) == Naming::Containers
+            || settings.test.is_some()
+            || !settings.tests.is_empty()
+        {
+            env.retain(|variable| !variable.starts_with(FAULT_CONTROL));
+            env.push(format!("{FAULT_CONTROL}{}", sdk::FAULT_CONTROL));
+        }
         let mut base =
             Command { cpu: settings.cpu.map(kernel_settings::cpu).unwrap_or_default(), ..Command::default() };
         if let Some(image::Found { image, .. }) = image::get(settings)? {
@@ -169,7 +184,8 @@ impl Builder<'_> {
     }
 
     fn words(&self, text: &str) -> Result<Vec<String>, String> {
-        Ok(shlex::split(&self.filled(text)?).ok_or("a quotation mark is not closed")?)
+        let words = shlex::split(&self.filled(text)?).ok_or("a quotation mark is not closed")?;
+        Ok(words.iter().map(|word| self.secrets.reveal(word)).collect())
     }
 
     /// The words of the main command, with those that the image adds.
@@ -195,7 +211,8 @@ impl Builder<'_> {
                 Some(image) => guest_path(&field, path, Some(image))?,
                 None => path.clone(),
             };
-            files.push((path, self.filled(text).map_err(|why| ParamError::new(&field, why))?));
+            let text = self.filled(text).map_err(|why| ParamError::new(&field, why))?;
+            files.push((path, self.secrets.reveal(&text)));
         }
         Ok(files)
     }

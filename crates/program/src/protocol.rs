@@ -49,8 +49,19 @@ impl Protocol for AnyProgram {
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
     /// Clients go by their own, and the others concern the whole application.
-    const SHARED_PARAMS: &'static [&'static str] =
-        &["client", "sql", "port", "plain_reads", "servers", "containers", "fault_level"];
+    const SHARED_PARAMS: &'static [&'static str] = &[
+        "client",
+        "sql",
+        "port",
+        "plain_reads",
+        "servers",
+        "containers",
+        "fault_level",
+        "quiet_after",
+        "traffic",
+        "kill_within",
+        "start_date",
+    ];
 
     #[cfg(feature = "schema")]
     fn schemas() -> seedstorm_model::protocol::Schemas {

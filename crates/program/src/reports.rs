@@ -167,12 +167,15 @@ fn own_event(report: &Value) -> Result<Event, String> {
         let value = value.ok_or("\"value\" must be a number from 0 to 1e12")?;
         return Ok(Event::Measured { name: name.to_owned(), thousandths: (value * 1000.0).round() as u64 });
     }
+    if has("pause_faults") {
+        return flag(report, "pause_faults").map(Event::PauseFaults);
+    }
     if has("stop_faults") {
         let span = report["stop_faults"].as_str().and_then(|span| span.parse().ok());
         return span.map(Event::StopFaults).ok_or_else(|| "\"stop_faults\" must be a time such as \"5s\"".to_owned());
     }
     let keys = "\"always\", \"sometimes\", \"reachable\", \"unreachable\", \"measure\", \"maximize\", \
-        \"minimize\", \"stop_faults\" or \"ready\"";
+        \"minimize\", \"stop_faults\", \"pause_faults\" or \"ready\"";
     (report["ready"] == true).then_some(Event::SetupComplete).ok_or_else(|| format!("it needs one of {keys}"))
 }
 

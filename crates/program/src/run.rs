@@ -2,10 +2,12 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use seedstorm_application::secrets::{Secrets, declared_in};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_kernel::sim::Record;
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::process::anchor::Route;
 use seedstorm_search::route::{self, Recorder};
@@ -32,6 +34,23 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     RunContext { is_plain: options.plain, forks, boot_ends, restart_schedule, route, ..RunContext::default() }
 }
 
+/// Masks the secrets of a scenario in the trace of its run, which shows the bytes that programs send.
+pub(crate) fn mask_trace(scenario: &Scenario, options: &mut RunOptions<'_>) -> Result<(), ScenarioError> {
+    if declared_in(&scenario.params)?.is_empty() {
+        return Ok(());
+    }
+    let secrets = Secrets::of_scenario(scenario);
+    if secrets.is_empty() {
+        let message = "their values have not been read; run this from a file, with the `seedstorm` command";
+        return Err(ScenarioError::new("params.secrets", message));
+    }
+    if let Some(mut tracer) = options.tracer.take() {
+        let masked = move |record: &Record| tracer(&Record { detail: secrets.mask(&record.detail), ..record.clone() });
+        options.tracer = Some(Box::new(masked));
+    }
+    Ok(())
+}
+
 /// Repeats a run in which a computation has exceeded its limit, and completes the result if it does so again.
 pub(crate) fn confirm(
     computation: Computation,
@@ -56,12 +75,12 @@ pub(crate) fn confirm(
     Ok(())
 }
 
-/// The route of a run, as far as real time has not influenced it.
+/// The route of a run, as far as faults can begin on it and real time has not influenced it.
 pub(crate) fn route_of(context: RunContext) -> Route {
     let mut route = context.route.unwrap_or_default().finish();
-    if let Some(computation) = context.loops.too_long {
-        route.visits.retain(|visit| visit.at < computation.at);
-        route.marks.retain(|mark| mark.at < computation.at);
+    for end in context.loops.too_long.map(|computation| computation.at).into_iter().chain(context.quiet_from) {
+        route.visits.retain(|visit| visit.at < end);
+        route.marks.retain(|mark| mark.at < end);
     }
     route
 }

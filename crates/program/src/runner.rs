@@ -3,6 +3,7 @@
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
+use seedstorm_application::fault_times::FaultTimes;
 use seedstorm_application::presets::{apply_grace_periods, is_exposed};
 use seedstorm_application::spec::{Application, StartUp};
 use seedstorm_base::ids::NodeNames;
@@ -53,14 +54,27 @@ impl ProgramRunner {
         self.has_applications.then(|| Application::of(scenario).ok()).flatten()
     }
 
-    /// Adds the grace periods of services and the anchors of faults to a plan.
-    fn finish_plan(&self, scenario: &Scenario, mut plan: FaultPlan) -> Result<FaultPlan, ScenarioError> {
+    /// Draws a plan, moves its faults to the traffic, and adds the grace periods of services and the anchors of faults.
+    fn plan_by(
+        &self,
+        draw: &dyn Fn(&Scenario) -> Result<FaultPlan, ScenarioError>,
+        scenario: &Scenario,
+    ) -> Result<FaultPlan, ScenarioError> {
+        if !self.has_applications {
+            return draw(scenario);
+        }
+        let times = FaultTimes::of(scenario)?;
+        let mut plan = draw(times.as_ref().map_or(scenario, |times| &times.to_draw))?;
         if scenario.faults.includes(FaultKind::Terminate)
             && let Some(application) = self.application(scenario)
         {
             apply_grace_periods(&mut plan, &application);
         }
-        if self.has_applications {
+        if let Some(times) = times {
+            times.move_to_traffic(&mut plan);
+            seeds::anchor((self, 0), &times.unblocked, &mut plan)?;
+            plan.timeline.retain(|entry| entry.at.is_none_or(|at| at.0 < scenario.run_for.0));
+        } else {
             seeds::anchor((self, 0), scenario, &mut plan)?;
         }
         Ok(plan)
@@ -72,8 +86,9 @@ impl ProgramRunner {
         prepared: Option<Box<dyn TypedScenario + '_>>,
         scenario: &Scenario,
         plan: FaultPlan,
-        options: RunOptions<'_>,
+        mut options: RunOptions<'_>,
     ) -> Result<(RunResult, Route), ScenarioError> {
+        run::mask_trace(scenario, &mut options)?;
         let prepared = Cell::new(prepared);
         let first_route = OnceCell::new();
         let missing_features = Cell::new(None);
@@ -115,7 +130,7 @@ struct PreparedScenario<'a> {
 
 impl TypedScenario for PreparedScenario<'_> {
     fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        self.runner.finish_plan(scenario, self.typed.plan(scenario, seeds)?)
+        self.runner.plan_by(&|scenario| self.typed.plan(scenario, seeds), scenario)
     }
 
     fn run(
@@ -228,7 +243,7 @@ impl Runner for ProgramRunner {
     }
 
     fn plan(&self, scenario: &Scenario, seeds: Seeds) -> Result<FaultPlan, ScenarioError> {
-        self.finish_plan(scenario, self.typed.plan(scenario, seeds)?)
+        self.plan_by(&|scenario| self.typed.plan(scenario, seeds), scenario)
     }
 
     fn has_sockets(&self) -> bool {

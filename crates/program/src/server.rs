@@ -64,6 +64,8 @@ struct ServerState {
     has_lost_child: bool,
     /// Until when its program must listen on the port that clients ask, unless it has done so.
     listens_by: Option<u64>,
+    /// The open ports that the orchestrator knows of.
+    reported_ports: Vec<u16>,
     /// How the program has ended, if it has.
     ended: Option<Exit>,
     inquiries: Vec<Inquiry>,
@@ -179,7 +181,7 @@ impl Server {
         let mut wakes_at = self.state.restarts_at;
         if self.state.restarts_at.is_none() && !self.state.is_stopped {
             std::mem::swap(points, &mut self.machine.world.points);
-            wakes_at = self.run(now, wall);
+            wakes_at = self.run(now, wall + self.state.program.date_offset);
             std::mem::swap(points, &mut self.machine.world.points);
             self.state.commands.poll(&mut self.machine);
             // The machine stays up for a command of the user.
@@ -191,6 +193,7 @@ impl Server {
             }
         }
         self.check_port(now);
+        self.report_ports();
         self.check_facts();
         let mut noticed = self.take_noticed(now);
         noticed.extend(self.machine.take_preempted().into_iter().map(Condition::Preempted));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 
-use seedstorm_application::settings::{TEMPLATES, Test, When};
+use seedstorm_application::settings::{Driver, TEMPLATES, Test, When};
 use seedstorm_application::spec::Application;
 use seedstorm_application::stored;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
@@ -84,6 +84,8 @@ struct Template {
     path: String,
     /// Whether it has a command for the time with faults.
     has_driver: bool,
+    /// The groups that have a `first_` command of it.
+    starters: Vec<String>,
 }
 
 /// Adds the commands of templates to the tests of their groups, in the scenario and in its model, unless the scenario
@@ -99,18 +101,28 @@ pub(crate) fn add_templates(scenario: &mut Scenario, application: &mut Applicati
         let Ok(container) = container::of(&service.settings, false, image.as_ref()) else { continue };
         let tests = commands(&container).map_err(|why| ScenarioError::new(&path, why))?;
         for test in &tests {
-            let new = || Template { path: path.clone(), has_driver: false };
+            let new = || Template { path: path.clone(), has_driver: false, starters: Vec::new() };
             let template = templates.entry(test.template.clone().unwrap_or_default()).or_insert_with(new);
             template.has_driver |= !matches!(test.when, When::First | When::Eventually | When::Finally);
+            template.starters.extend((test.when == When::First).then(|| service.group.clone()));
         }
         if !tests.is_empty() {
             let all = [service.settings.tests.clone(), tests].concat();
             stored::edit_group(scenario, &service.group, |settings| settings.tests = all)?;
         }
     }
-    if let Some((name, Template { path, .. })) = templates.iter().find(|(_, template)| !template.has_driver) {
-        let message = format!("the test template {name} needs a driver or an anytime_ command");
-        return Err(ScenarioError::new(path, message));
+    // Without a driver among the commands, the `first_` command releases the main process of its container. Runs that
+    // choose another template cannot wait for that process.
+    let driver = if templates.len() == 1 { Driver::Finite } else { Driver::Endless };
+    let states_driver = application.services.iter().any(|service| service.settings.driver.is_some());
+    for (name, Template { path, starters, .. }) in templates.iter().filter(|(_, it)| !it.has_driver && !states_driver) {
+        if starters.is_empty() {
+            let message = format!("the test template {name} needs a driver, an anytime_ command or a first_ command");
+            return Err(ScenarioError::new(path, message));
+        }
+        for group in starters {
+            stored::edit_group(scenario, group, |settings| settings.driver = Some(driver))?;
+        }
     }
     if !templates.is_empty() {
         *application = Application::of(scenario)?;

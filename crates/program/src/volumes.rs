@@ -46,6 +46,17 @@ pub(crate) struct Published {
     pub(crate) unix: SocketOutput,
 }
 
+impl Published {
+    /// Whether it is meant for another service. A plain write to a bind mount, whose name is a path, is mostly a cache
+    /// in the source tree.
+    pub(crate) fn is_communication(&self) -> bool {
+        let is_meant = |(name, update): (&String, &Update)| {
+            update.locks.iter().any(|locks| !locks.is_empty()) || !update.changes.is_empty() && !name.contains('/')
+        };
+        !self.unix.messages.is_empty() || self.updates.iter().any(is_meant)
+    }
+}
+
 /// A machine that has mounted a volume.
 #[derive(Default)]
 struct User {

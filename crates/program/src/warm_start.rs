@@ -39,7 +39,8 @@ pub(crate) fn start(program: &Program, world: &mut NodeWorld, slot: Slot, now: u
     if has_faults || is_filling || world.files().new_file() > last_file {
         return None;
     }
-    let (removals, mut files) = (leftovers(world.files(), (START + slot.at).cast_signed()), world.files().clone());
+    let (removals, mut files) =
+        (leftovers(world.files(), (START + program.date_offset + slot.at).cast_signed()), world.files().clone());
     removals.iter().for_each(|change| files.apply(change));
     let fits = |early: &NodeWorld| {
         early.sockets.now < now && world.sockets.can_adopt(&early.sockets) && !early.recording().is_awaited(&world.log)

@@ -106,7 +106,7 @@ pub(crate) fn is_free(entry: &FaultEntry, Scenario { faults, .. }: &Scenario) ->
     };
     Aim::of(entry.kind.kind()).is_some()
         && stated != Some(StrikeSpec::Between)
-        && entry.after.is_none()
+        && (entry.after.is_none() || entry.follows_test())
         && !entry.who.is_late_bound()
         && faults.timeline.iter().all(|given| given.sequence() != entry.sequence())
 }

@@ -185,7 +185,7 @@ impl Branch {
         // The name decides what a power failure loses.
         let mut names = (1 + rng.below(99)..).map(|number| format!("{}-{number}", entry.sequence()));
         let id = names.find(|name| self.faults.iter().all(|(_, other)| other.id != *name))?;
-        (begins < self.trunk.window[1]).then(|| FaultEntry { id, at: Some(begins), ..entry.clone() })
+        (begins < self.trunk.window[1]).then(|| FaultEntry { id, at: Some(begins), after: None, ..entry.clone() })
     }
 
     fn add(&mut self, begins: Time, entry: FaultEntry) {

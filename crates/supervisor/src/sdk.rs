@@ -1,5 +1,5 @@
 //! The files through which programs report assertions, at the paths where the SDKs of Antithesis look for them: a
-//! shared library, a file for lines of JSON, and a command that stops the faults for a while.
+//! shared library, a file for lines of JSON, and commands that stop the faults for a while.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -8,13 +8,15 @@ use std::sync::OnceLock;
 use crate::abi::{u32s, u64s};
 use crate::guest::{in_memory, path_of};
 
-/// The directory of [`OUTPUT`] and [`STOP_FAULTS`].
+/// The directory of [`OUTPUT`] and of the commands.
 pub const DIRECTORY: &str = "/run/antithesis";
 /// Each line that a program writes to this file is a [report](crate::Observer::report). It is not on the disk, so
 /// neither a truncation nor a power failure loses a line.
 pub const OUTPUT: &str = "/run/antithesis/sdk.jsonl";
 /// A command whose argument is a number of seconds without faults.
 pub const STOP_FAULTS: &str = "/run/antithesis/stop_faults";
+/// A command that stops the faults with `--pause`, until it is called with `--unpause`.
+pub const FAULT_CONTROL: &str = "/run/antithesis/fault_control";
 const LIBRARY: &str = "/usr/lib/libvoidstar.so";
 
 /// The system call with which the library passes on a report. Its arguments are the address and the length,
@@ -103,12 +105,27 @@ fn stop_faults() -> Vec<u8> {
     format!("#!/bin/sh\nprintf '{{\"seedstorm\": {{\"stop_faults\": \"%ss\"}}}}\\n' \"$1\" >>{OUTPUT}\n").into_bytes()
 }
 
-/// If a guest's path is that of the library or of the command: where the host has it, and its length.
+fn fault_control() -> Vec<u8> {
+    format!(
+        r#"#!/bin/sh
+case $1 in
+    --pause) is_paused=true ;;
+    --unpause) is_paused=false ;;
+    *) echo "usage: $0 --pause | --unpause" >&2; exit 2 ;;
+esac
+printf '{{"seedstorm": {{"pause_faults": %s}}}}\n' $is_paused >>{OUTPUT}
+"#
+    )
+    .into_bytes()
+}
+
+/// If a guest's path is that of the library or of a command: where the host has it, and its length.
 pub(crate) fn file(path: &str) -> Option<(PathBuf, u64)> {
-    static FILES: [OnceLock<(File, u64)>; 2] = [const { OnceLock::new() }; 2];
+    static FILES: [OnceLock<(File, u64)>; 3] = [const { OnceLock::new() }; 3];
     let (file, content): (_, fn() -> Vec<u8>) = match path {
         LIBRARY => (&FILES[0], library),
         STOP_FAULTS => (&FILES[1], stop_faults),
+        FAULT_CONTROL => (&FILES[2], fault_control),
         _ => return None,
     };
     if file.get().is_none() {

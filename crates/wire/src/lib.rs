@@ -1,6 +1,7 @@
 //! Decodes the two byte streams of a TCP connection into typed requests and responses. Start with [`Connection`].
 
 mod connection;
+mod effect;
 mod frame;
 mod hpack;
 mod http1;

@@ -22,6 +22,8 @@ pub(super) struct Agenda {
     /// The first mistake in the scenario that a trial run has shown.
     pub(super) mistake: Option<ScenarioError>,
     pub(super) report: TrialReport,
+    /// Whether the lifecycle has found a violation.
+    pub(super) has_failed: bool,
     orders: BTreeMap<NodeId, Vec<Order>>,
     last_command: CommandId,
 }
@@ -67,6 +69,7 @@ impl Agenda {
     }
 
     pub(super) fn violate(&mut self, property: &str, evidence: Evidence) {
+        self.has_failed = true;
         self.actions.push(Action::Violate(Violation { property: property.to_owned(), at: self.now, evidence }));
     }
 
@@ -83,6 +86,7 @@ impl Agenda {
         if self.is_trial() {
             self.note_mistake(&evidence, path, remedy);
         } else {
+            self.has_failed = true;
             self.actions.push(Action::GiveUp(Violation { property: property.to_owned(), at: self.now, evidence }));
         }
     }

@@ -7,8 +7,9 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::failure::{Exit, NotRecovered, ServiceExit, Symptom};
 
 use super::agenda::Agenda;
+use super::ports::Ports;
 use crate::event::{CommandEnd, CommandId, Order, ProgramEnd, Task};
-use crate::settings::{Dependency, RestartPolicy};
+use crate::settings::{Dependency, Driver, RestartPolicy};
 use crate::spec::{Application, Role, Service, StartUp};
 
 /// The name of the property that services are ready again after the faults.
@@ -70,6 +71,8 @@ struct Progress {
     healthy_since: Option<Time>,
     probe: Option<Probe>,
     probed_since: Time,
+    /// How many attempts of the health check have failed since then, not counting the start period.
+    failed_probes: u64,
     next_probe: Time,
     /// The output of the last health check, and the last exit of the program, for reports.
     last_probe: String,
@@ -84,6 +87,7 @@ pub(super) struct Services {
     application: Rc<Application>,
     /// The progress of each node.
     all: Vec<Progress>,
+    pub(super) ports: Ports,
     healed: Time,
     /// Since when the run has been waiting for a recovery.
     awaited_since: Option<Time>,
@@ -97,10 +101,16 @@ impl Progress {
     fn expect_health(&mut self, now: Time) {
         self.healthy_since = None;
         self.probed_since = now;
-        self.next_probe = now + FIRST_PROBE;
+        self.failed_probes = 0;
+        self.next_probe = now;
     }
 
-    /// Runs the health check until it passes, less and less often.
+    /// The time until Docker's next attempt. A recovery is checked more often, to measure how long it takes.
+    fn docker_delay(&self, service: &Service, now: Time) -> Option<Span> {
+        service.healthcheck.as_ref().filter(|_| !self.was_healthy)?.docker_delay(now.since(self.probed_since))
+    }
+
+    /// Runs the health check until it passes.
     fn check_health(&mut self, service: &Service, agenda: &mut Agenda) {
         let is_needed = self.healthy_since.is_none() && (!self.was_healthy || agenda.healed.is_some());
         let Some(check) = service.healthcheck.as_ref().filter(|_| is_needed) else { return };
@@ -129,6 +139,11 @@ impl Progress {
         }
     }
 
+    /// Whether the service is a driver that has yet to exit. A trial run has to find out whether it ever does.
+    fn is_driving(&self, service: &Service, agenda: &Agenda) -> bool {
+        service.settings.driver == Some(Driver::Finite) && self.state != State::Finished && !agenda.is_trial()
+    }
+
     /// Whether the service has run for long enough since a restart to show that it is not in a crash loop.
     fn is_stable(&self, agenda: &mut Agenda) -> bool {
         let State::Running { since } = self.state else { return true };
@@ -141,11 +156,20 @@ impl Progress {
         let is_in_crash_loop = self.restarts >= 3 || (self.restarts > 0 && !self.is_running());
         let (symptom, within) = match &service.healthcheck {
             _ if service.role == Role::Job => (Symptom::Unfinished, JOB_WITHIN),
-            Some(check) if self.healthy_since.is_none() && !is_in_crash_loop => (Symptom::Unhealthy, check.within),
+            Some(check) if self.healthy_since.is_none() && !is_in_crash_loop => {
+                if self.is_running() && Some(self.failed_probes) < check.retries {
+                    return;
+                }
+                (Symptom::Unhealthy, check.within)
+            }
+            _ if self.is_driving(service, agenda) => (Symptom::Unfinished, JOB_WITHIN),
             _ => (Symptom::Unstable, STABLE_WITHIN),
         };
         if !agenda.has_come(since + within) {
             return;
+        }
+        if symptom == Symptom::Unhealthy {
+            agenda.report.unhealthy.insert(service.node);
         }
         let (setting, remedy) = match symptom {
             Symptom::Unfinished => ("command", "a job must exit with 0"),
@@ -175,7 +199,7 @@ impl Services {
             Progress { state, ..Progress::default() }
         };
         let all = application.services.iter().map(at_start).collect();
-        Self { application, all, healed: Time::ZERO, awaited_since: None }
+        Self { application, all, ports: Ports::default(), healed: Time::ZERO, awaited_since: None }
     }
 
     /// Whether a service runs, and has passed its health check at some time.
@@ -213,6 +237,7 @@ impl Services {
                 progress.state = State::Running { since: agenda.now };
                 progress.first_start.get_or_insert(agenda.now);
                 progress.expect_health(agenda.now);
+                progress.next_probe = agenda.now + progress.docker_delay(service, agenda.now).unwrap_or(FIRST_PROBE);
                 // Others may wait for this one.
                 agenda.wake(agenda.now);
             }
@@ -223,14 +248,20 @@ impl Services {
     }
 
     /// Whether faults may begin. Ends the run if a service takes too long.
-    pub(super) fn are_ready(&self, needs_grace: bool, agenda: &mut Agenda) -> bool {
+    pub(super) fn are_ready(&mut self, needs_grace: bool, agenda: &mut Agenda) -> bool {
         let grace = if needs_grace { GRACE } else { Span::ZERO };
         let mut are_ready = true;
         for (service, progress) in self.application.services.iter().zip(&self.all) {
             let waits_for_test = service.is_late && progress.first_start.is_none();
             // A spare node is down until a fault starts it.
             let is_spare = progress.state == State::Down && agenda.now > Time::ZERO;
-            if waits_for_test || is_spare || progress.is_ready(service, grace, agenda) {
+            if waits_for_test || is_spare {
+                continue;
+            }
+            if progress.is_ready(service, grace, agenda) {
+                if let Some(started) = progress.first_start.filter(|_| progress.is_running()) {
+                    are_ready &= self.ports.are_open(service, started, agenda);
+                }
                 continue;
             }
             are_ready = false;
@@ -246,7 +277,9 @@ impl Services {
         let since = *self.awaited_since.get_or_insert(agenda.now);
         let mut have_recovered = true;
         for (service, progress) in self.application.services.iter().zip(&self.all) {
-            let works = progress.is_ready(service, GRACE, agenda) && progress.is_stable(agenda);
+            let works = progress.is_ready(service, GRACE, agenda)
+                && progress.is_stable(agenda)
+                && !progress.is_driving(service, agenda);
             if !works && let Some(start) = progress.first_start {
                 have_recovered = false;
                 progress.check_deadline(service, since.max(start), agenda);
@@ -281,7 +314,6 @@ impl Services {
         self.healed = now;
         for progress in self.all.iter_mut().filter(|it| it.was_healthy && it.state != State::Finished) {
             progress.expect_health(now);
-            progress.next_probe = now;
         }
     }
 
@@ -292,13 +324,16 @@ impl Services {
 
     pub(super) fn on_command_end(&mut self, node: NodeId, end: &CommandEnd, now: Time) {
         let progress = &mut self.all[node.index()];
-        let Some(check) = &self.application.service(node).healthcheck else { return };
+        let service = self.application.service(node);
+        let Some(check) = &service.healthcheck else { return };
         if progress.probe.take_if(|probe| probe.id == end.id).is_none() {
             return;
         }
         if end.exit == Some(Exit::Code(0)) {
             progress.was_healthy = true;
             progress.healthy_since = Some(now);
+        } else if Some(now.since(progress.probed_since)) >= check.start_period {
+            progress.failed_probes += 1;
         }
         let how = match end.exit {
             Some(exit) => format!("it {exit}"),
@@ -307,7 +342,7 @@ impl Services {
         let output = &end.last_output;
         progress.last_probe = if output.is_empty() { format!("none; {how}") } else { format!("{output} ({how})") };
         let delay = FIRST_PROBE.max(Span(now.since(progress.probed_since).0 / 4));
-        progress.next_probe = now + delay.min(check.interval);
+        progress.next_probe = now + progress.docker_delay(service, now).unwrap_or(delay.min(check.interval));
     }
 
     /// A program has exited. With code 0, it has finished if it is a job, or if it `may_be_job`.
@@ -323,9 +358,13 @@ impl Services {
         agenda.report.exited.insert(node);
         progress.has_failed |= has_failed;
         progress.last_exit = end.to_string();
+        let is_driver = service.settings.driver.is_some();
         if restarts {
             progress.schedule_restart(agenda.now);
-        } else if !has_failed && (service.role == Role::Job || may_be_job || progress.is_completed) {
+        } else if !has_failed && (service.role == Role::Job || is_driver || may_be_job || progress.is_completed) {
+            if is_driver {
+                agenda.report.finished_drivers.insert(node, agenda.now);
+            }
             progress.state = State::Finished;
             progress.is_completed = true;
             // Otherwise those that wait for its health would wait for ever.

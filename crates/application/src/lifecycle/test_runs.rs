@@ -93,6 +93,12 @@ impl TestRuns {
         self.running.values().any(|it| self.tests[it.test].node == node)
     }
 
+    /// The nodes on which an ordinary test runs, which is one that runs once and belongs to no template.
+    pub(super) fn ordinary_nodes(&self) -> impl Iterator<Item = NodeId> {
+        let running = self.running.values().map(|it| &self.tests[it.test]);
+        running.filter(|test| test.when == When::Once && test.template.is_none()).map(|test| test.node)
+    }
+
     pub(super) fn notes(&self) -> impl Iterator<Item = String> {
         self.skipped.iter().map(|name| format!("a test did not run, because its service was not up: {name}"))
     }

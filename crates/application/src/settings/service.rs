@@ -1,6 +1,5 @@
 //! The settings that make a program a service of an application: its health check, its restart policy and its tests.
 
-use seedstorm_base::time::Span;
 use serde::{Deserialize, Serialize};
 
 #[cfg(feature = "schema")]
@@ -9,41 +8,6 @@ use super::parts::joined;
 
 /// The directory of a machine in which Antithesis, and so seedstorm, looks for test templates.
 pub const TEMPLATES: &str = "/opt/antithesis/test/v1";
-
-/// A command that exits with code 0 when its service is ready. seedstorm runs it until it passes, both at the start and
-/// after the faults have stopped.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, default)]
-pub struct Healthcheck {
-    /// The command line of the health check, which runs on the service's machine.
-    #[serde(deserialize_with = "joined")]
-    #[cfg_attr(feature = "schema", schemars(with = "Parts"))]
-    pub command: String,
-    /// The maximum time between two attempts of the health check.
-    pub interval: Span,
-    /// How long one attempt of the health check may take.
-    pub timeout: Span,
-    /// How long the service may take in total to pass the health check.
-    pub within: Span,
-}
-
-impl Default for Healthcheck {
-    fn default() -> Self {
-        Self { command: String::new(), interval: Span::secs(1), timeout: Span::secs(30), within: Span::secs(60) }
-    }
-}
-
-impl Healthcheck {
-    /// The check for Docker's settings. The service gets the time after which Docker would call it unhealthy, but at
-    /// least the default.
-    #[must_use]
-    pub fn of_docker(command: String, interval: Span, timeout: Span, retries: u64, start_period: Span) -> Self {
-        let attempts = interval.0.saturating_mul(retries.saturating_add(1));
-        let within = Span(start_period.0.saturating_add(attempts)).max(Self::default().within);
-        Self { command, interval, timeout, within }
-    }
-}
 
 /// The condition that another service must meet before this service starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,6 +79,18 @@ pub struct BindMount {
     pub read_only: bool,
 }
 
+/// A group whose volumes another machine mounts at the same paths.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct VolumesFrom {
+    /// The name of the group.
+    pub group: String,
+    /// Whether the volumes are read-only for the other machine.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub read_only: bool,
+}
+
 /// A volume whose files and file locks are shared by all machines that mount it under the same name. Power failures do
 /// not affect it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -147,6 +123,19 @@ pub enum FaultLevel {
     Default,
     /// The faults of "default", plus power failures, stop signals, connection resets and disk stalls.
     Harsh,
+    /// The faults of "harsh", plus silently dropped connections, and outages of up to three minutes.
+    Severe,
+}
+
+/// A program that makes the load of a test template, and may exit with code 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum Driver {
+    /// Each run waits until the program has exited.
+    Finite,
+    /// The program may keep running.
+    Endless,
 }
 
 /// What happens when the program of a service exits by itself.

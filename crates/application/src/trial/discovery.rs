@@ -14,10 +14,11 @@ use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::spec::Faults;
 use serde_json::Map;
 
+use super::readiness::Readiness;
 use crate::event::ProgramEnd;
-use crate::lifecycle::TrialReport;
+use crate::lifecycle::{TrafficReport, TrialReport};
 use crate::roles::{may_name_server, role_after_success};
-use crate::settings::{FaultLevel, Settings, When};
+use crate::settings::{Driver, FaultLevel, Settings, When};
 use crate::spec::{Application, Role, Service};
 use crate::stored;
 
@@ -27,7 +28,16 @@ const TRIES: u64 = 3;
 const KEPT: usize = 256;
 
 /// The results so far, by their scenarios. Threads that need the same one wait for it.
-static KNOWN: Mutex<BTreeMap<String, Result<Discovery, ScenarioError>>> = Mutex::new(BTreeMap::new());
+static KNOWN: Mutex<BTreeMap<(Extent, String), Found>> = Mutex::new(BTreeMap::new());
+
+type Found = Result<Discovery, ScenarioError>;
+
+/// How much of a [`Discovery`] is wanted.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Extent {
+    Whole,
+    Times,
+}
 
 /// The engine that runs the programs of an application.
 pub trait TrialRunner {
@@ -47,8 +57,6 @@ pub struct TrialRun {
     pub outcome: Result<Outcome, ScenarioError>,
     /// What it has shown until then.
     pub report: TrialReport,
-    /// The nodes that have listened on a port that others can reach.
-    pub listening: BTreeSet<NodeId>,
     /// The limits that leave enough room for the work of this run.
     pub loop_limits: LoopLimits,
     /// The missing features and the full disks that programs have met, as a clause for the user.
@@ -83,6 +91,12 @@ impl LoopLimits {
 pub(super) struct Discovery {
     /// The groups whose role the scenario does not state, or only guesses from their name.
     roles: BTreeMap<String, Role>,
+    drivers: BTreeMap<String, Driver>,
+    readiness: Readiness,
+    pub(super) has_passed: bool,
+    /// Whether two services have connected.
+    pub(super) is_connected: bool,
+    pub(super) traffic: TrafficReport,
     pub(super) waits_for_setup: bool,
     pub(super) ready: Time,
     pub(super) faults_begin: Time,
@@ -102,14 +116,28 @@ enum Setup {
 
 impl Discovery {
     pub(super) fn of(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Self, ScenarioError> {
+        Self::remembered(Extent::Whole, scenario, &|scenario| discover(runner, scenario))
+    }
+
+    /// Measures the times of a scenario whose roles and ports are known, in a single run.
+    pub(super) fn once(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Self, ScenarioError> {
+        Self::remembered(Extent::Times, scenario, &|scenario| {
+            let TrialRun { outcome, report, .. } = runner.run_trial(scenario, Seed(0));
+            let mut found = Self::default();
+            found.measure(&Application::of(scenario)?, &outcome?, report);
+            Ok(found)
+        })
+    }
+
+    fn remembered(extent: Extent, scenario: &Scenario, find: &dyn Fn(&Scenario) -> Found) -> Found {
         let scenario = without_faults(scenario)?;
-        let key = json::to_string(&scenario);
+        let key = (extent, json::to_string(&scenario));
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
         // A failure is repeated for a user who reads the logs to see its reason.
         if let Some(result) = known.get(&key).filter(|result| result.is_ok() || logs::reader().is_none()) {
             return result.clone();
         }
-        let result = discover(runner, &scenario);
+        let result = find(&scenario);
         if activity::is_cancelled() {
             return result;
         }
@@ -129,8 +157,29 @@ impl Discovery {
                 settings.test_by_name = false;
             })?;
         }
+        for (group, &driver) in &self.drivers {
+            stored::edit_group(scenario, group, |settings| settings.driver = Some(driver))?;
+        }
+        self.readiness.apply(scenario)?;
         stored::edit(&mut scenario.params, |settings| settings.wait_for_setup = self.waits_for_setup)?;
         Application::of(scenario)
+    }
+
+    /// Takes the times of the last trial run.
+    fn measure(&mut self, application: &Application, outcome: &Outcome, report: TrialReport) {
+        self.ready = report.ready.unwrap_or(outcome.ended_at);
+        self.faults_begin = report.faults_begin.unwrap_or(self.ready);
+        let driven_for = report.finished_drivers.values().max().map(|end| end.since(self.faults_begin));
+        self.test_time = report.test_time.or(driven_for);
+        self.has_assertions = !outcome.assertions.is_empty();
+        self.has_passed = outcome.violation.is_none();
+        self.is_connected = application.services.len() > 1 && !outcome.unconnected;
+        self.traffic = report.traffic;
+        for service in application.services.iter().filter(|service| service.settings.driver.is_some()) {
+            if self.has_passed && !report.finished_drivers.contains_key(&service.node) {
+                self.drivers.insert(service.group.clone(), Driver::Endless);
+            }
+        }
     }
 }
 
@@ -146,12 +195,16 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
         on_violation: OnViolation::Stop,
         checks: Vec::new(),
         never: Vec::new(),
+        sometimes: None,
+        about: String::new(),
+        broke_in: None,
         ..scenario.clone()
     };
     calm.network.loss = Ratio::NEVER;
     calm.network.duplicate = Ratio::NEVER;
     // Any level has the programs started in their order, and all levels can share this trial.
     stored::edit(&mut calm.params, |settings| settings.fault_level = Some(FaultLevel::None))?;
+    stored::edit(&mut calm.params, |settings| settings.quiet_after = None)?;
     stored::edit(&mut calm.params, |settings| LoopLimits::OF_TRIAL.apply(settings))?;
     Ok(calm)
 }
@@ -215,14 +268,16 @@ fn discover_from(
     let mut failed_starts = 0;
     loop {
         let application = found.apply(&mut scenario)?;
-        let TrialRun { outcome, report, listening, loop_limits, obstacles } =
-            runner.run_trial(&scenario, Seed(failed_starts));
+        let TrialRun { outcome, report, loop_limits, obstacles } = runner.run_trial(&scenario, Seed(failed_starts));
         *observed = Observed {
             has_passed: outcome.as_ref().is_ok_and(|outcome| outcome.violation.is_none()),
             has_started_tests: application.has_tests() && report.ready.is_some(),
             exited: report.exited.iter().map(|&node| application.service(node).group.clone()).collect(),
-            listening,
+            listening: report.ports.listeners(),
         };
+        if found.readiness.learn(&application, &report)? && !activity::is_cancelled() {
+            continue;
+        }
         let outcome = outcome?;
         let violation = outcome.violation.as_ref();
         let stopped = violation.filter(|it| it.property == "clean_boot").and_then(|it| it.evidence.nodes.first());
@@ -234,10 +289,15 @@ fn discover_from(
 
         if let Some((service, end)) = exit
             && end.exit == Exit::Code(0)
-            && service.healthcheck.is_none()
+            && service.healthcheck.as_ref().is_none_or(|check| check.optional)
             && !stored::states_job(&scenario, &service.group)
         {
-            found.roles.insert(service.group.clone(), role_after_success(service, &application));
+            // The command that releases a driver may be in another container.
+            if report.ready.is_some() && stated.services.iter().any(|other| other.settings.driver.is_some()) {
+                found.drivers.insert(service.group.clone(), Driver::Finite);
+            } else {
+                found.roles.insert(service.group.clone(), role_after_success(service, &application));
+            }
         } else if stopped.is_some() && setup == Setup::Trying && !report.is_set_up {
             found.waits_for_setup = false;
             setup = Setup::Known;
@@ -256,10 +316,7 @@ fn discover_from(
             found.waits_for_setup = report.is_set_up;
             setup = Setup::Known;
         } else {
-            found.ready = report.ready.unwrap_or(outcome.ended_at);
-            found.faults_begin = report.faults_begin.unwrap_or(found.ready);
-            found.test_time = report.test_time;
-            found.has_assertions = !outcome.assertions.is_empty();
+            found.measure(&application, &outcome, report);
             found.loop_limits = loop_limits;
             return Ok(found);
         }

@@ -107,6 +107,8 @@ pub enum CoverageGap {
         /// In how many runs it was reached.
         reached: u64,
     },
+    /// Network faults between services were planned, but no two services have connected in any run.
+    Connection,
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -145,6 +147,9 @@ pub struct Coverage {
     /// What did not happen, and is usually too rare for this number of runs.
     pub too_few: Vec<TooFewRuns>,
 }
+
+const NO_CONNECTION: &str = "network faults were planned, but no two services ever connected; check that the tests \
+    are not skipped and do not use only localhost, or list the other kinds under \"faults\"";
 
 fn why_missing(kind: AssertionKind, reached: u64) -> &'static str {
     match (kind, reached) {
@@ -208,6 +213,7 @@ impl fmt::Display for CoverageGap {
             ),
             Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
             Self::Assertion { name, kind, reached } => write!(f, "{}: {name}", why_missing(*kind, *reached)),
+            Self::Connection => f.write_str(NO_CONNECTION),
             Self::AnyCheck => write!(
                 f,
                 "no invariant was evaluated in any run; add clients or faults, or name what to check under \
@@ -247,6 +253,7 @@ impl CoverageGap {
                 missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
                 missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
                 missing.extend(missing_assertions(tally));
+                missing.extend(lacks_connections(tally).then_some(Self::Connection));
                 missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(Self::AnyCheck));
             }
         }
@@ -266,7 +273,7 @@ impl CoverageGap {
             Self::Property { name, .. } => Some(seen::check(name)),
             Self::Situation { fact } => Some(seen::fact(fact)),
             Self::Violation { .. } => Some(seen::VIOLATED.to_owned()),
-            Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } => None,
+            Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } | Self::Connection => None,
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
         }
     }
@@ -275,6 +282,7 @@ impl CoverageGap {
     fn is_certain(&self, job: &Job<'_>) -> bool {
         match self {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
+            Self::Connection => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }
@@ -361,6 +369,11 @@ fn is_scripted(job: &Job<'_>) -> bool {
 fn failing_operations(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
     let failing = tally.by_operation.iter().filter(|(_, counts)| counts.ok == 0);
     failing.map(|(name, counts)| CoverageGap::Operation { name: name.clone(), fail: counts.fail, info: counts.info })
+}
+
+fn lacks_connections(tally: &Tally) -> bool {
+    let has_network_faults = tally.ledger.used().any(|line| line.planned > 0 && line.kind.affects_links());
+    has_network_faults && tally.unconnected == Some(tally.runs)
 }
 
 fn missing_assertions(tally: &Tally) -> impl Iterator<Item = CoverageGap> {

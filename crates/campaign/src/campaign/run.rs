@@ -46,6 +46,8 @@ pub struct SeedResult {
     pub lasted: Span,
     /// Liveness was not checked, because no healed core could be chosen.
     pub excused: bool,
+    /// No two services of the application have connected.
+    pub unconnected: bool,
     /// The protocol made no progress before the heal.
     pub empty: bool,
     /// A node refused to run.
@@ -256,6 +258,7 @@ impl SeedResult {
             events: outcome.events,
             lasted: outcome.ended_at.since(Time::ZERO),
             excused: outcome.liveness == Liveness::Excused,
+            unconnected: outcome.unconnected,
             empty: outcome.empty.is_some(),
             refused: outcome.counters.refused > 0,
             converged: match &outcome.liveness {
@@ -291,6 +294,7 @@ impl SeedResult {
             events: 0,
             lasted: Span::ZERO,
             excused: false,
+            unconnected: false,
             empty: false,
             refused: false,
             converged: None,

@@ -28,6 +28,9 @@ pub struct Tally {
     pub lasted: Span,
     /// Runs in which liveness was not checked, because no healed core could be chosen.
     pub excused: u64,
+    /// Runs in which no two services of the application have connected, if there are any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unconnected: Option<u64>,
     /// Runs without progress before the heal.
     pub empty: u64,
     /// The longest time from the heal until the core converged.
@@ -117,6 +120,7 @@ impl Tally {
         self.events += run.events;
         self.lasted = Span(self.lasted.0.saturating_add(run.lasted.0));
         self.excused += u64::from(run.excused);
+        self.add_unconnected(run.unconnected.then_some(1));
         self.empty += u64::from(run.empty);
         self.merge_slowest(run.converged.map(|after| Slowest { after, seed: run.seed }));
         self.ledger.add(&run.ledger);
@@ -140,6 +144,7 @@ impl Tally {
         self.events += other.events;
         self.lasted = Span(self.lasted.0.saturating_add(other.lasted.0));
         self.excused += other.excused;
+        self.add_unconnected(other.unconnected);
         self.empty += other.empty;
         self.merge_slowest(other.slowest);
         self.ledger.add(&other.ledger);
@@ -161,6 +166,12 @@ impl Tally {
         for (name, more) in operations {
             let sum = self.by_operation.entry(name.clone()).or_default();
             *sum = OperationCounts { ok: sum.ok + more.ok, fail: sum.fail + more.fail, info: sum.info + more.info };
+        }
+    }
+
+    fn add_unconnected(&mut self, runs: Option<u64>) {
+        if let Some(runs) = runs {
+            *self.unconnected.get_or_insert(0) += runs;
         }
     }
 

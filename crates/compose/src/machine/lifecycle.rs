@@ -1,9 +1,10 @@
 //! Translates how a service starts and stops: its dependencies, its health check and its restart policy.
 
-use seedstorm_application::settings::{Healthcheck, RestartPolicy};
+use seedstorm_application::settings::RestartPolicy;
 use seedstorm_application::stored;
 
 use super::Machine;
+use crate::lifecycle::Healthcheck;
 
 impl Machine<'_> {
     pub(super) fn add_lifecycle(&mut self) {
@@ -11,20 +12,16 @@ impl Machine<'_> {
         let awaited = service.depends_on.iter().filter(|(name, _)| self.out.running.contains(*name));
         let depends_on = awaited.map(|(name, dependency)| (name.clone(), dependency.condition)).collect();
         self.set_mapping("depends_on", |settings| settings.depends_on = depends_on);
-        if let Some(check) = &service.healthcheck {
-            let command = self.join("healthcheck", &check.command);
-            let check = Healthcheck::of_docker(
-                command,
-                check.interval,
-                check.timeout,
-                check.retries.into(),
-                check.start_period,
-            );
-            self.set("healthcheck", |settings| settings.healthcheck = Some(check));
-        }
-        let is_stated = |key: &str| self.project.places.has(&format!("services.{}.healthcheck.{key}", self.name));
-        if service.healthcheck.is_none() && (is_stated("test") || is_stated("disable")) {
-            self.out.add_settings(self.name, stored::without_healthcheck(), &self.key("healthcheck"), false);
+        let has_image = self.out.with_image.contains(self.name);
+        match &service.healthcheck {
+            Some(Healthcheck::Stated(check)) => self.set("healthcheck", |settings| {
+                settings.healthcheck = check.clone().completed();
+                settings.compose_healthcheck = has_image.then(|| check.clone());
+            }),
+            Some(Healthcheck::Disabled) if has_image => {
+                self.out.add_settings(self.name, stored::without_healthcheck(), &self.key("healthcheck"), false);
+            }
+            _ => {}
         }
         if service.restart != RestartPolicy::Never {
             self.set("restart", |settings| settings.restart = Some(service.restart));

@@ -44,6 +44,8 @@ pub(crate) enum Event<P: Process> {
     Booted,
     /// The orchestrator may have something to do.
     Orchestrate,
+    /// A kill or a crash stops waiting for its programs to write or send.
+    KillIsOverdue { entry: u32 },
 }
 
 impl<P: Process> Event<P> {

@@ -29,7 +29,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// therefore begins at the same point when it is replayed as a resolved entry.
     pub(super) fn schedule_plan(&mut self) {
         for (place, entry) in (0..).zip(&self.plan.timeline) {
-            if let (Some(at), None) = (entry.at, &entry.after) {
+            if let Some(at) = entry.at.filter(|_| entry.after.is_none() || entry.follows_test()) {
                 self.queue.push_last(at.min(Time::MAX).0, place, Event::FaultBegins { entry: place });
             }
         }
@@ -70,7 +70,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     #[inline(never)]
     pub(super) fn onset(&mut self, entry: u32) {
-        if !self.phase_state.admits_faults(self.now) {
+        if !self.phase_state.admits_faults(self.now) || self.postpone_for_test(entry) {
             return;
         }
         if let Some(why) = self.orchestrator().and_then(|it| it.holds_faults_back(self.now)) {
@@ -105,6 +105,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 if *strike != StrikePoint::Between =>
             {
                 self.prepare_for(nodes, |cold| cold.waiting_for_turn.push_back(entry));
+                if let Some(within) = self.orchestrator().and_then(|it| it.kill_within())
+                    && !matches!(fault, Fault::Pause { .. })
+                {
+                    self.queue.push((self.now + within).0, Event::KillIsOverdue { entry });
+                }
             }
             Fault::Crash { .. } | Fault::Kill { .. } | Fault::Power { .. } | Fault::Wipe {} | Fault::Damage { .. } => {
                 for node in nodes.iter() {
@@ -231,7 +236,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn took_effect(&mut self, entry: u32, node: Option<NodeId>) {
         let kind = self.entry(entry).kind.kind();
-        self.faults.record_effect(entry, kind, self.clients.are_waiting());
+        self.faults.record_effect(entry, kind, self.clients.are_waiting() || self.is_test_waiting());
         self.clients.stats.service.fault(self.now);
         self.tell_orchestrator(|it| it.on_fault());
         let key = self.entry_key(entry);

@@ -4,9 +4,10 @@ use super::Sim;
 use super::event::Event;
 use super::node::Status;
 use super::outcome::{Ending, Liveness, Outcome};
-use seedstorm_base::ids::NodeSet;
+use super::trace::RecordKind;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
-use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator};
+use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
 use seedstorm_model::process::Process;
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::property::{EventContext, Properties, Violation};
@@ -20,6 +21,8 @@ pub(super) struct Orchestration<P: Process> {
     last_report: Time,
     /// Whether its event has been put off until then. That happens only once, so that busy nodes cannot starve it.
     is_postponed: bool,
+    /// The entries of the plan that wait while the test is blocked, each with its planned time.
+    blocked_entries: Vec<(u32, Time)>,
 }
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
@@ -30,6 +33,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             scheduled: None,
             last_report: Time::ZERO,
             is_postponed: false,
+            blocked_entries: Vec::new(),
         });
     }
 
@@ -52,11 +56,44 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         is_for_orchestrator
     }
 
+    /// Shows the orchestrator a message that is sent or arrives.
+    #[inline(always)]
+    pub(super) fn show_to_orchestrator(&mut self, [from, to]: [NodeId; 2], is_departure: bool, msg: &P::Msg) {
+        let Some(packet) = self.orchestrator().and_then(|_| P::packet(msg)) else { return };
+        let now = self.now;
+        self.tell_orchestrator(|it| it.on_packet(now, &Transit { from, to, is_departure, packet }));
+        if self.is_test_waiting() {
+            self.faults.overlap(&self.plan);
+        }
+    }
+
+    pub(super) fn is_test_waiting(&self) -> bool {
+        self.orchestrator().is_some_and(|it| it.is_test_waiting())
+    }
+
+    /// Postpones an entry that follows the test, if the test has not got far enough. Returns whether it did so.
+    pub(super) fn postpone_for_test(&mut self, entry: u32) -> bool {
+        let Some(it) = self.orchestration.as_mut().filter(|_| P::HAS_SOCKETS) else { return false };
+        let planned = &self.plan.timeline[entry as usize];
+        let Some(mark) = planned.at.filter(|_| planned.follows_test()) else { return false };
+        match it.orchestrator.test_reaches(mark, self.now) {
+            Some(at) if at <= self.now => return false,
+            Some(at) => self.queue.push_last(at.0, entry, Event::FaultBegins { entry }),
+            None => it.blocked_entries.push((entry, mark)),
+        }
+        true
+    }
+
     /// Calls the orchestrator, and schedules its next event.
     #[inline(always)]
     pub(super) fn tell_orchestrator(&mut self, tell: impl FnOnce(&mut dyn Orchestrator<P>)) {
         let Some(it) = self.orchestration.as_mut().filter(|_| P::HAS_SOCKETS) else { return };
         tell(&mut *it.orchestrator);
+        it.blocked_entries.retain(|&(entry, mark)| {
+            let Some(at) = it.orchestrator.test_reaches(mark, self.now) else { return true };
+            self.queue.push_last(at.max(self.now).0, entry, Event::FaultBegins { entry });
+            false
+        });
         let due = it.orchestrator.due().map(|due| due.max(it.last_report).clamp(self.now, Time::MAX));
         if let Some(due) = due.filter(|&due| it.scheduled.is_none_or(|scheduled| due < scheduled)) {
             it.scheduled = Some(due);
@@ -86,6 +123,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                         self.input_outlined(node, Input::Wake);
                     }
                 }
+                Action::Heal => self.shorten_safety_phase(now),
+                Action::HealAfterActiveFaults => {
+                    let last_end = self.faults.active_ends().into_iter().map(|(_, ends)| ends).max();
+                    self.shorten_safety_phase(last_end.map_or(now, |ends| ends.max(now)));
+                }
                 Action::EndFaults => self.end_all_faults(),
                 Action::Violate(Violation { property, evidence, .. }) => {
                     self.end_early(Ending::Safety, &property, evidence);
@@ -93,6 +135,21 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 Action::GiveUp(Violation { property, evidence, .. }) => {
                     self.end_early(Ending::Liveness, &property, evidence);
                 }
+            }
+        }
+    }
+
+    /// Reports the active faults that the end of the safety phase cuts short.
+    pub(super) fn report_cut_faults(&mut self) {
+        if self.orchestrator().is_none() {
+            return;
+        }
+        for (entry, ends) in self.faults.active_ends() {
+            let (id, planned) = (self.entry(entry).id.clone(), self.entry(entry).lasts.unwrap_or_default());
+            if ends > self.now && self.faults.entries[entry as usize].took_effect {
+                let lasted = planned - ends.since(self.now);
+                self.trace_entry(RecordKind::End, None, entry, &format!("was cut short after {lasted} of {planned}"));
+                self.tell_orchestrator(|it| it.on_cut_short(&id, lasted, planned));
             }
         }
     }
@@ -112,7 +169,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 impl Outcome {
     /// Adds what the orchestrator has found.
     pub(super) fn conclude(&mut self, conclusion: Conclusion, all: NodeSet) {
-        let Conclusion { violation, assertions, recovery, measures, notes } = conclusion;
+        let Conclusion { violation, assertions, recovery, measures, notes, is_unconnected } = conclusion;
         // Without clients, a run that has ended early shows no recovery.
         let recovery = recovery.filter(|_| self.ending == Ending::Completed || self.operations > 0);
         if let Some(violation) = violation.filter(|_| self.ending != Ending::Panicked) {
@@ -123,6 +180,7 @@ impl Outcome {
             self.liveness = Liveness::Converged { core: all, after: after.max(of_clients) };
         }
         self.assertions = assertions;
+        self.unconnected = is_unconnected;
         self.measures.extend(measures);
         self.report.notes.extend(notes);
     }

@@ -52,6 +52,9 @@ pub struct Outcome {
     /// The results of the assertions in programs, and of test commands.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: Assertions,
+    /// Whether this is an application in which no two services have connected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unconnected: bool,
     /// How many faults of each kind were planned, and how many of them took effect.
     pub ledger: FaultCoverage,
     /// How often each fault point was reached and hit.
@@ -206,6 +209,7 @@ impl Outcome {
             empty: None,
             properties: Vec::new(),
             assertions: Assertions::new(),
+            unconnected: false,
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),
             counters: Counters::default(),

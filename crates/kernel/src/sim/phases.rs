@@ -177,6 +177,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    /// Lets the safety phase end at this time, unless it ends earlier anyway.
+    pub(super) fn shorten_safety_phase(&mut self, horizon: Time) {
+        if self.phase_state.admits_faults(horizon) {
+            self.world.run_for = horizon.since(Time::ZERO);
+            self.phase_state = PhaseState::new(&self.world);
+        }
+    }
+
     fn heal(&mut self) {
         self.outbox.points.end();
         self.checkpoint();
@@ -189,6 +197,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return self.finish_run(Ending::Completed);
         };
         self.phase_state.core = Some(core.clone());
+        self.report_cut_faults();
         self.enter_phase(Phase::Liveness);
         self.phase_state.next_poll = self.now + self.poll_every();
         heal_links(&mut self.network, self.now, &core, &self.layout, &self.world);

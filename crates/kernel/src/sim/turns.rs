@@ -40,6 +40,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let ends = [Endpoint::Node(to), Endpoint::Node(from)];
         self.trace_message(RecordKind::Deliver, ends, |_| Some(order), || message_text::<P>(&msg));
         self.capture_message([to, from], false, &msg);
+        self.show_to_orchestrator([from, to], false, &msg);
         if self.recorder.is_some() {
             self.record_arrival(from, to, &msg);
         }

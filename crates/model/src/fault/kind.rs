@@ -124,6 +124,12 @@ impl FaultKind {
     pub const fn needs_sockets(self) -> bool {
         matches!(self, Self::Dns | Self::Reset | Self::Terminate | Self::KillChild | Self::NewAddress)
     }
+
+    /// Whether it affects links instead of nodes.
+    #[must_use]
+    pub const fn affects_links(self) -> bool {
+        matches!(self, Self::Partition | Self::Clog | Self::Loss | Self::Delay | Self::Duplicate | Self::Reset)
+    }
 }
 
 impl fmt::Display for FaultKind {

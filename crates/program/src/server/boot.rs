@@ -121,6 +121,7 @@ impl Server {
                 is_terminating: false,
                 has_lost_child: false,
                 listens_by,
+                reported_ports: Vec::new(),
                 ended: None,
                 inquiries,
                 orders: Vec::new(),

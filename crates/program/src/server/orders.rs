@@ -41,6 +41,22 @@ impl Server {
         started.unwrap_or_else(|why| end_run(format!("on {}, {why}", self.machine.world.name)));
     }
 
+    /// Tells the orchestrator if the ports on which other machines can reach this one have changed.
+    pub(super) fn report_ports(&mut self) {
+        if self.state.program.judged_exits != JudgedExits::All {
+            return;
+        }
+        let shares_loopback = self.sockets().shares_stack();
+        let reachable = self.sockets().listened().filter(|&(_, is_reachable)| is_reachable || shares_loopback);
+        let mut ports: Vec<u16> = reachable.map(|(port, _)| port).collect();
+        ports.sort_unstable();
+        ports.dedup();
+        if ports != self.state.reported_ports {
+            self.state.reported_ports.clone_from(&ports);
+            self.machine.world.log.facts.push(Event::Listening(ports).into());
+        }
+    }
+
     /// If the program has just exited and the orchestrator judges that: stops the machine's other processes, as the end
     /// of a container does, reports the exit, and returns `true`.
     pub(super) fn report_exit(&mut self) -> bool {
@@ -56,6 +72,7 @@ impl Server {
         self.state.commands.kill(None, &mut self.machine);
         self.machine.abandon_all_mutexes();
         self.machine.kill();
+        self.state.reported_ports.clear();
         (self.state.ended, self.state.is_stopped) = (None, true);
         self.machine.world.log.facts.push(Event::Exited(ended.end).into());
         true

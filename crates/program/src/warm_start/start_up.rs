@@ -34,7 +34,8 @@ pub(super) fn run(
     let is_usable = loop {
         machine.world.begin_turn(now, &Conditions::default());
         machine.world.sockets.resend();
-        let wakes_at = machine.turn(now, Clocks { wall: START + now, boot: UPTIME + now }).unwrap_or_else(|why| {
+        let clocks = Clocks { wall: START + program.date_offset + now, boot: UPTIME + now };
+        let wakes_at = machine.turn(now, clocks).unwrap_or_else(|why| {
             activity::check_cancelled();
             give_up(ScenarioError::new("", format!("on {}, {why}", machine.world.name)))
         });

@@ -296,7 +296,9 @@ impl RunSetup<'_> {
         };
         let delay =
             self.scenario.settle_delay.map(|delay| format!("; messages between recovering nodes take at most {delay}"));
-        let phases = format!("{run_for} with faults{then}{outside}{}", delay.unwrap_or_default());
+        let may_end_early = stored::read(&self.scenario.params).is_ok_and(|settings| settings.quiet_after.is_some());
+        let at_most = if may_end_early { "at most " } else { "" };
+        let phases = format!("{at_most}{run_for} with faults{then}{outside}{}", delay.unwrap_or_default());
         out.row("phases", &phases);
         if let Expect::Violates(property) = &self.scenario.expect {
             out.row("expected", &format!("{property} is violated"));
@@ -306,7 +308,10 @@ impl RunSetup<'_> {
 
 fn fault_cells(kind: FaultKind, entries: &[&FaultEntry]) -> Vec<String> {
     let number = |n: usize| if n == 0 { "-".to_owned() } else { n.to_string() };
-    let targeted = entries.iter().filter(|entry| entry.who.is_late_bound() || entry.after.is_some()).count();
+    let targeted = entries
+        .iter()
+        .filter(|entry| entry.who.is_late_bound() || (entry.after.is_some() && !entry.follows_test()))
+        .count();
     let mid_turn = entries.iter().filter(|entry| phrases::is_mid_turn(entry)).count();
     vec![
         kind.name().to_owned(),

@@ -26,7 +26,7 @@ pub(in crate::sim) struct Awaiting {
 impl Awaiting {
     pub(super) fn new(timeline: &[FaultEntry]) -> Self {
         let mut awaiting = Self::default();
-        for (place, entry) in (0..).zip(timeline).filter(|(_, entry)| entry.after.is_some()) {
+        for (place, entry) in (0..).zip(timeline).filter(|(_, entry)| entry.after.is_some() && !entry.follows_test()) {
             if let Some(after) = &entry.after
                 && let Ok(Some(anchor)) = Anchor::parse(&after.fact)
             {

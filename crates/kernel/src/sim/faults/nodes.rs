@@ -71,6 +71,21 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    /// Applies a kill or a crash to the nodes on which it still waits for a turn that writes or sends.
+    pub(in crate::sim) fn kill_idle_nodes(&mut self, entry: u32) {
+        if !P::HAS_SOCKETS {
+            return;
+        }
+        for target in self.faults.entries[entry as usize].nodes.clone() {
+            let slot = &mut self.nodes.0[target.node.index()];
+            if slot.is_up() && slot.cold().waiting_for_turn.contains(&entry) {
+                slot.cold().waiting_for_turn.retain(|&other| other != entry);
+                self.crash_by(entry, target.node);
+            }
+        }
+        self.checkpoint_if_due();
+    }
+
     /// Whether the current turn neither writes nor sends. A program has such a turn for each finished write.
     fn is_turn_empty(&self) -> bool {
         !self

@@ -136,6 +136,18 @@ impl Faults {
         }
     }
 
+    /// The active entries whose end is known, each with that time.
+    pub(in crate::sim) fn active_ends(&self) -> Vec<(u32, Time)> {
+        let mut all = Vec::new();
+        for &(place, entry) in &self.active {
+            let resolved = &self.resolved[place as usize];
+            let on_nodes = self.entries[entry as usize].nodes.iter().filter_map(|node| node.ends).max();
+            let on_links = resolved.kind.links().and_then(|_| Some(resolved.at? + resolved.lasts?));
+            all.extend(on_nodes.or(on_links).map(|ends| (entry, ends)));
+        }
+        all
+    }
+
     /// The links that active entries cut or clog. Flapping links count even while the fault is off.
     pub(super) fn active_cuts(&self) -> impl Iterator<Item = &Cut> {
         self.active.iter().flat_map(|&(place, _)| cuts_of(&self.resolved[place as usize].kind))

@@ -73,7 +73,7 @@ impl Names<'_> {
 
     fn check_awaited(&self, fact: &str, path: String) -> Result<(), PlanError> {
         let is_anchor = Anchor::parse(fact).map_err(|why| PlanError::new(path.clone(), why))?.is_some();
-        if is_anchor || fact == AfterFact::ANY_REPAIR {
+        if is_anchor || [AfterFact::ANY_REPAIR, AfterFact::TEST_PROGRESS].contains(&fact) {
             Ok(())
         } else {
             check_name("kind of fact", fact, self.facts, path)

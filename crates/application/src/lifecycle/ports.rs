@@ -1,0 +1,98 @@
+//! Follows the TCP ports on which services listen, and waits for those that faults and tests need.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::orchestrator::Action;
+
+use super::agenda::Agenda;
+use crate::spec::{Application, Service};
+
+/// How long a service may take to open its ports.
+const OPENS_WITHIN: Span = Span::secs(300);
+
+/// The ports on which other machines can reach one service.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct OpenPorts {
+    /// The ports that are open now, each with the time at which it opened.
+    pub(crate) open: BTreeMap<u16, Time>,
+    ever_open: BTreeSet<u16>,
+    /// A port that the application has waited for in vain.
+    pub(crate) overdue: Option<u16>,
+    /// A port that a test has tried before it was ever open.
+    refused: Option<u16>,
+    last_output: Option<String>,
+}
+
+impl OpenPorts {
+    /// Says that a port of this service has not opened.
+    pub(crate) fn describe_closed(&self, service: &Service, port: u16) -> String {
+        let output = self.last_output.as_deref().unwrap_or("it has printed nothing");
+        format!("port {port} of {} never opened: {output}", service.name)
+    }
+}
+
+/// The ports of all services.
+#[derive(Clone, Debug, Default)]
+pub struct Ports(pub(crate) BTreeMap<NodeId, OpenPorts>);
+
+impl Ports {
+    pub(super) fn on_change(&mut self, now: Time, node: NodeId, open: &[u16]) {
+        let ports = self.0.entry(node).or_default();
+        ports.open = open.iter().map(|port| (*port, ports.open.get(port).copied().unwrap_or(now))).collect();
+        ports.ever_open.extend(open);
+    }
+
+    /// A test connects to a port.
+    pub(super) fn on_connect(&mut self, node: NodeId, port: u16, agenda: &mut Agenda) {
+        let ports = self.0.entry(node).or_default();
+        if !ports.ever_open.contains(&port) && ports.refused.is_none() {
+            ports.refused = Some(port);
+            request_output(node, agenda);
+        }
+    }
+
+    /// Whether a service that has started at this time need not be waited for any longer.
+    pub(super) fn are_open(&mut self, service: &Service, started: Time, agenda: &mut Agenda) -> bool {
+        let awaited = service.settings.wait_for_ports.as_deref().unwrap_or_default();
+        let ports = self.0.entry(service.node).or_default();
+        let Some(&missing) = awaited.iter().find(|port| !ports.open.contains_key(port)) else { return true };
+        // A port that a program chooses at random differs from boot to boot.
+        if ports.open.len() >= awaited.len() || ports.overdue.is_some() {
+            return true;
+        }
+        if agenda.has_come(started + OPENS_WITHIN) {
+            ports.overdue = Some(missing);
+            request_output(service.node, agenda);
+        }
+        false
+    }
+
+    pub(super) fn on_output(&mut self, node: NodeId, last_output: impl FnOnce() -> Option<String>) {
+        if let Some(ports) = self.0.get_mut(&node).filter(|ports| ports.overdue.or(ports.refused).is_some()) {
+            ports.last_output = last_output();
+        }
+    }
+
+    /// The nodes that have ever listened.
+    pub(crate) fn listeners(&self) -> BTreeSet<NodeId> {
+        self.0.iter().filter(|(_, ports)| !ports.ever_open.is_empty()).map(|(&node, _)| node).collect()
+    }
+
+    /// Names the ports that have not opened in time, and those that a failed test may have needed.
+    pub(super) fn notes(&self, application: &Application, has_failed: bool) -> Vec<String> {
+        let mut notes = Vec::new();
+        for (&node, ports) in &self.0 {
+            let needed = ports.refused.filter(|port| has_failed && !ports.ever_open.contains(port));
+            notes.extend(ports.overdue.or(needed).map(|port| ports.describe_closed(application.service(node), port)));
+        }
+        notes
+    }
+}
+
+/// A machine shows its last output whenever it is instructed.
+fn request_output(node: NodeId, agenda: &mut Agenda) {
+    agenda.actions.push(Action::Instruct(node));
+    agenda.wake(agenda.now);
+}

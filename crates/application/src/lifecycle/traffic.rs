@@ -1,0 +1,118 @@
+//! Records in a trial run when services send requests, and when the test first changes something.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::orchestrator::Transit;
+use seedstorm_model::process::capture::{Packet, PacketContent};
+use seedstorm_wire::{Connection, Message, Operation, Side};
+
+use super::test_clock::Activity;
+
+/// Requests that are closer together than this are recorded as one.
+const RESOLUTION: Span = Span::us(200);
+
+/// The traffic while the ordinary tests of a trial run were running.
+#[derive(Clone, Debug, Default)]
+pub struct TrafficReport {
+    /// When any service has sent a request.
+    pub(crate) request_times: Vec<Time>,
+    /// When a test has first opened a connection.
+    pub(crate) first_connection: Option<Time>,
+    /// When a test has first sent a request that is known to change state.
+    pub(crate) first_write: Option<Time>,
+    /// How many segments with data the tests have sent.
+    pub(crate) sent_by_tests: u64,
+    /// How often the tests have waited for an answer.
+    pub(crate) round_trips: u64,
+    pub(crate) longest_wait: Span,
+    pub(crate) longest_pause: Span,
+}
+
+/// The node that has opened the connection of a packet, and what the packet makes it do, if anything.
+pub(super) fn client_activity(transit: &Transit) -> Option<(NodeId, Activity)> {
+    use PacketContent::{Data, End, HostUnreachable, Open, Reset};
+    match (transit.is_departure, transit.packet.is_from_server, &transit.packet.content) {
+        (true, false, Open(_) | Data(..)) => Some((transit.from, Activity::Waiting)),
+        (true, false, End(_) | Reset) => Some((transit.from, Activity::Pausing)),
+        (false, true, Data(..) | End(_) | Reset | HostUnreachable) => Some((transit.to, Activity::Pausing)),
+        _ => None,
+    }
+}
+
+/// Whether a packet shows that two nodes are connected, unlike an attempt that is refused.
+pub(super) fn shows_connection(packet: &Packet) -> bool {
+    !matches!(packet.content, PacketContent::Open(_) | PacketContent::Reset | PacketContent::HostUnreachable)
+}
+
+#[derive(Default)]
+struct DecodedConnection {
+    decoder: Connection,
+    /// The number of the last segment of each side, so that retransmissions are skipped.
+    last_segment: [Option<u32>; 2],
+}
+
+#[derive(Default)]
+pub(super) struct TrafficRecorder {
+    pub(super) report: TrafficReport,
+    /// What the test does, and since when.
+    activity: Option<(Activity, Time)>,
+    /// The connections of tests, until the first write.
+    connections: BTreeMap<u64, DecodedConnection>,
+}
+
+impl TrafficRecorder {
+    /// The test begins another activity, or ends.
+    pub(super) fn begin(&mut self, now: Time, next: Option<Activity>) {
+        let report = &mut self.report;
+        match self.activity {
+            Some((Activity::Waiting, since)) => {
+                report.longest_wait = report.longest_wait.max(now.since(since));
+                report.round_trips += u64::from(next != Some(Activity::Waiting));
+            }
+            Some((Activity::Pausing, since)) => report.longest_pause = report.longest_pause.max(now.since(since)),
+            None => {}
+        }
+        self.activity = next.map(|activity| (activity, now));
+    }
+
+    /// A node has sent a packet.
+    pub(super) fn add(&mut self, now: Time, packet: &Packet, is_from_test: bool) {
+        let report = &mut self.report;
+        let is_request =
+            !packet.is_from_server && matches!(packet.content, PacketContent::Open(_) | PacketContent::Data(..));
+        if is_request && report.request_times.last().is_none_or(|&last| now.since(last) >= RESOLUTION) {
+            report.request_times.push(now);
+        }
+        match &packet.content {
+            PacketContent::Open(_) if is_from_test && report.first_write.is_none() => {
+                report.first_connection.get_or_insert(now);
+                self.connections.entry(packet.connection).or_default();
+            }
+            PacketContent::Data(number, bytes) => {
+                report.sent_by_tests += u64::from(is_from_test && is_request);
+                if self.changes_state(packet, *number, bytes) {
+                    self.report.first_write = Some(now);
+                    self.connections.clear();
+                }
+            }
+            PacketContent::End(_) | PacketContent::Reset => _ = self.connections.remove(&packet.connection),
+            _ => {}
+        }
+    }
+
+    fn changes_state(&mut self, packet: &Packet, number: u32, bytes: &[u8]) -> bool {
+        let Some(connection) = self.connections.get_mut(&packet.connection) else { return false };
+        let last = &mut connection.last_segment[usize::from(packet.is_from_server)];
+        if Some(number) <= *last {
+            return false;
+        }
+        *last = Some(number);
+        let side = if packet.is_from_server { Side::Server } else { Side::Client };
+        connection.decoder.push(side, bytes).iter().any(|message| match message {
+            Message::Request(request) => request.operations.iter().any(Operation::changes_state),
+            Message::Response(_) => false,
+        })
+    }
+}
