@@ -1,12 +1,18 @@
 //! Loads a scenario from any kind of file: JSON, YAML, a Compose file, or a scenario that names Compose files.
 
+pub(crate) mod shrunk;
+
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use seedstorm_application::secrets::declared_in;
+use seedstorm_application::settings::ComposeOrigin;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::{add_project, find_project, include_files};
 use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::json;
 use seedstorm_compose::{self as compose, Translation, yaml};
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError, unreadable_error};
 use serde_json::{Map, Value};
@@ -49,19 +55,94 @@ fn read(path: &Path) -> Result<String, ScenarioError> {
 /// # Errors
 /// It cannot be read, or is invalid. Of a Compose file, all problems are reported.
 pub fn load(path: &Path) -> Result<Document, Vec<ScenarioError>> {
-    include_files(load_as_written(path)?, parent_directory(path)).map_err(|error| vec![error])
+    load_only(path, &[])
 }
 
-fn load_as_written(path: &Path) -> Result<Document, Vec<ScenarioError>> {
+/// As [`load`]. Unless `only` is empty, it replaces the setting `only` of a Compose project.
+///
+/// # Errors
+/// As for [`load`].
+pub fn load_only(path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+    match read_scenario(path)? {
+        Some(own) if shrunk::refers_to_project(&own) => shrunk::load(&own, path, only),
+        own => load_from(own, path, only),
+    }
+}
+
+/// Loads a shrunk scenario that this process has written. It is JSON, whatever its name is.
+///
+/// # Errors
+/// It cannot be read, or its project is invalid.
+pub fn load_written(path: &Path) -> Result<Document, Vec<ScenarioError>> {
+    let own = Document::load(path).map_err(|error| vec![error])?;
+    if shrunk::refers_to_project(&own) { shrunk::load(&own, path, &[]) } else { Ok(own) }
+}
+
+/// Returns `None` for a Compose file.
+fn read_scenario(path: &Path) -> Result<Option<Document>, Vec<ScenarioError>> {
     let own = if is_yaml(path) { load_yaml(path) } else { Document::load(path).map(Some) };
-    let Some(mut own) = own.map_err(|error| vec![error])? else {
-        let (document, translation) = load_compose(path)?;
+    own.map_err(|error| vec![error])
+}
+
+/// Continues with the result of [`read_scenario`].
+fn load_from(own: Option<Document>, path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+    let is_scenario = own.is_some();
+    let mut document = load_as_written(own, path, only)?;
+    if document.origin().is_some_and(|origin| origin.is_compose) && (is_scenario || !only.is_empty()) {
+        let params = &mut document.value_mut()["params"];
+        let project = Path::new(params["project"].as_str().unwrap_or("."));
+        let mut origin: ComposeOrigin = json::from_value(&params["compose"]).unwrap_or_default();
+        origin.scenario = is_scenario.then(|| relative_path(project, path).display().to_string());
+        origin.only = only.to_vec();
+        params["compose"] = json::to_value(&origin);
+    }
+    include_files(document, parent_directory(path)).map_err(|error| vec![error])
+}
+
+/// The path that leads from a directory to a file.
+fn relative_path(directory: &Path, file: &Path) -> PathBuf {
+    let [from, to] = [directory, parent_directory(file)].map(|path| path.canonicalize().unwrap_or_default());
+    let common = from.iter().zip(&to).take_while(|(one, other)| one == other).count();
+    let mut path: PathBuf = from.iter().skip(common).map(|_| "..").collect();
+    path.extend(to.iter().skip(common).chain(file.file_name()));
+    path
+}
+
+fn environment() -> BTreeMap<String, String> {
+    std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok())).collect()
+}
+
+/// Reads the secrets that a stored scenario declares, so that it can run.
+///
+/// # Errors
+/// Some that a run needs are missing. The others have been read.
+pub fn read_secrets(scenario: &Value) -> Result<(), Vec<ScenarioError>> {
+    let Some(params) = scenario["params"].as_object().filter(|_| scenario["protocol"] == PROTOCOL) else {
+        return Ok(());
+    };
+    let declared = declared_in(params).map_err(|error| vec![error])?;
+    if declared.is_empty() {
+        return Ok(());
+    }
+    let missing = compose::read_secrets(scenario, &declared, &environment());
+    if missing.is_empty() { Ok(()) } else { Err(missing.into_iter().map(|error| placed(error, None)).collect()) }
+}
+
+/// The settings that select these services.
+fn selecting(only: &[String]) -> Map<String, Value> {
+    if only.is_empty() { Map::new() } else { Map::from_iter([("only".to_owned(), only.into())]) }
+}
+
+fn load_as_written(own: Option<Document>, path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+    let Some(mut own) = own else {
+        let (document, translation) = load_compose_only(path, only)?;
         return without_errors(document, &translation, None);
     };
     let Some(named) = own.value().get("compose") else {
         add_project(&mut own, path, is_yaml(path));
         let found = own.value_mut().get_mut("params").and_then(Value::as_object_mut).map(|it| find_project(it, path));
         found.transpose().map_err(|error| vec![own.add_place(error)])?;
+        read_secrets(own.value()).map_err(|all| all.into_iter().map(|it| own.add_place(it)).collect::<Vec<_>>())?;
         return Ok(own);
     };
     let beside = |name: &Value| Some(parent_directory(path).join(name.as_str()?).components().collect::<PathBuf>());
@@ -76,16 +157,17 @@ fn load_as_written(path: &Path) -> Result<Document, Vec<ScenarioError>> {
     settings.retain(|name, value| {
         !["seedstorm", "compose"].contains(&&**name) && (name != "protocol" || value != PROTOCOL)
     });
+    settings.extend(selecting(only));
     let (document, translation) = translated(path, &files, &settings, Some(&own))?;
     without_errors(document, &translation, Some(&own))
 }
 
-/// Loads a Compose file with the files that are merged into it. The scenario cannot run if the translation has errors.
+/// Loads a Compose file with the files that are merged into it. Unless `only` is empty, it selects services.
 ///
 /// # Errors
-/// The files are no valid Compose project.
-pub fn load_compose(path: &Path) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
-    let (document, translation) = translated(path, &compose::files_of(path), &Map::new(), None)?;
+/// The files are no valid Compose project. Other problems are in [`Translation::errors`].
+pub fn load_compose_only(path: &Path, only: &[String]) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
+    let (document, translation) = translated(path, &compose::files_of(path), &selecting(only), None)?;
     Ok((include_files(document, parent_directory(path)).map_err(|error| vec![error])?, translation))
 }
 
@@ -115,9 +197,7 @@ fn translated(
     settings: &Map<String, Value>,
     scenario: Option<&Document>,
 ) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
-    let variables =
-        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    let translation = compose::translate(files, settings, variables.collect());
+    let translation = compose::translate(files, settings, environment());
     let all_placed =
         |errors: Vec<compose::Error>| errors.into_iter().map(|it| placed(it, scenario)).collect::<Vec<_>>();
     let translation = Arc::new(translation.map_err(all_placed)?);

@@ -19,6 +19,7 @@
 
 mod availability;
 mod cause;
+mod compose_file;
 mod deterministic_network;
 mod elements;
 mod limits;
@@ -39,6 +40,7 @@ use std::time::Instant;
 use serde::Serialize;
 
 use crate::runner::Runner;
+pub use compose_file::{ScenarioFile, scenario_file};
 pub use elements::{Element, Size};
 use limits::Limits;
 use minimality::Minimality;

@@ -53,9 +53,19 @@ impl EnvFile<'_> {
             self.report.error(error(name, "expected a closing quote".to_owned()));
             return "";
         };
-        let lookup = &|name: &str| (self.outer)(name).or_else(|| variables.get(name).cloned());
+        let lookup = &|other: &str| {
+            let value = (self.outer)(other).or_else(|| variables.get(other).cloned())?;
+            if self.report.secrets.is_secret(other, &value) {
+                self.report.secrets.mark(name);
+            }
+            Some(value)
+        };
         let substitution = Substitution { lookup, report: self.report, locate: &|message| error(name, message) };
         let value = substitution.apply(&template).unwrap_or_default();
+        if !value.is_empty() && template.contains('$') {
+            substitution.mark_credentials(&template, name);
+        }
+        self.report.secrets.add_definition(name, &value, self.file, self.is_raw);
         variables.insert(name.to_owned(), value);
         rest
     }

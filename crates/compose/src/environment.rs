@@ -25,7 +25,8 @@ pub(crate) fn read(service: &Field, directory: &Path, is_active: bool) -> Variab
         match paths::read(&path, service.report) {
             Ok(text) => {
                 let project = &item.node.origin.variables;
-                let outer = &|name: &str| project.get(name).or_else(|| own.get(name)?.as_ref()).cloned();
+                let of_service = |name: &str| Some(service.report.secrets.reveal(own.get(name)?.as_ref()?));
+                let outer = &|name: &str| project.get(name).cloned().or_else(|| of_service(name));
                 let file = &path.display().to_string();
                 EnvFile { file, outer, is_raw, report: service.report }.parse(&text, &mut variables);
             }
@@ -33,6 +34,9 @@ pub(crate) fn read(service: &Field, directory: &Path, is_active: bool) -> Variab
             Err(error) if is_active => item.fail(&paths::unreadable(&path, &error)),
             Err(error) => service.report.warn(item.error(&paths::unreadable(&path, &error))),
         }
+    }
+    for (name, value) in &mut variables {
+        *value = service.report.secrets.conceal_of_service(name, value);
     }
     for (name, value) in own {
         match value {
@@ -58,7 +62,8 @@ fn declared<'a>(service: &Field<'a>) -> BTreeMap<&'a str, Option<String>> {
     for (name, field) in environment.entries() {
         let value = match &field.node.kind {
             _ if field.node.is_null() => field.node.origin.variables.get(name).and_then(|value| {
-                field.report.charge(value.len()).map_err(|message| field.fail(&message)).ok().map(|()| value.clone())
+                field.report.charge(value.len()).map_err(|message| field.fail(&message)).ok()?;
+                Some(field.report.secrets.conceal(name, value))
             }),
             Kind::Scalar(text, Style::Plain) => Some(reformat(text).unwrap_or_else(|| text.clone())),
             _ => field.text().map(str::to_owned),

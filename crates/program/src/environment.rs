@@ -13,7 +13,7 @@ use seedstorm_supervisor::{RecordedOrder, UsedFile, host_kernel, host_processor,
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
-const ENGINE: u32 = 4;
+const ENGINE: u32 = 5;
 
 /// Of how many passing runs the files are remembered.
 const RECENT_RUNS: usize = 256;
@@ -113,7 +113,10 @@ pub(crate) fn impose(environment: &Environment) {
     }
     impose_time_order(RecordedOrder {
         positions: files.iter().map(|(name, file)| (name.clone(), file.position)).collect(),
-        is_unchanged: Box::new(move |name, on_host| files[name].hash == hash_of_mounted(on_host)),
+        is_unchanged: Box::new(move |name, on_host| {
+            // An archive has no hash for a file whose content it leaves out.
+            files[name].hash.is_empty() || files[name].hash == hash_of_mounted(on_host)
+        }),
     });
 }
 

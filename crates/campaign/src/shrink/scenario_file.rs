@@ -57,10 +57,14 @@ pub fn text(scenario: &Scenario) -> String {
 }
 
 /// The order of the settings, as in the scenarios that come with seedstorm.
-const ORDER: [&str; 22] = [
+const ORDER: [&str; 26] = [
     "seedstorm",
     "about",
     "protocol",
+    "compose",
+    "only",
+    "recorded",
+    "replicas",
     "broke_in",
     "bug",
     "nodes",
@@ -82,7 +86,7 @@ const ORDER: [&str; 22] = [
     "outside",
 ];
 
-fn format_fields(fields: &Map<String, Value>) -> String {
+pub(super) fn format_fields(fields: &Map<String, Value>) -> String {
     let place = |name: &str| ORDER.iter().position(|&known| known == name).unwrap_or(ORDER.len());
     let mut names: Vec<&String> = fields.keys().collect();
     names.sort_by_key(|name| place(name));

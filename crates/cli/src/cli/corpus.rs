@@ -7,7 +7,7 @@ use super::console::Console;
 use super::error::CliError;
 use super::interrupt;
 use super::replay;
-use super::scenario_files::{Listing, note_left_out};
+use super::scenario_files::{Listing, note_left_out, note_origin};
 use super::spinner::Spinner;
 use crate::report::campaign::text;
 use crate::report::run::replay_diff::{CHECKER_DIFFERS, has_confined_checker};
@@ -73,6 +73,7 @@ impl<'a> SavedCase<'a> {
     fn load(file: &Path, runners: &[&'a dyn Runner], console: &Console) -> Result<Self, CliError> {
         let document = shipped::load(file)?;
         if document.value().get("plan").is_none() {
+            note_origin(&document, console);
             let runner = runner_for(runners, &document)?;
             let (mut scenario, plan) = prepare(runner, &document, Seed(0))?;
             checker::confine(&mut scenario, runner, file, console)?;

@@ -285,8 +285,13 @@ fn shrink_failure(
     let Ok(shrunk) = shrink::shrink_with_jobs(job.runner, reproducer, budget, jobs, (stop, listener)) else {
         return Ok((None, is_late().then(|| format!("not shrunk: {too_late}"))));
     };
-    let saved = save_text(&default_output(path), &shrink::text(&shrunk.scenario))?;
+    let place = default_output(path);
+    let file = shrink::scenario_file(job.runner, &shrunk, &place, stop);
+    let saved = save_text(&place, &file.text)?;
     let mut why = shrunk.why;
+    if let Some(note) = file.note {
+        why += &format!("; {note}");
+    }
     if !shrunk.is_certified && is_late() {
         why += &format!("; {too_late}");
     }

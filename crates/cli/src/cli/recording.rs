@@ -9,6 +9,7 @@ use crate::report::TextFormat;
 use crate::report::run::excerpt::{self, Excerpt, ExcerptRecorder};
 use crate::report::run::story::{self, Telling};
 use seedstorm_account::{Account, Recorder, Story};
+use seedstorm_application::secrets::Secrets;
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::runner::inspection::{Capture, Inspection};
 use seedstorm_campaign::runner::{RunOptions, RunResult};
@@ -44,7 +45,10 @@ impl Recording {
         let inspection = Inspection { capture: has_account.then_some(capture), ..Inspection::default() };
         let again = rerun(RunOptions { tracer: Some(tracer), inspection, ..RunOptions::default() })?.outcome;
         let (excerpt, account) = recorders.take();
-        let account = account.map(|recorder| recorder.finish_run([plan, &again.plan], &request.names()));
+        let mut account = account.map(|recorder| recorder.finish_run([plan, &again.plan], &request.names()));
+        if let Some(account) = &mut account {
+            mask(account, &Secrets::of_scenario(request.scenario));
+        }
         let excerpt = excerpt.map(|recorder| recorder.excerpt()).unwrap_or_default();
         Ok((again.digest == outcome.digest).then_some(Self { excerpt, account }))
     }
@@ -59,6 +63,18 @@ impl Recording {
                 excerpt::named_text(&self.excerpt, violation, names, format)
             }
             _ => String::new(),
+        }
+    }
+}
+
+/// Masks secrets in the requests, responses and system calls of an account.
+fn mask(account: &mut Account, secrets: &Secrets) {
+    if secrets.is_empty() {
+        return;
+    }
+    for entry in &mut account.entries {
+        for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
+            *text = secrets.mask(text);
         }
     }
 }

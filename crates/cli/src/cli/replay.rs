@@ -20,13 +20,14 @@ use super::shell::{command, quote};
 use super::visit::VisitArgs;
 use crate::report::TextFormat;
 use crate::report::files::save_without_overwriting;
-use crate::report::run::changes::Changes;
+use crate::report::run::changes::{Changes, changed_secrets};
 use crate::report::run::json::RunDocument;
 use crate::report::run::replay_diff::{self, ReplayDiff, has_same_verdict};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::{self, RunVerdict, run_verdict};
 use crate::report::run::{brief, nodes, summary};
 use seedstorm_application::stored::{self, find_project};
+use seedstorm_campaign::formats;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, runner_for};
 
 use seedstorm_base::json;
@@ -188,7 +189,11 @@ pub(super) fn load_with_current_images<'e>(
     runners: &[&'e dyn Runner],
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
-    prepare_to_run(load_checked(file, runners, false)?, file, console)
+    let (reproducer, runner, notes) = prepare_to_run(load_checked(file, runners, false)?, file, console)?;
+    for change in changed_secrets(&reproducer.scenario) {
+        console.print_note(&format!("{}: {change}", file.display()));
+    }
+    Ok((reproducer, runner, notes))
 }
 
 fn prepare_to_run<'e>(
@@ -197,6 +202,8 @@ fn prepare_to_run<'e>(
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
     notes.iter().for_each(|note| console.print_note(note));
+    formats::read_secrets(&json::to_value(&reproducer.scenario))
+        .map_err(|all| all.into_iter().map(|error| locate_error(file, error.under("scenario"))).collect::<Vec<_>>())?;
     checker::confine(&mut reproducer.scenario, runner, file, console)?;
     Ok((reproducer, runner, notes))
 }
@@ -208,7 +215,7 @@ fn refuse_builds(scenario: &Scenario, file: &Path) -> Result<(), CliError> {
 
 /// Loads and checks a reproducer. Returns it with its protocol and with notes for the user. Parts that this version
 /// does not know are removed, each with a note.
-fn load_checked<'e>(
+pub(super) fn load_checked<'e>(
     file: &Path,
     runners: &[&'e dyn Runner],
     keeps_images: bool,

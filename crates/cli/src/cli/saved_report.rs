@@ -18,8 +18,9 @@ use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::run_verdict;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::chances::{Chance, FailedRun};
+use seedstorm_campaign::formats;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare};
-use seedstorm_kernel::scenario::{Document, Expect};
+use seedstorm_kernel::scenario::Expect;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::explain::Explanation;
 
@@ -78,7 +79,7 @@ impl SavedReport {
         (runs, jobs): (u64, NonZeroUsize),
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
-        let (scenario, plan) = prepare(runner, &Document::load(file)?, Seed(0))?;
+        let (scenario, plan) = prepare(runner, &formats::load_written(file)?, Seed(0))?;
         let (source, open) = (file.display().to_string(), BTreeSet::new());
         let run = RunSetup { runner, scenario: &scenario, plan: &plan, seed: None, source: &source, open: &open };
         let outcome = run_unless_stopped(&run, RunOptions::default(), stop)?.outcome;

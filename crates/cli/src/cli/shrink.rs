@@ -27,9 +27,10 @@ use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::chances::Chance;
+use seedstorm_campaign::formats;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare, runner_for};
 use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkError, ShrinkListener, ShrunkScenario};
-use seedstorm_kernel::scenario::{Document, FORMAT, Reproducer};
+use seedstorm_kernel::scenario::{FORMAT, Reproducer};
 use seedstorm_kernel::sim::{Failure, FailureKind};
 
 /// Minimize a failure: find the smallest scenario that still reproduces it
@@ -94,7 +95,7 @@ struct ShrinkDocument<'a> {
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let start = Instant::now();
-    let (reproducer, runner, notes) = replay::load_to_run(&args.file, runners, console)?;
+    let (reproducer, runner, mut notes) = replay::load_to_run(&args.file, runners, console)?;
     let out = args.out.clone().unwrap_or_else(|| default_output(&args.file));
     args.check(&out)?;
     let after = |nanos: u64| start.checked_add(Duration::from_nanos(nanos));
@@ -113,8 +114,13 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let shrunk = shrunk.map_err(|why| shrink_error(&args.file, &reproducer, &why))?;
     let took = start.elapsed().as_secs_f64();
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
-    write_atomically(&out, shrink::text(&shrunk.scenario)).map_err(|error| CliError::unwritable(&out, &error))?;
-    if shrunk.runs < budget.runs {
+    let written = shrink::scenario_file(runner, &shrunk, &out, stop);
+    write_atomically(&out, written.text).map_err(|error| CliError::unwritable(&out, &error))?;
+    if let Some(note) = written.note {
+        console.print_note(&note);
+        notes.push(note);
+    }
+    if shrunk.runs < budget.runs && !written.refers_to_project {
         verify_output(runner, &out, &shrunk, deadline)?;
     }
     let report = args.write_report((runner, &out), &shrunk, (deadline, jobs), console)?;
@@ -260,7 +266,7 @@ fn verify_output(
 ) -> Result<(), CliError> {
     let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
     let _spinner = Spinner::start("verifying the shrunk scenario");
-    let document = Document::load(out)?;
+    let document = formats::load_written(out)?;
     runner_for(&[runner], &document)?;
     let (scenario, plan) = prepare(runner, &document, Seed(0))?;
     let options = RunOptions { stop: Some(timer.flag()), ..RunOptions::default() };

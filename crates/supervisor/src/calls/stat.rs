@@ -183,6 +183,10 @@ impl<W: World> Machine<W> {
             found.user.ids = [credentials.user.real, credentials.group.real];
             found.user.overrides = credentials.user.real == 0 && credentials.permitted != 0;
         }
+        if matches!(node, Node::Lower(Entry::File { .. })) {
+            // This records the file in reproducers, so that `pack` keeps its name.
+            self.root.mounted_time(&found.path);
+        }
         self.check_access(thread, (&found, &node), rights).and(DONE)
     }
 

@@ -1,8 +1,9 @@
 //! What has changed on this machine, or in seedstorm, since a reproducer of unmodified binaries was written.
 
+use seedstorm_application::secrets::{Secrets, declared_in};
 use seedstorm_campaign::revision::revision;
 use seedstorm_campaign::runner::Runner;
-use seedstorm_kernel::scenario::{Environment, Reproducer};
+use seedstorm_kernel::scenario::{Environment, Reproducer, Scenario};
 
 /// How many changes of files are named.
 const MOST_NAMED: usize = 10;
@@ -26,6 +27,18 @@ fn at_most(mut changes: Vec<String>) -> Vec<String> {
     changes
 }
 
+/// Names the secrets that have other values than when the scenario was stored.
+pub(crate) fn changed_secrets(scenario: &Scenario) -> Vec<String> {
+    let secrets = Secrets::of_scenario(scenario);
+    let mut changes = Vec::new();
+    for (name, secret) in declared_in(&scenario.params).unwrap_or_default() {
+        if secrets.has_changed(&name) {
+            changes.push(format!("the secret {} from {} differs", secret.variable.unwrap_or(name), secret.from));
+        }
+    }
+    changes
+}
+
 impl Changes {
     /// None are found for a protocol whose runs do not depend on the machine, or for a file without a digest.
     #[must_use]
@@ -39,6 +52,16 @@ impl Changes {
             return Self { likely: vec![older.to_owned()], unlikely: Vec::new() };
         };
         let mut changes = Self::of_files(then, &now);
+        changes.likely.splice(..0, changed_secrets(&reproducer.scenario));
+        let secrets = Secrets::of_scenario(&reproducer.scenario);
+        for (name, secret) in declared_in(&reproducer.scenario.params).unwrap_or_default() {
+            // A replay needs no secret of a build, but a program may print one that its image contains.
+            if secret.checksum.is_some() && secrets.value(&name).is_none() {
+                changes
+                    .unlikely
+                    .push(format!("the secret {name} from {} is missing, so it is not masked", secret.from));
+            }
+        }
         if then.engine != now.engine {
             changes
                 .likely

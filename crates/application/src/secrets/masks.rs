@@ -1,0 +1,170 @@
+//! Finds the values of secrets in what programs print and send, and replaces them with placeholders.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::placeholder;
+use super::recognise::{is_distinctive, sensitive_parts};
+
+/// How many bytes at the start of a secret identify it if the text ends there.
+const SHORTEST_START: usize = 12;
+/// The same before the ellipsis with which seedstorm itself shortens a text.
+const SHORTEST_CLIPPED: usize = 4;
+
+#[derive(PartialEq, Eq)]
+struct Mask {
+    text: String,
+    replacement: String,
+    /// Whether it must not be the start or the end of a longer word.
+    is_word: bool,
+    /// Whether it is a secret wherever it occurs.
+    is_distinctive: bool,
+}
+
+/// The texts to replace, by their first bytes.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Masks(BTreeMap<u8, Vec<Mask>>);
+
+/// A text as it is, and as it appears in JSON, in a trace and in a URL.
+fn spellings(text: &str) -> BTreeSet<String> {
+    let unquoted = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
+    let mut in_url = String::new();
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            in_url.push(char::from(byte));
+        } else {
+            in_url += &format!("%{byte:02X}");
+        }
+    }
+    let in_json = unquoted(Value::from(text).to_string());
+    let in_traces = [text, &in_json].map(|text| unquoted(format!("{text:?}")));
+    [text.to_owned(), in_json, in_url.replace("%20", "+"), in_url].into_iter().chain(in_traces).collect()
+}
+
+/// A password from a URL as a client sends it, if it has escapes such as `%40`.
+fn percent_decoded(text: &str) -> Option<String> {
+    let (start, rest) = text.split_once('%')?;
+    let mut bytes = start.as_bytes().to_vec();
+    for part in rest.split('%') {
+        let (digits, rest) = part.split_at_checked(2)?;
+        bytes.push(u8::from_str_radix(digits, 16).ok()?);
+        bytes.extend(rest.bytes());
+    }
+    String::from_utf8(bytes).ok()
+}
+
+impl Mask {
+    /// How many bytes it covers if it is at this position.
+    fn length_at(&self, bytes: &[u8], at: usize) -> Option<usize> {
+        let own = self.text.as_bytes();
+        let length = own.iter().zip(&bytes[at..]).take_while(|(own, other)| own == other).count();
+        let rest = &bytes[at + length..];
+        if length == own.len() {
+            let is_in_word = |byte: Option<&u8>| byte.is_some_and(|&it| it.is_ascii_alphanumeric() || it == b'_');
+            // In a trace, `\n` or `\0` may come before a word.
+            let follows_escape = at >= 2 && bytes[at - 2] == b'\\';
+            let joins_previous = is_in_word(own.first()) && is_in_word(bytes[..at].last()) && !follows_escape;
+            let joins_next = is_in_word(own.last()) && is_in_word(rest.first());
+            return (!self.is_word || !(joins_previous || joins_next)).then_some(length);
+        }
+        let is_clipped = length >= SHORTEST_CLIPPED && ["…", "\"…"].iter().any(|it| rest.starts_with(it.as_bytes()));
+        let is_cut = length >= SHORTEST_START && (rest.trim_ascii_start().is_empty() || rest.starts_with(b"..."));
+        (!self.is_word && (is_clipped || is_cut)).then_some(length)
+    }
+}
+
+impl Masks {
+    /// Adds a secret. A value such as `postgres` is masked only where it is evidently a password.
+    pub(super) fn add(&mut self, name: &str, value: &str, is_common: bool) {
+        const LONGEST_WORD: usize = 15;
+        let placeholder = placeholder(name);
+        // Masking a text again changes nothing, even if the name of a secret contains a value.
+        self.insert(Mask {
+            text: placeholder.clone(),
+            replacement: placeholder.clone(),
+            is_word: true,
+            is_distinctive: false,
+        });
+        for part in sensitive_parts(name, value) {
+            if is_common || !is_distinctive(part) {
+                for (before, after) in [(":", "@"), ("password=", ""), (&format!("{name}="), "")] {
+                    let replacement = format!("{before}{placeholder}{after}");
+                    self.insert(Mask {
+                        text: format!("{before}{part}{after}"),
+                        replacement,
+                        is_word: true,
+                        is_distinctive: false,
+                    });
+                }
+                continue;
+            }
+            let is_word = part.len() <= LONGEST_WORD && part.chars().all(|char| char.is_ascii_lowercase());
+            for text in spellings(part).into_iter().chain(percent_decoded(part).filter(|it| is_distinctive(it))) {
+                self.insert(Mask { text, replacement: placeholder.clone(), is_word, is_distinctive: true });
+            }
+        }
+    }
+
+    fn insert(&mut self, mask: Mask) {
+        if let Some(first) = mask.text.bytes().next() {
+            self.0.entry(first).or_default().push(mask);
+        }
+    }
+
+    pub(super) fn has_distinctive(&self, bytes: &[u8]) -> bool {
+        bytes.iter().enumerate().any(|(at, byte)| {
+            let mut candidates = self.0.get(byte).into_iter().flatten();
+            candidates.any(|mask| mask.is_distinctive && mask.length_at(bytes, at) == Some(mask.text.len()))
+        })
+    }
+
+    /// Where several secrets begin at one position, the longest counts.
+    pub(super) fn apply<'a>(&self, bytes: &'a [u8]) -> Cow<'a, [u8]> {
+        let mut output = Vec::new();
+        let (mut copied, mut at) = (0, 0);
+        while at < bytes.len() {
+            let candidates = self.0.get(&bytes[at]).into_iter().flatten();
+            let matches = candidates.filter_map(|mask| Some((mask.length_at(bytes, at)?, mask)));
+            let Some((length, mask)) = matches.max_by_key(|(length, _)| *length) else {
+                at += 1;
+                continue;
+            };
+            output.extend(&bytes[copied..at]);
+            output.extend(mask.replacement.bytes());
+            at += length;
+            copied = at;
+        }
+        if copied == 0 {
+            return Cow::Borrowed(bytes);
+        }
+        output.extend(&bytes[copied..]);
+        Cow::Owned(output)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn masked(value: &str, text: &str) -> String {
+        let mut masks = Masks::default();
+        masks.add("X", value, false);
+        String::from_utf8_lossy(&masks.apply(text.as_bytes())).replace("[secret:X]", "*")
+    }
+
+    #[test]
+    fn a_secret_is_masked_when_it_is_escaped_or_cut() {
+        assert_eq!(masked("a\"b/c+1", r#"a"b/c+1 a\"b/c+1 a%22b%2Fc%2B1"#), "* * *");
+        assert_eq!(masked("0123456789abcdef", "01234… 01234 0123456789ab"), "*… 01234 *");
+        assert_eq!(masked("pg://u:p%40ss-1@db", "pg://u:p%40ss-1@db AUTH p@ss-1"), "pg://u:*@db AUTH *");
+        assert_eq!(masked("-----BEGIN KEY-----\n0123456789abcdef\n", "a 0123456789abcdef b"), "a * b");
+    }
+
+    #[test]
+    fn a_word_stays_in_names() {
+        assert_eq!(masked("postgres", "postgres://postgres:postgres@postgres"), "postgres://postgres:*@postgres");
+        assert_eq!(masked("inventory", r"test_inventory inventory\ninventory"), r"test_inventory *\n*");
+    }
+}

@@ -1,0 +1,140 @@
+//! Recognises secrets by the names of variables, and credentials in URLs and options.
+
+/// A name is that of a secret if one of its words ends with one of these, as in `PGPASSWORD`.
+const ENDINGS: [&str; 9] = ["CREDENTIAL", "KEY", "PASS", "PASSPHRASE", "PASSWD", "PASSWORD", "PWD", "SECRET", "TOKEN"];
+/// The same for whole words.
+const WORDS: [&str; 10] = ["AUTH", "AUTHORIZATION", "COOKIE", "CREDS", "JWT", "PAT", "PEPPER", "PW", "SALT", "WEBHOOK"];
+/// Words that have such an ending by accident.
+const LOOKALIKES: [&str; 7] = ["BYPASS", "COMPASS", "HOTKEY", "MISSKEY", "MONKEY", "OLDPWD", "VALKEY"];
+/// The last words of names that only say something about a secret, as in `PASSWORD_FILE`.
+#[rustfmt::skip]
+const PLAIN_ENDS: [&str; 27] = [
+    "ADDR", "ADDRESS", "ALGORITHM", "COUNT", "DIR", "DOMAIN", "ENABLED", "ENDPOINT", "FILE", "HOST", "IMAGE", "LENGTH",
+    "METHOD", "MODE", "NAME", "PATH", "PORT", "PREFIX", "SIZE", "TAG", "TIMEOUT", "TTL", "TYPE", "URL", "USER",
+    "USERNAME", "VERSION",
+];
+/// Long words that are popular as passwords of test setups, or that occur in the output of most programs.
+#[rustfmt::skip]
+const COMMON_WORDS: [&str; 12] = [
+    "application", "assertion", "assertionerror", "connection", "development", "elasticsearch", "exception",
+    "integration", "localhost", "postgresql", "production", "traceback",
+];
+
+/// Whether a variable is evidently no secret, such as `AUTH_HOST`.
+#[must_use]
+pub fn is_plain_name(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    let last = name.rsplit(|char: char| !char.is_ascii_alphabetic()).next().unwrap_or_default();
+    name == "PWD" || name == "HOME" || (PLAIN_ENDS.contains(&last) && !name.ends_with("WEBHOOK_URL"))
+}
+
+/// Whether a variable has the name of a secret, such as `API_KEY`, but not `VALKEY_VERSION`.
+#[must_use]
+pub fn is_secret_name(name: &str) -> bool {
+    let is_secret = |word: &str| {
+        let singular = word.strip_suffix('S').unwrap_or(word);
+        let has_ending = ENDINGS.iter().any(|ending| word.ends_with(ending) || singular.ends_with(ending));
+        WORDS.contains(&word) || (has_ending && !LOOKALIKES.contains(&word))
+    };
+    !is_plain_name(name) && name.to_ascii_uppercase().split(|char: char| !char.is_ascii_alphabetic()).any(is_secret)
+}
+
+/// Whether a value only turns something on or off, as in `USE_AUTH=true`.
+#[must_use]
+pub fn is_flag(value: &str) -> bool {
+    ["", "0", "1", "true", "false", "yes", "no", "on", "off"].iter().any(|flag| value.eq_ignore_ascii_case(flag))
+}
+
+/// Whether a text is unlikely to occur in the output of a program by chance.
+#[must_use]
+pub fn is_distinctive(text: &str) -> bool {
+    if text.chars().all(|char| char.is_ascii_alphabetic()) || text.chars().all(|char| char.is_ascii_digit()) {
+        return text.len() >= 9 && !COMMON_WORDS.contains(&text.to_ascii_lowercase().as_str());
+    }
+    text.len() >= 6
+}
+
+/// The password in `scheme://user:password@host` or in Go's `user:password@tcp(host)`, or a token in place of the user.
+fn password_in(word: &str) -> Option<&str> {
+    const SHORTEST_TOKEN: usize = 20;
+    let account = match word.split_once("://") {
+        Some((_, rest)) => rest.rsplit_once('@')?.0,
+        None => word.rsplit_once("@tcp(")?.0,
+    };
+    match account.split_once(':') {
+        Some((user, password)) => {
+            let is_port = password.split_once('/').is_some_and(|(port, _)| port.parse::<u16>().is_ok());
+            (!user.contains('/') && !is_port).then_some(password)
+        }
+        None => (account.len() >= SHORTEST_TOKEN && !account.contains('/')).then_some(account),
+    }
+}
+
+/// The credentials in a text: those of URLs, and the values of parameters such as `password=x` or `--token x`.
+#[must_use]
+pub fn credentials_in(text: &str) -> Vec<&str> {
+    let mut found = Vec::new();
+    let mut previous = "";
+    for word in text.split([' ', '\t', '\n', '"', '\'']).filter(|word| !word.is_empty()) {
+        if word.matches("://").count() > 1 {
+            found.extend(word.split([',', ';']).filter_map(password_in));
+        } else {
+            found.extend(password_in(word));
+        }
+        for (name, value) in word.split(['?', '&', ';']).filter_map(|parameter| parameter.split_once('=')) {
+            if is_secret_name(name) {
+                found.push(value);
+            }
+        }
+        let follows_option = previous.starts_with("--") && !previous.contains('=') && is_secret_name(previous);
+        if (follows_option || previous == "Bearer") && !word.starts_with('-') {
+            found.push(word);
+        }
+        previous = word;
+    }
+    found.retain(|credential| !credential.is_empty());
+    found
+}
+
+/// The parts of a secret that output must not show. Of a connection string, these are only its credentials, so that
+/// the names of hosts stay. Logs are read line by line, so the long lines of a key count by themselves.
+#[must_use]
+pub fn sensitive_parts<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
+    const SHORTEST_LINE: usize = 16;
+    let value = value.trim();
+    let mut parts = credentials_in(value);
+    if parts.is_empty() || (is_secret_name(name) && !value.contains("://")) {
+        parts.push(value);
+    }
+    if value.contains('\n') {
+        let lines = value.lines().map(str::trim);
+        parts.extend(lines.filter(|line| line.len() >= SHORTEST_LINE && !line.starts_with("-----")));
+    }
+    parts.retain(|part| !part.is_empty());
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_count_by_their_words() {
+        for name in ["PGPASSWORD", "api_key", "SECRET_KEY_BASE", "DB_PASS2", "apiToken", "SLACK_WEBHOOK_URL"] {
+            assert!(is_secret_name(name), "{name}");
+        }
+        for name in ["VALKEY_VERSION", "VALKEY", "KEYCLOAK_REALM", "AUTHOR", "PASSWORD_FILE", "AUTH_URL", "PWD"] {
+            assert!(!is_secret_name(name), "{name}");
+        }
+    }
+
+    #[test]
+    fn credentials_are_found_in_connection_strings() {
+        for text in ["pg://u:p@w@db/x", "redis://:p@w@c", "u:p@w@tcp(db)/x", "Host=a;Password=p@w", "x --token p@w"] {
+            assert_eq!(credentials_in(text), ["p@w"], "{text}");
+        }
+        for text in ["pg://app@db/x", "http://a:80/@scope", "db:1@sha256:00", "mailto:a@b", "x --auth --port 1"] {
+            assert!(credentials_in(text).is_empty(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The settings that say where the scenario of a Compose project and its secrets come from.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use seedstorm_base::time::Span;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+/// A secret, without its value.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Secret {
+    /// Where its value comes from.
+    pub from: SecretSource,
+    /// The variable that has its value. Default: the name of the secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variable: Option<String>,
+    /// A short checksum of its value. A secret without one is only masked, and may be missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checksum: Option<String>,
+    /// Whether the value is masked only where it is evidently a password.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub common: bool,
+}
+
+/// Where the value of a secret comes from. Paths are relative to the project.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum SecretSource {
+    /// The environment of seedstorm.
+    Environment,
+    /// The `.env` file of a project, over which the environment takes precedence.
+    DotEnv(String),
+    /// The `env_file` of a service.
+    EnvFile(String),
+    /// An `env_file` with `format: raw`.
+    RawEnvFile(String),
+    /// The whole content of a file.
+    File(String),
+}
+
+impl SecretSource {
+    /// The path of its file, if it has one.
+    #[must_use]
+    pub fn path(&self) -> Option<&str> {
+        match self {
+            Self::Environment => None,
+            Self::DotEnv(path) | Self::EnvFile(path) | Self::RawEnvFile(path) | Self::File(path) => Some(path),
+        }
+    }
+}
+
+impl fmt::Display for SecretSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.path() {
+            Some(path) => write!(f, "the file {path}"),
+            None => f.write_str("the environment"),
+        }
+    }
+}
+
+/// What it takes to read a Compose project again, besides `project` and `project_file`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct ComposeOrigin {
+    /// The scenario that names the Compose files, relative to the project.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<String>,
+    /// The services that `--only` has selected.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<String>,
+    /// The names of the variables that the files have taken from the environment.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub variables: Vec<String>,
+}
+
+/// The parts of a shrunk scenario that apply after the trial run of its project.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct AfterTrial {
+    /// The length of the boot that the times of the scenario assume.
+    pub boot: Span,
+    /// The settings of the network that differ from those of the project.
+    pub network: Map<String, Value>,
+    /// The same for disks.
+    pub disk: Map<String, Value>,
+    /// The same for nodes.
+    pub node: Map<String, Value>,
+    /// The services that need fewer replicas than the project has.
+    pub replicas: BTreeMap<String, u32>,
+}

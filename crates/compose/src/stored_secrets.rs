@@ -1,0 +1,117 @@
+//! Reads the secrets of a stored scenario again, from where they came from.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use seedstorm_application::secrets::{self, Declarations};
+use seedstorm_application::settings::{Secret, SecretSource};
+use serde_json::Value;
+
+use crate::dotenv::EnvFile;
+use crate::paths;
+use crate::place::{Error, Place};
+use crate::report::Report;
+use crate::secrets::read_secret_file;
+use crate::tree::Variables;
+use crate::variables::Lookup;
+
+/// The content of an environment file.
+struct Parsed {
+    variables: Variables,
+    /// Each is about a variable that refers to an unset one.
+    warnings: Vec<Error>,
+}
+
+fn parse(path: &Path, is_raw: bool, outer: Lookup<'_>) -> Parsed {
+    let (report, mut variables) = (Report::default(), Variables::new());
+    if path.is_file()
+        && let Ok(text) = paths::read(path, &report)
+    {
+        // A user may have appended to a file that an archive has filled with zeros.
+        let text = text.trim_start_matches('\0');
+        EnvFile { file: &path.display().to_string(), outer, is_raw, report: &report }.parse(text, &mut variables);
+    }
+    Parsed { variables, warnings: report.warnings.take() }
+}
+
+/// Whether a file in the format of `.env` defines a secret.
+#[must_use]
+pub fn defines_secret(path: &Path) -> bool {
+    parse(path, true, &|_| None).variables.iter().any(|(name, value)| {
+        (secrets::is_secret_name(name) && !value.trim().is_empty()) || !secrets::credentials_in(value).is_empty()
+    })
+}
+
+struct Reader<'a> {
+    scenario: &'a Value,
+    directory: &'a Path,
+    environment: &'a Variables,
+    /// The variables of the project's `.env`.
+    defaults: Variables,
+    files: BTreeMap<SecretSource, Parsed>,
+}
+
+impl Reader<'_> {
+    /// A variable that an environment file refers to. An `env_file` can also use those of its service.
+    fn outer(&self, name: &str, source: &SecretSource) -> Option<String> {
+        if let Some(value) = self.environment.get(name).or(self.defaults.get(name)) {
+            return Some(value.clone());
+        }
+        let layers = self.scenario["params_of"].as_object().filter(|_| matches!(source, SecretSource::EnvFile(_)))?;
+        let own: BTreeSet<&str> = layers.values().filter_map(|layer| layer["env"][name].as_str()).collect();
+        own.first().filter(|value| own.len() == 1 && !secrets::has_placeholder(value)).map(|&value| value.to_owned())
+    }
+
+    /// Returns the value of a secret, or what to do about its absence.
+    fn read(&mut self, variable: &str, Secret { from, checksum, .. }: &Secret) -> Result<String, String> {
+        let is_set = |value: &&String| !value.is_empty();
+        let inherited = self.environment.get(variable).filter(is_set).cloned();
+        let Some(path) = from.path().map(|path| paths::on_host(self.directory, path)) else {
+            let value = inherited.or(self.defaults.get(variable).filter(is_set).cloned());
+            return value.ok_or_else(|| "set it there or in .env".to_owned());
+        };
+        match (from, &inherited) {
+            (SecretSource::File(_), _) => return read_secret_file(&path).ok_or(format!("create {}", path.display())),
+            (SecretSource::DotEnv(_), Some(value)) => return Ok(value.clone()),
+            _ => {}
+        }
+        if !self.files.contains_key(from) {
+            let parsed = parse(&path, matches!(from, SecretSource::RawEnvFile(_)), &|name| self.outer(name, from));
+            self.files.insert(from.clone(), parsed);
+        }
+        let Parsed { variables, warnings } = &self.files[from];
+        let warning = warnings.iter().find(|warning| warning.key == variable);
+        match (variables.get(variable).filter(is_set), warning) {
+            (Some(value), _) if warning.is_none() || *checksum == Some(secrets::checksum(value)) => Ok(value.clone()),
+            (_, Some(warning)) => inherited.ok_or_else(|| format!("there, {}; set that variable", warning.message)),
+            (_, None) => inherited.ok_or_else(|| format!("set it in {} or in the environment", path.display())),
+        }
+    }
+}
+
+/// Reads the secrets that a stored scenario declares, and provides them to this process. Returns an error, without a
+/// position, for each missing one that a run needs.
+#[must_use]
+pub fn read_secrets(scenario: &Value, declared: &Declarations, environment: &BTreeMap<String, String>) -> Vec<Error> {
+    let project = scenario["params"]["project"].as_str().unwrap_or(".");
+    let directory = Path::new(project);
+    let defaults = parse(&directory.join(".env"), false, &|name| environment.get(name).cloned()).variables;
+    let mut reader = Reader { scenario, directory, environment, defaults, files: BTreeMap::new() };
+    let needed = secrets::needed_by(scenario);
+    let (mut values, mut errors) = (BTreeMap::new(), Vec::new());
+    for (name, secret) in declared {
+        let variable = secret.variable.as_ref().unwrap_or(name);
+        let is_mounted = matches!(secret.from, SecretSource::File(_)) && secret.checksum.is_some();
+        match reader.read(variable, secret) {
+            Ok(value) => _ = values.insert(name.clone(), value),
+            Err(remedy) if is_mounted || needed.contains(name) => errors.push(Error {
+                place: Place::default(),
+                key: format!("params.secrets.{name}"),
+                message: format!("the secret {variable} is missing; it came from {}; {remedy}", secret.from),
+            }),
+            Err(_) => {}
+        }
+    }
+    secrets::provide(project, declared, values);
+    errors
+}
