@@ -34,7 +34,6 @@ use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
 use crate::event::{Event, Order, ProgramEnd};
-use crate::settings::Driver;
 use crate::spec::{Application, Role, StartUp};
 use agenda::Agenda;
 use assertions::Reports;
@@ -115,7 +114,6 @@ pub struct Lifecycle {
     tests: TestRuns,
     reports: Reports,
     stage: Stage,
-    boot_ends: Time,
     services_ready: Option<Time>,
     faults: FaultControl,
     traffic: TrafficRecorder,
@@ -130,7 +128,7 @@ impl Lifecycle {
     #[must_use]
     pub fn new(application: Rc<Application>, plan: &FaultPlan, purpose: Purpose) -> Self {
         Self {
-            agenda: Agenda::new(purpose),
+            agenda: Agenda::new(purpose, plan.start()),
             services: Services::new(Rc::clone(&application)),
             tests: TestRuns::new(&application, plan.seeds),
             reports: Reports::new(&application, plan.seeds.plan),
@@ -138,7 +136,6 @@ impl Lifecycle {
                 StartUp::Orchestrated => Stage::Starting,
                 StartUp::WithMachine => Stage::Done,
             },
-            boot_ends: plan.start(),
             services_ready: None,
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
             traffic: TrafficRecorder::default(),
@@ -341,7 +338,7 @@ impl Lifecycle {
             }
             Stage::Booted => {
                 self.agenda.report.ready.get_or_insert(now);
-                self.agenda.has_come(self.boot_ends + Span(1)).then_some(Stage::FirstOfTemplate)
+                self.agenda.has_come(self.agenda.boot_ends + Span(1)).then_some(Stage::FirstOfTemplate)
             }
             Stage::FirstOfTemplate => {
                 self.tests.run_first(true, &self.services, &mut self.agenda).then_some(Stage::Faults)
@@ -373,7 +370,7 @@ impl Lifecycle {
     fn has_watched_since(&mut self, since: Time) -> bool {
         let has_clients = self.application.services.iter().any(|service| service.role == Role::Clients);
         let is_checked = self.application.has_tests() || has_clients || self.reports.has_assertions();
-        let mut drivers = self.application.services.iter().filter(|it| it.settings.driver == Some(Driver::Finite));
+        let mut drivers = self.application.services.iter().filter(|it| it.settings.driver.is_some());
         let is_driven = drivers.any(|driver| !self.agenda.report.finished_drivers.contains_key(&driver.node));
         self.agenda.has_come(since + if is_checked && !is_driven { WATCHED_FOR_JOBS } else { WATCHED_FOR_TEST })
     }

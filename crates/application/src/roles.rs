@@ -6,6 +6,7 @@
 use seedstorm_kernel::scenario::Scenario;
 use serde_json::Value;
 
+use crate::settings::Driver;
 use crate::spec::{Application, PROTOCOL, Role, Service};
 use crate::stored::{self, StatedRole};
 
@@ -69,6 +70,9 @@ pub fn notes(stated: &Value, completed: &Scenario) -> Vec<String> {
             ));
         }
         let note = match (stated_role(service), service.role) {
+            _ if service.settings.driver == Some(Driver::Endless) => {
+                "is the driver of a test template, and runs do not wait for its exit; `driver: finite` makes them wait"
+            }
             (StatedRole::TestByName, Role::Test) => {
                 "is treated as a test because of its name; if it is none, give it the setting `test: false`"
             }

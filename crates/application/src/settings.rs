@@ -170,8 +170,8 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compose_healthcheck: Option<DockerHealthcheck>,
     /// The TCP ports on which the program must listen before faults and tests begin. The default is the ports that it
-    /// opens in the trial run. Another open port stands in for a missing one, because some programs choose their ports
-    /// at random. With `[]`, faults can strike while the program initialises.
+    /// opens in the trial run. Ports from 32768 on stand in for each other, because the kernel may have chosen
+    /// them. With `[]`, faults can strike while the program initialises.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait_for_ports: Option<Vec<u16>>,
     /// Makes the program the driver of a test template, which may exit with code 0 and is affected by faults only

@@ -86,9 +86,13 @@ fn fault_period(
         return by_length;
     }
     let level = application.shared_settings().fault_level.unwrap_or(FaultLevel::None);
-    let has_faults = level != FaultLevel::None || scenario.faults.kinds().next().is_some();
+    let states_faults = scenario.faults.kinds().next().is_some();
+    let has_faults = level != FaultLevel::None || states_faults;
     let slow = has_faults.then(|| on_slow_network(runner, scenario, discovery)).flatten();
     let mut period = FaultPeriod::of_test(application, discovery, slow.as_ref().unwrap_or(discovery));
+    if states_faults {
+        period.keep_rates();
+    }
     if level == FaultLevel::Severe {
         period.make_room_for_outages();
     }

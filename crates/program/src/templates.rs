@@ -111,9 +111,8 @@ pub(crate) fn add_templates(scenario: &mut Scenario, application: &mut Applicati
             stored::edit_group(scenario, &service.group, |settings| settings.tests = all)?;
         }
     }
-    // Without a driver among the commands, the `first_` command releases the main process of its container. Runs that
-    // choose another template cannot wait for that process.
-    let driver = if templates.len() == 1 { Driver::Finite } else { Driver::Endless };
+    // Without a driver among the commands, the `first_` command releases the main process of its container. The trial
+    // run shows whether that process exits.
     let states_driver = application.services.iter().any(|service| service.settings.driver.is_some());
     for (name, Template { path, starters, .. }) in templates.iter().filter(|(_, it)| !it.has_driver && !states_driver) {
         if starters.is_empty() {
@@ -121,7 +120,7 @@ pub(crate) fn add_templates(scenario: &mut Scenario, application: &mut Applicati
             return Err(ScenarioError::new(path, message));
         }
         for group in starters {
-            stored::edit_group(scenario, group, |settings| settings.driver = Some(driver))?;
+            stored::edit_group(scenario, group, |settings| settings.driver = Some(Driver::Endless))?;
         }
     }
     if !templates.is_empty() {

@@ -94,7 +94,9 @@ impl Branch {
         let (mut scenario, window) = (with_explicit_plan(&drawn, &plan), [plan.start(), Time::ZERO + drawn.run_for]);
         // A branch that stops its faults early has as long to recover as a seed.
         scenario.settle.get_or_insert(recovery_bound(drawn.run_for));
-        let (length, policy) = (window[1].since(window[0]), shared_policy(&scenario.workload)?.0);
+        // Faults that follow the test end long before `run_for`, unless they block it.
+        let last = faults.iter().filter(|entry| entry.follows_test()).filter_map(|entry| entry.at).max();
+        let (length, policy) = (last.unwrap_or(window[1]).since(window[0]), shared_policy(&scenario.workload)?.0);
         let step = Span(policy.every.map_or(0, |every| every.0).clamp(length.0 / 200, length.0 / 20).max(1));
         let layout = scenario.nodes.layout(runner.groups())?;
         let reseeds = plan.reseeds;

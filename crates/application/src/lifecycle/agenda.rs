@@ -15,6 +15,7 @@ use crate::event::{CommandId, Order, Task};
 pub(super) struct Agenda {
     purpose: Purpose,
     pub(super) now: Time,
+    pub(super) boot_ends: Time,
     /// When the faults have stopped.
     pub(super) healed: Option<Time>,
     pub(super) due: Option<Time>,
@@ -29,8 +30,8 @@ pub(super) struct Agenda {
 }
 
 impl Agenda {
-    pub(super) fn new(purpose: Purpose) -> Self {
-        Self { purpose, ..Self::default() }
+    pub(super) fn new(purpose: Purpose, boot_ends: Time) -> Self {
+        Self { purpose, boot_ends, ..Self::default() }
     }
 
     pub(super) fn is_trial(&self) -> bool {

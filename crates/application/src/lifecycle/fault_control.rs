@@ -16,7 +16,6 @@ const NOTABLE_CUT: Span = Span::secs(2);
 pub(super) struct FaultControl {
     pub(super) clock: TestClock,
     quiet_after: Option<QuietAfter>,
-    boot_ends: Time,
     is_over: bool,
     /// Until when a test has asked for no faults.
     stopped_until: Time,
@@ -37,7 +36,6 @@ impl FaultControl {
         Self {
             clock: TestClock::new(quiet_after, boot_ends),
             quiet_after,
-            boot_ends,
             is_over: false,
             stopped_until: Time::ZERO,
             pauses: BTreeMap::new(),
@@ -67,7 +65,7 @@ impl FaultControl {
     /// Ends the fault period if it is time for that.
     pub(super) fn work(&mut self, agenda: &mut Agenda) {
         if let Some(quiet) = self.quiet_after.filter(|_| !self.is_over && agenda.healed.is_none())
-            && let Some(at) = self.clock.reaches(self.boot_ends + quiet.time, agenda.now)
+            && let Some(at) = self.clock.reaches(agenda.boot_ends + quiet.time, agenda.now)
             && agenda.has_come(at)
         {
             self.is_over = true;

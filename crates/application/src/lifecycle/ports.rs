@@ -12,6 +12,9 @@ use crate::spec::{Application, Service};
 /// How long a service may take to open its ports.
 const OPENS_WITHIN: Span = Span::secs(300);
 
+/// The kernel chooses ports from this number on, so they may differ from boot to boot.
+const FIRST_EPHEMERAL: u16 = 32_768;
+
 /// The ports on which other machines can reach one service.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OpenPorts {
@@ -57,9 +60,14 @@ impl Ports {
     pub(super) fn are_open(&mut self, service: &Service, started: Time, agenda: &mut Agenda) -> bool {
         let awaited = service.settings.wait_for_ports.as_deref().unwrap_or_default();
         let ports = self.0.entry(service.node).or_default();
-        let Some(&missing) = awaited.iter().find(|port| !ports.open.contains_key(port)) else { return true };
-        // A port that a program chooses at random differs from boot to boot.
-        if ports.open.len() >= awaited.len() || ports.overdue.is_some() {
+        let ephemeral = awaited.iter().filter(|&&port| port >= FIRST_EPHEMERAL).count();
+        let has_ephemeral = ports.open.range(FIRST_EPHEMERAL..).count() >= ephemeral;
+        let is_open = |port: u16| ports.open.contains_key(&port) || port >= FIRST_EPHEMERAL && has_ephemeral;
+        let Some(&missing) = awaited.iter().find(|&&port| !is_open(port)) else { return true };
+        // Some ports are open only on a leader, and another boot may elect another service than the trial run.
+        let is_partly_open = awaited.iter().any(|&port| is_open(port)) && !agenda.is_trial();
+        if ports.overdue.is_some() || is_partly_open && agenda.has_come(agenda.boot_ends + Span(agenda.boot_ends.0 / 4))
+        {
             return true;
         }
         if agenda.has_come(started + OPENS_WITHIN) {
@@ -67,6 +75,13 @@ impl Ports {
             request_output(service.node, agenda);
         }
         false
+    }
+
+    /// Whether a service listens again after the faults, or has had a minute for that.
+    pub(super) fn have_reopened(&self, service: &Service, since: Time, agenda: &mut Agenda) -> bool {
+        let is_awaited = service.settings.wait_for_ports.as_ref().is_some_and(|ports| !ports.is_empty());
+        let listens = self.0.get(&service.node).is_some_and(|ports| !ports.open.is_empty());
+        !is_awaited || listens || agenda.has_come(since + Span::secs(60))
     }
 
     pub(super) fn on_output(&mut self, node: NodeId, last_output: impl FnOnce() -> Option<String>) {

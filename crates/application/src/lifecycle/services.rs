@@ -163,6 +163,9 @@ impl Progress {
                 (Symptom::Unhealthy, check.within)
             }
             _ if self.is_driving(service, agenda) => (Symptom::Unfinished, JOB_WITHIN),
+            Some(check) if check.start_interval.is_some() && !self.was_healthy => {
+                (Symptom::Unstable, STABLE_WITHIN + check.interval)
+            }
             _ => (Symptom::Unstable, STABLE_WITHIN),
         };
         if !agenda.has_come(since + within) {
@@ -280,6 +283,7 @@ impl Services {
             let works = progress.is_ready(service, GRACE, agenda)
                 && progress.is_stable(agenda)
                 && !progress.is_driving(service, agenda);
+            have_recovered &= !progress.is_running() || self.ports.have_reopened(service, self.healed, agenda);
             if !works && let Some(start) = progress.first_start {
                 have_recovered = false;
                 progress.check_deadline(service, since.max(start), agenda);

@@ -22,6 +22,8 @@ pub struct TrafficReport {
     pub(crate) first_connection: Option<Time>,
     /// When a test has first sent a request that is known to change state.
     pub(crate) first_write: Option<Time>,
+    /// Whether any request of a test was decoded.
+    pub(crate) is_decoded: bool,
     /// How many segments with data the tests have sent.
     pub(crate) sent_by_tests: u64,
     /// How often the tests have waited for an answer.
@@ -110,7 +112,9 @@ impl TrafficRecorder {
         }
         *last = Some(number);
         let side = if packet.is_from_server { Side::Server } else { Side::Client };
-        connection.decoder.push(side, bytes).iter().any(|message| match message {
+        let messages = connection.decoder.push(side, bytes);
+        self.report.is_decoded |= !messages.is_empty();
+        messages.iter().any(|message| match message {
             Message::Request(request) => request.operations.iter().any(Operation::changes_state),
             Message::Response(_) => false,
         })

@@ -91,7 +91,7 @@ impl LoopLimits {
 pub(super) struct Discovery {
     /// The groups whose role the scenario does not state, or only guesses from their name.
     roles: BTreeMap<String, Role>,
-    drivers: BTreeMap<String, Driver>,
+    drivers: BTreeMap<String, Option<Driver>>,
     readiness: Readiness,
     pub(super) has_passed: bool,
     /// Whether two services have connected.
@@ -158,7 +158,7 @@ impl Discovery {
             })?;
         }
         for (group, &driver) in &self.drivers {
-            stored::edit_group(scenario, group, |settings| settings.driver = Some(driver))?;
+            stored::edit_group(scenario, group, |settings| settings.driver = driver)?;
         }
         self.readiness.apply(scenario)?;
         stored::edit(&mut scenario.params, |settings| settings.wait_for_setup = self.waits_for_setup)?;
@@ -175,9 +175,15 @@ impl Discovery {
         self.has_passed = outcome.violation.is_none();
         self.is_connected = application.services.len() > 1 && !outcome.unconnected;
         self.traffic = report.traffic;
-        for service in application.services.iter().filter(|service| service.settings.driver.is_some()) {
-            if self.has_passed && !report.finished_drivers.contains_key(&service.node) {
-                self.drivers.insert(service.group.clone(), Driver::Endless);
+        // A run that chooses another template would wait in vain for a driver that nothing releases.
+        let templates: BTreeSet<&String> = application.tests().filter_map(|test| test.template.as_ref()).collect();
+        for service in application.first_of_groups().filter(|it| it.settings.driver == Some(Driver::Endless)) {
+            let has_finished = report.finished_drivers.contains_key(&service.node);
+            if has_finished && templates.len() <= 1 {
+                self.drivers.insert(service.group.clone(), Some(Driver::Finite));
+            } else if !has_finished && driven_for.is_some() && !service.tests.is_empty() {
+                // Its command has only released the driver in another container.
+                self.drivers.insert(service.group.clone(), None);
             }
         }
     }
@@ -294,7 +300,7 @@ fn discover_from(
         {
             // The command that releases a driver may be in another container.
             if report.ready.is_some() && stated.services.iter().any(|other| other.settings.driver.is_some()) {
-                found.drivers.insert(service.group.clone(), Driver::Finite);
+                found.drivers.insert(service.group.clone(), Some(Driver::Endless));
             } else {
                 found.roles.insert(service.group.clone(), role_after_success(service, &application));
             }

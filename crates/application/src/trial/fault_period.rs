@@ -43,9 +43,11 @@ impl Milestones {
         let (first_connection, end) = (traffic.first_connection?.since(*faults_begin), discovery.test_time?);
         let first_write = traffic.first_write.map(|at| at.since(*faults_begin));
         // In `sleep 30; curl app/audit`, the services make their own load, and the request is the quiet end.
-        let only_checks = first_write.is_none()
-            && traffic.round_trips <= MOST_REQUESTS_OF_CHECK
-            && first_connection >= Span(end.0 / 10 * 9).max(Span::secs(1));
+        let comes_last = first_write.is_none() && first_connection >= Span(end.0 / 10 * 9).max(Span::secs(1));
+        let has_own_load = traffic.request_times.first() < traffic.first_connection.as_ref();
+        let is_short = traffic.round_trips <= MOST_REQUESTS_OF_CHECK;
+        let only_checks =
+            comes_last && if traffic.is_decoded { has_own_load || is_short } else { has_own_load && is_short };
         let start = first_write.unwrap_or(first_connection);
         (!only_checks && start < end).then(|| Self { first_connection, quiet: Span(start.0.midpoint(end.0)), end })
     }
@@ -125,6 +127,14 @@ impl FaultPeriod {
             scale: Scale { rates: drawn_for, ..by_length.scale },
             quiet_after: Some(quiet_after),
             traffic: Some(Traffic { drawn_for, busy: busy_periods(fast, test) }),
+        }
+    }
+
+    /// Draws faults for the whole period, even if the test is idle for much of it, so that stated rates hold.
+    pub(super) fn keep_rates(&mut self) {
+        if let (Some(quiet), Some(traffic)) = (self.quiet_after, &mut self.traffic) {
+            traffic.drawn_for = traffic.drawn_for.max(quiet.time);
+            self.scale.rates = traffic.drawn_for;
         }
     }
 

@@ -73,11 +73,15 @@ impl Readiness {
             }
             // Some ports are open only on the replica that leads.
             let replicas = application.services.iter().filter(|other| other.group == service.group);
-            let all = replicas.filter_map(|replica| report.ports.0.get(&replica.node));
-            let mut open = all.min_by_key(|ports| ports.open.len()).map(|ports| ports.open.clone()).unwrap_or_default();
+            let mut all = replicas.filter_map(|replica| report.ports.0.get(&replica.node));
+            let mut open = all.next().map(|ports| ports.open.clone()).unwrap_or_default();
+            for other in all {
+                open =
+                    open.into_iter().filter_map(|(port, at)| Some((port, at.max(*other.open.get(&port)?)))).collect();
+            }
             open.retain(|_, &mut at| at <= ready || self.repeats < MOST_REPEATS);
             let known = self.ports.entry(service.group.clone()).or_default();
-            if open.len() > known.len() {
+            if open.keys().any(|port| !known.contains(port)) {
                 is_any_late |= open.values().any(|&at| at > ready);
                 *known = open.into_keys().collect();
             }

@@ -61,8 +61,9 @@ fn without_random_names(route: &Route) -> Route {
 
 /// An entry that waits for the last anchor before the instant at which it began. `named` has the anchors to write.
 fn tied(entry: &FaultEntry, began: Time, [route, named]: [&Route; 2], start: Time) -> Option<FaultEntry> {
-    let anchor = entry.after.as_ref().map(|after| (Anchor::parse(&after.fact), after.nth));
-    let reached = entry.after.as_ref().map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
+    let awaited = entry.after.as_ref().filter(|_| !entry.follows_test());
+    let anchor = awaited.map(|after| (Anchor::parse(&after.fact), after.nth));
+    let reached = awaited.map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
     let own = match anchor {
         _ if entry.who.is_late_bound() => return None,
         None | Some((Ok(Some(Anchor::NewLine)), _)) => None,
@@ -74,7 +75,7 @@ fn tied(entry: &FaultEntry, began: Time, [route, named]: [&Route; 2], start: Tim
     let is_last = route.is_cut && before.len() == route.visits.len();
     let is_meant = |visit: &Visit| match &own {
         Some(own) => own.matches(route.anchor_of(visit)),
-        None => entry.after.is_some() || is_telling(visit, route),
+        None => awaited.is_some() || is_telling(visit, route),
     };
     let fits = |visit: &Visit| entry.watches(visit.node) && is_meant(visit);
     let index = before.iter().rposition(fits).filter(|_| !is_last)?;
@@ -183,7 +184,9 @@ impl Search<'_> {
     /// Gives a fixed instant to each tied fault that does not depend on its anchor. `stated` are the entries as they
     /// were before the search.
     pub(super) fn untie_faults(&mut self, stated: &[FaultEntry]) {
-        let was_timed = |entry: &&FaultEntry| stated.iter().any(|was| was.id == entry.id && was.after.is_none());
+        let was_timed = |entry: &&FaultEntry| {
+            stated.iter().any(|was| was.id == entry.id && (was.after.is_none() || was.follows_test()))
+        };
         let timeline = self.best.scenario.faults.timeline.clone();
         for tied in timeline.iter().filter(|entry| is_anchored(entry)).filter(was_timed) {
             let began = self.best.plan.timeline.iter().find(|entry| entry.id == tied.id).and_then(|entry| entry.at);

@@ -76,6 +76,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         if let Some(why) = self.orchestrator().and_then(|it| it.holds_faults_back(self.now)) {
             return self.no_effect(entry, why);
         }
+        // These entries have been moved closer together than they were drawn.
+        let planned = self.entry(entry);
+        if P::HAS_SOCKETS && planned.follows_test() && self.faults.is_sequence_active(planned.sequence(), self.now) {
+            return self.no_effect(entry, "the previous fault of its kind is still active");
+        }
         let late = match &self.entry(entry).who {
             Target::Role(role) => Some(self.node_with_role(role, |_| true).map(|(node, _)| node)),
             Target::Fact(fact) => Some(self.facts.counts.last(fact)),

@@ -148,6 +148,12 @@ impl Faults {
         all
     }
 
+    /// Whether an entry of this sequence has begun, and its length has not passed.
+    pub(super) fn is_sequence_active(&self, sequence: &str, now: Time) -> bool {
+        let mut active = self.active.iter().map(|&(place, _)| &self.resolved[place as usize]);
+        active.any(|it| it.sequence() == sequence && it.at.zip(it.lasts).is_some_and(|(at, lasts)| now < at + lasts))
+    }
+
     /// The links that active entries cut or clog. Flapping links count even while the fault is off.
     pub(super) fn active_cuts(&self) -> impl Iterator<Item = &Cut> {
         self.active.iter().flat_map(|&(place, _)| cuts_of(&self.resolved[place as usize].kind))
