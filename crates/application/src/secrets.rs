@@ -251,9 +251,24 @@ impl Secrets {
             && let Ok(mut value) = serde_json::from_slice::<Value>(line)
         {
             change_texts(&mut value, &|text| self.mask(text));
+            self.mask_keys(&mut value, false);
             return Cow::Owned(value.to_string().into_bytes());
         }
         masked
+    }
+
+    /// Masks the keys in the `details` of an assertion, which are data of the program.
+    fn mask_keys(&self, value: &mut Value, is_in_details: bool) {
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(|item| self.mask_keys(item, is_in_details)),
+            Value::Object(fields) => {
+                for (key, mut field) in std::mem::take(fields) {
+                    self.mask_keys(&mut field, is_in_details || key == "details");
+                    fields.insert(if is_in_details { self.mask(&key) } else { key }, field);
+                }
+            }
+            _ => {}
+        }
     }
 }
 

@@ -5,25 +5,8 @@ use std::collections::BTreeMap;
 use seedstorm_application::settings::{Dependency as Condition, DockerHealthcheck, RestartPolicy};
 
 use crate::field::Field;
-use crate::model::Dependency;
+use crate::model::{Dependency, Healthcheck};
 use crate::words;
-
-/// The key `healthcheck`.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Healthcheck {
-    /// The service has no health check, even if its image has one.
-    Disabled,
-    /// These fields replace those of the image. A shell command becomes `["/bin/sh", "-c", text]`.
-    Stated(DockerHealthcheck),
-}
-
-impl Healthcheck {
-    /// Whether the Compose file itself gives the service a command to check.
-    #[must_use]
-    pub fn has_command(&self) -> bool {
-        matches!(self, Self::Stated(check) if !check.command.is_empty())
-    }
-}
 
 /// Reads `command` or `entrypoint`.
 pub(crate) fn command(service: &Field, name: &str) -> Option<Vec<String>> {

@@ -7,14 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use seedstorm_application::settings::{
-    Dependency as Condition, NetworkMode, PublishedPort, PullPolicy, RestartPolicy, VolumesFrom,
+    Dependency as Condition, DockerHealthcheck, NetworkMode, PublishedPort, PullPolicy, RestartPolicy, VolumesFrom,
 };
 use seedstorm_base::time::Span;
 use serde_json::Value;
 
 use crate::build::Build;
 use crate::ignored::Ignored;
-use crate::lifecycle::Healthcheck;
 use crate::place::{Error, Places};
 
 /// What a project depends on besides its files.
@@ -192,4 +191,21 @@ pub(crate) enum Storage {
     Directory(String),
     /// Another file system, such as NFS.
     Other,
+}
+
+/// The key `healthcheck`.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Healthcheck {
+    /// The service has no health check, even if its image has one.
+    Disabled,
+    /// These fields replace those of the image. A shell command becomes `["/bin/sh", "-c", text]`.
+    Stated(DockerHealthcheck),
+}
+
+impl Healthcheck {
+    /// Whether the Compose file itself gives the service a command to check.
+    #[must_use]
+    pub fn has_command(&self) -> bool {
+        matches!(self, Self::Stated(check) if !check.command.is_empty())
+    }
 }

@@ -6,8 +6,7 @@ use seedstorm_application::roles::has_name_of_test;
 use seedstorm_application::settings::Dependency as Condition;
 use seedstorm_base::suggest::unknown_name;
 
-use crate::lifecycle::Healthcheck;
-use crate::model::{Project, Service};
+use crate::model::{Healthcheck, Project, Service};
 use crate::place::Error;
 use crate::settings::{AllOverrides, Overrides};
 

@@ -15,6 +15,9 @@ use crate::secrets::read_secret_file;
 use crate::tree::Variables;
 use crate::variables::Lookup;
 
+/// How often the secrets are read at most. One can refer to another that is read after it.
+const MOST_PASSES: usize = 4;
+
 /// The content of an environment file.
 struct Parsed {
     variables: Variables,
@@ -49,6 +52,8 @@ struct Reader<'a> {
     /// The variables of the project's `.env`.
     defaults: Variables,
     files: BTreeMap<SecretSource, Parsed>,
+    /// The secrets that earlier passes have found.
+    known: BTreeMap<String, String>,
 }
 
 impl Reader<'_> {
@@ -59,7 +64,25 @@ impl Reader<'_> {
         }
         let layers = self.scenario["params_of"].as_object().filter(|_| matches!(source, SecretSource::EnvFile(_)))?;
         let own: BTreeSet<&str> = layers.values().filter_map(|layer| layer["env"][name].as_str()).collect();
-        own.first().filter(|value| own.len() == 1 && !secrets::has_placeholder(value)).map(|&value| value.to_owned())
+        let stored = own.first().filter(|_| own.len() == 1)?;
+        let value = secrets::replace_placeholders(stored, &mut |secret| self.known.get(secret).cloned());
+        (!secrets::has_placeholder(&value)).then_some(value)
+    }
+
+    /// Reads the secrets that are not known yet. Returns whether it has found any.
+    fn read_further(&mut self, declared: &Declarations) -> bool {
+        let mut found = Vec::new();
+        for (name, secret) in declared {
+            if !self.known.contains_key(name)
+                && let Ok(value) = self.read(secret.variable.as_ref().unwrap_or(name), secret)
+            {
+                found.push((name.clone(), value));
+            }
+        }
+        let has_found = !found.is_empty();
+        self.known.extend(found);
+        self.files.clear();
+        has_found
     }
 
     /// Returns the value of a secret, or what to do about its absence.
@@ -96,13 +119,20 @@ pub fn read_secrets(scenario: &Value, declared: &Declarations, environment: &BTr
     let project = scenario["params"]["project"].as_str().unwrap_or(".");
     let directory = Path::new(project);
     let defaults = parse(&directory.join(".env"), false, &|name| environment.get(name).cloned()).variables;
-    let mut reader = Reader { scenario, directory, environment, defaults, files: BTreeMap::new() };
+    let (files, known) = (BTreeMap::new(), BTreeMap::new());
+    let mut reader = Reader { scenario, directory, environment, defaults, files, known };
+    for _ in 1..MOST_PASSES {
+        if !reader.read_further(declared) {
+            break;
+        }
+    }
     let needed = secrets::needed_by(scenario);
     let (mut values, mut errors) = (BTreeMap::new(), Vec::new());
     for (name, secret) in declared {
         let variable = secret.variable.as_ref().unwrap_or(name);
         let is_mounted = matches!(secret.from, SecretSource::File(_)) && secret.checksum.is_some();
-        match reader.read(variable, secret) {
+        let known = reader.known.get(name).cloned();
+        match known.map_or_else(|| reader.read(variable, secret), Ok) {
             Ok(value) => _ = values.insert(name.clone(), value),
             Err(remedy) if is_mounted || needed.contains(name) => errors.push(Error {
                 place: Place::default(),

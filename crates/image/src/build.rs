@@ -172,7 +172,7 @@ impl Build {
             // Other users can read a command line, so a value that the builder finds in its environment is left out.
             match value {
                 Some(value) if env::var(name).as_ref() != Ok(value) => {
-                    call.add("build-arg", [format!("{name}={value}")])
+                    call.add("build-arg", [format!("{name}={value}")]);
                 }
                 _ => call.add("build-arg", [name]),
             }

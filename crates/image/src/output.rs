@@ -25,7 +25,12 @@ pub(crate) fn lines(text: &str) -> Vec<String> {
         plain += part.split_once(|it: char| it.is_ascii_alphabetic()).map_or(part, |(_, rest)| rest);
     }
     let lines = plain.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty());
-    lines.map(|line| line.chars().take(LONGEST_LINE).collect()).collect()
+    // The start of a secret is masked only if an ellipsis shows that the rest was cut off.
+    let shorten = |line: &str| match line.char_indices().nth(LONGEST_LINE) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line.to_owned(),
+    };
+    lines.map(shorten).collect()
 }
 
 /// Joins the last of these lines into one.

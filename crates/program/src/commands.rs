@@ -1,6 +1,7 @@
 //! The health checks and the tests that run on a machine beside its program.
 
 use seedstorm_application::event::{CommandEnd, Event, Task};
+use seedstorm_application::secrets::replace_placeholders;
 use seedstorm_base::time::Time;
 use seedstorm_model::failure::TestCase;
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError};
@@ -65,7 +66,9 @@ impl Running {
         if exit != Some(Exit::Code(0)) {
             report.last_output = why_failed(&world.log.secrets.mask(&String::from_utf8_lossy(end)));
             if exit.is_some() && self.task != Task::Healthcheck {
-                report.case = TestCase::in_output(&world.log.secrets.mask(&String::from_utf8_lossy(&self.output)));
+                let masked = world.log.secrets.mask(&String::from_utf8_lossy(&self.output));
+                // A test's name cannot have brackets. In a message, a word with a digit counts as a value.
+                report.case = TestCase::in_output(&replace_placeholders(&masked, &mut |_| Some("secret0".to_owned())));
             }
         }
         world.log.facts.push(Event::CommandEnded(report).into());

@@ -26,7 +26,7 @@ pub(crate) fn complete(typed: &dyn Runner, scenario: &mut Scenario, stated: &Val
     add_templates(scenario, &mut application)?;
     if trial::is_needed(&application, scenario, stated) && application.shared_settings().start_date.is_none() {
         stored::edit(&mut scenario.params, |settings| {
-            settings.start_date = start_date::for_certificates(&application)
+            settings.start_date = start_date::for_certificates(&application);
         })?;
     }
     let is_completed =

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 
+use seedstorm_application::secrets::Secrets;
 use seedstorm_application::settings::Status;
 use seedstorm_base::time::Span;
 use seedstorm_machine::net::{FIRST_DESCRIPTOR, Failure, Family};
@@ -69,8 +70,9 @@ impl Question {
         Ok(Self { name: name.to_owned(), way, pattern, every: status.every, timeout: status.timeout })
     }
 
-    fn state_in(&self, answer: &[u8]) -> Vec<Fact> {
-        let (text, fact) = (String::from_utf8_lossy(answer), |values| Fact::new(&self.name, values));
+    fn state_in(&self, answer: &[u8], secrets: &Secrets) -> Vec<Fact> {
+        let text = String::from_utf8_lossy(answer);
+        let fact = |values: Vec<String>| Fact::new(&self.name, values.iter().map(|it| secrets.mask(it)).collect());
         match &self.pattern {
             Some(pattern) => pattern.matches(&text).map(fact).collect(),
             None => vec![fact(vec![shortened(text.trim())])],
@@ -202,8 +204,11 @@ impl Inquiry {
     fn end(&mut self, machine: &mut Own, now: u64, is_answered: bool) {
         self.withdraw(machine);
         let (Question { name, every, .. }, answer) = (&self.question, std::mem::take(&mut self.received));
-        let state =
-            if is_answered { self.question.state_in(&answer) } else { vec![Fact::new(&unanswered(name), Vec::new())] };
+        let state = if is_answered {
+            self.question.state_in(&answer, &machine.world.log.secrets)
+        } else {
+            vec![Fact::new(&unanswered(name), Vec::new())]
+        };
         let mut known: BTreeSet<&Fact> = self.state.iter().collect();
         machine.world.log.facts.extend(state.iter().filter(|fact| known.insert(fact)).map(|fact| fact.clone().into()));
         (self.state, self.due) = (state, now.saturating_add(every.0));

@@ -65,7 +65,8 @@ pub(crate) fn load(own: &Document, path: &Path, only: &[String]) -> Result<Docum
     let mut scenario = project.value().clone();
     apply(own, &recorded, &mut scenario).map_err(placed)?;
 
-    let mut notes = Vec::new();
+    // The project's warnings still apply. A checkout often lacks `.env`, and blank variables can hide the failure.
+    let mut notes = project.origin().map(|origin| origin.notes.clone()).unwrap_or_default();
     for name in recorded.variables.iter().filter(|name| std::env::var_os(name).is_none()) {
         notes.push(format!(
             "{}: the variable {name} was set when this failure was found, but is not now",

@@ -21,9 +21,11 @@ fn short(image: &str) -> &str {
     image.trim_start_matches("docker.io/").trim_start_matches("library/").trim_end_matches(":latest")
 }
 
-/// The first service that builds an image of this name.
+/// The first service that builds an image of this name. Active services come first, then those without profiles.
 fn builder_of<'a>(project: &'a Project, image: &str) -> Option<&'a str> {
-    for (name, service) in &project.services {
+    let mut services: Vec<_> = project.services.iter().collect();
+    services.sort_by_key(|(_, service)| (!service.is_active, !service.profiles.is_empty()));
+    for (name, service) in services {
         if let Some(build) = &service.build
             && build.tags.iter().chain([&image_of(project, name)]).any(|tag| short(tag) == short(image))
         {

@@ -4,7 +4,7 @@ use seedstorm_application::settings::RestartPolicy;
 use seedstorm_application::stored;
 
 use super::Machine;
-use crate::lifecycle::Healthcheck;
+use crate::model::Healthcheck;
 
 impl Machine<'_> {
     pub(super) fn add_lifecycle(&mut self) {

@@ -67,7 +67,7 @@ impl Recording {
             Step::Change(Change::Write { data, .. }) if !log.files.is_empty() => data,
             _ => &[],
         });
-        log.anchors.awaits_any(sites, &logged.copied().collect::<Vec<u8>>())
+        log.anchors.awaits_any(sites, &log.secrets.mask_bytes(&logged.copied().collect::<Vec<u8>>()))
     }
 }
 
