@@ -44,7 +44,7 @@ pub mod yaml;
 
 pub use build::Build;
 pub use files::{FILE_NAMES, file_in, files_of, own_file};
-pub use model::{Healthcheck, Attachment, Dependency, Mount, Options, Project, Service, Source};
+pub use model::{Attachment, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
 pub use place::{Error, Place, Places};
 pub use project::load;
 pub use proposal::{POSTGRES_SCRIPT, Proposal};

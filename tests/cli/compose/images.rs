@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod builds;
+mod health;
 mod layers;
 mod registries;
 mod reproducers;

@@ -75,6 +75,22 @@ echo "AssertionError: $(echo "$all" | grep -o HIDDEN | wc -l) values, such as $D
 }
 
 #[test]
+fn secrets_in_json_and_in_chained_files_are_omitted_and_read_again() {
+    let compose = "services: {test: {command: sh check, env_file: [a.env, b.env], environment: [CONFIG]}}";
+    let check = r#"printf '{"seedstorm": {"unreachable": "login", "details": {"%s": 1}}}\n' $PG_PASSWORD"#;
+    let files = [
+        ("check", check),
+        (".env", r#"CONFIG={"user":"a","password":"HIDDEN-1"}"#),
+        ("a.env", "PG_PASSWORD=HIDDEN-2"),
+        ("b.env", "DATABASE_URL=pg://app:${PG_PASSWORD}@db/x"),
+    ];
+    let lab = project(compose, &files);
+    let all = expect_with(&lab, &[], 1, "run compose.yaml --faults none --out run.json") + &lab.read("run.json");
+    assert!(!all.contains("HIDDEN"), "{all}");
+    assert_has(&expect(&lab, 1, "replay run.json").out, &["Replayed exactly"]);
+}
+
+#[test]
 fn requests_and_traces_are_masked() {
     if !require("/usr/bin/redis-server") {
         return;

@@ -100,7 +100,8 @@ impl Masks {
                 }
                 continue;
             }
-            let is_word = part.len() <= LONGEST_WORD && part.chars().all(|char| char.is_ascii_lowercase());
+            let is_word =
+                part.len() <= LONGEST_WORD && part.chars().all(|char| char.is_ascii_lowercase() || char == '_');
             for text in spellings(part).into_iter().chain(percent_decoded(part).filter(|it| is_distinctive(it))) {
                 self.insert(Mask { text, replacement: placeholder.clone(), is_word, is_distinctive: true });
             }
@@ -166,5 +167,6 @@ mod tests {
     fn a_word_stays_in_names() {
         assert_eq!(masked("postgres", "postgres://postgres:postgres@postgres"), "postgres://postgres:*@postgres");
         assert_eq!(masked("inventory", r"test_inventory inventory\ninventory"), r"test_inventory *\n*");
+        assert_eq!(masked("test_db", "test_db_insert test_db"), "test_db_insert *");
     }
 }
