@@ -125,7 +125,7 @@ macro_rules! system {
 }
 
 system!(bullmq: "no-persistence", 2..12);
-system!(cassandra: "consistency-one", 3..13; "periodic-sync", 0..10);
+system!(cassandra: "consistency-one", 4..14; "periodic-sync", 0..10);
 system!(celery: "early-ack", 0..10);
 system!(consul: "stale-reads", 2..12);
 system!(hbase: "skip-wal", 0..10);

@@ -127,8 +127,8 @@ fn add_boot(
     stored::edit(&mut scenario.params, |settings| {
         settings.quiet_after = settings.quiet_after.or(period.quiet_after);
         settings.traffic = settings.traffic.take().or(period.traffic);
-        let short = settings.quiet_after.map_or(KILL_WITHIN, |quiet| Span(quiet.time.0 / 10));
-        settings.kill_within.get_or_insert(short.min(KILL_WITHIN));
+        let length = settings.quiet_after.map_or(period.longest, |quiet| quiet.time);
+        settings.kill_within.get_or_insert(Span(length.0 / 10).min(KILL_WITHIN));
     })?;
     for entry in &mut scenario.faults.timeline {
         entry.at = entry.at.map(|at| at.max(Time(1)) + start);

@@ -59,7 +59,8 @@ for _ in range(80):
     time.sleep(0.02)
 "#;
     let requests = |timeline: &str| {
-        let compose = format!("{PAIR}x-seedstorm: {{faults: {{timeline: [{timeline}]}}}}");
+        let compose =
+            format!("{PAIR}x-seedstorm: {{network: {{latency: [1ms, 10ms]}}, faults: {{timeline: [{timeline}]}}}}");
         let lab = project(&compose, &[("server.py", &CLOCK_SERVER.replace("WORK", "")), ("client.py", client)]);
         let request = |line: &String| {
             let words: Vec<&str> = line.split(' ').collect();

@@ -230,7 +230,9 @@ services:
         assert_eq!(log(&lab, &format!("--faults harsh --seed {seed}")), ["mock start", "test start"]);
     }
     let kinds = |level: &str| {
-        let results = expect(&lab, 0, &format!("gate compose.yaml --seeds 8 --faults {level}")).out;
+        // These services never connect, so a gate with network faults is vacuous.
+        let code = if level == "none" { 0 } else { 5 };
+        let results = expect(&lab, code, &format!("gate compose.yaml --seeds 8 --faults {level}")).out;
         ["pause", "kill", "crash"].map(|kind| results.contains(&format!(" {kind} ")))
     };
     assert_eq!(

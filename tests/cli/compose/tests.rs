@@ -15,7 +15,7 @@ fn the_exit_code_is_the_verdict_and_the_run_waits_for_it() {
     assert_has(&said.out, &["VIOLATED: check: sh check", "the test exited with code 4", "last output 1 is not 2"]);
     // A service that exits with 0 is the test, if there is no other.
     let lab = project(compose, &[("check", "sleep 2")]);
-    assert_has(&expect(&lab, 0, "gate compose.yaml --seeds 3").out, &["3 3 0 check: sh check"]);
+    assert_has(&expect(&lab, 0, "gate compose.yaml --seeds 3 --faults none").out, &["3 3 0 check: sh check"]);
 }
 
 #[test]

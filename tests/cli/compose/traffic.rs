@@ -89,6 +89,13 @@ fn an_idle_program_is_killed_and_the_verdict_says_that_its_outage_was_cut_short(
 }
 
 #[test]
+fn an_idle_program_is_killed_even_in_a_short_fault_period() {
+    let kill = "{id: kill-1, at: 10ms, lasts: 1ms, kind: {kill: {strike: inside}}, who: counter}";
+    let settings = format!("run_for: 50ms, faults: {{timeline: [{kill}]}}");
+    expect(&with_test("connect; read -t 2 <&3; (($? == 1))", &settings), 0, "run compose.yaml");
+}
+
+#[test]
 fn a_gate_is_vacuous_if_its_network_faults_meet_no_connection() {
     let said = expect(&with_test("sleep 1", ""), 5, "gate compose.yaml --seeds 2");
     assert_has(&said.out, &["no two services ever connected"]);

@@ -98,7 +98,7 @@ configs: {app: {content: inline}}
     // 2 is ENOENT, and 30 is EROFS.
     assert_eq!(
         run.lines("writer"),
-        ["/ro/f errno 30", "/bind/f=host+", "/run/secrets/key=host", "/etc/app.conf=inline"]
+        ["/ro/f errno 30", "/bind/f=host+", "/run/secrets/key=[secret:key]", "/etc/app.conf=inline"]
     );
     assert_eq!(run.lines("test"), ["/in/f=shared", "/tmp/f errno 2", "/in/f errno 30", "/tmp/f errno 30"]);
     assert_eq!(project.read("bind/f"), "host");

@@ -7,16 +7,16 @@ use super::{Run, WITHOUT_LIBC, application, application_of, build, store};
 use crate::project::{Project, effective_faults, number, text};
 
 /// The value of `ENGINE` in `crates/program/src/environment.rs` for which `DIGESTS` holds.
-const PINNED_ENGINE: u64 = 4;
+const PINNED_ENGINE: u64 = 5;
 const DIGESTS: &str = "
-pinned.yaml 08b117ebd108aa89fdfc7d58e5b5522c
-clients.yaml 4906018105ae3334a72d06ff7c3ec40f
-store.yaml, seed 0 0a5fc1b27da7804f0108e0ce326a7030
-store.yaml, seed 1 29a82f9a7931f9ed052252bea6d718eb
-store.yaml, seed 2 5be429b0d175e1435576aeb9e4ae0194
-store.yaml, seed 3 f6ea7f236a1afcd371fb1ac58b3820b4
-store.yaml, seed 4 b232434a62b32ea06703553f4f0f4b3a
-store.yaml, seed 5 7342cf8822bf9b49f2649e6e6a081a8d
+pinned.yaml 066074f19674cb30658f6649404cff85
+clients.yaml beaa83bd0bd88946dc2548e93bbe6072
+store.yaml, seed 0 70c7f4de2cfbe85f71a26eb53b07a7c4
+store.yaml, seed 1 cda954a329bee13596f149897a84baa2
+store.yaml, seed 2 28646eee60fb9015d85e0751e0c5aa19
+store.yaml, seed 3 8d87ba83a70b778660127985b6a422ac
+store.yaml, seed 4 013d53d5b4938bc0962ae900519a8b47
+store.yaml, seed 5 9e3ae0dba6d90068b7cbd6c0ebe5182c
 ";
 
 const PINNED: &str = include_str!("pinned.yaml");

@@ -19,10 +19,10 @@ services:
   test: {command: ./guest say up}
 ";
     let run = Run::without_faults(Exit::Holds, compose);
-    // The first health check comes after 250 ms. A service without one is ready after a second, and the test
+    // Each health check waits for its interval. A service without one is ready after a second, and the test
     // starts at the next multiple of 10 ms.
     let starts = ["job", "db", "after-start", "after-health", "test"].map(|name| run.times(name));
-    assert_eq!(starts, [[0], [300], [300], [750], [1760]]);
+    assert_eq!(starts, [[0], [300], [300], [800], [1810]]);
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn an_application_that_cannot_start_is_invalid_input() {
         "{command: ./guest idle, x-seedstorm: {job: true}}",
         "{command: ./guest idle, healthcheck: {test: [CMD, ./guest, sleep, '9000'], timeout: 8s}}",
         "{command: ./guest idle, depends_on: [missing]}",
-        "{command: ./guest idle, pid: host}",
+        "{command: ./guest idle, use_api_socket: true}",
         "{command: ./guest idle, x-seedstorm: {exempt: misspelt}}",
     ] {
         let project = application(&format!("services:\n  db: {service}"));

@@ -82,7 +82,7 @@ fn the_guided_search_continues_from_the_best_value() {
 
 #[test]
 fn crashes_lists_each_point_and_fails_only_after_the_unlink() {
-    let project = store("unlink-first", "run_for: 330ms");
+    let project = store("unlink-first", "run_for: 280ms");
     let result = project.json(Exit::Safety, "crashes compose.yaml --occurrences 1 --states 0 --no-shrink --no-reports");
     let row = |it: &Value| format!("{} ×{}: {} of {}", text(&it["site"]), it["count"], it["failures"], it["crashes"]);
     // The first request has nothing to unlink, so its `open` and `rename` follow other calls than the later ones.

@@ -21,6 +21,8 @@ fn a_missing_fsync_is_found_replayed_and_shrunk_to_one_power_failure() {
     project.write("corpus/case.json", &project.read("shrunk.json"));
     assert_eq!(column(&project.json(Exit::Safety, "gate --corpus corpus")["corpus"], "/now/state"), ["broken"]);
 
+    // The shrunk scenario reads the project again, while the reproducer has its own copy of the command.
+    project.write(".env", "BUG=none");
     for (file, command, verdict) in
         [("shrunk.json", "run", Exit::Holds), (reproducer, "replay", Exit::Nondeterministic)]
     {

@@ -148,7 +148,7 @@ pub struct Coverage {
     pub too_few: Vec<TooFewRuns>,
 }
 
-const NO_CONNECTION: &str = "network faults were planned, but no two services ever connected; check that the tests \
+const NO_CONNECTION: &str = "no two services ever connected, so network faults did nothing; check that the tests \
     are not skipped and do not use only localhost, or list the other kinds under \"faults\"";
 
 fn why_missing(kind: AssertionKind, reached: u64) -> &'static str {
