@@ -52,6 +52,7 @@ use seedstorm_base::rng::Digest;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Failure;
+use seedstorm_model::fault::FaultEntry;
 use seedstorm_search::explicit::with_explicit_plan;
 
 /// The budget of a search.
@@ -234,6 +235,10 @@ fn remove_parts(search: &mut Search<'_>, tries: u32) {
     search.until(25);
     search.cut_tail();
     search.isolate_anchored();
+    if search.best.scenario.faults.timeline.iter().any(FaultEntry::follows_test) {
+        // These keep their place in the test when an earlier fault is removed. Once they are tied, they may not.
+        search.drop_faults(1);
+    }
     search.tie_faults();
     search.halve_operations(tries.div_ceil(3));
     search.drop_faults(tries.min(6));
