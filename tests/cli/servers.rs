@@ -130,7 +130,7 @@ system!(celery: "early-ack", 0..10);
 system!(consul: "stale-reads", 2..12);
 system!(hbase: "skip-wal", 0..10);
 system!(kafka: "acks-1", 2..12);
-system!(mongodb: "write-concern-1", 6..20);
+system!(mongodb: "write-concern-1", 2..12);
 
 #[test]
 #[ignore = "slow; `.ci/run all` runs it"]
