@@ -25,6 +25,7 @@ mod volumes;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 
 use crate::lab::{ProgramOutput, Sandbox};
 
@@ -43,9 +44,24 @@ fn project(compose: &str, files: &[(&str, &str)]) -> Sandbox {
 /// Runs a command, whose words are separated by spaces, and checks its exit code.
 #[track_caller]
 fn expect(lab: &Sandbox, code: i32, command: &str) -> ProgramOutput {
-    let said = lab.run(&command.split(' ').collect::<Vec<_>>());
+    expect_with(lab, &[], code, command)
+}
+
+/// Runs a command with more variables, and checks its exit code.
+#[track_caller]
+fn expect_with(lab: &Sandbox, variables: &[(&str, &str)], code: i32, command: &str) -> ProgramOutput {
+    let output = lab.command(&command.split(' ').collect::<Vec<_>>()).envs(variables.iter().copied()).output();
+    let said = ProgramOutput::of(&output.unwrap());
     assert_eq!(said.code, code, "{command}:\n{}{}", said.out, said.err);
     said
+}
+
+/// Runs a shell script in the project, and returns what it prints.
+#[track_caller]
+fn shell(lab: &Sandbox, script: &str) -> String {
+    let output = Command::new("sh").args(["-ec", script]).current_dir(lab.path("")).output().unwrap();
+    assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 /// The log lines of a run that holds: the time in seconds, and the node's name with the text.

@@ -22,7 +22,9 @@ use serde_json::{Map, Value};
 
 use crate::settings::{Secret, Settings};
 use masks::Masks;
-pub use recognise::{credentials_in, is_distinctive, is_flag, is_plain_name, is_secret_name, sensitive_parts};
+pub use recognise::{
+    credentials_in, has_credentials, is_distinctive, is_flag, is_plain_name, is_secret_name, sensitive_parts,
+};
 
 /// How a placeholder begins.
 const OPENING: &str = "[secret:";
@@ -251,20 +253,26 @@ impl Secrets {
             && let Ok(mut value) = serde_json::from_slice::<Value>(line)
         {
             change_texts(&mut value, &|text| self.mask(text));
-            self.mask_keys(&mut value, false);
+            self.mask_details(&mut value, false);
             return Cow::Owned(value.to_string().into_bytes());
         }
         masked
     }
 
-    /// Masks the keys in the `details` of an assertion, which are data of the program.
-    fn mask_keys(&self, value: &mut Value, is_in_details: bool) {
+    /// Masks the keys and numbers in the `details` of an assertion, which are data of the program.
+    fn mask_details(&self, value: &mut Value, is_in_details: bool) {
         match value {
-            Value::Array(items) => items.iter_mut().for_each(|item| self.mask_keys(item, is_in_details)),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.mask_details(item, is_in_details)),
             Value::Object(fields) => {
                 for (key, mut field) in std::mem::take(fields) {
-                    self.mask_keys(&mut field, is_in_details || key == "details");
+                    self.mask_details(&mut field, is_in_details || key == "details");
                     fields.insert(if is_in_details { self.mask(&key) } else { key }, field);
+                }
+            }
+            Value::Number(number) if is_in_details => {
+                let digits = number.to_string();
+                if self.occur_in(digits.as_bytes()) {
+                    *value = self.mask(&digits).into();
                 }
             }
             _ => {}

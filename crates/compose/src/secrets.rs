@@ -127,8 +127,7 @@ impl Collector {
             return false;
         }
         let found = &mut *self.found.borrow_mut();
-        let has_credentials = !secrets::credentials_in(value).is_empty() || has_secret_field(value);
-        if !secrets::is_secret_name(name) && !found.marked.contains(name) && !has_credentials {
+        if !secrets::is_secret_name(name) && !found.marked.contains(name) && !secrets::has_credentials(value) {
             return found.values.iter().any(|secret| !found.services.contains(secret) && value.contains(secret));
         }
         for part in secrets::sensitive_parts(name, value) {
@@ -237,12 +236,6 @@ impl Collector {
             scenario["params"][name] = value;
         }
     }
-}
-
-/// Whether a text has a field of JSON such as `"password": "x"`.
-fn has_secret_field(text: &str) -> bool {
-    let parts: Vec<&str> = text.split('"').collect();
-    parts.windows(3).any(|it| it[1].trim() == ":" && secrets::is_secret_name(it[0]) && !secrets::is_flag(it[2]))
 }
 
 /// The sources of the bind mounts of all services.

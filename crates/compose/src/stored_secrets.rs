@@ -41,7 +41,7 @@ fn parse(path: &Path, is_raw: bool, outer: Lookup<'_>) -> Parsed {
 #[must_use]
 pub fn defines_secret(path: &Path) -> bool {
     parse(path, true, &|_| None).variables.iter().any(|(name, value)| {
-        (secrets::is_secret_name(name) && !value.trim().is_empty()) || !secrets::credentials_in(value).is_empty()
+        (secrets::is_secret_name(name) && !value.trim().is_empty()) || secrets::has_credentials(value)
     })
 }
 
@@ -69,20 +69,19 @@ impl Reader<'_> {
         (!secrets::has_placeholder(&value)).then_some(value)
     }
 
-    /// Reads the secrets that are not known yet. Returns whether it has found any.
-    fn read_further(&mut self, declared: &Declarations) -> bool {
-        let mut found = Vec::new();
+    /// Reads all secrets with the values of the previous pass. Returns whether any has changed.
+    fn read_all(&mut self, declared: &Declarations) -> bool {
+        let mut found = BTreeMap::new();
         for (name, secret) in declared {
-            if !self.known.contains_key(name)
-                && let Ok(value) = self.read(secret.variable.as_ref().unwrap_or(name), secret)
-            {
-                found.push((name.clone(), value));
+            if let Ok(value) = self.read(secret.variable.as_ref().unwrap_or(name), secret) {
+                let is_recorded = |known: &&String| secret.checksum == Some(secrets::checksum(known));
+                found.insert(name.clone(), self.known.get(name).filter(is_recorded).cloned().unwrap_or(value));
             }
         }
-        let has_found = !found.is_empty();
+        let has_changed = found != self.known;
         self.known.extend(found);
         self.files.clear();
-        has_found
+        has_changed
     }
 
     /// Returns the value of a secret, or what to do about its absence.
@@ -122,7 +121,7 @@ pub fn read_secrets(scenario: &Value, declared: &Declarations, environment: &BTr
     let (files, known) = (BTreeMap::new(), BTreeMap::new());
     let mut reader = Reader { scenario, directory, environment, defaults, files, known };
     for _ in 1..MOST_PASSES {
-        if !reader.read_further(declared) {
+        if !reader.read_all(declared) {
             break;
         }
     }

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use tar::EntryType;
 
-use super::{assert_has, expect, log, project};
+use super::{assert_has, expect, expect_with, log, project, shell};
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::require::require;
 
@@ -164,23 +164,6 @@ fn greeting(name: &str) -> (Sandbox, Value) {
 
 fn set_greeting(lab: &Sandbox, tag: &str, text: &str) -> Value {
     add_image(lab, tag, &[Layer::new().file("greeting", 0o644, text).finish()], &json!({ "Cmd": ["cat", "/greeting"] }))
-}
-
-/// Runs a command with more variables, and checks its exit code.
-#[track_caller]
-fn expect_with(lab: &Sandbox, variables: &[(&str, &str)], code: i32, command: &str) -> ProgramOutput {
-    let output = lab.command(&command.split(' ').collect::<Vec<_>>()).envs(variables.iter().copied()).output();
-    let said = ProgramOutput::of(&output.unwrap());
-    assert_eq!(said.code, code, "{command}:\n{}{}", said.out, said.err);
-    said
-}
-
-/// Runs a shell script in the project, and returns what it prints.
-#[track_caller]
-fn shell(lab: &Sandbox, script: &str) -> String {
-    let output = Command::new("sh").args(["-ec", script]).current_dir(lab.path("")).output().unwrap();
-    assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
 }
 
 fn are_installed(programs: &[&str]) -> bool {

@@ -1,23 +1,12 @@
 //! Secrets in stored files and in output, shrunk scenarios that refer to their project, and what `pack` takes.
 
-use std::process::Command;
-
 use super::*;
 use crate::require::require;
 
 #[track_caller]
-fn expect_with(lab: &Sandbox, variables: &[(&str, &str)], code: i32, command: &str) -> String {
-    let output = lab.command(&command.split(' ').collect::<Vec<_>>()).envs(variables.iter().copied()).output();
-    let said = ProgramOutput::of(&output.unwrap());
-    assert_eq!(said.code, code, "{command}:\n{}{}", said.out, said.err);
+fn all_output(lab: &Sandbox, variables: &[(&str, &str)], code: i32, command: &str) -> String {
+    let said = expect_with(lab, variables, code, command);
     said.out + &said.err
-}
-
-#[track_caller]
-fn shell(lab: &Sandbox, script: &str) -> String {
-    let output = Command::new("sh").args(["-ec", script]).current_dir(lab.path("")).output().unwrap();
-    assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 #[test]
@@ -51,19 +40,19 @@ echo "AssertionError: $(echo "$all" | grep -o HIDDEN | wc -l) values, such as $D
         "replay run.json --json --node test",
         "gate --corpus failures",
     ] {
-        let said = expect_with(&lab, &variables, 1, command);
+        let said = all_output(&lab, &variables, 1, command);
         assert!(!said.contains("HID"), "{command}: {said}");
     }
-    assert!(!expect_with(&lab, &secrets, 6, "shrink run.json --budget 1 --no-report --json").contains("HID"));
+    assert!(!all_output(&lab, &secrets, 6, "shrink run.json --budget 1 --no-report --json").contains("HID"));
     assert_has(&lab.read("junit.xml"), &["10 values, such as [secret:P]"]);
     assert_eq!(
         shell(&lab, "find . -name '*HID*'; grep -rl HIDDEN- . | LC_ALL=C sort"),
         "./.env\n./app.env\n./signing.txt\n"
     );
 
-    assert_has(&expect_with(&lab, &secrets, 1, "replay run.json"), &["Replayed exactly"]);
+    assert_has(&all_output(&lab, &secrets, 1, "replay run.json"), &["Replayed exactly"]);
     lab.write("app.env", "DATABASE=pg://app:HIDDEN-8@db\nHEADER=x-${API_TOKEN}\n");
-    assert_has(&expect_with(&lab, &secrets, 1, "replay run.json"), &["secret DATABASE from the file app.env differs"]);
+    assert_has(&all_output(&lab, &secrets, 1, "replay run.json"), &["secret DATABASE from the file app.env differs"]);
     shell(&lab, "rm .env signing.txt");
     let missing = [
         "the secret P is missing; it came from the file .env",
@@ -77,17 +66,20 @@ echo "AssertionError: $(echo "$all" | grep -o HIDDEN | wc -l) values, such as $D
 #[test]
 fn secrets_in_json_and_in_chained_files_are_omitted_and_read_again() {
     let compose = "services: {test: {command: sh check, env_file: [a.env, b.env], environment: [CONFIG]}}";
-    let check = r#"printf '{"seedstorm": {"unreachable": "login", "details": {"%s": 1}}}\n' $PG_PASSWORD"#;
+    let check = r#"printf '{"seedstorm": {"unreachable": "login", "details": {"%s": %s, "b": "%s"}}}\n' \
+        $PG_PASSWORD $PIN_KEY $(echo $CONFIG | cut -d'"' -f8)"#;
     let files = [
         ("check", check),
         (".env", r#"CONFIG={"user":"a","password":"HIDDEN-1"}"#),
-        ("a.env", "PG_PASSWORD=HIDDEN-2"),
-        ("b.env", "DATABASE_URL=pg://app:${PG_PASSWORD}@db/x"),
+        ("a.env", "PG_PASSWORD=HIDDEN-2\nPIN_KEY=1234567890123"),
+        ("b.env", "DATABASE_URL=pg://app:${PG_PASSWORD}@db/x\nCACHE_URL=redis://:${PG_PASSWORD:-dev}@cache"),
     ];
     let lab = project(compose, &files);
-    let all = expect_with(&lab, &[], 1, "run compose.yaml --faults none --out run.json") + &lab.read("run.json");
-    assert!(!all.contains("HIDDEN"), "{all}");
-    assert_has(&expect(&lab, 1, "replay run.json").out, &["Replayed exactly"]);
+    let all = all_output(&lab, &[], 1, "run compose.yaml --faults none --out run.json") + &lab.read("run.json");
+    assert!(!all.contains("HIDDEN") && !all.contains("1234567890123"), "{all}");
+    assert_has(&all, &["[secret:CONFIG]", "[secret:PIN_KEY]"]);
+    let replay = all_output(&lab, &[], 1, "replay run.json");
+    assert!(replay.contains("Replayed exactly") && !replay.contains("differs"), "{replay}");
 }
 
 #[test]
@@ -101,7 +93,7 @@ services:
   test: {command: 'sh -c "redis-cli -h cache -a ${P} set k ${P}; redis-cli -h cache -a ${P} get k; false"'}
 "#;
     let lab = project(compose, &[(".env", "P=HIDDEN-1")]);
-    let said = expect_with(&lab, &[], 1, "run compose.yaml --faults none --trace -");
+    let said = all_output(&lab, &[], 1, "run compose.yaml --faults none --trace -");
     assert_has(&said, &["set k [secret:P]", r"\\n[secret:P]\\r"]);
     assert!(!said.contains("HIDDEN"), "{said}");
 }
@@ -150,7 +142,7 @@ services:
     x-seedstorm: {tests: [{command: sh audit, when: finally}]}
 ";
     let lab = project(compose, &[("audit", "[ $(wc -l </tmp/lives) -le $MOST ]")]);
-    expect_with(&lab, &[("COLOUR", "red")], 1, "run compose.yaml --out run.json");
+    all_output(&lab, &[("COLOUR", "red")], 1, "run compose.yaml --out run.json");
     expect(&lab, 6, "shrink run.json --budget 1 --no-report");
     shell(&lab, "mkdir -p tests/kept; mv run.shrunk.json tests/kept/case.json");
     assert!(!lab.read("tests/kept/case.json").contains("MOST"));
@@ -217,7 +209,16 @@ services: {test: {command: sh check, environment: [API_TOKEN], secrets: [key]}}"
     let replay = "replay bug/run.reproducer.json";
     assert_has(&expect(&other, 2, replay).err, &["API_TOKEN is missing", "create bug/project/key.txt"]);
     shell(&other, &format!("cp {here}/key.txt {here}/app.conf bug/project"));
-    assert_has(&expect_with(&other, &[("API_TOKEN", "HIDDEN-1")], 1, replay), &["Replayed exactly"]);
+    assert_has(&all_output(&other, &[("API_TOKEN", "HIDDEN-1")], 1, replay), &["Replayed exactly"]);
     shell(&other, "echo API_TOKEN=HIDDEN-1 >>bug/project/.env");
     expect(&other, 1, replay);
+}
+
+#[test]
+fn an_archive_omits_a_file_with_a_password_in_json() {
+    let lab =
+        project("services: {test: {command: grep absent app.env}}", &[("app.env", r#"DB={"password":"HIDDEN-1"}"#)]);
+    expect(&lab, 1, "run compose.yaml --out bug.json");
+    assert_has(&expect(&lab, 0, "pack bug.json").out, &["project/app.env"]);
+    assert!(!shell(&lab, "cat bug.tar").contains("HIDDEN"));
 }

@@ -55,6 +55,15 @@ fn percent_decoded(text: &str) -> Option<String> {
     String::from_utf8(bytes).ok()
 }
 
+/// Whether the last character of a text belongs to no word, as in the escape `\n`, the option `-p` or a colour code.
+fn ends_with_marker(text: &[u8]) -> bool {
+    match text {
+        [.., b'\\' | b'-', _] => true,
+        [start @ .., b'm'] => start.iter().rfind(|byte| !matches!(byte, b'0'..=b'9' | b';')) == Some(&b'['),
+        _ => false,
+    }
+}
+
 impl Mask {
     /// How many bytes it covers if it is at this position.
     fn length_at(&self, bytes: &[u8], at: usize) -> Option<usize> {
@@ -63,9 +72,8 @@ impl Mask {
         let rest = &bytes[at + length..];
         if length == own.len() {
             let is_in_word = |byte: Option<&u8>| byte.is_some_and(|&it| it.is_ascii_alphanumeric() || it == b'_');
-            // In a trace, `\n` or `\0` may come before a word.
-            let follows_escape = at >= 2 && bytes[at - 2] == b'\\';
-            let joins_previous = is_in_word(own.first()) && is_in_word(bytes[..at].last()) && !follows_escape;
+            let joins_previous =
+                is_in_word(own.first()) && is_in_word(bytes[..at].last()) && !ends_with_marker(&bytes[..at]);
             let joins_next = is_in_word(own.last()) && is_in_word(rest.first());
             return (!self.is_word || !(joins_previous || joins_next)).then_some(length);
         }
@@ -168,5 +176,6 @@ mod tests {
         assert_eq!(masked("postgres", "postgres://postgres:postgres@postgres"), "postgres://postgres:*@postgres");
         assert_eq!(masked("inventory", r"test_inventory inventory\ninventory"), r"test_inventory *\n*");
         assert_eq!(masked("test_db", "test_db_insert test_db"), "test_db_insert *");
+        assert_eq!(masked("my_word", "-pmy_word \x1b[1;31mmy_word dummy_word"), "-p* \x1b[1;31m* dummy_word");
     }
 }

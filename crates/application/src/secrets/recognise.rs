@@ -96,6 +96,28 @@ pub fn credentials_in(text: &str) -> Vec<&str> {
     found
 }
 
+/// The values of the fields of JSON such as `"password": "x"`.
+fn secret_fields_in(text: &str) -> Vec<&str> {
+    let parts: Vec<&str> = text.split('"').collect();
+    let mut found = Vec::new();
+    for window in parts.windows(3) {
+        if let [name, between, value] = *window
+            && between.trim() == ":"
+            && is_secret_name(name)
+            && !is_flag(value)
+        {
+            found.push(value);
+        }
+    }
+    found
+}
+
+/// Whether a value contains credentials, in a URL, an option or JSON.
+#[must_use]
+pub fn has_credentials(value: &str) -> bool {
+    !credentials_in(value).is_empty() || !secret_fields_in(value).is_empty()
+}
+
 /// The parts of a secret that output must not show. Of a connection string, these are only its credentials, so that
 /// the names of hosts stay. Logs are read line by line, so the long lines of a key count by themselves.
 #[must_use]
@@ -106,6 +128,7 @@ pub fn sensitive_parts<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
     if parts.is_empty() || (is_secret_name(name) && !value.contains("://")) {
         parts.push(value);
     }
+    parts.extend(secret_fields_in(value));
     if value.contains('\n') {
         let lines = value.lines().map(str::trim);
         parts.extend(lines.filter(|line| line.len() >= SHORTEST_LINE && !line.starts_with("-----")));
