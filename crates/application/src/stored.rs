@@ -130,6 +130,11 @@ pub(crate) fn has_dropped_healthcheck(stated: &Value, completed: &Scenario, grou
     is_off && !stated["params_of"][group].get("healthcheck").is_some_and(Value::is_null)
 }
 
+/// Whether the file of a scenario says which kind of driver a group is.
+pub(crate) fn states_driver(stated: &Value, group: &str) -> bool {
+    !stated["params_of"][group]["driver"].is_null()
+}
+
 /// The date at which a scenario starts, if its file does not state that date.
 pub(crate) fn inferred_date<'a>(stated: &Value, completed: &'a Scenario) -> Option<&'a str> {
     completed.params.get("start_date")?.as_str().filter(|_| stated["params"].get("start_date").is_none())

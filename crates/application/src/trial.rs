@@ -54,7 +54,8 @@ pub fn complete(
     let mut scale = Scale { rates: length, lengths: length };
     if is_needed(&application, scenario, stated) {
         runner.check_installed(&application)?;
-        let discovery = Discovery::of(runner, scenario)?;
+        let mut discovery = Discovery::of(runner, scenario)?;
+        discovery.drivers.retain(|group, _| !stored::states_driver(stated, group));
         application = discovery.apply(scenario)?;
         let period = match stated.get("run_for") {
             Some(_) => FaultPeriod::fixed(scenario.run_for),

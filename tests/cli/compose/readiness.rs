@@ -25,6 +25,18 @@ fn tests_wait_for_the_ports_that_open_without_their_help() {
 }
 
 #[test]
+fn a_final_test_waits_until_all_ports_are_open_again() {
+    let compose = "
+x-seedstorm: {run_for: 2s, faults: {timeline: [{id: k, at: 1s, lasts: 1ms, kind: {kill: {strike: between}}, who: db}]}}
+services:
+  db: {command: perl db.pl 20}
+  test: {command: bash -ec 'true </dev/tcp/db/5432', x-seedstorm: {test: finally}}
+";
+    let server = format!("$metrics = IO::Socket::INET->new(LocalPort => 9000, Listen => 9); {SERVER}");
+    assert_eq!(log(&project(compose, &[("db.pl", &server)]), ""), ["db creating tables"; 2]);
+}
+
+#[test]
 fn a_port_that_never_opens_is_named_with_the_last_output() {
     let message = "port 5432 of db never opened: db logged: creating tables";
     assert_has(&expect(&with_server(9999, ""), 1, "run compose.yaml --faults none").out, &[message]);

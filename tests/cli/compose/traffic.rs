@@ -123,3 +123,9 @@ fn a_main_process_that_a_template_releases_is_a_driver() {
         assert_eq!(lines.last().unwrap().1, "main done");
     }
 }
+
+#[test]
+fn the_trial_run_does_not_change_a_stated_driver() {
+    let lab = project("services: {main: {command: sleep 3, x-seedstorm: {driver: endless}}, test: {command: ls}}", &[]);
+    assert_eq!(run_document(&lab, "--faults none")["scenario"]["params_of"]["main"]["driver"], "endless");
+}

@@ -12,6 +12,8 @@ use crate::spec::{Application, Service};
 /// How long a service may take to open its ports.
 const OPENS_WITHIN: Span = Span::secs(300);
 
+/// How long it may take to open them again after the faults.
+const REOPENS_WITHIN: Span = Span::secs(60);
 /// The kernel chooses ports from this number on, so they may differ from boot to boot.
 const FIRST_EPHEMERAL: u16 = 32_768;
 
@@ -29,6 +31,14 @@ pub(crate) struct OpenPorts {
 }
 
 impl OpenPorts {
+    /// Returns those of these ports that are not open. Ephemeral ports stand in for each other.
+    fn closed_among(&self, awaited: &[u16]) -> Vec<u16> {
+        let ephemeral = awaited.iter().filter(|&&port| port >= FIRST_EPHEMERAL).count();
+        let has_ephemeral = self.open.range(FIRST_EPHEMERAL..).count() >= ephemeral;
+        let is_open = |port: u16| self.open.contains_key(&port) || port >= FIRST_EPHEMERAL && has_ephemeral;
+        awaited.iter().copied().filter(|&port| !is_open(port)).collect()
+    }
+
     /// Says that a port of this service has not opened.
     pub(crate) fn describe_closed(&self, service: &Service, port: u16) -> String {
         let output = self.last_output.as_deref().unwrap_or("it has printed nothing");
@@ -60,14 +70,10 @@ impl Ports {
     pub(super) fn are_open(&mut self, service: &Service, started: Time, agenda: &mut Agenda) -> bool {
         let awaited = service.settings.wait_for_ports.as_deref().unwrap_or_default();
         let ports = self.0.entry(service.node).or_default();
-        let ephemeral = awaited.iter().filter(|&&port| port >= FIRST_EPHEMERAL).count();
-        let has_ephemeral = ports.open.range(FIRST_EPHEMERAL..).count() >= ephemeral;
-        let is_open = |port: u16| ports.open.contains_key(&port) || port >= FIRST_EPHEMERAL && has_ephemeral;
-        let Some(&missing) = awaited.iter().find(|&&port| !is_open(port)) else { return true };
-        // Some ports are open only on a leader, and another boot may elect another service than the trial run.
-        let is_partly_open = awaited.iter().any(|&port| is_open(port)) && !agenda.is_trial();
-        if ports.overdue.is_some() || is_partly_open && agenda.has_come(agenda.boot_ends + Span(agenda.boot_ends.0 / 4))
-        {
+        let closed = ports.closed_among(awaited);
+        let Some(&missing) = closed.first() else { return true };
+        let is_partly_open = closed.len() < awaited.len() && !agenda.is_trial();
+        if ports.overdue.is_some() || is_partly_open && agenda.has_come(Time::ZERO + time_for_further_ports(agenda)) {
             return true;
         }
         if agenda.has_come(started + OPENS_WITHIN) {
@@ -77,11 +83,13 @@ impl Ports {
         false
     }
 
-    /// Whether a service listens again after the faults, or has had a minute for that.
+    /// Whether a service listens again after the faults, or has had enough time for that.
     pub(super) fn have_reopened(&self, service: &Service, since: Time, agenda: &mut Agenda) -> bool {
-        let is_awaited = service.settings.wait_for_ports.as_ref().is_some_and(|ports| !ports.is_empty());
-        let listens = self.0.get(&service.node).is_some_and(|ports| !ports.open.is_empty());
-        !is_awaited || listens || agenda.has_come(since + Span::secs(60))
+        let awaited = service.settings.wait_for_ports.as_deref().unwrap_or_default();
+        let closed = self.0.get(&service.node).map_or(awaited.len(), |ports| ports.closed_among(awaited).len());
+        closed == 0
+            || closed < awaited.len() && agenda.has_come(since + time_for_further_ports(agenda))
+            || agenda.has_come(since + REOPENS_WITHIN)
     }
 
     pub(super) fn on_output(&mut self, node: NodeId, last_output: impl FnOnce() -> Option<String>) {
@@ -104,6 +112,12 @@ impl Ports {
         }
         notes
     }
+}
+
+/// How long a service that has opened some of its ports gets for all of them: a quarter more than the boot of the trial
+/// run. Some ports are open only on a leader, and another run may elect another service.
+fn time_for_further_ports(agenda: &Agenda) -> Span {
+    Span(agenda.boot_ends.0 + agenda.boot_ends.0 / 4)
 }
 
 /// A machine shows its last output whenever it is instructed.

@@ -91,7 +91,7 @@ impl LoopLimits {
 pub(super) struct Discovery {
     /// The groups whose role the scenario does not state, or only guesses from their name.
     roles: BTreeMap<String, Role>,
-    drivers: BTreeMap<String, Option<Driver>>,
+    pub(super) drivers: BTreeMap<String, Option<Driver>>,
     readiness: Readiness,
     pub(super) has_passed: bool,
     /// Whether two services have connected.
