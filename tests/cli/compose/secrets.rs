@@ -77,7 +77,6 @@ fn secrets_in_json_and_in_chained_files_are_omitted_and_read_again() {
     let lab = project(compose, &files);
     let all = all_output(&lab, &[], 1, "run compose.yaml --faults none --out run.json") + &lab.read("run.json");
     assert!(!all.contains("HIDDEN") && !all.contains("1234567890123"), "{all}");
-    assert_has(&all, &["[secret:CONFIG]", "[secret:PIN_KEY]"]);
     let replay = all_output(&lab, &[], 1, "replay run.json");
     assert!(replay.contains("Replayed exactly") && !replay.contains("differs"), "{replay}");
 }

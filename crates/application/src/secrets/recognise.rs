@@ -96,6 +96,16 @@ pub fn credentials_in(text: &str) -> Vec<&str> {
     found
 }
 
+/// Whether a field only names something, as `"sort_key": "created_at"` does.
+fn is_identifier_field(name: &str, value: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let is_plain_key = name.strip_suffix("key").is_some_and(|start| {
+        !is_secret_name(start)
+            && !["access", "api", "encryption", "private", "signing"].iter().any(|it| start.contains(it))
+    });
+    is_plain_key && value.chars().all(|char| char.is_ascii_lowercase() || char == '_')
+}
+
 /// The values of the fields of JSON such as `"password": "x"`.
 fn secret_fields_in(text: &str) -> Vec<&str> {
     let parts: Vec<&str> = text.split('"').collect();
@@ -105,6 +115,7 @@ fn secret_fields_in(text: &str) -> Vec<&str> {
             && between.trim() == ":"
             && is_secret_name(name)
             && !is_flag(value)
+            && !is_identifier_field(name, value)
         {
             found.push(value);
         }
@@ -149,6 +160,12 @@ mod tests {
         for name in ["VALKEY_VERSION", "VALKEY", "KEYCLOAK_REALM", "AUTHOR", "PASSWORD_FILE", "AUTH_URL", "PWD"] {
             assert!(!is_secret_name(name), "{name}");
         }
+    }
+
+    #[test]
+    fn a_key_in_json_may_be_an_identifier() {
+        let text = r#"{"sort_key": "created_at", "api_key": "abc", "secretKey": "def", "key": "x1", "auth": "off"}"#;
+        assert_eq!(secret_fields_in(text), ["abc", "def", "x1"]);
     }
 
     #[test]

@@ -38,7 +38,7 @@ fn builder_of<'a>(project: &'a Project, image: &str) -> Option<&'a str> {
 /// The images that a Dockerfile names after `FROM` and `--from=`, apart from its own stages and its named contexts.
 fn images_in(dockerfile: &str, build: &Build) -> BTreeSet<String> {
     let mut stages: BTreeSet<&str> = build.additional_contexts.keys().map(String::as_str).collect();
-    let mut arguments: Vec<(&str, &str)> = Vec::new();
+    let mut arguments: Vec<(&str, String)> = Vec::new();
     let mut images = BTreeSet::new();
     let text = dockerfile.replace("\\\n", " ");
     for line in text.lines() {
@@ -47,8 +47,9 @@ fn images_in(dockerfile: &str, build: &Build) -> BTreeSet<String> {
         match instruction.to_uppercase().as_str() {
             "ARG" => {
                 let (name, default) = first.split_once('=').unwrap_or((first, ""));
-                let stated = build.args.get(name).and_then(Option::as_deref);
-                arguments.push((name, stated.unwrap_or(default.trim_matches(['"', '\'']))));
+                let stated = build.args.get(name).cloned().flatten();
+                let value = stated.unwrap_or_else(|| substitute(default.trim_matches(['"', '\'']), &arguments));
+                arguments.push((name, value));
             }
             "FROM" => {
                 if !stages.contains(first) {
@@ -66,14 +67,16 @@ fn images_in(dockerfile: &str, build: &Build) -> BTreeSet<String> {
     images
 }
 
-/// Replaces `$NAME` and `${NAME}` in the name of an image, which has at most 255 characters.
-fn substitute(image: &str, arguments: &[(&str, &str)]) -> String {
+/// Replaces `$NAME`, `${NAME}` and `${NAME:-DEFAULT}` in the name of an image, which has at most 255 characters.
+fn substitute(image: &str, arguments: &[(&str, String)]) -> String {
     let mut parts = image.split('$');
     let mut result = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let end = part.find(|it: char| !it.is_ascii_alphanumeric() && it != '_').unwrap_or(part.len());
         let (name, rest) = part.strip_prefix('{').and_then(|it| it.split_once('}')).unwrap_or(part.split_at(end));
-        result += arguments.iter().find(|(known, _)| *known == name).map_or("$", |(_, value)| value);
+        let (name, default) = name.split_once(":-").unwrap_or((name, ""));
+        let set = arguments.iter().find(|(known, value)| *known == name && !value.is_empty());
+        result += set.map_or(default, |(_, value)| value);
         result += rest;
         if result.len() > 255 {
             break;

@@ -54,7 +54,7 @@ services:
       additional_contexts: [parent=service:upper]
   upper:
     scale: 0
-    build: {dockerfile_inline: "ARG BASE=shop-zero\nFROM $${BASE}:latest\nUSER app"}
+    build: {dockerfile_inline: "ARG PART\nARG BASE=shop-$${PART:-zero}\nFROM $${BASE}:latest\nUSER app"}
   zero:
     scale: 0
     build: {additional_contexts: {words: ./words}}
