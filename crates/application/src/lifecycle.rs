@@ -30,6 +30,7 @@ use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::FaultPlan;
 use seedstorm_model::orchestrator::{Action, Conclusion, Transit};
 use seedstorm_model::process::capture::PacketContent;
+use seedstorm_model::process::jitter::PointsByNode;
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
@@ -93,6 +94,8 @@ pub struct TrialReport {
     pub ports: Ports,
     /// The traffic during the tests.
     pub traffic: TrafficReport,
+    /// How often threads could have been delayed during the tests.
+    pub delay_points: PointsByNode,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -216,6 +219,10 @@ impl Lifecycle {
     fn check_end_of_tests(&mut self) {
         if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() {
             self.begin_activity(None);
+            let ends_with_tests = self.application.shared_settings().quiet_after.is_some_and(|it| it.at_end_of_tests);
+            if ends_with_tests && !self.is_testing() && self.agenda.healed.is_none() {
+                self.agenda.actions.push(Action::Heal);
+            }
         }
     }
 
@@ -387,6 +394,13 @@ impl Lifecycle {
             return Some("the application is not ready");
         }
         self.faults.objection(now)
+    }
+
+    /// Whether faults can begin, and the ordinary tests, if there are any, have not all ended.
+    #[must_use]
+    pub fn is_testing(&self) -> bool {
+        self.stage == Stage::Faults
+            && (self.agenda.report.test_time.is_none() || self.tests.ordinary_nodes().next().is_some())
     }
 
     /// Whether the run must go on.

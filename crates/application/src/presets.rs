@@ -65,6 +65,7 @@ fn kinds_of(level: FaultLevel, scale: Scale) -> Value {
         |most: Span| json!({ "every": often, "lasts": long, "by": lasting(most), "shapes": ["isolate", "link"] });
     let mut kinds = match level {
         FaultLevel::None => json!({}),
+        FaultLevel::Timing => json!({ "jitter": {} }),
         FaultLevel::Mild => {
             json!({ "delay": delay(Span::ms(50)), "pause": { "every": often, "lasts": lasting(Span::ms(200)) } })
         }
@@ -85,13 +86,13 @@ fn kinds_of(level: FaultLevel, scale: Scale) -> Value {
 }
 
 /// Whether a kind of fault can strike this node if the scenario names no target. Tests, drivers and clients are only
-/// affected through their links.
+/// affected through their links, and by jitter.
 #[must_use]
 pub fn is_exposed(service: &Service, kind: &str) -> bool {
     let is_exempt = |name: &String| name == "all" || name == kind || (name == "kill" && KILLS.contains(&kind));
     let fits_role = match service.role {
         Role::Server if service.settings.driver.is_none() => true,
-        Role::Server | Role::Test | Role::Clients => affects_links(kind),
+        Role::Server | Role::Test | Role::Clients => affects_links(kind) || kind == FaultKind::Jitter.name(),
         Role::Job => false,
     };
     fits_role && !service.is_late && !service.settings.exempt.iter().any(is_exempt)

@@ -204,6 +204,12 @@ pub struct Settings {
     /// How long a test may take, not counting the time during which faults are injected. Default: 5min.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub test_timeout: Option<Span>,
+    /// Whether each test that a test command reports is a property of its own. `seedstorm test` sets this field.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub suite: bool,
+    /// The one test of such a suite whose failure makes the run fail. The other tests still run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_test: Option<String>,
     /// Whether faults wait until a program reports that its setup is complete, by printing
     /// `{"seedstorm": {"ready": true}}` or through an Antithesis SDK. seedstorm sets this automatically if a program
     /// reports that in the trial run.
@@ -211,8 +217,8 @@ pub struct Settings {
     pub wait_for_setup: bool,
     /// Adds a preset of faults whose rates and durations are scaled to the run: "none", "mild" (network delays and
     /// short pauses), "default" (also partitions and killed processes), "harsh" (also power failures, stop signals,
-    /// connection resets and disk stalls) or "severe" (also silently dropped connections and long outages). A kind of
-    /// fault under `faults` replaces the same kind in the preset.
+    /// connection resets and disk stalls) or "severe" (also silently dropped connections and long outages). "timing" has only
+    /// the delays of a busy machine. A kind of fault under `faults` replaces the same kind in the preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault_level: Option<FaultLevel>,
     /// Stops the faults when the test has got far enough, even if `run_for` has not passed. seedstorm sets this from
@@ -410,6 +416,8 @@ impl Default for Settings {
             test_by_name: false,
             tests: Vec::new(),
             test_timeout: None,
+            suite: false,
+            only_test: None,
             wait_for_setup: false,
             fault_level: None,
             quiet_after: None,

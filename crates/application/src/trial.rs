@@ -7,6 +7,7 @@
 mod discovery;
 mod fault_period;
 mod readiness;
+mod timing;
 
 use std::num::NonZeroU64;
 
@@ -52,6 +53,7 @@ pub fn complete(
     }
     let length = scenario.run_for - scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
     let mut scale = Scale { rates: length, lengths: length };
+    let mut profile = None;
     if is_needed(&application, scenario, stated) {
         runner.check_installed(&application)?;
         let mut discovery = Discovery::of(runner, scenario)?;
@@ -62,12 +64,14 @@ pub fn complete(
             None => fault_period(runner, &application, scenario, &discovery),
         };
         scale = period.scale;
+        profile = Some(timing::profile(&application, &discovery, period.longest));
         stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
         add_boot(scenario, &application, &discovery, period)?;
     }
     let mut level = None;
     stored::edit(&mut scenario.params, |settings| level = settings.fault_level.take())?;
     scenario.faults = presets::completed(&scenario.faults, level, scale, &application)?;
+    timing::complete(&mut scenario.faults, profile);
     Ok(true)
 }
 
@@ -85,6 +89,9 @@ fn fault_period(
     // The operations of clients are spread over a period of a fixed length.
     if application.services.iter().any(|service| service.role == Role::Clients) {
         return by_length;
+    }
+    if let Some(period) = timing::period(application, &scenario.faults, discovery) {
+        return period;
     }
     let level = application.shared_settings().fault_level.unwrap_or(FaultLevel::None);
     let states_faults = scenario.faults.kinds().next().is_some();

@@ -22,7 +22,8 @@ pub use exit::{Exit, signal_number};
 pub use read::{BACKGROUND, LAST_ERROR, has_wording_of_0_3};
 pub use test_case::TestCase;
 pub use write::{
-    BEFORE_SERVING, FailedAssertion, FailedTest, LAST_OUTPUT, NotRecovered, ServiceExit, TestEnd, before_serving,
+    BEFORE_SERVING, FailedAssertion, FailedTest, INJECTED_ERROR, LAST_OUTPUT, NotRecovered, REASON, ServiceExit,
+    TestEnd, before_serving,
 };
 
 /// Why a property was violated. The property itself names the test command or the assertion.
@@ -71,6 +72,11 @@ pub enum FailureCause {
         service: String,
         /// The name of the program.
         program: String,
+    },
+    /// One test of a suite has failed. The property is its name.
+    SuiteTest {
+        /// Whether an error that a fault has injected made it fail, and not a wrong result.
+        is_injected: bool,
     },
 }
 

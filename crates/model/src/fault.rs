@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::process::Damage;
+use crate::process::jitter::Jitter;
 use crate::process::os::LookupFault;
 pub use kind::FaultKind;
 use links::Links;
@@ -446,6 +447,9 @@ pub enum Fault {
         #[serde(default)]
         instructions: u16,
     },
+    /// For `lasts`, threads are delayed at one kind of point. Only for unmodified binaries and for tokio services with
+    /// their own processes.
+    Jitter(Jitter),
 }
 
 /// That of Docker.
@@ -493,6 +497,7 @@ impl Fault {
             Self::ShortWrite {} => FaultKind::ShortWrite,
             Self::Interrupt {} => FaultKind::Interrupt,
             Self::Preempt { .. } => FaultKind::Preempt,
+            Self::Jitter(_) => FaultKind::Jitter,
             Self::NewAddress {} => FaultKind::NewAddress,
         }
     }

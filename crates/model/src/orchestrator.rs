@@ -50,6 +50,8 @@ pub enum AssertionKind {
     Unreachable,
     /// It is a test command, which always exits with 0, and does so in some run.
     Test,
+    /// It is one test of a suite. A run that reaches it without a result has skipped it.
+    TestCase,
 }
 
 impl AssertionKind {
@@ -63,6 +65,7 @@ impl AssertionKind {
             Self::Reachable => "reachable",
             Self::Unreachable => "unreachable",
             Self::Test => "test",
+            Self::TestCase => "test case",
         }
     }
 }
@@ -106,7 +109,10 @@ impl Assertion {
     /// Whether it must pass in some run of a gate, and has neither passed nor failed.
     #[must_use]
     pub fn is_missing(&self) -> bool {
-        let is_optional = matches!(self.kind, AssertionKind::AlwaysOrUnreachable | AssertionKind::Unreachable);
+        let is_optional = matches!(
+            self.kind,
+            AssertionKind::AlwaysOrUnreachable | AssertionKind::Unreachable | AssertionKind::TestCase
+        );
         !is_optional && self.passed + self.failed == 0
     }
 }
@@ -121,6 +127,8 @@ pub struct Conclusion {
     pub violation: Option<Violation>,
     /// The results of assertions and tests.
     pub assertions: Assertions,
+    /// The failed tests of a suite whose tests are properties of their own.
+    pub failed_tests: Vec<Violation>,
     /// How long after the faults the application had recovered, if that was checked.
     pub recovery: Option<Span>,
     /// What was measured.

@@ -12,6 +12,7 @@ mod elide;
 mod embed;
 mod foreign;
 mod io;
+pub mod jitter;
 mod layout;
 pub mod os;
 mod points;

@@ -12,6 +12,7 @@ use seedstorm_search::route::Recorder;
 use seedstorm_supervisor::UsedFile;
 
 use crate::causality::Causality;
+use crate::delays::Delays;
 use crate::full_disks::FullDisk;
 use crate::loops::Loops;
 use crate::restarts::{Schedule, Starts};
@@ -43,6 +44,7 @@ pub(crate) struct RunContext {
     pub(crate) starts: Starts,
     pub(crate) causality: Causality,
     pub(crate) loops: Loops,
+    pub(crate) delays: Delays,
     /// The installed files that programs have used.
     pub(crate) used_files: BTreeSet<UsedFile>,
     pub(crate) unsupported: Unsupported,

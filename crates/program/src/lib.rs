@@ -33,6 +33,7 @@ mod container;
 mod context;
 mod crashes;
 mod declared_facts;
+mod delays;
 mod divergence;
 mod draws;
 mod environment;

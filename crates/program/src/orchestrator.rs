@@ -45,6 +45,7 @@ impl ProgramOrchestrator {
         RunContext::with(|context| {
             if context.purpose == Purpose::Trial {
                 context.trial = self.lifecycle.trial_report();
+                context.trial.delay_points.clone_from(&context.delays.points);
             }
         });
     }
@@ -100,6 +101,9 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         let actions = self.lifecycle.act(now).unwrap_or_else(|mistake| {
             self.report_trial();
             give_up(mistake)
+        });
+        RunContext::with(|context| {
+            context.delays.counts_points = context.purpose == Purpose::Trial && self.lifecycle.is_testing();
         });
         if actions.iter().any(|action| matches!(action, Action::Heal | Action::HealAfterActiveFaults)) {
             RunContext::with(|context| context.quiet_from = Some(now));

@@ -61,6 +61,8 @@ impl Protocol for AnyProgram {
         "traffic",
         "kill_within",
         "start_date",
+        "suite",
+        "only_test",
     ];
 
     #[cfg(feature = "schema")]

@@ -95,6 +95,7 @@ pub(crate) fn add_findings(
         if outcome.failure().is_some() {
             outcome.report.notes.extend(context.starts.note_on_jumps(names));
         }
+        outcome.delays.clone_from(&context.delays.injected);
         environment::remember(outcome, &context.used_files);
     }
     full_disks::report(&context.full_disks, result);

@@ -178,6 +178,7 @@ impl Server {
         }
         self.follow_orders(now, restarts);
         self.machine.set_preemptions(&conditions.preemptions);
+        self.machine.set_jitter(&conditions.jitter);
         let mut wakes_at = self.state.restarts_at;
         if self.state.restarts_at.is_none() && !self.state.is_stopped {
             std::mem::swap(points, &mut self.machine.world.points);
@@ -216,12 +217,11 @@ impl Server {
         });
         let used_files = self.machine.take_used_files();
         let (may_loop, too_long) = (self.may_loop(), self.too_long_computation());
+        let jitter = self.machine.take_jitter_report();
         let NodeWorld { changes, unsupported, full_disk, .. } = &mut self.machine.world;
-        let (changes, unsupported) = (std::mem::take(changes), std::mem::take(unsupported));
-        (
-            TurnEffects { noticed, changes, unsupported, used_files, full_disk: full_disk.take(), may_loop, too_long },
-            wakes_at,
-        )
+        let (changes, unsupported, full_disk) =
+            (std::mem::take(changes), std::mem::take(unsupported), full_disk.take());
+        (TurnEffects { noticed, changes, unsupported, used_files, full_disk, may_loop, too_long, jitter }, wakes_at)
     }
 
     fn check_facts(&self) {

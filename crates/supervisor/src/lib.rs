@@ -73,7 +73,7 @@ pub use exit::{Exit, signal_number};
 pub use guest::{Mapping, Watchpoint};
 pub use host::host_kernel;
 pub use inferior::{Inferior, InferiorThread};
-pub use machine::{Clocks, EndlessLoop, Helper, Machine, Session, Snapshot, UserCommand, Work};
+pub use machine::{Clocks, EndlessLoop, Helper, JitterReport, Machine, Session, Snapshot, UserCommand, Work};
 pub use root::{OrderedFile, RecordedOrder, UsedFile, impose_time_order, is_in_system, listing};
 pub use table::{errno_number, reference_page, system_call_number};
 pub use world::shared_sockets::{SharedSocket, SocketMail, SocketMessage, SocketOutput};

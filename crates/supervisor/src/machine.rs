@@ -10,6 +10,7 @@ mod buffered;
 mod busy;
 mod debugging;
 mod exec;
+mod jitter;
 mod limits;
 mod memory;
 mod native;
@@ -31,6 +32,7 @@ mod visitors;
 mod wait_queues;
 
 pub use busy::{EndlessLoop, Work};
+pub use jitter::JitterReport;
 pub(crate) use process::{
     Abandoned, Action, Alarm, ClockKind, Descriptor, INIT, Memory, Process, SIGNALS, Segment, Timer, View,
 };
@@ -333,6 +335,7 @@ impl<W: World> Machine<W> {
             Event::Interval { process, id, set } => self.end_interval(process, id, set),
             // It only causes a context switch, which checks the timers of processor time.
             Event::Tick => {}
+            Event::DelayEnds { thread } => self.end_delay(thread),
         }
     }
 

@@ -19,6 +19,9 @@ pub struct QuietAfter {
     /// Whether the faults that have begun by then last for their whole length.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub finish_faults: bool,
+    /// Whether the faults also stop when the tests have ended.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub at_end_of_tests: bool,
 }
 
 /// Where the drawn faults begin.

@@ -125,6 +125,8 @@ pub enum FaultLevel {
     Harsh,
     /// The faults of "harsh", plus silently dropped connections, and outages of up to three minutes.
     Severe,
+    /// Only what a busy machine does: late wake-ups, late threads, preemptions, slow syncs and short network delays.
+    Timing,
 }
 
 /// A program that makes the load of a test template, and may exit with code 0.

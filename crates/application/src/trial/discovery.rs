@@ -12,6 +12,7 @@ use seedstorm_kernel::sim::Outcome;
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::spec::Faults;
+use seedstorm_model::process::jitter::PointsByNode;
 use serde_json::Map;
 
 use super::readiness::Readiness;
@@ -97,6 +98,7 @@ pub(super) struct Discovery {
     /// Whether two services have connected.
     pub(super) is_connected: bool,
     pub(super) traffic: TrafficReport,
+    pub(super) delay_points: PointsByNode,
     pub(super) waits_for_setup: bool,
     pub(super) ready: Time,
     pub(super) faults_begin: Time,
@@ -175,6 +177,7 @@ impl Discovery {
         self.has_passed = outcome.violation.is_none();
         self.is_connected = application.services.len() > 1 && !outcome.unconnected;
         self.traffic = report.traffic;
+        self.delay_points = report.delay_points;
         // A run that chooses another template would wait in vain for a driver that nothing releases.
         let templates: BTreeSet<&String> = application.tests().filter_map(|test| test.template.as_ref()).collect();
         for service in application.first_of_groups().filter(|it| it.settings.driver == Some(Driver::Endless)) {

@@ -120,7 +120,7 @@ impl FaultPeriod {
             time: in_microseconds(test.quiet),
             longest_wait: Some(in_microseconds(fast.traffic.longest_wait)),
             longest_pause: Some(in_microseconds(fast.traffic.longest_pause)),
-            finish_faults: false,
+            ..QuietAfter::default()
         };
         Self {
             longest: in_microseconds(extended.max(on_slow.quiet)),

@@ -68,12 +68,23 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.faults.entries[entry as usize].key
     }
 
+    /// Whether an entry only describes the machine on which a test runs, so that it may begin before the test does.
+    fn is_in_background(&self, entry: u32) -> bool {
+        match self.entry(entry).kind {
+            Fault::Jitter(_) => true,
+            Fault::Jump { .. } => self.now == self.plan.start(),
+            _ => false,
+        }
+    }
+
     #[inline(never)]
     pub(super) fn onset(&mut self, entry: u32) {
         if !self.phase_state.admits_faults(self.now) || self.postpone_for_test(entry) {
             return;
         }
-        if let Some(why) = self.orchestrator().and_then(|it| it.holds_faults_back(self.now)) {
+        if let Some(why) = self.orchestrator().and_then(|it| it.holds_faults_back(self.now))
+            && !self.is_in_background(entry)
+        {
             return self.no_effect(entry, why);
         }
         // These entries have been moved closer together than they were drawn.
@@ -141,6 +152,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             | Fault::ShortWrite {}
             | Fault::Interrupt {}
             | Fault::Preempt { .. }
+            | Fault::Jitter(_)
             | Fault::NewAddress {} => self.apply_to_machines(entry, nodes, fault),
             Fault::Drift { ppm } => self.drift(entry, nodes, *ppm),
             Fault::Jump { by, back } => self.change(entry, nodes, |cold| cold.clock.jump(*by, *back)),

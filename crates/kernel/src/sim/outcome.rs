@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_model::process::jitter::Delay;
 use serde::{Deserialize, Serialize};
 
 use super::faults::Faults;
@@ -52,6 +53,12 @@ pub struct Outcome {
     /// The results of the assertions in programs, and of test commands.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: Assertions,
+    /// The failed tests of a suite whose tests are properties of their own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed_tests: Vec<Violation>,
+    /// The delays that `jitter` faults have caused, in their order.
+    #[serde(skip)]
+    pub delays: Vec<Delay>,
     /// Whether this is an application in which no two services have connected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unconnected: bool,
@@ -209,6 +216,8 @@ impl Outcome {
             empty: None,
             properties: Vec::new(),
             assertions: Assertions::new(),
+            failed_tests: Vec::new(),
+            delays: Vec::new(),
             unconnected: false,
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),

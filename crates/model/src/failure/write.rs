@@ -9,6 +9,12 @@ use crate::evidence::{CAUSE, Evidence};
 /// The name of the value that holds the last lines that a program has printed.
 pub const LAST_OUTPUT: &str = "last output";
 
+/// The name of the value that says why one test of a suite has failed.
+pub const REASON: &str = "reason";
+
+/// The name of the value that a failed test has if a fault has injected its error, such as a refused connection.
+pub const INJECTED_ERROR: &str = "injected error";
+
 /// The name and the text of the value that [`before_serving`] adds.
 pub const BEFORE_SERVING: (&str, &str) = ("exited", "before it had answered any request");
 

@@ -8,6 +8,7 @@
 mod bind;
 mod check_spec;
 mod futile;
+mod jitter;
 mod names;
 mod swarm;
 #[cfg(test)]
@@ -104,6 +105,10 @@ pub fn draw_after(boot: Option<SharedBoot>, seeds: Seeds, faults: &Faults, conte
             plan.timeline.truncate(before);
             EntryGenerator { strikes_early: true, ..generator }.draw_entries(&mut plan.timeline);
         }
+    }
+    if let Some(spec) = &faults.jitter {
+        let entries = jitter::draw(spec, &plan, context, &targets);
+        plan.timeline.extend(entries);
     }
     plan.timeline.sort_by_key(|entry| entry.at.unwrap_or(Time::MAX));
     plan

@@ -104,6 +104,9 @@ fault_kinds! {
     /// One thread is suspended between two instructions, while the others keep running. Only for unmodified binaries
     /// and for tokio services with their own processes.
     Preempt = "preempt",
+    /// Threads wake up late, start late and are preempted, as on a busy machine. Only for unmodified binaries and for
+    /// tokio services with their own processes.
+    Jitter = "jitter",
 }
 
 impl FaultKind {
@@ -116,7 +119,7 @@ impl FaultKind {
     /// Whether it only applies to nodes whose system calls are supervised.
     #[must_use]
     pub const fn needs_supervisor(self) -> bool {
-        matches!(self, Self::ShortWrite | Self::Interrupt | Self::Preempt)
+        matches!(self, Self::ShortWrite | Self::Interrupt | Self::Preempt | Self::Jitter)
     }
 
     /// Whether it only applies to nodes that have sockets.

@@ -5,6 +5,7 @@
 //! unknown fields.
 
 mod budget;
+mod jitter;
 mod kind_spec;
 mod machine;
 
@@ -22,6 +23,7 @@ use seedstorm_base::rng::{Ratio, Seed, Seeds};
 use seedstorm_base::time::Span;
 
 pub use budget::{Budget, Durability};
+pub use jitter::{JitterProfile, JitterSpec};
 pub(super) use kind_spec::{FaultForm, KindSpec, LinkHarm};
 pub use machine::{DnsSpec, IntervalSpec, KillChildSpec, NewAddressSpec, PreemptSpec, ResetSpec, TerminateSpec};
 
@@ -143,6 +145,10 @@ pub struct Faults {
     /// processes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub preempt: Option<PreemptSpec>,
+    /// Delays threads as a busy machine does. Each seed draws where, how often and for how long. Only for unmodified
+    /// binaries and for tokio services with their own processes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jitter: Option<JitterSpec>,
     /// More random faults, so that one kind can have several targets or rates: `[{"crash": {…}}, {"crash": {…}}]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schemars(with = "Vec<Map<String, Value>>"))]

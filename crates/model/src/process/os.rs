@@ -6,6 +6,7 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 
 use super::anchor::Watch;
+use super::jitter::ActiveJitter;
 use super::{NodeId, NodeSet, Ratio, Span, Time};
 
 /// The simulated file system, which determines what survives a power failure.
@@ -99,6 +100,8 @@ pub struct Conditions {
     pub interrupts: bool,
     /// The entries of the plan that let one thread each stand still, with the number of instructions before that.
     pub preemptions: Vec<(u32, u16)>,
+    /// The faults that delay its threads.
+    pub jitter: Vec<ActiveJitter>,
     /// What is wrong with its lookups, and the addresses from when that began.
     pub lookups: Option<(LookupFault, Moves)>,
     /// The addresses of all machines.
@@ -128,6 +131,8 @@ pub enum Condition {
     Preempted(u32),
     /// The anchor of this entry of [`Conditions::watches`] was reached once.
     Anchor(u32),
+    /// This entry of [`Conditions::jitter`] has delayed a thread for the first time.
+    Delayed(u32),
 }
 
 /// A fault that acts on a machine at one instant.

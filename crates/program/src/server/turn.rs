@@ -3,7 +3,7 @@
 use seedstorm_machine::files::{Change, Files, LostPage};
 use seedstorm_model::process::os::{Condition, Conditions};
 use seedstorm_model::process::{Io, Process, WriteId};
-use seedstorm_supervisor::UsedFile;
+use seedstorm_supervisor::{JitterReport, UsedFile};
 
 use crate::context::{RunContext, Unsupported};
 use crate::full_disks::FullDisk;
@@ -49,6 +49,7 @@ pub(crate) struct TurnEffects {
     pub(super) may_loop: bool,
     /// The computation that has exceeded the `compute_limit`, if any.
     pub(super) too_long: Option<Computation>,
+    pub(super) jitter: JitterReport,
 }
 
 impl TurnEffects {
@@ -64,8 +65,10 @@ impl TurnEffects {
                 context.loops.suspects.remove(&io.me());
             }
             context.full_disks.extend(self.full_disk);
+            context.delays.add(io.me(), self.jitter.passed, self.jitter.delays);
         });
-        self.noticed.into_iter().for_each(|condition| io.affected(condition));
+        let delayed = self.jitter.newly_effective.into_iter().map(Condition::Delayed);
+        self.noticed.into_iter().chain(delayed).for_each(|condition| io.affected(condition));
         self.changes.into_iter().filter_map(|(change, sync)| Some(io.write(change)).zip(sync)).collect()
     }
 }

@@ -7,6 +7,7 @@
 use std::rc::Rc;
 
 use libc::pid_t;
+use seedstorm_model::process::jitter::DelayPoint;
 
 use super::{Answer, Machine, Memory, POLLS_WITHOUT_DELAY, State, Wait};
 use crate::abi::Fd;
@@ -97,9 +98,12 @@ impl<W: World> Machine<W> {
             return;
         }
         let (calls, until) = self.scheduler.undisturbed();
+        let calls = [DelayPoint::Call, DelayPoint::Instruction]
+            .into_iter()
+            .fold(calls, |calls, point| calls.min(self.undelayed_points(index, point)));
         // The bytes of a call take time, too.
         let until = until.min(self.unstepped_until(index).saturating_sub(WRITTEN as u64));
-        if calls == 0 || until <= self.now {
+        if calls == 0 || until <= self.now || self.is_delayed(index) || self.threads[index].jitter.pending.is_some() {
             return;
         }
         let own = self.threads[index].process;
@@ -107,7 +111,7 @@ impl<W: World> Machine<W> {
             Some((_, has_epoll)) => has_epoll,
             None => self.prepare_descriptors(index),
         };
-        self.prepare_futexes(own, until);
+        self.prepare_futexes(index, until);
         // A thread that keeps polling in vain is delayed, which the buffer cannot do.
         let polls = POLLS_WITHOUT_DELAY.saturating_sub(self.threads[index].empty_polls);
         let calls = if has_epoll { calls.min(polls) } else { calls };
@@ -141,10 +145,11 @@ impl<W: World> Machine<W> {
     }
 
     /// A thread may wake another one if it is known to go on afterwards, without single steps before the time `until`.
-    fn prepare_futexes(&mut self, process: usize, until: u64) {
-        let goes_on = self.world.next_random().is_some_and(|drawn| !Self::switches_after_wake(drawn));
+    fn prepare_futexes(&mut self, index: usize, until: u64) {
+        let goes_on = self.world.next_random().is_some_and(|drawn| !Self::switches_after_wake(drawn))
+            && self.undelayed_points(index, DelayPoint::Handoff) > 0;
         let may_wake = goes_on && self.next_steps_at().saturating_sub(WRITTEN as u64) >= until;
-        let own = Memory::Own(self.processes[process].memory);
+        let own = Memory::Own(self.process(index).memory);
         let awaited = self.threads.iter().filter_map(|thread| match thread.state {
             State::Blocked(Wait::Futex { memory, address, bits }) if memory == own && bits != 0 => Some(address),
             _ => None,
@@ -210,7 +215,7 @@ impl<W: World> Machine<W> {
         }
         let (goes_on, ready) = (self.begin_call(index), self.scheduler.ready.len());
         self.buffering.replayed = Some(written);
-        let answer = self.call(index);
+        let answer = self.call_and_count_handoff(index);
         self.buffering.replayed = None;
         self.note_call(index, Some(&answer));
         self.threads[index].end_call();

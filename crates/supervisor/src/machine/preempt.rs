@@ -75,8 +75,10 @@ impl<W: World> Machine<W> {
             }
             _ => None,
         });
+        let pending = self.threads[index].jitter.pending.as_ref().filter(|_| !spins);
+        let before_delay = pending.map(|(fault, delay)| fault.instructions(*delay));
         let drawn = || (!spins).then(|| self.instructions(index)).flatten();
-        let Some(mut left) = ordered.map(|(_, left)| left).or_else(drawn) else {
+        let Some(mut left) = ordered.map(|(_, left)| left).or(before_delay).or_else(drawn) else {
             return self.run_until_stop(index, signal);
         };
         let registers = self.buffering.patches.settle(self.threads[index].real);
@@ -94,7 +96,7 @@ impl<W: World> Machine<W> {
         }
         match (ordered, stop) {
             (None, _) => {
-                self.scheduler.stepped += steps;
+                self.scheduler.stepped += if before_delay.is_some() { 0 } else { steps };
                 stop.is_none().then(|| self.put_back(index, Next::Run));
             }
             (Some((place, _)), Some(_)) => self.scheduler.preemptions[place].stage = Stage::Pending(Some(index), left),

@@ -3,6 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use super::jitter::MachineJitter;
+
 /// A context switch can follow one in this many system calls.
 const SWITCH: u64 = 16;
 /// How many system calls of other threads a descheduled thread can miss.
@@ -18,6 +20,7 @@ pub(crate) enum Event {
     Alarm { process: usize, set: u64 },
     Interval { process: usize, id: i32, set: u64 },
     Tick,
+    DelayEnds { thread: usize },
 }
 
 /// A fault lets a thread stand still.
@@ -69,6 +72,7 @@ pub(crate) struct Scheduler {
     pub(super) not_before: u64,
     /// How many instructions have been single-stepped.
     pub(super) stepped: u64,
+    pub(super) jitter: MachineJitter,
 }
 
 impl Scheduler {

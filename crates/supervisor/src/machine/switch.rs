@@ -4,8 +4,11 @@ use super::{Answer, Machine, Next, State};
 use crate::world::World;
 
 impl<W: World> Machine<W> {
-    /// Lets a thread run until it waits, ends, or loses its turn, unless its process is stopped.
+    /// Lets a thread run until it waits, ends, or loses its turn, unless it is delayed or its process is stopped.
     pub(super) fn switch_to(&mut self, thread: usize) {
+        if self.hold_if_delayed(thread) {
+            return;
+        }
         self.processes.running_thread = thread;
         self.count_processor_time(thread, true);
         self.check_processor_timers(thread);

@@ -6,6 +6,7 @@ use libc::{pid_t, user_regs_struct};
 use seedstorm_machine::files::FileId;
 use seedstorm_model::process::site::Site;
 
+use super::jitter::ThreadJitter;
 use super::process::Memory;
 use super::semaphores::Operation;
 use super::spin::Spin;
@@ -154,6 +155,7 @@ pub(crate) struct Thread {
     pub(crate) has_changed_files: bool,
     /// From when on a fault may interrupt its calls again.
     pub(super) interruptible_from: u64,
+    pub(super) jitter: ThreadJitter,
     pub(crate) inherited: Inherited,
 }
 
@@ -237,6 +239,7 @@ impl Thread {
             has_blocked: false,
             has_changed_files: false,
             interruptible_from: 0,
+            jitter: ThreadJitter::default(),
             inherited,
         }
     }

@@ -4,10 +4,11 @@ use crate::sim::Sim;
 use crate::sim::event::Event;
 use crate::sim::node::{Status, Work};
 use seedstorm_base::ids::{NodeId, NodeSet};
-use seedstorm_base::rng::Ratio;
+use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::Fault;
 use seedstorm_model::fault::links::Links;
+use seedstorm_model::process::jitter::ActiveJitter;
 use seedstorm_model::process::os::{Condition, Conditions, Paused, Strike};
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Durable, Process};
@@ -54,6 +55,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     Fault::ShortWrite {} => conditions.has_short_writes = true,
                     Fault::Interrupt {} => conditions.interrupts = true,
                     Fault::Preempt { instructions } => conditions.preemptions.push((*entry, instructions)),
+                    Fault::Jitter(ref jitter) => {
+                        let seed = Seed(self.plan.entry_rng(&self.entry(*entry).id).fold_in(node.0.into()).bits());
+                        conditions.jitter.push(ActiveJitter { entry: *entry, seed, jitter: jitter.clone() });
+                    }
                     Fault::Dns { how } => conditions.lookups = Some((how, moves.clone())),
                     _ => {}
                 }
@@ -84,6 +89,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::ShortWrite {} => condition == Condition::ShortWrites,
             Fault::Interrupt {} => condition == Condition::Interrupts,
             Fault::Preempt { .. } => condition == Condition::Preempted(*entry),
+            Fault::Jitter(_) => condition == Condition::Delayed(*entry),
             _ => condition == Condition::Lookups,
         };
         let active = self.nodes.0[node.index()].cold.iter().flat_map(|cold| &cold.conditions);

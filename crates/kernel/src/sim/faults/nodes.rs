@@ -256,6 +256,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             | Fault::TooManyFiles {}
             | Fault::Dns { .. }
             | Fault::ShortWrite {}
+            | Fault::Jitter(_)
             | Fault::Interrupt {} => {
                 slot.cold().conditions.retain(|(active, _)| *active != entry);
             }

@@ -31,6 +31,7 @@ impl Faults {
         }
         self.check_budget(context)?;
         self.check_also()?;
+        self.check_jitter(&checker)?;
         for spec in &specs {
             check_kind_spec(spec, &checker)?;
             check_share(spec, self.swarm)?;
@@ -47,6 +48,24 @@ impl Faults {
             }
         }
         self.check_overrides(context)
+    }
+
+    fn check_jitter(&self, checker: &PlanChecker<'_>) -> Result<(), PlanError> {
+        if let Some(index) = self.also.iter().position(|more| more.jitter.is_some()) {
+            return Err(PlanError::new(format!("also[{index}].jitter"), "move this directly under \"faults\""));
+        }
+        let Some(spec) = &self.jitter else { return Ok(()) };
+        if !(Span::ms(1)..=Span::secs(60)).contains(&spec.longest) {
+            return Err(PlanError::new("jitter.longest", "expected a duration from 1ms to 1min"));
+        }
+        if spec.who.is_late_bound() {
+            return Err(PlanError::new("jitter.who", "jitter lasts for the whole run, so name nodes or groups"));
+        }
+        if let Some(index) = self.timeline.iter().position(|entry| entry.id.starts_with(super::jitter::PREFIX)) {
+            let message = "this name is reserved, because the scenario also has random jitter; choose another";
+            return Err(PlanError::new(format!("timeline[{index}].id"), message));
+        }
+        checker.check_target(&spec.who, false, "jitter.who")
     }
 
     fn check_also(&self) -> Result<(), PlanError> {

@@ -117,6 +117,7 @@ fn everything() -> Value {
         "short_write": { "every": "8s", "lasts": "1s" },
         "interrupt": { "every": "8s", "lasts": "1s" },
         "preempt": { "every": "8s", "lasts": "1s" },
+        "jitter": {},
         "new_address": { "every": "8s", "down": "1s" },
     })
 }
@@ -383,7 +384,7 @@ proptest! {
     fn drawn_plans_are_valid(seed: u64, swarm: bool, members in 1u32..9, spares in 0u32..3, every in 200u64..5_000) {
         let layout = ClusterLayout::new(&[("replica", members, spares)]);
         let mut section = everything();
-        for kind in FaultKind::ALL {
+        for kind in FaultKind::ALL.iter().filter(|&&kind| kind != FaultKind::Jitter) {
             section[kind.name()]["every"] = Span::ms(every).to_string().into();
         }
         section["swarm"] = swarm.into();

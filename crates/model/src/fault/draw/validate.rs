@@ -140,6 +140,11 @@ impl PlanChecker<'_> {
             self.check_links(links, &format!("{path}.links"))?;
         }
         match *fault {
+            Fault::Jitter(ref jitter) => {
+                let fixed = jitter.only.iter().flat_map(|only| only.iter()).map(|delay| delay.by);
+                let is_valid = fixed.chain([jitter.by]).all(|by| by <= Span::secs(60));
+                is_valid.then_some(()).ok_or_else(|| PlanError::new(path, "a delay can be at most 1min long"))
+            }
             Fault::Drift { ppm } => check_drift(ppm, &format!("{path}.ppm")),
             _ => Ok(()),
         }

@@ -142,6 +142,7 @@ impl Faults {
             FaultKind::ShortWrite => self.short_write.is_some(),
             FaultKind::Interrupt => self.interrupt.is_some(),
             FaultKind::Preempt => self.preempt.is_some(),
+            FaultKind::Jitter => self.jitter.is_some(),
         }
     }
 

@@ -1,0 +1,49 @@
+//! Fits the delays of a busy machine to the trial run. Unlike other faults, they go on until the tests have ended.
+
+use seedstorm_base::rng::Ratio;
+use seedstorm_base::time::Span;
+use seedstorm_model::fault::FaultKind;
+use seedstorm_model::fault::spec::{Faults, JitterProfile};
+
+use super::discovery::Discovery;
+use super::fault_period::{FaultPeriod, rounded_up};
+use crate::settings::{FaultLevel, QuietAfter};
+use crate::spec::{Application, Service};
+
+/// How long the delays go on at most, in addition to a multiple of the test's own time.
+const MARGIN: Span = Span::secs(60);
+
+fn has_only_jitter(faults: &Faults) -> bool {
+    faults.kinds().all(|kind| kind == FaultKind::Jitter)
+}
+
+/// The fault period of an application that has an ordinary test, if its only faults are these delays.
+pub(super) fn period(application: &Application, faults: &Faults, discovery: &Discovery) -> Option<FaultPeriod> {
+    let has_jitter = match application.shared_settings().fault_level {
+        None | Some(FaultLevel::None) => faults.jitter.is_some(),
+        Some(level) => level == FaultLevel::Timing,
+    };
+    let applies = has_jitter && has_only_jitter(faults) && application.services.iter().any(Service::has_ordinary_test);
+    let time = rounded_up(discovery.test_time.filter(|_| applies)?.times(4) + MARGIN);
+    let quiet_after = Some(QuietAfter { time, at_end_of_tests: true, ..QuietAfter::default() });
+    Some(FaultPeriod { quiet_after, ..FaultPeriod::fixed(time) })
+}
+
+/// What the trial run has shown, for a fault period of this length.
+pub(super) fn profile(application: &Application, discovery: &Discovery, period: Span) -> JitterProfile {
+    JitterProfile {
+        lasts: discovery.test_time.unwrap_or(period),
+        tests: application.services.iter().filter(|it| !it.tests.is_empty()).map(|it| it.node).collect(),
+        points: discovery.delay_points.clone(),
+        uses_network: discovery.is_connected,
+        uses_loopback: false,
+    }
+}
+
+pub(super) fn complete(faults: &mut Faults, profile: Option<JitterProfile>) {
+    let Some(spec) = &mut faults.jitter else { return };
+    spec.profile = spec.profile.take().or(profile);
+    if has_only_jitter(faults) {
+        faults.anchored.get_or_insert(Ratio::NEVER);
+    }
+}

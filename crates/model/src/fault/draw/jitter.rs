@@ -1,0 +1,145 @@
+//! Draws how busy the machines are in one run.
+//!
+//! As in rr's chaos mode, each seed picks a few kinds of delay, and a length and a frequency for each. As in PCT, the
+//! frequency comes from the number of points in a run without faults, so that a test with three points and a suite with
+//! a million both get runs with one delay and runs with many.
+
+use std::num::NonZeroU64;
+
+use seedstorm_base::distribution::Distribution;
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::{RandomSource, Stream};
+use seedstorm_base::time::{Span, Time};
+
+use super::{PlanContext, Targets};
+use crate::fault::links::{Links, Shape};
+use crate::fault::spec::{JitterProfile, JitterSpec};
+use crate::fault::{Fault, FaultEntry, FaultPlan, Target};
+use crate::process::jitter::{DelayPoint, Jitter};
+
+/// The names of all drawn entries begin with this.
+pub(super) const PREFIX: &str = "jitter-";
+/// How many points of each kind a machine is assumed to pass if there is no profile.
+const ASSUMED_POINTS: u64 = 1_000;
+/// How many delays one entry is expected to cause at most, and how many if each needs single steps.
+const MOST_DELAYS: u64 = 2_000;
+const MOST_STEPPED_DELAYS: u64 = 30;
+const MILLISECOND: u64 = Span::ms(1).0;
+
+/// Draws a number from `least` to `most`, so that each doubling is about equally likely.
+fn log_uniform(least: u64, most: u64, rng: &mut Stream) -> u64 {
+    let upper = most.max(least) >> rng.below(u64::from((most / least).max(2).ilog2()));
+    (upper - rng.below(upper / 2 + 1)).max(least)
+}
+
+struct Generator<'a> {
+    spec: &'a JitterSpec,
+    /// How long the programs work without faults.
+    lasts: Span,
+    start: Time,
+    rng: Stream,
+    entries: Vec<FaultEntry>,
+}
+
+pub(super) fn draw(
+    spec: &JitterSpec,
+    plan: &FaultPlan,
+    context: &PlanContext<'_>,
+    targets: &Targets<'_>,
+) -> Vec<FaultEntry> {
+    let (start, profile) = (plan.start(), spec.profile.as_ref());
+    let period = Time(context.horizon.0).since(start);
+    let lasts = profile.map_or(period, |profile| profile.lasts.min(period));
+    let mut generator = Generator { spec, lasts, start, rng: plan.entry_rng("jitter").stream(), entries: Vec::new() };
+    let (tests, mut others): (Vec<NodeId>, Vec<NodeId>) =
+        targets.all_of(&spec.who).iter().partition(|node| profile.is_some_and(|it| it.tests.contains(node)));
+    others.retain(|&node| generator.points(node, DelayPoint::Call) > 0);
+    // The delays of several machines add up, so a run has at most one busy service.
+    let service = generator.one_of(&others).filter(|_| tests.is_empty() || generator.rng.below(2) == 0);
+    let test = generator.one_of(&tests).filter(|_| service.is_none() || generator.rng.below(2) == 0);
+    for node in service.into_iter().chain(test) {
+        generator.delay_threads(node);
+    }
+    if let Some(profile) = profile {
+        generator.shift_clocks();
+        generator.delay_packets(profile, &tests);
+    }
+    let bind = |entry: FaultEntry| {
+        let key = plan.entry_rng(&entry.id);
+        targets.bind(entry, key)
+    };
+    generator.entries.into_iter().filter(|entry| entry.at < Some(Time(context.horizon.0))).map(bind).collect()
+}
+
+impl Generator<'_> {
+    fn one_of<T: Copy>(&mut self, items: &[T]) -> Option<T> {
+        items.get(self.rng.below(items.len().max(1) as u64) as usize).copied()
+    }
+
+    fn add(&mut self, after: Span, lasts: Option<Span>, kind: Fault, who: Target) {
+        let id = format!("{PREFIX}{}", self.entries.len() + 1);
+        self.entries.push(FaultEntry { id, at: Some(self.start + after), after: None, lasts, kind, who });
+    }
+
+    fn points(&self, node: NodeId, point: DelayPoint) -> u64 {
+        let Some(profile) = &self.spec.profile else { return ASSUMED_POINTS };
+        profile.points.get(node.index()).and_then(|counts| counts.get(&point)).copied().unwrap_or(0)
+    }
+
+    /// Draws one to three kinds of delay for a machine.
+    fn delay_threads(&mut self, node: NodeId) {
+        let mut kinds = DelayPoint::ALL.to_vec();
+        // Sleeps and timeouts are the most common cause of flaky tests.
+        kinds.extend([DelayPoint::Timer, DelayPoint::WakeUp, DelayPoint::Start]);
+        kinds.retain(|&point| self.points(node, point) > 0);
+        for _ in 0..=self.rng.below(3) {
+            let Some(point) = self.one_of(&kinds) else { return };
+            kinds.retain(|&other| other != point);
+            let jitter = self.jitter(point, self.points(node, point));
+            self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
+        }
+    }
+
+    /// Draws the length and the frequency of delays at a kind of point that a run passes `count` times.
+    fn jitter(&mut self, point: DelayPoint, count: u64) -> Jitter {
+        let longest = self.spec.longest.0;
+        let by = match self.rng.below(8) {
+            0 => log_uniform(MILLISECOND / 16, MILLISECOND, &mut self.rng),
+            1 | 2 => longest,
+            _ => log_uniform(MILLISECOND, longest, &mut self.rng),
+        };
+        // A machine shortens the delays that exceed about this total.
+        let total = (2 * longest + self.lasts.0 / 2).saturating_add(count.saturating_mul(MILLISECOND / 50));
+        let limit = if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS };
+        let most = (total / by).clamp(1, limit).min(count);
+        let delays = if self.rng.below(2) == 0 { most } else { log_uniform(1, most, &mut self.rng) };
+        // If all threads are late, their order stays the same.
+        let one_in = NonZeroU64::new((count / delays).max(count.min(2))).unwrap_or(NonZeroU64::MIN);
+        let whole_process = point != DelayPoint::Start && self.rng.below(4) == 0;
+        Jitter { point, one_in, by: Span::us(by / 1_000), whole_process, only: None }
+    }
+
+    /// The milliseconds of a real wall clock and of a monotonic one begin at different instants. Containers share both.
+    fn shift_clocks(&mut self) {
+        if self.rng.below(4) > 0 {
+            let by = Span::us(1 + self.rng.below(999));
+            self.add(Span::ZERO, None, Fault::Jump { by, back: false }, Target::All);
+        }
+    }
+
+    /// In every third run, delays the packets of a test for a few short periods.
+    fn delay_packets(&mut self, profile: &JitterProfile, tests: &[NodeId]) {
+        let shapes = Vec::from_iter(profile.uses_network.then_some(Shape::Isolate));
+        if self.rng.below(3) > 0 {
+            return;
+        }
+        for _ in 0..log_uniform(1, 2 + self.lasts.0 / self.spec.longest.0, &mut self.rng).min(100) {
+            let (Some(shape), Some(test)) = (self.one_of(&shapes), self.one_of(tests)) else { return };
+            let by = Span::us(log_uniform(100, self.spec.longest.0 / 10_000, &mut self.rng));
+            let links = Links { shape, ..Links::default() };
+            let after = Span(1 + self.rng.below(self.lasts.0.max(1)));
+            let kind = Fault::Delay { links, by: Distribution::Uniform(Span::ZERO, by) };
+            self.add(after, Some(by.times(2)), kind, Target::node(test));
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! Delays threads as a busy machine does: they wake up late, start late, and are preempted.
+//!
+//! Each thread counts the [points](DelayPoint) that it passes. Whether it is delayed at one, and for how long, depends
+//! only on the fault, the thread and that count. So the delays of a run can be listed, and removed one by one.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::num::NonZeroU64;
+use std::sync::Arc;
+
+use seedstorm_base::rng::{RandomSource, RngKey, Seed};
+use serde::{Deserialize, Serialize};
+
+use super::{NodeId, Span, Time};
+
+/// A place at which a thread can be delayed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum DelayPoint {
+    /// Before a new thread or process first runs.
+    Start,
+    /// When a blocked thread gets what it has waited for, such as data or a lock.
+    WakeUp,
+    /// When a sleep or a timeout ends.
+    Timer,
+    /// When a sync of the disk ends.
+    Sync,
+    /// After the thread has woken or started another one.
+    Handoff,
+    /// Before a system call.
+    Call,
+    /// Before the thread reads a clock.
+    Clock,
+    /// A random number of instructions after a system call.
+    Instruction,
+}
+
+impl DelayPoint {
+    /// All of them, in the order of their declaration.
+    pub const ALL: [Self; 8] =
+        [Self::Start, Self::WakeUp, Self::Timer, Self::Sync, Self::Handoff, Self::Call, Self::Clock, Self::Instruction];
+}
+
+/// How often each of [`DelayPoint::ALL`] was passed.
+pub type PassedPoints = [u64; DelayPoint::ALL.len()];
+
+/// The same for each node, as scenarios store it.
+pub type PointsByNode = Vec<BTreeMap<DelayPoint, u64>>;
+
+/// Which threads a `jitter` fault delays, where, and for how long.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Jitter {
+    /// Where threads are delayed.
+    pub point: DelayPoint,
+    /// Each thread is delayed at one in this many such points.
+    pub one_in: NonZeroU64,
+    /// The longest delay. The shortest is half as long.
+    pub by: Span,
+    /// Whether the other threads of the process stand still too, as under a CPU quota.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub whole_process: bool,
+    /// These exact delays replace the random ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only: Option<Arc<[FixedDelay]>>,
+}
+
+/// One delay of one thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct FixedDelay {
+    /// The id of the thread in its machine.
+    pub thread: u32,
+    /// The number of the point among those of its kind that the thread passes, from 1.
+    pub nth: u64,
+    /// The length of the delay.
+    pub by: Span,
+}
+
+/// A `jitter` fault that is active on a machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ActiveJitter {
+    /// The index of its entry in the plan.
+    pub entry: u32,
+    /// The seed of its random choices.
+    pub seed: Seed,
+    /// Its settings.
+    pub jitter: Jitter,
+}
+
+impl ActiveJitter {
+    fn key(&self, thread: u32, number: u64) -> RngKey {
+        RngKey::new(self.seed).fold_in(thread.into()).fold_in(number)
+    }
+
+    /// The next delay of a thread that has passed this many points. Each block of `one_in` points has exactly one, so
+    /// that every part of a long run gets its share.
+    #[must_use]
+    pub fn next(&self, thread: u32, passed: u64) -> Option<FixedDelay> {
+        let Jitter { one_in, by, ref only, .. } = self.jitter;
+        if let Some(only) = only {
+            return only.iter().copied().filter(|it| it.thread == thread && it.nth > passed).min_by_key(|it| it.nth);
+        }
+        let in_block = |block: u64| {
+            let mut rng = self.key(thread, block).stream();
+            let nth = block.saturating_mul(one_in.get()).saturating_add(1 + rng.below(one_in.get()));
+            FixedDelay { thread, nth, by: Span(by.0 - rng.below(by.0 / 2 + 1)) }
+        };
+        Some(in_block(passed / one_in)).filter(|it| it.nth > passed).or_else(|| Some(in_block(passed / one_in + 1)))
+    }
+
+    /// How many instructions come before a delay at [`DelayPoint::Instruction`]. Each costs as much real time as a
+    /// system call, so small numbers are more likely.
+    #[must_use]
+    pub fn instructions(&self, delay: FixedDelay) -> u64 {
+        let mut rng = self.key(delay.thread, delay.nth).fold_in_str("instructions").stream();
+        let most = 16 << rng.below(7);
+        1 + rng.below(most)
+    }
+}
+
+/// A delay that has happened in a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delay {
+    /// The index of its fault in the plan.
+    pub entry: u32,
+    /// The machine.
+    pub node: NodeId,
+    /// When it began.
+    pub at: Time,
+    /// What repeats it.
+    pub fixed: FixedDelay,
+    /// Where the thread was.
+    pub point: DelayPoint,
+    /// Whether the whole process stood still.
+    pub whole_process: bool,
+    /// The name of the program.
+    pub program: String,
+    /// The number of the thread among those of its process, from 1 for the main thread.
+    pub thread_number: usize,
+}
+
+impl Delay {
+    /// A clause such as "thread 3 of `test` wakes 4 ms late", in which the delay has this length.
+    #[must_use]
+    pub fn clause(&self, by: &dyn fmt::Display) -> String {
+        let who = match self.thread_number {
+            _ if self.whole_process => format!("the whole process `{}`", self.program),
+            1 => format!("the main thread of `{}`", self.program),
+            number => format!("thread {number} of `{}`", self.program),
+        };
+        match self.point {
+            DelayPoint::Start => format!("{who} starts {by} late"),
+            DelayPoint::WakeUp => format!("{who} wakes {by} late"),
+            DelayPoint::Timer => format!("{who} wakes {by} late from a sleep or a timeout"),
+            DelayPoint::Sync => format!("{who} waits {by} longer for a sync"),
+            DelayPoint::Handoff => format!("{who} is preempted for {by} after it wakes or starts another thread"),
+            DelayPoint::Call => format!("{who} is preempted for {by} before a system call"),
+            DelayPoint::Clock => format!("{who} is preempted for {by} before it reads the clock"),
+            DelayPoint::Instruction => format!("{who} is preempted for {by} between two system calls"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_block_of_points_has_one_delay() {
+        let one_in = NonZeroU64::new(7).unwrap();
+        let jitter = Jitter { point: DelayPoint::Timer, one_in, by: Span::ms(4), whole_process: false, only: None };
+        let active = ActiveJitter { entry: 0, seed: Seed(1), jitter };
+        let at = |passed| active.next(3, passed).filter(|it| it.nth == passed + 1);
+        let delays: Vec<FixedDelay> = (0..700).filter_map(at).collect();
+        assert_eq!(Vec::from_iter(delays.iter().map(|it| (it.nth - 1) / 7)), Vec::from_iter(0..100));
+        assert!(delays.iter().all(|it| (Span::ms(2)..=Span::ms(4)).contains(&it.by)));
+        assert!(delays.windows(2).all(|pair| active.next(3, pair[0].nth) == Some(pair[1])));
+    }
+}

@@ -1,0 +1,183 @@
+//! Applies `jitter` faults: counts the points that threads pass, and holds a thread back at the chosen ones.
+//!
+//! Random delays share an allowance, so that a machine is never much slower than a busy real one. Without it, a test
+//! with thousands of wake-ups would exceed any timeout.
+
+use std::collections::BTreeSet;
+
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::process::jitter::{ActiveJitter, Delay, DelayPoint, FixedDelay, PassedPoints};
+
+use super::{Event, Machine, State};
+use crate::guest::Stop;
+use crate::world::World;
+
+/// The allowance holds at most this much, or the longest delay of a fault if that is more.
+const ALLOWANCE: Span = Span::ms(250);
+/// It grows by half of the time without a delay, and by this much for each system call, since computing takes no
+/// virtual time.
+const ALLOWANCE_PER_CALL: Span = Span::us(20);
+/// What is left of a delay if the allowance is used up.
+const SHORTEST: Span = Span::us(1);
+
+/// The jitter of one machine.
+#[derive(Clone, Default)]
+pub(super) struct MachineJitter {
+    faults: Vec<ActiveJitter>,
+    /// How much of the allowance is used, and the end of the latest delay.
+    used: u64,
+    delayed_until: u64,
+    /// The entries that have delayed a thread.
+    effective: BTreeSet<u32>,
+    report: JitterReport,
+}
+
+/// The jitter of one thread.
+#[derive(Clone, Default)]
+pub(super) struct ThreadJitter {
+    passed: PassedPoints,
+    delayed_until: u64,
+    /// Whether it is ready but in no run queue, until that time.
+    is_held: bool,
+    /// The delay that begins after some more instructions.
+    pub(super) pending: Option<(ActiveJitter, FixedDelay)>,
+}
+
+/// What the threads of a machine have passed in a turn.
+#[derive(Clone, Debug, Default)]
+pub struct JitterReport {
+    /// The points, with and without a delay.
+    pub passed: PassedPoints,
+    /// The delays.
+    pub delays: Vec<Delay>,
+    /// The entries of the plan that have delayed a thread for the first time.
+    pub newly_effective: Vec<u32>,
+}
+
+impl<W: World> Machine<W> {
+    /// Sets the faults that delay threads from now on.
+    pub fn set_jitter(&mut self, faults: &[ActiveJitter]) {
+        faults.clone_into(&mut self.scheduler.jitter.faults);
+    }
+
+    /// What has happened since the last call.
+    pub fn take_jitter_report(&mut self) -> JitterReport {
+        std::mem::take(&mut self.scheduler.jitter.report)
+    }
+
+    fn next_delay(&self, index: usize, point: DelayPoint) -> Option<(&ActiveJitter, FixedDelay)> {
+        let thread = &self.threads[index];
+        let faults = self.scheduler.jitter.faults.iter().filter(|fault| fault.jitter.point == point);
+        let delays =
+            faults.filter_map(|fault| Some((fault, fault.next(thread.id, thread.jitter.passed[point as usize])?)));
+        delays.min_by_key(|(_, delay)| delay.nth)
+    }
+
+    /// How many such points a thread can pass without a delay.
+    pub(super) fn undelayed_points(&self, index: usize, point: DelayPoint) -> u64 {
+        let passed = self.threads[index].jitter.passed[point as usize];
+        self.next_delay(index, point).map_or(u64::MAX, |(_, delay)| delay.nth - passed - 1)
+    }
+
+    /// A thread passes this many points. It may be [delayed](Self::is_delayed) at the last one.
+    pub(super) fn pass_points(&mut self, index: usize, point: DelayPoint, count: u64) {
+        let passed = self.threads[index].jitter.passed[point as usize] + count;
+        let due = self.next_delay(index, point).filter(|(_, delay)| delay.nth == passed);
+        let due = due.map(|(fault, delay)| (fault.clone(), delay));
+        self.threads[index].jitter.passed[point as usize] = passed;
+        self.scheduler.jitter.report.passed[point as usize] += count;
+        match due {
+            Some(_) if point == DelayPoint::Instruction => self.threads[index].jitter.pending = due,
+            Some((fault, delay)) => self.begin_delay(index, &fault, delay),
+            None => {}
+        }
+    }
+
+    /// A thread has made a system call.
+    pub(super) fn pass_call(&mut self, index: usize) {
+        self.scheduler.jitter.used = self.scheduler.jitter.used.saturating_sub(ALLOWANCE_PER_CALL.0);
+        self.pass_points(index, DelayPoint::Call, 1);
+        self.pass_points(index, DelayPoint::Instruction, 1);
+    }
+
+    /// The system call in which a thread was blocked has its result.
+    pub(super) fn pass_end_of_wait(&mut self, index: usize) {
+        let thread = &self.threads[index];
+        let point = match thread.deadline {
+            _ if matches!(thread.call_number(), libc::SYS_fsync | libc::SYS_fdatasync) => DelayPoint::Sync,
+            Some(deadline) if deadline <= self.now => DelayPoint::Timer,
+            _ => DelayPoint::WakeUp,
+        };
+        self.pass_points(index, point, 1);
+    }
+
+    /// Lets a thread run until it stops or loses its turn. The clock reading at which it is delayed stops it, too.
+    pub(super) fn run_with_jitter(&mut self, index: usize, signal: i32) -> Option<Stop> {
+        let countdown = self.clock.stop_after(self.undelayed_points(index, DelayPoint::Clock));
+        let stop = self.run_on(index, signal);
+        let readings = self.clock.readings_since(countdown);
+        if let Some((fault, delay)) = self.threads[index].jitter.pending.take() {
+            self.begin_delay(index, &fault, delay);
+        }
+        if readings > 0 {
+            self.pass_points(index, DelayPoint::Clock, readings);
+        }
+        stop
+    }
+
+    fn begin_delay(&mut self, index: usize, fault: &ActiveJitter, mut fixed: FixedDelay) {
+        let (now, jitter) = (self.now.max(self.clock.now()), &mut self.scheduler.jitter);
+        if fault.jitter.only.is_none() {
+            // Delays that overlap count once.
+            let overlap = jitter.delayed_until.saturating_sub(now);
+            jitter.used = jitter.used.saturating_sub(now.saturating_sub(jitter.delayed_until) / 2);
+            let left = ALLOWANCE.max(fault.jitter.by).0.saturating_sub(jitter.used);
+            fixed.by = fixed.by.min(Span(overlap + left)).max(SHORTEST);
+            jitter.used += fixed.by.0.saturating_sub(overlap);
+            jitter.delayed_until = jitter.delayed_until.max(now + fixed.by.0);
+        }
+        let process = &self.processes[self.threads[index].process];
+        for &thread in process.threads.iter().filter(|&&thread| thread == index || fault.jitter.whole_process) {
+            let until = &mut self.threads[thread].jitter.delayed_until;
+            *until = (*until).max(now + fixed.by.0);
+        }
+        if jitter.effective.insert(fault.entry) {
+            jitter.report.newly_effective.push(fault.entry);
+        }
+        jitter.report.delays.push(Delay {
+            entry: fault.entry,
+            node: self.world.settings().node,
+            at: Time(now),
+            fixed,
+            point: fault.jitter.point,
+            whole_process: fault.jitter.whole_process && process.threads.len() > 1,
+            program: process.name().to_owned(),
+            thread_number: 1 + process.threads.iter().take_while(|&&thread| thread != index).count(),
+        });
+    }
+
+    /// Whether a thread must not run yet.
+    pub(super) fn is_delayed(&self, index: usize) -> bool {
+        self.threads[index].jitter.delayed_until > self.now
+    }
+
+    /// Holds back a thread that was taken from the run queue, if it is delayed. Returns whether it is.
+    pub(super) fn hold_if_delayed(&mut self, index: usize) -> bool {
+        if self.threads[index].jitter.passed[DelayPoint::Start as usize] == 0 {
+            self.pass_points(index, DelayPoint::Start, 1);
+        }
+        let is_delayed = self.is_delayed(index);
+        if is_delayed {
+            self.threads[index].jitter.is_held = true;
+            self.scheduler.schedule(self.threads[index].jitter.delayed_until, Event::DelayEnds { thread: index });
+        }
+        is_delayed
+    }
+
+    pub(super) fn end_delay(&mut self, index: usize) {
+        let thread = &mut self.threads[index];
+        if std::mem::take(&mut thread.jitter.is_held) && thread.state != State::Gone {
+            self.scheduler.ready.push(index);
+        }
+    }
+}
