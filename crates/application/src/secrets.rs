@@ -200,6 +200,12 @@ impl Secrets {
         self.0.as_ref()?.by_name.get(name).map(String::as_str)
     }
 
+    /// All values by their names, as [`provide`] takes them.
+    #[must_use]
+    pub fn values(&self) -> BTreeMap<String, String> {
+        self.0.as_ref().map(|values| values.by_name.clone()).unwrap_or_default()
+    }
+
     /// Whether a secret has another value than when its scenario was stored.
     #[must_use]
     pub fn has_changed(&self, name: &str) -> bool {

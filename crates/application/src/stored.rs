@@ -243,12 +243,6 @@ pub fn set_fault_level(document: &mut Document, level: FaultLevel) {
     }
 }
 
-/// The name of the preset of faults, if a file has no other faults.
-#[must_use]
-pub fn only_fault_level(document: &Document) -> Option<&str> {
-    document.value()["params"]["fault_level"].as_str().filter(|_| document.value().get("faults").is_none())
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;

@@ -169,7 +169,8 @@ impl DeterminismCheck {
     }
 
     /// Compares the repeated runs with those of another process, which prints the digests of some seeds, one per line.
-    /// Other lines are ignored. If interrupted, the remaining seeds are not compared.
+    /// Other lines are ignored. If interrupted, the remaining seeds are not compared. The command keeps its own
+    /// standard input.
     ///
     /// # Errors
     /// The process cannot be started, or stops before it has printed all digests.
@@ -183,11 +184,8 @@ impl DeterminismCheck {
         let digests = std::mem::take(&mut self.digests);
         for some in digests.chunks(SEEDS_PER_PROCESS) {
             let seeds: Vec<Seed> = some.iter().map(|&(seed, _)| seed).collect();
-            let mut child = in_own_process_group(&mut digests_of(&seeds)?)
-                .stdin(Stdio::null())
-                .stdout(Stdio::piped())
-                .stderr(Stdio::piped())
-                .spawn()?;
+            let mut child =
+                in_own_process_group(&mut digests_of(&seeds)?).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
             let answers = digests_until_stopped(&mut child, stop)?;
             for (&answer, &(seed, digest)) in answers.iter().zip(some) {
                 self.elsewhere += 1;

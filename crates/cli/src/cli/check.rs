@@ -166,6 +166,7 @@ pub(super) fn compare_with_subprocess(job: &Job<'_>, recheck: &mut DeterminismCh
         let digests = format!("digests -- {} {}", quote(file), seeds.join(" "));
         let mut command = Command::new(env::current_exe()?);
         command.args([&test, "--exact", "--include-ignored", "--quiet"]).env(VARIABLE, digests);
+        command.stdin(std::process::Stdio::null());
         Ok(command)
     };
     // An error means that the harness does not run tests by name. The runs in this process were compared in any case.

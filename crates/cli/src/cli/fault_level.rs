@@ -23,7 +23,3 @@ impl FaultLevelArgs {
     }
 }
 
-/// The options that give another process the same faults as this document has.
-pub(super) fn options(document: &Document) -> Vec<&str> {
-    stored::only_fault_level(document).map_or_else(Vec::new, |level| vec!["--faults", level])
-}

@@ -1,27 +1,25 @@
 //! One scenario under many seeds, with all that `gate` and `seedstorm::check` do about it: seeds are repeated, the runs
 //! are compared with what is usual, and each failure gets its files.
 
-use std::io;
 use std::num::NonZeroUsize;
 use std::ops::Range;
-use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::thread;
 use std::time::Duration;
 
 use super::check;
+use super::digests;
 use super::early_findings::EarlyFindings;
 use super::error::CliError;
 use super::failure_files::{FailureArgs, Saved};
-use super::fault_level;
 use super::interrupt;
 use super::progress::Progress;
 use super::time_limit::TimeLimit;
 use crate::report::terminal::plural;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{
-    self, CampaignOptions, CampaignOutcome, CampaignVerdict, DeterminismCheck, Frequencies, GuidedSearch, Job, Recheck,
-    ScenarioResults, StopReason,
+    self, CampaignOptions, CampaignOutcome, CampaignVerdict, Frequencies, GuidedSearch, Job, Recheck, ScenarioResults,
+    StopReason,
 };
 
 /// What to run of a scenario, and what to do with the results.
@@ -116,7 +114,9 @@ impl ScenarioCampaign<'_> {
         let stop = limit.map_or(interrupt::stop_flag(), TimeLimit::final_flag);
         let seeds = plural(results.recheck.digests.len() as u64, "seed");
         progress.show_activity(&format!("; repeating {seeds} in another process"));
-        let mut errors = Vec::from_iter(self.compare_with_subprocess(job, &mut results.recheck, stop).err());
+        let compared =
+            digests::compare_with_subprocess(job, self.bug, self.only, self.options.jobs, &mut results.recheck, stop);
+        let mut errors = Vec::from_iter(compared.err());
         progress.show_activity("");
         errors.extend(results.recheck.locate_difference(job, stop).err().map(CliError::from));
         results.recheck.name_sources(job.runner);
@@ -132,26 +132,6 @@ impl ScenarioCampaign<'_> {
             }
         }
         errors
-    }
-
-    /// Runs the repeated seeds once more in another process.
-    fn compare_with_subprocess(
-        &self,
-        job: &Job<'_>,
-        recheck: &mut DeterminismCheck,
-        stop: &AtomicBool,
-    ) -> Result<(), CliError> {
-        if check::is_test() {
-            check::compare_with_subprocess(job, recheck);
-            return Ok(());
-        }
-        let bug = self.bug;
-        let digests_of = |seeds: &[Seed]| digests_command(job, bug, self.only, seeds);
-        let processes = if job.is_expensive() { self.options.jobs } else { NonZeroUsize::MIN };
-        recheck.compare_with_subprocesses(processes, digests_of, stop).map_err(|error| {
-            let hint = "use --recheck-every 0 to disable this check";
-            CliError::input(format!("seeds cannot be re-run in another process: {error}; {hint}"))
-        })
     }
 
     /// Finds what the runs did not test. Runs that become what is usual are not compared with earlier ones.
@@ -177,16 +157,4 @@ pub(super) fn all_cores() -> NonZeroUsize {
 
 pub(super) fn scenario_path(job: &Job<'_>) -> String {
     job.document.file().unwrap_or_default().to_owned()
-}
-
-/// The command that runs seeds of this scenario in another process.
-fn digests_command(job: &Job<'_>, bug: Option<&str>, only: &[String], seeds: &[Seed]) -> io::Result<Command> {
-    let mut command = Command::new(std::env::current_exe()?);
-    command.arg("digests").args(bug.iter().flat_map(|bug| ["--bug", bug]));
-    command.args(only.iter().map(|service| format!("--only={service}")));
-    command.args(fault_level::options(&job.document)).args(["--", &scenario_path(job)]);
-    #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
-    command.envs([seedstorm_image::pins_for_child()]);
-    command.args(seeds.iter().map(Seed::to_string));
-    Ok(command)
 }
