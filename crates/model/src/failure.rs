@@ -22,8 +22,8 @@ pub use exit::{Exit, signal_number};
 pub use read::{BACKGROUND, LAST_ERROR, has_wording_of_0_3};
 pub use test_case::TestCase;
 pub use write::{
-    BEFORE_SERVING, FailedAssertion, FailedTest, INJECTED_ERROR, LAST_OUTPUT, NotRecovered, REASON, ServiceExit,
-    TestEnd, before_serving,
+    BEFORE_SERVING, FAILED_TEST, FailedAssertion, FailedSuiteTest, FailedTest, INJECTED_ERROR, LAST_OUTPUT,
+    NotRecovered, REASON, ServiceExit, TestEnd, before_serving,
 };
 
 /// Why a property was violated. The property itself names the test command or the assertion.

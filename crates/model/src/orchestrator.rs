@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::fault::FaultKind;
 use crate::process::Process;
 use crate::process::capture::Packet;
 use crate::property::measure::Measure;
@@ -70,6 +71,26 @@ impl AssertionKind {
     }
 }
 
+/// Why a test command has checked nothing.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Untested {
+    /// Its runner has skipped all tests. The text is the first reason that it has given, and may be empty.
+    AllSkipped(String),
+    /// Its runner has found no test.
+    NoTests,
+}
+
+impl std::fmt::Display for Untested {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::AllSkipped(reason) if reason.is_empty() => f.write_str("every test was skipped"),
+            Self::AllSkipped(reason) => write!(f, "every test was skipped ({reason})"),
+            Self::NoTests => f.write_str("no test was run"),
+        }
+    }
+}
+
 /// The results of an assertion or of a test, in one run or in many.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -85,13 +106,16 @@ pub struct Assertion {
     pub passed: u64,
     /// In how many runs it was violated.
     pub failed: u64,
+    /// Set for a test command that has checked nothing whenever it ended, while nothing else did either.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untested: Option<Untested>,
 }
 
 impl Assertion {
     /// One that no run has reached.
     #[must_use]
     pub fn new(kind: AssertionKind, location: String) -> Self {
-        Self { kind, location, reached: 0, passed: 0, failed: 0 }
+        Self { kind, location, reached: 0, passed: 0, failed: 0, untested: None }
     }
 
     /// Adds the results of other runs, in any order.
@@ -100,6 +124,9 @@ impl Assertion {
             < (self.kind, self.location.is_empty(), &self.location)
         {
             (self.kind, self.location) = (other.kind, other.location.clone());
+        }
+        if self.passed + self.failed == 0 || (other.passed + other.failed > 0 && other.untested < self.untested) {
+            self.untested.clone_from(&other.untested);
         }
         self.reached += other.reached;
         self.passed += other.passed;
@@ -169,8 +196,8 @@ pub trait Orchestrator<P: Process> {
     fn kill_within(&self) -> Option<Span>;
     /// The end of the safety phase has ended this fault after it `lasted` for less than its `planned` length.
     fn on_cut_short(&mut self, id: &str, lasted: Span, planned: Span);
-    /// A fault has taken effect.
-    fn on_fault(&mut self);
+    /// A fault has taken effect. `lasts` is its planned length, if it has one.
+    fn on_fault(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>);
     /// When [`act`](Orchestrator::act) has to be called next, if ever.
     fn due(&self) -> Option<Time>;
     /// Decides what happens now.

@@ -10,7 +10,7 @@ use seedstorm_history::operations::History;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
@@ -86,7 +86,7 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.on_cut_short(id, lasted, planned);
     }
 
-    fn on_fault(&mut self) {
+    fn on_fault(&mut self, _: Time, _: FaultKind, _: Option<Span>) {
         self.lifecycle.on_fault();
     }
 

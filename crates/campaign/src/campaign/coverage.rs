@@ -14,7 +14,7 @@ use seedstorm_base::json;
 use seedstorm_base::rng::Ratio;
 use seedstorm_kernel::scenario::{Document, Expect};
 use seedstorm_model::fault::FaultKind;
-use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_model::orchestrator::{AssertionKind, Untested};
 use seedstorm_model::property::PropertyInfo;
 
 /// A required fault, event or check that happened in no run of a campaign, or much less often than usual.
@@ -109,6 +109,13 @@ pub enum CoverageGap {
     },
     /// Network faults between services were planned, but no two services have connected in any run.
     Connection,
+    /// A test command has run no test, or has skipped all.
+    Tests {
+        /// The name of the command.
+        command: String,
+        /// Which of the two.
+        why: Untested,
+    },
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -150,6 +157,13 @@ pub struct Coverage {
 
 const NO_CONNECTION: &str = "no two services ever connected, so network faults did nothing; check that the tests \
     are not skipped and do not use only localhost, or list the other kinds under \"faults\"";
+
+fn how_to_run_tests(why: &Untested) -> &'static str {
+    match why {
+        Untested::AllSkipped(_) => "give the tests the variables and services that they need",
+        Untested::NoTests => "check its arguments and its working directory",
+    }
+}
 
 fn why_missing(kind: AssertionKind, reached: u64) -> &'static str {
     match (kind, reached) {
@@ -214,6 +228,7 @@ impl fmt::Display for CoverageGap {
             Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
             Self::Assertion { name, kind, reached } => write!(f, "{}: {name}", why_missing(*kind, *reached)),
             Self::Connection => f.write_str(NO_CONNECTION),
+            Self::Tests { command, why } => write!(f, "{why} by `{command}`; {}", how_to_run_tests(why)),
             Self::AnyCheck => write!(
                 f,
                 "no invariant was evaluated in any run; add clients or faults, or name what to check under \
@@ -253,7 +268,7 @@ impl CoverageGap {
                 missing.extend(undecided.iter().map(|name| Self::Verdict { name: name.clone() }));
                 missing.extend(failing_operations(tally).filter(|_| !is_scripted(job)));
                 missing.extend(missing_assertions(tally));
-                missing.extend(lacks_connections(tally).then_some(Self::Connection));
+                missing.extend(lacks_tests(tally).or(lacks_connections(tally).then_some(Self::Connection)));
                 missing.extend((undecided.is_empty() && checks_nothing(job, tally)).then_some(Self::AnyCheck));
             }
         }
@@ -273,7 +288,9 @@ impl CoverageGap {
             Self::Property { name, .. } => Some(seen::check(name)),
             Self::Situation { fact } => Some(seen::fact(fact)),
             Self::Violation { .. } => Some(seen::VIOLATED.to_owned()),
-            Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } | Self::Connection => None,
+            Self::Seeds { .. } | Self::Runs { .. } | Self::Unusual { .. } | Self::Connection | Self::Tests { .. } => {
+                None
+            }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
         }
     }
@@ -282,7 +299,7 @@ impl CoverageGap {
     fn is_certain(&self, job: &Job<'_>) -> bool {
         match self {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
-            Self::Connection => true,
+            Self::Connection | Self::Tests { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,
         }
@@ -369,6 +386,12 @@ fn is_scripted(job: &Job<'_>) -> bool {
 fn failing_operations(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
     let failing = tally.by_operation.iter().filter(|(_, counts)| counts.ok == 0);
     failing.map(|(name, counts)| CoverageGap::Operation { name: name.clone(), fail: counts.fail, info: counts.info })
+}
+
+/// Returns the gap of a campaign whose test commands have run no test, or have skipped all.
+pub(super) fn lacks_tests(tally: &Tally) -> Option<CoverageGap> {
+    let (command, why) = tally.assertions.iter().find_map(|(name, it)| Some((name, it.untested.clone()?)))?;
+    tally.by_operation.is_empty().then(|| CoverageGap::Tests { command: command.clone(), why })
 }
 
 fn lacks_connections(tally: &Tally) -> bool {

@@ -255,7 +255,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let kind = self.entry(entry).kind.kind();
         self.faults.record_effect(entry, kind, self.clients.are_waiting() || self.is_test_waiting());
         self.clients.stats.service.fault(self.now);
-        self.tell_orchestrator(|it| it.on_fault());
+        let (now, lasts) = (self.now, self.entry(entry).lasts);
+        self.tell_orchestrator(|it| it.on_fault(now, kind, lasts));
         let key = self.entry_key(entry);
         self.log.record_event(self.now, RecordKind::Fault, node.map_or(u32::MAX, |node| node.0).into(), key, 0);
         if self.tracer.is_some() {

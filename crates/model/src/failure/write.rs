@@ -9,6 +9,9 @@ use crate::evidence::{CAUSE, Evidence};
 /// The name of the value that holds the last lines that a program has printed.
 pub const LAST_OUTPUT: &str = "last output";
 
+/// The name of each value that names a failed test of a command, with its reason.
+pub const FAILED_TEST: &str = "failed test";
+
 /// The name of the value that says why one test of a suite has failed.
 pub const REASON: &str = "reason";
 
@@ -99,6 +102,29 @@ impl FailedTest<'_> {
             }
         };
         cause.add_to(Evidence::new(&kind).node(self.node).text(LAST_OUTPUT, or_none(self.last_output)))
+    }
+}
+
+/// One test of a suite has failed. Its name is that of the violated property.
+#[derive(Clone, Copy, Debug)]
+pub struct FailedSuiteTest<'a> {
+    /// The node on which it ran.
+    pub node: NodeId,
+    /// The message and the place of its assertion or error.
+    pub reason: &'a str,
+    /// What a fault has injected, if that is the reason.
+    pub injected_error: Option<&'a str>,
+}
+
+impl FailedSuiteTest<'_> {
+    /// Its evidence.
+    #[must_use]
+    pub fn evidence(&self) -> Evidence {
+        let mut evidence = Evidence::new("the test failed").node(self.node).text(REASON, or_none(self.reason));
+        if let Some(error) = self.injected_error {
+            evidence = evidence.text(INJECTED_ERROR, error.to_owned());
+        }
+        FailureCause::SuiteTest { is_injected: self.injected_error.is_some() }.add_to(evidence)
     }
 }
 

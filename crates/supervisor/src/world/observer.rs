@@ -34,6 +34,9 @@ pub trait Observer {
         false
     }
 
+    /// A program writes these bytes to a pipe. [`take_due_fault`](Self::take_due_fault) can stop it after that.
+    fn note_pipe_write(&mut self, _bytes: &[u8]) {}
+
     /// The next system call would use its data or the network. [`take_due_fault`](Self::take_due_fault) can stop it.
     fn end_start_up(&mut self) {}
 
