@@ -4,6 +4,7 @@
 //! arrived once its last segment and all before it have.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -43,6 +44,8 @@ struct Connection {
     /// The client and the server, and their ports.
     nodes: [NodeId; 2],
     ports: [u16; 2],
+    /// The names of their processes, if both are on one machine.
+    processes: Option<[Arc<str>; 2]>,
     decoder: wire::Connection,
     directions: [Direction; 2],
     /// The entry of the connection itself, unless it has had requests and is still decoded.
@@ -66,16 +69,23 @@ fn new_entry(
     kind: Kind,
     (at, [from, peer]): (Time, [NodeId; 2]),
     (protocol, port): (&'static str, u16),
+    processes: Option<[Arc<str>; 2]>,
     text: String,
 ) -> Entry {
     let (arrived, response, purpose, bytes, ending, is_one_way) = Default::default();
-    let exchange = Exchange { peer, port, protocol, arrived, response, purpose, bytes, ending, is_one_way };
+    let exchange = Exchange { peer, processes, port, protocol, arrived, response, purpose, bytes, ending, is_one_way };
     Entry { exchange: Some(Box::new(exchange)), ..Entry::new(kind, (at, Some(from)), text) }
 }
 
 impl Connection {
     fn add_summary(&mut self, at: Time, timeline: &mut Timeline) -> EntryId {
-        let mut entry = new_entry(Kind::Connection, (at, self.nodes), ("TCP", self.ports[1]), String::new());
+        let mut entry = new_entry(
+            Kind::Connection,
+            (at, self.nodes),
+            ("TCP", self.ports[1]),
+            self.processes.clone(),
+            String::new(),
+        );
         entry.exchange.iter_mut().for_each(|exchange| exchange.arrived = self.is_accepted.then_some(at));
         entry.text = format!("connect to port {}", self.ports[1]);
         *self.summary.insert(timeline.add(entry))
@@ -118,7 +128,15 @@ impl Connection {
                     return;
                 }
                 self.last_request = self.last_request.max(Some(request.id));
-                let new = || timeline.add(new_entry(Kind::Request, (at, [client, server]), service, String::new()));
+                let new = || {
+                    timeline.add(new_entry(
+                        Kind::Request,
+                        (at, [client, server]),
+                        service,
+                        self.processes.clone(),
+                        String::new(),
+                    ))
+                };
                 let id = *self.open.entry(request.id).or_insert_with(new);
                 if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
                     *text = clipped(request.to_string(), LONGEST);
@@ -141,7 +159,8 @@ impl Connection {
             }
             Message::Response(pushed) if pushed.is_complete => {
                 let text = clipped(pushed.to_string(), LONGEST);
-                let mut entry = new_entry(Kind::Request, (at, [server, client]), service, text);
+                let processes = self.processes.clone().map(|[client, server]| [server, client]);
+                let mut entry = new_entry(Kind::Request, (at, [server, client]), service, processes, text);
                 entry.exchange.iter_mut().for_each(|exchange| exchange.is_one_way = true);
                 (Side::Server, timeline.add(entry))
             }
@@ -243,6 +262,8 @@ impl Connection {
 pub(crate) struct Connections {
     all: BTreeMap<u64, Connection>,
     ended: VecDeque<u64>,
+    /// The processes at the ends of the connections within a machine that are about to open.
+    pub(crate) announced: BTreeMap<u64, [Arc<str>; 2]>,
     /// The entry of the datagrams from one node to a port of another.
     datagrams: BTreeMap<([NodeId; 2], u16), EntryId>,
 }
@@ -286,8 +307,20 @@ impl Connections {
             return;
         }
         let (decoder, directions, summary, open, last_request, late, is_accepted, has_ended) = Default::default();
-        let mut connection =
-            Connection { nodes, ports, decoder, directions, summary, open, last_request, late, is_accepted, has_ended };
+        let processes = self.announced.remove(&id);
+        let mut connection = Connection {
+            nodes,
+            ports,
+            processes,
+            decoder,
+            directions,
+            summary,
+            open,
+            last_request,
+            late,
+            is_accepted,
+            has_ended,
+        };
         connection.add_summary(at, timeline);
         self.all.insert(id, connection);
     }
@@ -306,6 +339,7 @@ impl Connections {
                 Kind::Connection,
                 (at, nodes),
                 ("UDP", port),
+                None,
                 format!("UDP datagrams on port {port}"),
             ))
         };

@@ -1,5 +1,7 @@
 //! The entries of an account.
 
+use std::sync::Arc;
+
 use seedstorm_base::digits::count;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
@@ -99,6 +101,8 @@ pub struct Impact {
 pub struct Exchange {
     /// The receiver.
     pub peer: NodeId,
+    /// Within one machine: the names of the sending process and of the receiving one. An unknown name is empty.
+    pub processes: Option<[Arc<str>; 2]>,
     /// The server's port.
     pub port: u16,
     /// Such as `HTTP` or `TLS`.

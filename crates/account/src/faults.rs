@@ -88,7 +88,13 @@ pub(crate) fn describe(
     after: Option<&AfterFact>,
     names: &NodeNames,
 ) -> (String, bool) {
-    let (mut text, stops_nodes) = effect(&entry.kind, &listed(nodes, names), &links_in_words(links, names));
+    let who = listed(nodes, names);
+    let links = if entry.kind.is_on_loopback() {
+        format!("between the processes of {who}")
+    } else {
+        links_in_words(links, names)
+    };
+    let (mut text, stops_nodes) = effect(&entry.kind, &who, &links);
     let lasts = entry.lasts.filter(|&lasts| lasts > Span::ZERO && !matches!(entry.kind, Fault::SyncFail {}));
     text.extend(lasts.map(|lasts| format!("{} for {}", if stops_nodes { ", down" } else { "" }, rounded(lasts))));
     text.extend(after.and_then(place).map(|place| format!(", {place}")));

@@ -36,6 +36,7 @@ struct Columns<'a> {
     is_bad: Vec<i64>,
     /// By the position of the entry.
     details: Vec<(usize, &'a [String])>,
+    processes: Vec<(usize, Vec<i64>)>,
     faults: Vec<Fault<'a>>,
     omitted: u64,
 }
@@ -69,6 +70,8 @@ impl<'a> Columns<'a> {
             all.text.push(number(&entry.text));
             all.outcome.push(number(&entry.outcome));
             all.protocol.push(number(exchange.map_or("", |it| it.protocol)));
+            let processes = exchange.and_then(|it| it.processes.as_ref());
+            all.processes.extend(processes.map(|[from, to]| (position, vec![number(from), number(to)])));
             all.id.push((id - last.0) as i64);
             all.kind.push(entry.kind as i64);
             all.at.push(entry.at.0 as i64 - last.1.0 as i64);

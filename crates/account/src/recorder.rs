@@ -19,6 +19,8 @@ use crate::timeline::{EntryId, Timeline};
 
 /// How many characters of a log line are kept.
 const LONGEST_LINE: usize = 1_000;
+/// How many characters of the name of a process are kept.
+const LONGEST_NAME: usize = 60;
 
 /// Words that mark a log line as the report of an error.
 const ERROR_WORDS: [&str; 9] =
@@ -149,6 +151,9 @@ impl Recorder {
                 let is_bad = ERROR_WORDS.iter().any(|word| line.contains(word));
                 self.timeline
                     .add(Entry { is_bad, ..Entry::new(Kind::Log, (at, Some(node)), clipped(line, LONGEST_LINE)) });
+            }
+            NodeEvent::Loopback { connection, processes } => {
+                self.connections.announced.insert(connection, processes.map(|name| clipped(name, LONGEST_NAME).into()));
             }
             NodeEvent::Call(call) => self.add_call((at, node), call),
             NodeEvent::Renamed(path) => _ = self.paths.insert((node, path)),

@@ -403,6 +403,12 @@ impl Lifecycle {
             && (self.agenda.report.test_time.is_none() || self.tests.ordinary_nodes().next().is_some())
     }
 
+    /// The nodes on which ordinary tests are running.
+    #[must_use]
+    pub fn testing_nodes(&self) -> Vec<NodeId> {
+        self.tests.ordinary_nodes().collect()
+    }
+
     /// Whether the run must go on.
     #[must_use]
     pub fn is_busy(&self) -> bool {

@@ -85,6 +85,29 @@ fn kinds_of(level: FaultLevel, scale: Scale) -> Value {
     kinds
 }
 
+/// The faults of a level for the connections between processes on the machines of tests.
+fn loopback_kinds(level: FaultLevel, scale: Scale, application: &Application) -> Map<String, Value> {
+    let Value::Object(mut kinds) = kinds_of(level, scale) else { return Map::new() };
+    kinds.retain(|kind, spec| {
+        let tests = application.first_of_groups().filter(|it| it.has_ordinary_test() && is_exposed(it, kind));
+        let groups: Vec<&str> = tests.map(|service| service.group.as_str()).collect();
+        spec["who"] = json!({ "group": groups });
+        spec["shapes"] = json!(["loopback"]);
+        if level == FaultLevel::Mild {
+            // A server that a test starts is never paused, so a round trip may take as long as a pause of this level.
+            let longest = part_of(scale.lengths, 8).min(Span::ms(100));
+            spec["by"] = json!([part_of(longest, 10), longest]);
+        }
+        !groups.is_empty() && (kind == "delay" || kind == "reset" && application.shared_settings().suite)
+    });
+    kinds
+}
+
+/// Whether an application has two machines that run while there are faults.
+pub(crate) fn has_links(application: &Application) -> bool {
+    application.services.iter().filter(|service| service.role != Role::Job).count() > 1
+}
+
 /// Whether a kind of fault can strike this node if the scenario names no target. Tests, drivers and clients are only
 /// affected through their links, and by jitter.
 #[must_use]
@@ -113,15 +136,17 @@ fn aim(kinds: &mut Map<String, Value>, application: &Application) {
     });
 }
 
-/// Adds the faults of a level to those of a scenario, and lets all of them spare the exempt services.
+/// Adds the faults of a level to those of a scenario, and lets all of them spare the exempt services. `on_loopback`
+/// says whether the level also affects the connections between processes on the machines of tests.
 pub(crate) fn completed(
     faults: &Faults,
     level: Option<FaultLevel>,
     scale: Scale,
+    on_loopback: bool,
     application: &Application,
 ) -> Result<Faults, ScenarioError> {
     let Value::Object(mut all) = json::to_value(faults) else { return Ok(faults.clone()) };
-    let has_links = application.services.iter().filter(|service| service.role != Role::Job).count() > 1;
+    let has_links = has_links(application);
     let stated = all.clone();
     let unstated = |kinds: Value| {
         let Value::Object(mut kinds) = kinds else { return Map::new() };
@@ -133,6 +158,15 @@ pub(crate) fn completed(
         && let Value::Array(further) = all.entry("also").or_insert(json!([]))
     {
         further.extend(severe_kinds(scale.rates).map(|kinds| Value::Object(unstated(kinds))));
+    }
+    if let Some(level) = level.filter(|_| on_loopback) {
+        let mut kinds = loopback_kinds(level, scale, application);
+        kinds.retain(|kind, _| !stated.contains_key(kind));
+        if !kinds.is_empty()
+            && let Value::Array(further) = all.entry("also").or_insert(json!([]))
+        {
+            further.push(Value::Object(kinds));
+        }
     }
     aim(&mut all, application);
     if let Some(Value::Array(further)) = all.get_mut("also") {

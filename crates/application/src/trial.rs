@@ -6,6 +6,7 @@
 
 mod discovery;
 mod fault_period;
+mod loopback;
 mod readiness;
 mod timing;
 
@@ -23,7 +24,7 @@ use crate::settings::FaultLevel;
 use crate::spec::{Application, Role, StartUp};
 use crate::{presets, stored};
 use discovery::Discovery;
-pub use discovery::{LoopLimits, TrialRun, TrialRunner};
+pub use discovery::{LoopLimits, TrialRun, TrialRunner, possible_causes};
 use fault_period::{FaultPeriod, rounded_up};
 
 /// How long a kill waits at most for its program to write or send.
@@ -54,11 +55,14 @@ pub fn complete(
     let length = scenario.run_for - scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
     let mut scale = Scale { rates: length, lengths: length };
     let mut profile = None;
+    let mut on_loopback = false;
     if is_needed(&application, scenario, stated) {
         runner.check_installed(&application)?;
         let mut discovery = Discovery::of(runner, scenario)?;
         discovery.drivers.retain(|group, _| !stored::states_driver(stated, group));
         application = discovery.apply(scenario)?;
+        on_loopback = loopback::is_added_by_level(&application, &discovery);
+        loopback::count_traffic(&application, &scenario.faults, &mut discovery);
         let period = match stated.get("run_for") {
             Some(_) => FaultPeriod::fixed(scenario.run_for),
             None => fault_period(runner, &application, scenario, &discovery),
@@ -70,7 +74,7 @@ pub fn complete(
     }
     let mut level = None;
     stored::edit(&mut scenario.params, |settings| level = settings.fault_level.take())?;
-    scenario.faults = presets::completed(&scenario.faults, level, scale, &application)?;
+    scenario.faults = presets::completed(&scenario.faults, level, scale, on_loopback, &application)?;
     timing::complete(&mut scenario.faults, profile);
     Ok(true)
 }
@@ -96,7 +100,10 @@ fn fault_period(
     let level = application.shared_settings().fault_level.unwrap_or(FaultLevel::None);
     let states_faults = scenario.faults.kinds().next().is_some();
     let has_faults = level != FaultLevel::None || states_faults;
-    let slow = has_faults.then(|| on_slow_network(runner, scenario, discovery)).flatten();
+    let mut slow = has_faults.then(|| on_slow_network(runner, scenario, discovery)).flatten();
+    if let Some(slow) = &mut slow {
+        loopback::count_traffic(application, &scenario.faults, slow);
+    }
     let mut period = FaultPeriod::of_test(application, discovery, slow.as_ref().unwrap_or(discovery));
     if states_faults {
         period.keep_rates();

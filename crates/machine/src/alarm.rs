@@ -1,9 +1,10 @@
 //! The end of a turn, for nodes that have sockets.
 
 use seedstorm_base::time::Span;
+use seedstorm_model::process::os::Condition;
 use seedstorm_model::process::{Io, Process};
 
-use crate::net::{Segment, Sent, Sockets};
+use crate::net::{Passage, Segment, Sent, Sockets};
 
 /// How long it takes until a node's code sees what it has sent to itself, in nanoseconds.
 const LOOPBACK: u64 = 20_000;
@@ -21,7 +22,7 @@ impl Alarm {
     }
 
     /// Sends what the sockets have to send. `timer` then fires when a segment has to be sent again, or when the node's
-    /// code goes on by itself. What a node sends to itself does not meet the network and its faults.
+    /// code goes on by itself. What a node sends to itself does not cross the network.
     pub fn end_turn<P: Process<Msg = Segment>>(
         &mut self,
         sockets: &mut Sockets,
@@ -30,6 +31,7 @@ impl Alarm {
         io: &mut Io<'_, P>,
     ) {
         let (sent, next) = outgoing(sockets, (io.now().0, wakes_at), || io.choose(u64::MAX));
+        sockets.take_effective_delays().into_iter().for_each(|entry| io.affected(Condition::Delayed(entry)));
         self.send(sent, next, timer, io);
     }
 
@@ -55,13 +57,29 @@ impl Alarm {
 /// What sockets send to other nodes at the end of a turn, and when their node has its next one.
 pub fn outgoing(
     sockets: &mut Sockets,
-    (now, wakes_at): (u64, Option<u64>),
+    times: (u64, Option<u64>),
     mut draw: impl FnMut() -> u64,
 ) -> (Sent, Option<u64>) {
-    let (mut to_others, mut sent, mut hears_at) = (Vec::new(), sockets.take_sent(), None);
+    outgoing_observed(sockets, times, &mut draw, &mut |_, _| {})
+}
+
+/// As [`outgoing`]. `observe` gets the segments between different processes of the node.
+pub fn outgoing_observed(
+    sockets: &mut Sockets,
+    (now, wakes_at): (u64, Option<u64>),
+    mut draw: &mut dyn FnMut() -> u64,
+    observe: &mut dyn FnMut(Passage, &Segment),
+) -> (Sent, Option<u64>) {
+    let mut hears_at = None;
+    for segment in sockets.take_due(observe) {
+        sockets.receive(sockets.me(), segment, &mut draw);
+        hears_at = Some(now + LOOPBACK);
+    }
+    let (mut to_others, mut sent) = (Vec::new(), sockets.take_sent());
     while !sent.is_empty() {
         for (to, segment) in sent {
             if to == sockets.me() {
+                let Some(segment) = sockets.loop_back(segment, observe) else { continue };
                 sockets.receive(to, segment, &mut draw);
                 hears_at = Some(now + LOOPBACK);
             } else {

@@ -136,6 +136,14 @@ impl Hosts {
         &self.all[node.index()].names[0]
     }
 
+    /// The first machine that has a name, in whichever network.
+    #[must_use]
+    pub fn machine_named(&self, name: &str) -> Option<NodeId> {
+        let name = name.to_ascii_lowercase();
+        let index = self.all.iter().position(|host| host.has_name(&name) || host.aliases.contains(&name))?;
+        Some(NodeId(index as u32))
+    }
+
     /// The addresses of a name; none if no machine has it.
     #[must_use]
     pub fn find(&self, name: &str, moves: &Moves) -> Vec<IpAddr> {

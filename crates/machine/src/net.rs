@@ -14,6 +14,8 @@ mod held_ports;
 mod incoming;
 mod keep_alive;
 mod listing;
+mod loopback;
+mod misses;
 mod options;
 mod outgoing;
 mod round_trip;
@@ -39,6 +41,9 @@ use connection::{Connection, Ends};
 pub use echo::Icmp;
 pub use held_ports::HeldPorts;
 pub use listing::Listed;
+use loopback::Loopback;
+pub use loopback::{LocalConnection, Passage};
+pub use misses::{Miss, Misses};
 pub use routing::{BoundPort, BoundPorts};
 pub use segment::Segment;
 use segment::{Link, Progress};
@@ -98,6 +103,9 @@ pub struct Sockets {
     lookups: Option<LookupFault>,
     late_answers: Vec<(u64, Segment)>,
     has_bad_lookup: bool,
+    loopback: Loopback,
+    /// What programs have not found, since the caller has last taken this.
+    pub misses: Misses,
     moves: Moves,
     topology: Arc<Topology>,
     /// What the machines in shared network stacks had bound at the beginning of this turn.
@@ -159,6 +167,8 @@ impl Sockets {
             lookups: None,
             late_answers: Vec::new(),
             has_bad_lookup: false,
+            loopback: Loopback::default(),
+            misses: Misses::default(),
             moves: Moves::default(),
             topology: Arc::default(),
             bound_ports: BoundPorts::default(),
@@ -281,7 +291,7 @@ impl Sockets {
     /// When [`resend`](Self::resend) has to be called.
     #[must_use]
     pub fn resend_at(&self) -> Option<u64> {
-        let late = self.late_answers.iter().map(|&(at, _)| at);
+        let late = self.late_answers.iter().map(|&(at, _)| at).chain(self.loopback.next_arrival());
         self.connections.values().filter_map(|it| it.resend_at()).chain(late).min().filter(|_| !self.is_frozen)
     }
 

@@ -22,7 +22,7 @@ use crate::process::Damage;
 use crate::process::jitter::Jitter;
 use crate::process::os::LookupFault;
 pub use kind::FaultKind;
-use links::Links;
+use links::{Links, Shape};
 pub use overrides::{DrawOverride, DrawValue, FixedFate, LinkEnd, MessageOverride, Wait, WaitOverride};
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{NodeId, NodeSet, OpId};
@@ -512,6 +512,12 @@ impl Fault {
             }
             _ => false,
         }
+    }
+
+    /// Whether it affects the connections within the machines of its target, instead of links between machines.
+    #[must_use]
+    pub fn is_on_loopback(&self) -> bool {
+        self.links().is_some_and(|links| links.shape == Shape::Loopback)
     }
 
     /// The affected links, if it is a link fault.

@@ -14,8 +14,8 @@ use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
-use seedstorm_machine::net::{Segment, Sent};
-use seedstorm_model::process::os::Strike;
+use seedstorm_machine::net::{Misses, Segment, Sent};
+use seedstorm_model::process::os::{Condition, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_supervisor::World;
@@ -73,6 +73,10 @@ struct TurnOutput {
     volumes: Published,
     facts: Vec<NodeFact>,
     sent: Sent,
+    /// The entries of the plan that have delayed their first segment between its processes.
+    effective_delays: Vec<u32>,
+    has_loopback_data: bool,
+    misses: Misses,
     next_turn: Option<u64>,
     ended: Option<ProgramExit>,
     is_terminating: bool,
@@ -139,6 +143,9 @@ impl TurnInput {
             volumes: server.publish_volumes(),
             facts: server.take_node_facts(),
             sent,
+            effective_delays: server.sockets().take_effective_delays(),
+            has_loopback_data: std::mem::take(&mut server.world().has_loopback_data),
+            misses: std::mem::take(&mut server.sockets().misses),
             next_turn,
             ended: server.exit(),
             is_terminating: server.is_terminating(),
@@ -153,8 +160,13 @@ impl TurnOutput {
     /// It writes before anything is sent, since a crash in the middle of a turn must not lose what an answer promises.
     fn pass_on<P: Host>(self, (alarm, volumes): Outside<'_>, io: &mut Io<'_, P>) -> Vec<(WriteId, u64)> {
         let syncs = self.written.pass_on(io);
+        self.effective_delays.into_iter().for_each(|entry| io.affected(Condition::Delayed(entry)));
         RunContext::with(|context| {
             context.starts.add(io.me(), self.start);
+            context.obstacles.add(io.me(), self.misses);
+            if self.has_loopback_data {
+                context.loopback.add(io.me(), io.true_time());
+            }
             context.has_volume_traffic |= self.volumes.is_communication();
             let (causality, at) = (&mut context.causality, io.true_time() + self.time_ahead);
             for (_, segment) in &self.sent {

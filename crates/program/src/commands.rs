@@ -82,7 +82,11 @@ impl Commands {
         command: &Command,
         machine: &mut Machine<NodeWorld>,
     ) -> Result<(), StartError> {
-        self.0.push(Running { id, task, helper: machine.start_command(command)?, output: Vec::new() });
+        let helper = machine.start_command(command)?;
+        if task == Task::Healthcheck {
+            machine.mark_as_probe(helper);
+        }
+        self.0.push(Running { id, task, helper, output: Vec::new() });
         Ok(())
     }
 

@@ -14,7 +14,9 @@ use seedstorm_supervisor::UsedFile;
 use crate::causality::Causality;
 use crate::delays::Delays;
 use crate::full_disks::FullDisk;
+use crate::loopback::LoopbackTraffic;
 use crate::loops::Loops;
+use crate::obstacles::Obstacles;
 use crate::restarts::{Schedule, Starts};
 
 scoped_tls::scoped_thread_local!(static CURRENT: RefCell<RunContext>);
@@ -45,6 +47,8 @@ pub(crate) struct RunContext {
     pub(crate) causality: Causality,
     pub(crate) loops: Loops,
     pub(crate) delays: Delays,
+    pub(crate) loopback: LoopbackTraffic,
+    pub(crate) obstacles: Obstacles,
     /// The installed files that programs have used.
     pub(crate) used_files: BTreeSet<UsedFile>,
     pub(crate) unsupported: Unsupported,

@@ -25,6 +25,7 @@ use crate::volumes::{Volumes, first_content};
 pub(crate) struct ProgramOrchestrator {
     lifecycle: Lifecycle,
     kill_within: Option<Span>,
+    has_loopback_faults: bool,
     volumes: Rc<RefCell<Volumes>>,
 }
 
@@ -33,10 +34,13 @@ impl ProgramOrchestrator {
         let volumes = first_content(&cluster.volume_origins);
         let volumes = volumes.unwrap_or_else(|why| give_up(ScenarioError::new("params", why)));
         RunContext::with(|context| context.loops.are_reported = true);
+        let setting = (Rc::clone(&cluster.application), cluster.hosts.clone());
+        RunContext::with(|context| context.obstacles.setting = Some(setting));
         let purpose = RunContext::with(|context| context.purpose);
         Self {
             lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
             kill_within: cluster.application.shared_settings().kill_within,
+            has_loopback_faults: plan.timeline.iter().any(|entry| entry.kind.is_on_loopback()),
             volumes: Rc::new(RefCell::new(Volumes::new(volumes))),
         }
     }
@@ -45,6 +49,7 @@ impl ProgramOrchestrator {
         RunContext::with(|context| {
             if context.purpose == Purpose::Trial {
                 context.trial = self.lifecycle.trial_report();
+                context.trial.traffic.loopback_times.clone_from(&context.loopback.times);
                 context.trial.delay_points.clone_from(&context.delays.points);
             }
         });
@@ -103,6 +108,9 @@ impl Orchestrator<Node> for ProgramOrchestrator {
             give_up(mistake)
         });
         RunContext::with(|context| {
+            if context.purpose == Purpose::Trial {
+                context.loopback.recorded_nodes = self.lifecycle.testing_nodes();
+            }
             context.delays.counts_points = context.purpose == Purpose::Trial && self.lifecycle.is_testing();
         });
         if actions.iter().any(|action| matches!(action, Action::Heal | Action::HealAfterActiveFaults)) {
@@ -128,7 +136,9 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     fn conclusion(&self) -> Conclusion {
         self.report_trial();
         let mut conclusion = self.lifecycle.conclusion();
-        conclusion.is_unconnected &= !RunContext::with(|context| context.has_volume_traffic);
+        conclusion.is_unconnected &= !RunContext::with(|context| {
+            context.has_volume_traffic || self.has_loopback_faults && context.loopback.exists
+        });
         conclusion
     }
 }

@@ -2,7 +2,9 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use seedstorm_application::lifecycle::Purpose;
 use seedstorm_application::secrets::{Secrets, declared_in};
+use seedstorm_application::trial::possible_causes;
 use seedstorm_base::ids::NodeNames;
 use seedstorm_kernel::logs;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
@@ -96,12 +98,16 @@ pub(crate) fn add_findings(
             outcome.report.notes.extend(context.starts.note_on_jumps(names));
         }
         outcome.delays.clone_from(&context.delays.injected);
+        outcome.obstacles = context.obstacles.sentences();
         environment::remember(outcome, &context.used_files);
     }
     full_disks::report(&context.full_disks, result);
     unsupported::report(&context.unsupported, result);
     if let Err(error) = result {
         error.message = with_names(&error.message, &names());
+        if context.purpose == Purpose::Trial {
+            error.message += &possible_causes(&context.obstacles.sentences());
+        }
     }
 }
 

@@ -266,6 +266,7 @@ impl Server {
         let has_program = !self.state.program.is_idle && self.state.restarts_at.is_none() && !self.state.is_stopped;
         match *strike {
             Strike::Reset { ref peers, silent, odds, drawn } => self.sockets().reset(peers, silent, odds, drawn),
+            Strike::ResetLoopback { silent, odds, drawn } => self.sockets().reset_loopback(silent, odds, drawn),
             Strike::Terminate => {
                 self.state.is_terminating = has_program && self.machine.terminate();
                 self.state.is_terminating
@@ -296,6 +297,8 @@ impl Server {
     /// Ends the run, since the machine can't go on.
     fn end_for(&self, why: &str) -> ! {
         activity::check_cancelled();
+        let sockets = &self.machine.world.sockets;
+        RunContext::with(|context| context.obstacles.add(sockets.me(), sockets.misses.clone()));
         RunContext::with(|context| context.add_unsupported(self.machine.world.unsupported.clone()));
         RunContext::with(|context| context.full_disks.extend(self.machine.world.full_disk.clone()));
         let last = self.last_words();

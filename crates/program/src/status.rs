@@ -129,7 +129,9 @@ impl Inquiry {
         }
         self.due = now.saturating_add(self.question.timeout.0);
         self.open = Some(match &self.question.way {
-            Way::Command(command) => Open::Helper(machine.start_helper(command)?),
+            Way::Command(command) => {
+                Open::Helper(machine.start_helper(command).inspect(|&it| machine.mark_as_probe(it))?)
+            }
             &Way::Port { port, .. } => {
                 let drawn = machine.world.draw(Draw::Connection { peer: machine.world.sockets.me(), port });
                 let sockets = &mut machine.world.sockets;

@@ -10,14 +10,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
-use seedstorm_machine::alarm::outgoing;
+use seedstorm_kernel::capture;
+use seedstorm_machine::alarm::outgoing_observed;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, LostPage, OWNER, Tree};
 use seedstorm_machine::hosts::Hosts;
-use seedstorm_machine::net::{Segment, Sent, Sockets};
+use seedstorm_machine::net::{Passage, Segment, Sent, Sockets};
 use seedstorm_model::process::FaultPoints;
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::os::Conditions;
-use seedstorm_supervisor::{Command, Draw, Limits};
+use seedstorm_supervisor::{Command, Draw, Limits, Observer};
 
 use crate::context::Unsupported;
 use crate::draws::Draws;
@@ -91,6 +93,8 @@ pub(crate) struct NodeWorld {
     pub(crate) unsupported: Unsupported,
     /// The file system on which a program has run out of space in this turn.
     pub(crate) full_disk: Option<FullDisk>,
+    /// Whether one process has sent data to another over TCP in this turn.
+    pub(crate) has_loopback_data: bool,
     /// What a program has done, if this is the world in which it starts in advance.
     recording: Option<Recording>,
     /// How far the machine's own time is behind, because its program has started in advance.
@@ -125,6 +129,7 @@ impl NodeWorld {
             has_image: false,
             unsupported: Unsupported::new(),
             full_disk: None,
+            has_loopback_data: false,
             recording: None,
             lag: 0,
         }
@@ -174,8 +179,17 @@ impl NodeWorld {
 
     /// What the sockets send to other nodes at the end of a turn, and when the node has its next one.
     pub(crate) fn outgoing(&mut self, wakes_at: Option<u64>) -> (Sent, Option<u64>) {
-        let now = self.sockets.now;
-        outgoing(&mut self.sockets, (now, wakes_at), || self.draws.draw(Draw::Token))
+        let (now, me, is_captured) = (self.sockets.now, self.sockets.me(), self.is_captured());
+        let mut observe = |passage: Passage, segment: &Segment| {
+            self.has_loopback_data |= matches!(segment, Segment::Data { .. });
+            if is_captured && let Some(packet) = segment.packet() {
+                capture::report(|| match passage {
+                    Passage::Departure => NodeEvent::Sent(me, packet),
+                    Passage::Arrival => NodeEvent::Received(me, packet),
+                });
+            }
+        };
+        outgoing_observed(&mut self.sockets, (now, wakes_at), &mut || self.draws.draw(Draw::Token), &mut observe)
     }
 
     /// A message has arrived.

@@ -19,6 +19,7 @@ mod info;
 mod inotify;
 mod job_control;
 mod locks;
+mod loopback;
 mod mmap;
 mod mutexes;
 mod names;

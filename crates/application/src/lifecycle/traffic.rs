@@ -18,6 +18,8 @@ const RESOLUTION: Span = Span::us(200);
 pub struct TrafficReport {
     /// When any service has sent a request.
     pub(crate) request_times: Vec<Time>,
+    /// When one process on the machine of a test has sent data to another over TCP.
+    pub loopback_times: Vec<Time>,
     /// When a test has first opened a connection.
     pub(crate) first_connection: Option<Time>,
     /// When a test has first sent a request that is known to change state.

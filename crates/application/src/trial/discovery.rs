@@ -316,7 +316,9 @@ fn discover_from(
         {
             failed_starts += 1;
             if failed_starts == TRIES {
-                return Err(cannot_start(service, end, obstacles));
+                let mut error = cannot_start(service, end, obstacles);
+                error.message += &possible_causes(&outcome.obstacles);
+                return Err(error);
             }
         } else if setup == Setup::Unknown && may_need_setup && !report.is_set_up && !found.waits_for_setup {
             found.waits_for_setup = true;
@@ -330,6 +332,12 @@ fn discover_from(
             return Ok(found);
         }
     }
+}
+
+/// The [obstacles](Outcome::obstacles) of a trial run, as the end of its error message.
+#[must_use]
+pub fn possible_causes(obstacles: &[String]) -> String {
+    obstacles.iter().flat_map(|obstacle| ["; possible cause: ", obstacle]).collect()
 }
 
 fn cannot_start(service: &Service, end: &ProgramEnd, obstacles: Option<String>) -> ScenarioError {

@@ -7,6 +7,7 @@ use seedstorm_model::fault::spec::{Faults, JitterProfile};
 
 use super::discovery::Discovery;
 use super::fault_period::{FaultPeriod, rounded_up};
+use super::loopback;
 use crate::settings::{FaultLevel, QuietAfter};
 use crate::spec::{Application, Service};
 
@@ -36,7 +37,8 @@ pub(super) fn profile(application: &Application, discovery: &Discovery, period: 
         tests: application.services.iter().filter(|it| !it.tests.is_empty()).map(|it| it.node).collect(),
         points: discovery.delay_points.clone(),
         uses_network: discovery.is_connected,
-        uses_loopback: false,
+        uses_loopback: !discovery.traffic.loopback_times.is_empty(),
+        loopback_requests: loopback::sample(discovery),
     }
 }
 

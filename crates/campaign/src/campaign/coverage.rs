@@ -156,7 +156,8 @@ pub struct Coverage {
 }
 
 const NO_CONNECTION: &str = "no two services ever connected, so network faults did nothing; check that the tests \
-    are not skipped and do not use only localhost, or list the other kinds under \"faults\"";
+    are not skipped, or list the other kinds under \"faults\"; for a server that a test starts as another process, \
+    give \"delay\" the shape \"loopback\"";
 
 fn how_to_run_tests(why: &Untested) -> &'static str {
     match why {

@@ -303,6 +303,7 @@ pub(super) fn describe_entry(entry: &FaultEntry) -> String {
 fn describe_target(entry: &FaultEntry) -> String {
     let FaultEntry { id, kind, who, .. } = entry;
     match (kind.links(), who) {
+        (_, Target::Nodes(nodes)) if kind.is_on_loopback() => format!("{id} on the loopback of {nodes}"),
         (Some(links), _) if !links.cut.is_empty() => {
             let pairs: Vec<String> = links.cut.iter().map(|cut| format!("{}->{}", cut.from, cut.to)).collect();
             format!("{id} on {}", pairs.join(" "))

@@ -189,7 +189,7 @@ fn params(schema: &Value) -> Vec<Param> {
 /// Without the feature `schema` there are no descriptions: they are taken from the schema.
 #[cfg(not(feature = "schema"))]
 fn shapes() -> Vec<NamedItem> {
-    let all = Shape::PARTITIONS.iter().chain([&Shape::All]);
+    let all = Shape::PARTITIONS.iter().chain([&Shape::All, &Shape::Loopback]);
     all.map(|shape| named(json::to_value(shape).as_str().unwrap_or_default(), "")).collect()
 }
 
@@ -332,7 +332,7 @@ mod tests {
     #[test]
     fn every_shape_is_listed_with_a_description() {
         let shapes = shapes();
-        assert_eq!(shapes.len(), Shape::PARTITIONS.len() + 1);
+        assert_eq!(shapes.len(), Shape::PARTITIONS.len() + 2);
         assert!(shapes.iter().all(|shape| !shape.name.is_empty() && !shape.about.is_empty()));
     }
 }

@@ -10,6 +10,10 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Resu
     if !has_supervisor {
         check_without_supervisor(scenario)?;
     }
+    if !has_sockets && let Some(path) = scenario.faults.loopback_setting() {
+        let message = format!("the nodes of {protocol} have no sockets; choose another shape than \"loopback\"");
+        return Err(ScenarioError::new(format!("faults.{path}"), message));
+    }
     let reaches = |kind: FaultKind| {
         (has_page_cache || !kind.needs_page_cache())
             && (has_sockets || !kind.needs_sockets())

@@ -18,7 +18,7 @@ pub(super) use progress::{AffectedNode, Faults};
 use seedstorm_base::ids::{Endpoint, NodeId, NodeSet};
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
-use seedstorm_model::fault::links::{Cut, Links};
+use seedstorm_model::fault::links::{Cut, Links, Shape};
 use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, StrikePoint, Target};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::Properties;
@@ -162,6 +162,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::Partition { links } => self.apply_to_links(entry, links, LinkEffect::Cut),
             Fault::Clog { links } => self.apply_to_links(entry, links, LinkEffect::Clog),
             Fault::Loss { links, odds } => self.apply_to_links(entry, links, LinkEffect::Lose(*odds)),
+            Fault::Delay { .. } if P::HAS_SOCKETS && fault.is_on_loopback() => {
+                self.apply_to_machines(entry, nodes, fault)
+            }
             Fault::Delay { links, by } => self.apply_to_links(entry, links, LinkEffect::Slow(*by)),
             Fault::Duplicate { links, odds } => self.apply_to_links(entry, links, LinkEffect::Repeat(*odds)),
         }
@@ -253,7 +256,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn took_effect(&mut self, entry: u32, node: Option<NodeId>) {
         let kind = self.entry(entry).kind.kind();
-        self.faults.record_effect(entry, kind, self.clients.are_waiting() || self.is_test_waiting());
+        // A fault on loopback takes effect only on a connection that is in use.
+        let meets_traffic = P::HAS_SOCKETS && self.entry(entry).kind.is_on_loopback();
+        self.faults.record_effect(entry, kind, meets_traffic || self.clients.are_waiting() || self.is_test_waiting());
         self.clients.stats.service.fault(self.now);
         let (now, lasts) = (self.now, self.entry(entry).lasts);
         self.tell_orchestrator(|it| it.on_fault(now, kind, lasts));
@@ -338,6 +343,9 @@ fn describe(entry: &FaultEntry) -> String {
 }
 
 fn describe_links(links: &Links) -> String {
+    if links.shape == Shape::Loopback {
+        return "loopback".to_owned();
+    }
     let pair = |cut: &Cut| format!("{}->{}", cut.from, cut.to);
     let pairs: Vec<String> = links.cut.iter().map(pair).collect();
     pairs.join(" ")

@@ -59,6 +59,9 @@ pub struct Outcome {
     /// The delays that `jitter` faults have caused, in their order.
     #[serde(skip)]
     pub delays: Vec<Delay>,
+    /// What tests have looked for in vain, such as a port that no service publishes, each with what to do about it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub obstacles: Vec<String>,
     /// Whether this is an application in which no two services have connected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unconnected: bool,
@@ -218,6 +221,7 @@ impl Outcome {
             assertions: Assertions::new(),
             failed_tests: Vec::new(),
             delays: Vec::new(),
+            obstacles: Vec::new(),
             unconnected: false,
             ledger: FaultCoverage::default(),
             points: BTreeMap::new(),

@@ -20,6 +20,8 @@ impl Sockets {
         self.connections.append(&mut other.connections);
         self.streams.append(&mut other.streams);
         self.sent.append(&mut other.sent);
+        self.loopback.connections.append(&mut other.loopback.connections);
+        self.misses.append(other.misses);
         self.touched.append(&mut other.touched);
         self.changed.append(&mut other.changed);
         self.arrivals.append(&mut other.arrivals);

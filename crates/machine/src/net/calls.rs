@@ -15,7 +15,7 @@ use super::options::{Name, Options};
 use super::routing::Route;
 use super::socket::{Datagrams, Kind, Socket};
 use super::topology::Transport;
-use super::{Answer, EPHEMERAL_PORTS, Failure, Key, Sockets};
+use super::{Answer, EPHEMERAL_PORTS, Failure, Key, Miss, Sockets};
 
 /// Largest number of connections that wait at a listener (`somaxconn`).
 const LARGEST_BACKLOG: u32 = 4_096;
@@ -148,6 +148,7 @@ impl Sockets {
             return Err(EADDRINUSE);
         }
         self.socket(fd)?.kind = Kind::Listener { port, waiting: VecDeque::new(), backlog: most };
+        self.misses.add_listener(port);
         Ok(())
     }
 
@@ -218,6 +219,9 @@ impl Sockets {
         let port = port.unwrap_or_else(|| self.free_port(true));
         self.socket(fd)?.dialled = routed.map(|_| Way::to(to.ip()).address(place, to.port()));
         let Route { node: peer, way, .. } = route;
+        if peer == self.me && self.listener(route.port, way, drawn).is_none() {
+            self.misses.add(if route.is_local { Miss::LocalPort(to.port()) } else { Miss::HostPort(to.port()) });
+        }
         let is_there = routed.is_some() || place == self.place_of(peer);
         let place = if routed.is_some() { self.place_of_peer(peer, way) } else { place };
         let ends = Ends { peer, place, is_own: peer == self.me, ports: [port, route.port], way };

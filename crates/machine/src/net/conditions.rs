@@ -8,12 +8,13 @@ use seedstorm_model::process::os::{Conditions, LookupFault, Paused};
 
 use super::address::{Way, address_of, owner_of, place_after, place_at};
 use super::segment::{Bytes, Segment};
-use super::{Key, Sockets, dns};
+use super::{Key, Miss, Sockets, dns};
 
 impl Sockets {
     /// Begins a turn at this time.
     pub fn begin_turn(&mut self, now: u64, conditions: &Conditions) {
         self.now = now;
+        self.loopback.set_delays(&conditions.loopback_delays);
         self.is_frozen = conditions.paused == Some(Paused::InsideTurn);
         self.lookups = conditions.lookups.as_ref().map(|&(fault, _)| fault);
         if self.moves != conditions.moves {
@@ -80,6 +81,9 @@ impl Sockets {
         let Some(bytes) = self.hosts.as_ref().and_then(|hosts| dns::answer((!fails).then_some(hosts), query)) else {
             return false;
         };
+        if let Some(name) = dns::unknown_name(&bytes) {
+            self.misses.add(Miss::Name(name));
+        }
         let response = Segment::Datagram { ports: [dns::PORT, source], way, bytes: Bytes(bytes.into()) };
         match self.lookups {
             Some(LookupFault::Slow(by)) => self.late_answers.push((self.now + by.0, response)),

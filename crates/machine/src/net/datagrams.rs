@@ -6,6 +6,7 @@ use libc::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, EPIPE, IPPROTO_IP, IPPR
 use seedstorm_base::ids::NodeId;
 
 use super::address::{Way, place_at};
+use super::misses::Miss;
 use super::options::Name;
 use super::routing::Route;
 use super::segment::{Bytes, Segment};
@@ -168,6 +169,9 @@ impl Sockets {
             return Err(socket.error.take().unwrap_or(EPIPE));
         }
         let to = to.or(socket.peer).ok_or(EDESTADDRREQ)?;
+        if self.node_behind(to).is_none() && !to.ip().is_multicast() {
+            self.misses.add(Miss::Address(to));
+        }
         if from.len() > DATAGRAM_BYTES {
             return Err(EMSGSIZE);
         }

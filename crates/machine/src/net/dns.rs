@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 pub(super) const PORT: u16 = 53;
 
 const HEADER: usize = 12;
+const LONGEST_QUESTION: usize = 259;
 const TYPE_A: u16 = 1;
 const TYPE_PTR: u16 = 12;
 const SERVER_FAILURE: u8 = 2;
@@ -16,11 +17,18 @@ const TIME_TO_LIVE: u32 = 30;
 fn question(bytes: &[u8]) -> Option<(String, u16, usize)> {
     let (mut labels, mut at) = (Vec::new(), 0);
     while let length @ 1.. = usize::from(*bytes.get(at).filter(|&&length| length < 64)?) {
-        labels.push(String::from_utf8_lossy(bytes.get(at + 1..at + 1 + length)?).to_ascii_lowercase());
+        labels.push(String::from_utf8_lossy(bytes.get(at + 1..at + 1 + length)?).into_owned());
         at += 1 + length;
     }
     let kind = bytes.get(at + 1..at + 5)?;
     Some((labels.join("."), u16::from_be_bytes([kind[0], kind[1]]), at + 5))
+}
+
+/// The name whose address was asked for, if a response says that it does not exist.
+pub(super) fn unknown_name(response: &[u8]) -> Option<String> {
+    let (header, rest) = response.split_first_chunk::<HEADER>()?;
+    let (name, kind, length) = question(rest)?;
+    (header[3] & 15 == NO_SUCH_NAME && kind == TYPE_A && length <= LONGEST_QUESTION).then_some(name)
 }
 
 fn encoded(name: &str) -> Vec<u8> {
@@ -32,6 +40,7 @@ fn encoded(name: &str) -> Vec<u8> {
 pub(super) fn answer(hosts: Option<&str>, query: &[u8]) -> Option<Vec<u8>> {
     let (header, rest) = query.split_first_chunk::<HEADER>().filter(|(header, _)| header[2] & 0xf8 == 0)?;
     let (name, kind, length) = question(rest)?;
+    let name = name.to_ascii_lowercase();
     let (mut exists, mut records) = (false, Vec::new());
     for line in ["127.0.0.1 localhost"].into_iter().chain(hosts.unwrap_or_default().lines()) {
         let mut words = line.split(' ');

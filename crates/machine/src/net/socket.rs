@@ -65,6 +65,8 @@ pub(super) struct Socket {
     pub(super) options: Options,
     /// Whether its events are recorded in their order.
     pub(super) is_followed: bool,
+    /// The id of the process that has last called `accept` on it.
+    pub(super) acceptor: Option<u32>,
 }
 
 impl Socket {
@@ -79,6 +81,7 @@ impl Socket {
             told: 0,
             has_changed: false,
             is_followed: false,
+            acceptor: None,
             options,
         }
     }

@@ -62,6 +62,9 @@ pub enum Shape {
     Flapping,
     /// Every link.
     All,
+    /// The TCP connections between different processes on the target's own machine, which no other shape affects. It
+    /// applies only to `delay` and `reset`, and only to unmodified binaries.
+    Loopback,
 }
 
 impl Shape {
@@ -112,6 +115,7 @@ impl Shape {
                 vec![Cut { from, to }]
             }
             Self::All => vec![Cut { from: nodes.clone(), to: nodes.clone() }],
+            Self::Loopback => Vec::new(),
         }
     }
 }

@@ -47,6 +47,13 @@ pub enum NodeEvent {
         /// What the fact means.
         event: LifecycleEvent,
     },
+    /// One of its processes is about to connect to another. The packets follow, from the node to itself.
+    Loopback {
+        /// The id of the connection.
+        connection: u64,
+        /// The names of the client and of the server. The latter is empty if no process listens.
+        processes: [String; 2],
+    },
 }
 
 /// What a machine tells the orchestrator of an application.

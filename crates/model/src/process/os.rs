@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use seedstorm_base::distribution::Distribution;
 use serde::{Deserialize, Serialize};
 
 use super::anchor::Watch;
@@ -81,6 +82,20 @@ pub enum Paused {
     InsideTurn,
 }
 
+/// A fault that delays the data which processes of one machine send to each other.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct LoopbackDelay {
+    /// Its entry in the plan.
+    pub entry: u32,
+    /// The delay of each segment.
+    pub by: Distribution,
+    /// Random bits, from which each segment's delay is derived.
+    pub drawn: u64,
+}
+
+// The parameters of a distribution are integers.
+impl Eq for LoopbackDelay {}
+
 /// What faults do to a machine during a turn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Conditions {
@@ -102,6 +117,8 @@ pub struct Conditions {
     pub preemptions: Vec<(u32, u16)>,
     /// The faults that delay its threads.
     pub jitter: Vec<ActiveJitter>,
+    /// The faults that delay the connections between its processes.
+    pub loopback_delays: Vec<LoopbackDelay>,
     /// What is wrong with its lookups, and the addresses from when that began.
     pub lookups: Option<(LookupFault, Moves)>,
     /// The addresses of all machines.
@@ -131,7 +148,7 @@ pub enum Condition {
     Preempted(u32),
     /// The anchor of this entry of [`Conditions::watches`] was reached once.
     Anchor(u32),
-    /// This entry of [`Conditions::jitter`] has delayed a thread for the first time.
+    /// This entry of [`Conditions::jitter`] or [`Conditions::loopback_delays`] has caused its first delay.
     Delayed(u32),
 }
 
@@ -153,6 +170,15 @@ pub enum Strike {
     Terminate,
     /// A child process, which these random bits select, gets SIGKILL.
     KillChild(u64),
+    /// Established connections between different processes of the machine break.
+    ResetLoopback {
+        /// Whether their segments are dropped from now on, without any error.
+        silent: bool,
+        /// The probability for each connection.
+        odds: Ratio,
+        /// Random bits that select the connections.
+        drawn: u64,
+    },
 }
 
 /// Identifies a message by its connection and its number there. Its latency depends on this, and not on its instant or

@@ -6,6 +6,7 @@
 use std::cell::OnceCell;
 
 use seedstorm_machine::files::{FileId, Found, Last, Mounted, is_in};
+use seedstorm_machine::net::Miss;
 
 use super::{CallResult, DONE, value};
 use crate::abi::{Errno, Fd, Ptr, encode_path};
@@ -111,6 +112,14 @@ pub(super) fn is_of_kernel(path: &str) -> bool {
     is_in(path, "/proc") || is_in(path, "/sys")
 }
 
+/// What a program misses if this path does not exist, as far as that may show that it needs Docker.
+fn as_miss(path: &str) -> Option<Miss> {
+    if ["/docker.sock", "/podman.sock", "/bin/docker", "/bin/docker-compose"].iter().any(|end| path.ends_with(end)) {
+        return Some(Miss::Docker(path.to_owned()));
+    }
+    path.strip_suffix(".sock").map(|_| Miss::Socket(path.to_owned()))
+}
+
 impl<W: World> Machine<W> {
     /// What the lower layer has at a path, unless the machine has removed it.
     pub(super) fn lower(&self, thread: usize, path: &str) -> Node {
@@ -200,7 +209,13 @@ impl<W: World> Machine<W> {
         path: &str,
         last: Last,
     ) -> Result<(Found, Node), Errno> {
-        let found = self.resolve(thread, base, path, last)?;
+        let found = self.resolve(thread, base, path, last);
+        if let Some(miss) = as_miss(path).filter(|_| last != Last::Name)
+            && found.as_ref().map_or(true, |found| matches!(self.node(thread, &found.path), Node::Absent))
+        {
+            self.world.sockets().misses.add(miss);
+        }
+        let found = found?;
         Ok(match found.file.map_or_else(|| self.lower(thread, &found.path), Node::Disk) {
             Node::Object(object) if last == Last::Target => self.locate_object(thread, object),
             Node::Object(object) => (found, Node::symlink(self.link_text(object))),

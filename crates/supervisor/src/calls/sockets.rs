@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use libc::c_int;
-use seedstorm_machine::net::{Failure, Family, Icmp};
+use seedstorm_machine::net::{Failure, Family, Icmp, Miss};
 
 use super::{CallResult, DONE, netlink, unix, value};
 use crate::abi::{Errno, Fd, Ptr};
@@ -222,7 +222,8 @@ impl<W: World> Machine<W> {
             (_, Domain::Unix(libc::SOCK_DGRAM) | Domain::Netlink) => return Err(libc::EOPNOTSUPP),
             (object, Domain::Unix(_)) => return self.accept_unix(thread, object, to, flags),
         };
-        let new = self.objects.len();
+        let (new, process) = (self.objects.len(), self.process(thread).id);
+        self.world.sockets().note_acceptor(socket, process);
         match self.world.sockets().accept(socket, socket_of(new), true) {
             Err(why) => self.finish_io((thread, object), Err(why), self.objects[object].is_blocking, libc::SO_RCVTIMEO),
             Ok(from) => {
@@ -255,12 +256,19 @@ impl<W: World> Machine<W> {
         };
         let address = self.load_address(thread, to)?;
         let (is_blocking, has_waited) = (self.objects[object].is_blocking, self.threads[thread].has_waited);
-        let node = self.world.sockets().node_behind(address).ok_or(libc::ENETUNREACH)?;
+        let Some(node) = self.world.sockets().node_behind(address) else {
+            self.world.sockets().misses.add(Miss::Address(address));
+            return Err(libc::ENETUNREACH);
+        };
         // How often the call is repeated depends on the timing, and must not change the ids of later connections.
         let is_new = self.world.sockets().would_open(socket);
         let drawn = if is_new { self.world.draw(Draw::Connection { peer: node, port: address.port() }) } else { 0 };
+        let result = self.world.sockets().connect(socket, address, node, drawn);
+        if matches!(result, Err(Failure::Error(libc::EINPROGRESS))) {
+            self.expose_if_between_processes(thread, socket);
+        }
         let sockets = self.world.sockets();
-        match sockets.connect(socket, address, node, drawn) {
+        match result {
             Ok(()) => return DONE,
             Err(Failure::Error(libc::EINPROGRESS | libc::EALREADY)) if is_blocking => {}
             // The call is handled again after each event of the network.

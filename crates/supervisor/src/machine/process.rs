@@ -153,6 +153,8 @@ pub(crate) struct Process {
     pub(crate) has_no_new_privileges: bool,
     /// Whether it has installed a seccomp filter.
     pub(crate) has_filter: bool,
+    /// Whether it was started only to check the state of the machine's program, as a health check is.
+    pub(crate) is_probe: bool,
     pub(crate) alarm: Alarm,
     pub(crate) timers: BTreeMap<i32, Timer>,
     /// Its shared mappings, the latest last.
@@ -207,6 +209,7 @@ impl Process {
             is_subreaper: false,
             has_no_new_privileges: false,
             has_filter: false,
+            is_probe: false,
             alarm: Alarm::default(),
             timers: BTreeMap::new(),
             views: Vec::new(),

@@ -144,6 +144,12 @@ impl<W: World> Machine<W> {
         (printed, self.processes[helper.process].ended.map(|status| status == 0))
     }
 
+    /// Says that a helper only checks the state of the machine's program. Reports and faults then ignore the
+    /// connections that it and its children open within the machine.
+    pub fn mark_as_probe(&mut self, helper: Helper) {
+        self.processes[helper.process].is_probe = true;
+    }
+
     /// Ends a helper, with all that it has started.
     pub fn stop_helper(&mut self, helper: Helper) {
         self.kill_those(|process| process.origin == helper.process);

@@ -3,7 +3,7 @@
 use super::excerpt::format_instant;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count, plural, short_duration, wrapped};
 use seedstorm_account::{Account, Entry, FaultStory, Kind, Story, StoryLine};
-use seedstorm_base::ids::NodeNames;
+use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Span;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
 
@@ -26,10 +26,15 @@ pub(crate) struct Telling<'a> {
 }
 
 impl Telling<'_> {
-    /// Where an entry happened, such as `api` or `api -> db`.
+    /// Where an entry happened, such as `api`, `api -> db` or `test/curl -> test/server.py`.
     pub(crate) fn who(&self, entry: &Entry) -> String {
         let nodes = entry.node.into_iter().chain(entry.peer()).filter(|_| entry.kind != Kind::Fault);
-        nodes.map(|node| self.names.of(node)).collect::<Vec<_>>().join(" -> ")
+        let processes = entry.exchange.as_ref().and_then(|exchange| exchange.processes.as_ref());
+        let name = |(side, node): (usize, NodeId)| match processes.map_or("", |names| &*names[side]) {
+            "" => self.names.of(node),
+            process => format!("{}/{process}", self.names.of(node)),
+        };
+        nodes.enumerate().map(name).collect::<Vec<_>>().join(" -> ")
     }
 
     /// What happened and what came of it, each in at most this many characters.

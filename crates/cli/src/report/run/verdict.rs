@@ -124,6 +124,9 @@ fn text_with(
     if let Some(violation) = &outcome.violation {
         let most = if runner.capabilities().has_requests_and_logs { LONGEST_VALUE } else { usize::MAX };
         add_evidence(&mut out, property_description(runner, &violation.property), (violation, most), names);
+        for obstacle in outcome.obstacles.iter().filter(|_| !outcome.has_faults()) {
+            out.row_in(TextStyle::Warning, "likely cause", obstacle);
+        }
     }
     out.into_text()
 }

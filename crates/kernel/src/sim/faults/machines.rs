@@ -9,7 +9,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::fault::Fault;
 use seedstorm_model::fault::links::Links;
 use seedstorm_model::process::jitter::ActiveJitter;
-use seedstorm_model::process::os::{Condition, Conditions, Paused, Strike};
+use seedstorm_model::process::os::{Condition, Conditions, LoopbackDelay, Paused, Strike};
 use seedstorm_model::process::turn::Input;
 use seedstorm_model::process::{Durable, Process};
 use seedstorm_model::property::Properties;
@@ -22,6 +22,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             return self.no_effect(entry, "its nodes have no operating system");
         }
         match *fault {
+            Fault::Reset { silent, odds, .. } if fault.is_on_loopback() => {
+                nodes.iter().for_each(|node| self.reset_loopback(entry, node, silent, odds));
+            }
             Fault::Reset { ref links, silent, odds } => self.reset(entry, links, silent, odds),
             Fault::KillChild {} => nodes.iter().for_each(|node| self.kill_child(entry, node)),
             Fault::NewAddress {} => nodes.iter().for_each(|node| self.move_machine(entry, node)),
@@ -59,6 +62,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                         let seed = Seed(self.plan.entry_rng(&self.entry(*entry).id).fold_in(node.0.into()).bits());
                         conditions.jitter.push(ActiveJitter { entry: *entry, seed, jitter: jitter.clone() });
                     }
+                    Fault::Delay { by, .. } => {
+                        let drawn = self.plan.entry_rng(&self.entry(*entry).id).fold_in_str("loopback").bits();
+                        conditions.loopback_delays.push(LoopbackDelay { entry: *entry, by, drawn });
+                    }
                     Fault::Dns { how } => conditions.lookups = Some((how, moves.clone())),
                     _ => {}
                 }
@@ -89,7 +96,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::ShortWrite {} => condition == Condition::ShortWrites,
             Fault::Interrupt {} => condition == Condition::Interrupts,
             Fault::Preempt { .. } => condition == Condition::Preempted(*entry),
-            Fault::Jitter(_) => condition == Condition::Delayed(*entry),
+            Fault::Jitter(_) | Fault::Delay { .. } => condition == Condition::Delayed(*entry),
             _ => condition == Condition::Lookups,
         };
         let active = self.nodes.0[node.index()].cold.iter().flat_map(|cold| &cold.conditions);
@@ -114,6 +121,15 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         self.took_effect(entry, None);
         struck.into_iter().collect::<NodeSet>().iter().for_each(|node| self.input_outlined(node, Input::Wake));
+    }
+
+    fn reset_loopback(&mut self, entry: u32, node: NodeId, silent: bool, odds: Ratio) {
+        let drawn = self.plan.entry_rng(&self.entry(entry).id).fold_in_str("reset").bits();
+        if !self.strike(node, &Strike::ResetLoopback { silent, odds, drawn }) {
+            return self.no_effect_on(entry, node, "no connection is open between its processes");
+        }
+        self.took_effect(entry, Some(node));
+        self.input_outlined(node, Input::Wake);
     }
 
     fn kill_child(&mut self, entry: u32, node: NodeId) {

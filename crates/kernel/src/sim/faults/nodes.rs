@@ -260,6 +260,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             | Fault::Interrupt {} => {
                 slot.cold().conditions.retain(|(active, _)| *active != entry);
             }
+            Fault::Delay { .. } if P::HAS_SOCKETS && kind.is_on_loopback() => {
+                slot.cold().conditions.retain(|(active, _)| *active != entry);
+            }
             Fault::Preempt { .. } if P::HAS_ANCHORS => {
                 slot.cold().conditions.retain(|(active, _)| *active != entry);
                 if slot.is_up() {

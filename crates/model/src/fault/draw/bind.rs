@@ -51,7 +51,7 @@ impl<'a> Targets<'a> {
         let lasts = entry.lasts;
         let kind = entry.kind.kind();
         let late = entry.who.is_late_bound();
-        match entry.kind.links_mut() {
+        match entry.kind.links_mut().filter(|links| links.shape != Shape::Loopback) {
             Some(links) => {
                 if links.shape == Shape::Flapping && links.flaps.is_none() {
                     links.flaps = Some(half_period(lasts));
@@ -185,7 +185,7 @@ impl<'a> Targets<'a> {
 
 /// Whether an entry can never have a target, because it names no node or its shape leaves no links.
 pub(super) fn has_no_target(entry: &FaultEntry) -> bool {
-    match (entry.kind.links(), &entry.who) {
+    match (entry.kind.links().filter(|links| links.shape != Shape::Loopback), &entry.who) {
         (_, who) if who.is_late_bound() => false,
         (Some(links), _) => links.cut.is_empty(),
         (None, Target::Nodes(nodes)) => nodes.is_empty(),

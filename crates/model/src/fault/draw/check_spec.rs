@@ -1,7 +1,7 @@
 //! Checks that a `faults` section can be drawn and does not contradict itself.
 
 use super::bind::RING_MAX;
-use super::validate::{PlanChecker, PlanError, check_drift};
+use super::validate::{PlanChecker, PlanError, check_drift, check_shape};
 use super::{KindSpec, PlanContext};
 use crate::fault::links::Shape;
 use crate::fault::spec::{Durability, FaultForm, Faults, Per};
@@ -161,7 +161,10 @@ fn check_form(spec: &KindSpec, checker: &PlanChecker<'_>, path: &dyn Fn(&str) ->
         FaultForm::Drift(ppm) => {
             ppm.iter().enumerate().try_for_each(|(n, &ppm)| check_drift(ppm, &path(&format!("ppm[{n}]"))))
         }
-        FaultForm::Links { shapes, flaps, .. } => check_shapes(shapes, flaps.as_ref(), checker, path),
+        FaultForm::Links { shapes, flaps, .. } => {
+            shapes.iter().try_for_each(|&shape| check_shape(shape, spec.kind, &path("shapes")))?;
+            check_shapes(shapes, flaps.as_ref(), checker, path)
+        }
         FaultForm::Damage(_, what) if what.is_empty() => {
             Err(PlanError::new(path("what"), "the list is empty; omit it to use all kinds of damage"))
         }

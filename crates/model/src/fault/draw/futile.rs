@@ -32,6 +32,8 @@ struct Aim<'a> {
     is_aimed: bool,
     /// Whether it cuts a node off from all others.
     isolates: bool,
+    /// Whether it can affect connections within a machine.
+    is_on_loopback: bool,
     /// The fact that it waits for, and the earliest time at which it can begin then.
     after: Option<(&'a str, Span)>,
 }
@@ -53,6 +55,7 @@ impl Faults {
                     who: &spec.who,
                     is_aimed: !self.swarm && spec.aimed == Ratio::ALWAYS,
                     isolates: matches!(&spec.form, FaultForm::Links { shapes, .. } if *shapes == [Shape::Isolate]),
+                    is_on_loopback: spec.has_loopback(),
                     after,
                 },
                 context,
@@ -70,6 +73,7 @@ impl Faults {
                 who: &entry.who,
                 is_aimed: true,
                 isolates: entry.kind.links().is_some_and(|links| links.shape == Shape::Isolate && links.cut.is_empty()),
+                is_on_loopback: entry.kind.is_on_loopback(),
                 after,
             };
             (format!("timeline[{n}]"), self.why_futile(&aim, context, ruled_out))
@@ -114,7 +118,7 @@ impl Faults {
             Partition | Clog if self.budget.availability == Some(0) && aim.isolates => {
                 "budget.availability allows no node to be cut off"
             }
-            Partition | Clog | Loss | Delay | Duplicate if context.layout.len() < 2 => {
+            Partition | Clog | Loss | Delay | Duplicate if context.layout.len() < 2 && !aim.is_on_loopback => {
                 "it affects links between nodes, and there is only one node"
             }
             SyncFail | DiskFull | DiskStall if ruled_out.disk => "the nodes of this protocol write nothing",

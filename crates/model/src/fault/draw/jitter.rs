@@ -129,7 +129,8 @@ impl Generator<'_> {
 
     /// In every third run, delays the packets of a test for a few short periods.
     fn delay_packets(&mut self, profile: &JitterProfile, tests: &[NodeId]) {
-        let shapes = Vec::from_iter(profile.uses_network.then_some(Shape::Isolate));
+        let mut shapes = Vec::from_iter(profile.uses_network.then_some(Shape::Isolate));
+        shapes.extend(profile.uses_loopback.then_some(Shape::Loopback));
         if self.rng.below(3) > 0 {
             return;
         }
@@ -137,9 +138,15 @@ impl Generator<'_> {
             let (Some(shape), Some(test)) = (self.one_of(&shapes), self.one_of(tests)) else { return };
             let by = Span::us(log_uniform(100, self.spec.longest.0 / 10_000, &mut self.rng));
             let links = Links { shape, ..Links::default() };
-            let after = Span(1 + self.rng.below(self.lasts.0.max(1)));
+            let (mut after, mut lasts) = (Span(1 + self.rng.below(self.lasts.0.max(1))), by.times(2));
+            if shape == Shape::Loopback
+                && let Some(request) = self.one_of(&profile.loopback_requests)
+            {
+                // The delays of threads make the request later than it was in the trial run.
+                (after, lasts) = (Span(request.0.saturating_sub(by.0).max(1)), lasts + self.spec.longest);
+            }
             let kind = Fault::Delay { links, by: Distribution::Uniform(Span::ZERO, by) };
-            self.add(after, Some(by.times(2)), kind, Target::node(test));
+            self.add(after, Some(lasts), kind, Target::node(test));
         }
     }
 }

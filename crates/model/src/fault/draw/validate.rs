@@ -137,6 +137,7 @@ impl PlanChecker<'_> {
 
     fn check_fault(&self, fault: &Fault, path: &str) -> Result<(), PlanError> {
         if let Some(links) = fault.links() {
+            check_shape(links.shape, fault.kind(), &format!("{path}.links.shape"))?;
             self.check_links(links, &format!("{path}.links"))?;
         }
         match *fault {
@@ -151,6 +152,10 @@ impl PlanChecker<'_> {
     }
 
     fn check_links(&self, links: &Links, path: &str) -> Result<(), PlanError> {
+        if links.shape == Shape::Loopback && (links.flaps.is_some() || !links.cut.is_empty()) {
+            let message = r#"the shape "loopback" takes neither "cut" nor "flaps"; name its machines under "who""#;
+            return Err(PlanError::new(path, message));
+        }
         if links.flaps.is_some_and(|flaps| flaps < Span::us(1)) {
             return Err(PlanError::new(format!("{path}.flaps"), "the half-period must be at least 1us"));
         }
@@ -283,4 +288,12 @@ pub(super) fn check_drift(ppm: i64, path: &str) -> Result<(), PlanError> {
         return Ok(());
     }
     Err(PlanError::new(path, format!("{ppm} millionths is out of range; valid are -999999 to 1000000000")))
+}
+
+pub(super) fn check_shape(shape: Shape, kind: FaultKind, path: &str) -> Result<(), PlanError> {
+    if shape != Shape::Loopback || matches!(kind, FaultKind::Delay | FaultKind::Reset) {
+        return Ok(());
+    }
+    let message = format!("the shape \"loopback\" applies only to delay and reset; choose another one for {kind}");
+    Err(PlanError::new(path, message))
 }

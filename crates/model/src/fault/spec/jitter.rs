@@ -43,4 +43,7 @@ pub struct JitterProfile {
     pub uses_network: bool,
     /// Whether two processes on the machine of a test connect.
     pub uses_loopback: bool,
+    /// Some of the times at which they send requests, from the start of the tests.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub loopback_requests: Vec<Span>,
 }

@@ -32,6 +32,11 @@ pub(in crate::fault) struct KindSpec {
 }
 
 impl KindSpec {
+    /// Whether some of its entries get the shape `loopback`.
+    pub(in crate::fault) fn has_loopback(&self) -> bool {
+        matches!(&self.form, FaultForm::Links { shapes, .. } if shapes.contains(&Shape::Loopback))
+    }
+
     /// Its place in the `faults` section.
     pub(in crate::fault) fn path(&self) -> String {
         self.also.map_or_else(|| self.kind.to_string(), |index| format!("also[{index}].{}", self.kind))
@@ -150,6 +155,16 @@ impl Faults {
     #[must_use]
     pub fn includes(&self, kind: FaultKind) -> bool {
         self.draws(kind) || self.timeline.iter().any(|entry| entry.kind.kind() == kind)
+    }
+
+    /// The path of the first setting that names the shape `loopback`, if any does.
+    #[must_use]
+    pub fn loopback_setting(&self) -> Option<String> {
+        if let Some(spec) = self.kind_specs().iter().find(|spec| spec.has_loopback()) {
+            return Some(format!("{}.shapes", spec.path()));
+        }
+        let index = self.timeline.iter().position(|entry| entry.kind.is_on_loopback())?;
+        Some(format!("timeline[{index}].kind"))
     }
 
     /// The drawn kinds in their common form, in the order of [`FaultKind::ALL`].

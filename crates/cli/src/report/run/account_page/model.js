@@ -37,6 +37,7 @@ class Account {
     this.length = this.id.length;
     for (const column of [this.id, this.at]) for (let n = 1; n < this.length; n++) column[n] += column[n - 1];
     this.details = new Map(this.details);
+    this.processes = new Map(this.processes);
     this.fault_at = new Map(this.faults.map((fault) => [fault.position, fault]));
   }
 
@@ -61,7 +62,8 @@ class Account {
   }
 
   who(n) {
-    return this.fault_at.get(n)?.id ?? this.nodes_of(n).map((node) => this.names[node]).join(" → ");
+    const name = (node, side) => [this.names[node], this.texts[this.processes.get(n)?.[side]]].filter(Boolean).join("/");
+    return this.fault_at.get(n)?.id ?? this.nodes_of(n).map(name).join(" → ");
   }
 
   what(n) {

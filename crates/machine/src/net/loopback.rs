@@ -1,0 +1,168 @@
+//! Follows the TCP connections between different processes of one machine, and applies delays and resets to them.
+//!
+//! The supervisor says which connections these are. All other segments that a machine sends to itself arrive at once.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use libc::c_int;
+use seedstorm_base::rng::{Ratio, content_hash};
+use seedstorm_model::process::os::LoopbackDelay;
+
+use super::Sockets;
+use super::segment::{Link, Segment};
+use super::socket::Kind;
+
+/// What happens to a segment on a connection between processes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Passage {
+    /// It is sent.
+    Departure,
+    /// It reaches the other socket.
+    Arrival,
+}
+
+/// A connection that a program has just begun to open to its own machine.
+#[derive(Clone, Copy, Debug)]
+pub struct LocalConnection {
+    /// Its id.
+    pub id: u64,
+    /// The socket that listens for it, if any does.
+    pub listener: Option<c_int>,
+    /// The id of the process that has last called `accept` on that socket.
+    pub acceptor: Option<u32>,
+}
+
+/// The connections between the processes of a machine.
+#[derive(Clone, Default)]
+pub(super) struct Loopback {
+    pub(super) connections: BTreeSet<u64>,
+    delays: Vec<LoopbackDelay>,
+    /// The delayed segments of each connection and direction, each with the earliest time at which it may arrive.
+    held: BTreeMap<(u64, bool), VecDeque<(u64, Segment)>>,
+    /// The active entries of the plan that have delayed a segment, and those of them that have not been taken.
+    effective: Vec<u32>,
+    newly_effective: Vec<u32>,
+    /// The connections that a fault has reset since the last turn.
+    broken: Vec<u64>,
+}
+
+impl Loopback {
+    pub(super) fn set_delays(&mut self, delays: &[LoopbackDelay]) {
+        delays.clone_into(&mut self.delays);
+        self.effective.retain(|&entry| delays.iter().any(|delay| delay.entry == entry));
+    }
+
+    /// When the next delayed segment arrives.
+    pub(super) fn next_arrival(&self) -> Option<u64> {
+        self.held.values().filter_map(|queue| Some(queue.front()?.0)).min()
+    }
+
+    /// Only what programs send is delayed. Even a busy kernel answers a handshake on loopback at once.
+    fn delay_of(&mut self, segment: &Segment) -> u64 {
+        let (Segment::Data { link, number, .. } | Segment::End { link, number, .. }) = segment else { return 0 };
+        let mut total = 0_u64;
+        for delay in &self.delays {
+            let by = delay.by.sample(content_hash(&(delay.drawn, link.connection, link.is_back, number))).0;
+            if by > 0 && !self.effective.contains(&delay.entry) {
+                self.effective.push(delay.entry);
+                self.newly_effective.push(delay.entry);
+            }
+            total = total.saturating_add(by);
+        }
+        total
+    }
+}
+
+impl Sockets {
+    /// The connection of a socket that has just called `connect`, if it leads to this machine.
+    #[must_use]
+    pub fn local_connection(&self, fd: c_int) -> Option<LocalConnection> {
+        let Kind::Stream(key) = self.sockets.get(&fd)?.kind else { return None };
+        let ends = Some(self.connections.get(&key)?.ends).filter(|ends| ends.is_own)?;
+        let listener = self.listener(ends.ports[1], ends.way, key.0);
+        Some(LocalConnection { id: key.0, listener, acceptor: listener.and_then(|fd| self.sockets[&fd].acceptor) })
+    }
+
+    /// The process with this id calls `accept` on a socket.
+    pub fn note_acceptor(&mut self, fd: c_int, process: u32) {
+        if let Some(socket) = self.sockets.get_mut(&fd) {
+            socket.acceptor = Some(process);
+        }
+    }
+
+    /// Exposes a [local connection](Self::local_connection) to reports, and to faults with the shape `loopback`.
+    pub fn expose(&mut self, connection: u64) {
+        let open = &self.connections;
+        self.loopback.connections.retain(|&id| open.contains_key(&(id, false)) || open.contains_key(&(id, true)));
+        self.loopback.connections.insert(connection);
+    }
+
+    /// Takes a segment that the machine sends to itself. Returns it if it arrives at once.
+    pub(crate) fn loop_back(
+        &mut self,
+        segment: Segment,
+        observe: &mut dyn FnMut(Passage, &Segment),
+    ) -> Option<Segment> {
+        let Some(link) = segment.link().filter(|link| self.loopback.connections.contains(&link.connection)) else {
+            return Some(segment);
+        };
+        observe(Passage::Departure, &segment);
+        let (delay, direction) = (self.loopback.delay_of(&segment), (link.connection, link.is_back));
+        if delay > 0 || self.loopback.held.contains_key(&direction) {
+            self.loopback.held.entry(direction).or_default().push_back((self.now.saturating_add(delay), segment));
+            return None;
+        }
+        observe(Passage::Arrival, &segment);
+        Some(segment)
+    }
+
+    /// Takes the delayed segments that arrive now.
+    pub(crate) fn take_due(&mut self, observe: &mut dyn FnMut(Passage, &Segment)) -> Vec<Segment> {
+        for connection in std::mem::take(&mut self.loopback.broken) {
+            let reset = Segment::Reset { link: Link { connection, token: 0, is_back: true } };
+            observe(Passage::Departure, &reset);
+            observe(Passage::Arrival, &reset);
+        }
+        let mut due = Vec::new();
+        self.loopback.held.retain(|_, queue| {
+            let count = queue.iter().take_while(|(at, _)| *at <= self.now && !self.is_frozen).count();
+            due.extend(queue.drain(..count).map(|(_, segment)| segment));
+            !queue.is_empty()
+        });
+        for segment in &due {
+            observe(Passage::Arrival, segment);
+        }
+        due
+    }
+
+    /// The entries of the plan that have delayed their first segment since the last call.
+    pub fn take_effective_delays(&mut self) -> Vec<u32> {
+        std::mem::take(&mut self.loopback.newly_effective)
+    }
+
+    /// Breaks each established connection between processes with these odds. Returns whether it has broken any.
+    pub fn reset_loopback(&mut self, silent: bool, odds: Ratio, drawn: u64) -> bool {
+        let mut has_effect = false;
+        for id in self.loopback.connections.clone() {
+            let ends = [(id, false), (id, true)];
+            let is_open = ends.iter().any(|key| self.connections.get(key).is_some_and(|it| it.carries_data()));
+            if !is_open || !odds.hit(content_hash(&(drawn, id))) {
+                continue;
+            }
+            for key in ends {
+                self.loopback.held.remove(&key);
+                match self.connections.get_mut(&key) {
+                    Some(connection) if silent => connection.drop_silently(),
+                    Some(connection) => {
+                        connection.break_off();
+                        self.hear(key);
+                    }
+                    None => {}
+                }
+            }
+            self.loopback.broken.extend((!silent).then_some(id));
+            has_effect = true;
+        }
+        has_effect
+    }
+}
