@@ -175,7 +175,7 @@ impl Sockets {
         if from.len() > DATAGRAM_BYTES {
             return Err(EMSGSIZE);
         }
-        if let Some(error) = socket.error.take() {
+        if let Some(error) = self.datagrams(fd)?.error.take() {
             return Err(error);
         }
         let icmp = socket.icmp;
