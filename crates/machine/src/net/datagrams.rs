@@ -169,13 +169,10 @@ impl Sockets {
             return Err(socket.error.take().unwrap_or(EPIPE));
         }
         let to = to.or(socket.peer).ok_or(EDESTADDRREQ)?;
-        if self.node_behind(to).is_none() && !to.ip().is_multicast() {
-            self.misses.add(Miss::Address(to));
-        }
         if from.len() > DATAGRAM_BYTES {
             return Err(EMSGSIZE);
         }
-        if let Some(error) = self.datagrams(fd)?.error.take() {
+        if let Some(error) = socket.error.take() {
             return Err(error);
         }
         let icmp = socket.icmp;
@@ -185,6 +182,9 @@ impl Sockets {
         let route = routed.or(self.owner_now(to.ip()).map(direct));
         if !self.sockets[&fd].reaches(route.is_some_and(|route| route.is_local)) {
             return Err(EINVAL);
+        }
+        if self.node_behind(to).is_none() && !to.ip().is_multicast() {
+            self.misses.add(Miss::Address(to));
         }
         let port = self.contact(fd, to)?;
         if let Some(kind) = icmp {
