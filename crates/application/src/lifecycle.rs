@@ -90,6 +90,8 @@ pub struct TrialReport {
     pub finished_drivers: BTreeMap<NodeId, Time>,
     /// The services that have not passed their health check in time.
     pub unhealthy: BTreeSet<NodeId>,
+    /// Whether any packet was sent before faults could begin.
+    pub has_early_packets: bool,
     /// The ports of the services.
     pub ports: Ports,
     /// The traffic during the tests.
@@ -189,6 +191,7 @@ impl Lifecycle {
     /// A packet between two machines has been sent, or has arrived.
     pub fn on_packet(&mut self, now: Time, transit: &Transit) {
         self.has_connection |= traffic::shows_connection(&transit.packet);
+        self.agenda.report.has_early_packets |= self.stage < Stage::Faults;
         if self.stage == Stage::Done {
             return;
         }
@@ -407,6 +410,18 @@ impl Lifecycle {
     #[must_use]
     pub fn testing_nodes(&self) -> Vec<NodeId> {
         self.tests.ordinary_nodes().collect()
+    }
+
+    /// Whether the services have been ready. The tests may still wait for a report that the setup is complete.
+    #[must_use]
+    pub fn has_booted(&self) -> bool {
+        self.services_ready.is_some()
+    }
+
+    /// Whether the time for the first test has come.
+    #[must_use]
+    pub fn may_begin_tests(&self) -> bool {
+        self.stage > Stage::Starting
     }
 
     /// Whether the run must go on.

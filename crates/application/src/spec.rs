@@ -9,6 +9,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultKind;
 use seedstorm_model::process::ClusterLayout;
 use seedstorm_model::protocol::ParamError;
+use serde::{Deserialize, Serialize};
 
 use crate::settings::{Dependency, Healthcheck, Settings, Test, When};
 
@@ -40,7 +41,7 @@ pub enum StartUp {
 }
 
 /// What a node is there for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Role {
     /// Its program must keep running.
     Server,

@@ -10,9 +10,12 @@ mod loopback;
 mod readiness;
 mod timing;
 
+use std::cell::Cell;
 use std::num::NonZeroU64;
+use std::sync::Arc;
 
 use seedstorm_base::json;
+use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::logs;
 use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError, parse_settings};
@@ -20,15 +23,41 @@ use seedstorm_kernel::sim::config::NetworkConfig;
 use serde_json::Value;
 
 use crate::presets::Scale;
-use crate::settings::FaultLevel;
+use crate::settings::{FaultLevel, When};
 use crate::spec::{Application, Role, StartUp};
 use crate::{presets, stored};
 use discovery::Discovery;
-pub use discovery::{LoopLimits, TrialRun, TrialRunner, possible_causes};
+pub use discovery::{LoopLimits, PassedTrial, TrialRun, TrialRunner, TrialScope, possible_causes};
 use fault_period::{FaultPeriod, rounded_up};
 
 /// How long a kill waits at most for its program to write or send.
 const KILL_WITHIN: Span = Span::ms(100);
+
+/// The settings that a trial run ignores, although they can make a run without faults fail.
+const NOT_TRIED: [&str; 10] =
+    ["workload", "clock", "run_for", "boot", "settle", "expect", "on_violation", "checks", "never", "sometimes"];
+
+thread_local! {
+    static PASSED: Cell<Option<Arc<PassedTrial>>> = const { Cell::new(None) };
+}
+
+/// The trial run of the scenario that this thread has completed last, if it has passed and has checked all that an
+/// ordinary run without faults would. A result from the cache has no run.
+#[must_use]
+pub fn take_passed_trial() -> Option<Arc<PassedTrial>> {
+    PASSED.take()
+}
+
+/// Whether a trial run checks as much as an ordinary run without faults. That takes longer if no test ends it.
+fn trial_checks_all(application: &Application, scenario: &Scenario, stated: &Value, discovery: &Discovery) -> bool {
+    let is_unchecked = !application.has_tests() && !discovery.has_assertions;
+    let has_test = application.services.iter().any(|service| service.has_ordinary_test());
+    (has_test || is_unchecked)
+        && application.tests().all(|test| test.template.is_none() && matches!(test.when, When::First | When::Once))
+        && application.services.iter().all(|service| service.role != Role::Clients)
+        && [scenario.network.loss, scenario.network.duplicate] == [Ratio::NEVER; 2]
+        && NOT_TRIED.iter().all(|name| stated.get(name).is_none())
+}
 
 /// Whether a scenario is completed by trial runs. One that seedstorm has stored states their results instead.
 #[must_use]
@@ -48,6 +77,7 @@ pub fn complete(
     scenario: &mut Scenario,
     stated: &Value,
 ) -> Result<bool, ScenarioError> {
+    PASSED.set(None);
     let is_orchestrated = application.start_up == StartUp::Orchestrated;
     if !is_orchestrated && application.services.iter().all(|service| service.settings.exempt.is_empty()) {
         return Ok(false);
@@ -61,6 +91,7 @@ pub fn complete(
         let mut discovery = Discovery::of(runner, scenario)?;
         discovery.drivers.retain(|group, _| !stored::states_driver(stated, group));
         application = discovery.apply(scenario)?;
+        PASSED.set(discovery.passed.take().filter(|_| trial_checks_all(&application, scenario, stated, &discovery)));
         on_loopback = loopback::is_added_by_level(&application, &discovery);
         loopback::count_traffic(&application, &scenario.faults, &mut discovery);
         let period = match stated.get("run_for") {

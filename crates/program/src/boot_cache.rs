@@ -3,6 +3,9 @@
 //! A machine does the same whenever it is told the same. So a run notes the turns of each server up to an instant from
 //! which other runs will differ, and takes a snapshot there. A later run plays these turns back, without any process.
 //! As soon as a server is told something else, the latest snapshot on its way is restored, or else the machine boots.
+//!
+//! Trial runs share snapshots among themselves. They do not know when the boot ends, so a server takes one before its
+//! first packet, whose time depends on the latency, and one when all services are ready.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,17 +13,20 @@ use std::rc::Rc;
 use seedstorm_application::event::{Event, Order};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
+use seedstorm_kernel::capture;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::alarm::Alarm;
 use seedstorm_machine::files::{Files, Tree};
 use seedstorm_machine::net::{Misses, Segment, Sent};
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::os::{Condition, Strike};
 use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
-use seedstorm_supervisor::World;
+use seedstorm_supervisor::{Work, World};
 
-use crate::context::RunContext;
+use crate::boot_events;
+use crate::context::{BootEvents, RunContext};
 use crate::draws::machine_seed;
 use crate::exit::ProgramExit;
 use crate::fact::NodeFact;
@@ -81,6 +87,7 @@ struct TurnOutput {
     ended: Option<ProgramExit>,
     is_terminating: bool,
     start: Start,
+    most_work: Work,
     time_ahead: Span,
     fingerprint: u64,
 }
@@ -97,6 +104,9 @@ struct Turn {
     packed: Vec<PackedWrite>,
     /// The writes of all turns up to this one.
     writes: RecordedWrites,
+    /// What a recorded run captures in it, and the memory for the events up to it, if all of these were kept.
+    events: Vec<NodeEvent>,
+    event_bytes: Option<u64>,
 }
 
 /// The first turns of a server, and what it was after them.
@@ -106,6 +116,14 @@ struct Checkpoint {
     snapshot: ServerSnapshot,
     kind: Kind,
     bytes: u64,
+}
+
+impl Checkpoint {
+    /// Whether the current run may play its turns back.
+    fn suits_run(&self) -> bool {
+        let has_events = self.turns.last().is_some_and(|turn| turn.event_bytes.is_some());
+        matches!(self.kind, Kind::Trial(_)) == RunContext::is_trial() && (has_events || !capture::is_on())
+    }
 }
 
 impl Stored for Rc<Checkpoint> {
@@ -150,6 +168,7 @@ impl TurnInput {
             ended: server.exit(),
             is_terminating: server.is_terminating(),
             start: server.start(),
+            most_work: server.machine().most_work(),
             time_ahead: server.time_ahead(),
             fingerprint: server.fingerprint(),
         }
@@ -163,6 +182,7 @@ impl TurnOutput {
         self.effective_delays.into_iter().for_each(|entry| io.affected(Condition::Delayed(entry)));
         RunContext::with(|context| {
             context.starts.add(io.me(), self.start);
+            context.loops.add_work(self.most_work);
             context.obstacles.add(io.me(), self.misses);
             if self.has_loopback_data {
                 context.loopback.add(io.me(), io.true_time());
@@ -211,6 +231,7 @@ pub(crate) struct CachedServer {
     /// The forks that it has not passed, the next one last.
     forks: Vec<u64>,
     fingerprint: u64,
+    has_had_packet: bool,
     /// How far its clock is ahead of its latest turn.
     pub(crate) time_ahead: Span,
 }
@@ -219,9 +240,19 @@ impl CachedServer {
     /// If there are forks, the disk is empty.
     pub(crate) fn new(boot_params: BootParams, files: &Tree, mut forks: Vec<u64>) -> Self {
         forks.reverse();
-        let checkpoints = snapshots::find(|it: &Rc<Checkpoint>| !forks.is_empty() && it.boot_params == boot_params);
+        let checkpoints =
+            snapshots::find(|it: &Rc<Checkpoint>| !forks.is_empty() && it.suits_run() && it.boot_params == boot_params);
         let server = checkpoints.is_empty().then(|| Server::switch_on(boot_params.clone(), files.clone()));
-        Self { boot_params, server, checkpoints, turns: Vec::new(), forks, fingerprint: 0, time_ahead: Span::ZERO }
+        Self {
+            boot_params,
+            server,
+            checkpoints,
+            turns: Vec::new(),
+            forks,
+            fingerprint: 0,
+            has_had_packet: false,
+            time_ahead: Span::ZERO,
+        }
     }
 
     pub(crate) fn turn<P: Host>(&mut self, cause: Cause, outside: Outside<'_>, io: &mut Io<'_, P>) {
@@ -232,7 +263,10 @@ impl CachedServer {
         let changed_at = RunContext::with(|context| context.causality.volumes_changed_at).max(io.true_time());
         let volumes_ahead = if has_news { changed_at.since(io.true_time()) } else { Span::ZERO };
         let input = TurnInput { cause, situation, volumes, sockets, volumes_ahead, seed: machine_seed(io) };
+        let is_first_packet =
+            matches!(input.cause, Cause::Message(..)) && !std::mem::replace(&mut self.has_had_packet, true);
         if let Some(turn) = self.play_back(&input) {
+            turn.events.iter().for_each(|event| capture::report(|| event.clone()));
             self.fingerprint = turn.output.fingerprint;
             self.time_ahead = turn.output.time_ahead;
             let mut output = turn.output.clone();
@@ -240,9 +274,14 @@ impl CachedServer {
             output.pass_on(outside, io);
             return self.turns.push(turn);
         }
-        self.pass_forks(input.situation.now);
+        self.pass_forks(input.situation.now, is_first_packet);
+        let is_in_boot =
+            !self.forks.is_empty() && Some(input.situation.now) <= RunContext::with(|context| context.boot_ends);
+        let kept_before = self.turns.last().map_or(Some(0), |turn| turn.event_bytes).filter(|_| is_in_boot);
+        boot_events::switch_to(kept_before.map_or(BootEvents::NotKept, |bytes| BootEvents::Kept(Vec::new(), bytes)));
         let noted = (!self.forks.is_empty()).then(|| input.clone());
         let output = input.apply(self.running(), io.points());
+        let (events, event_bytes) = boot_events::switch_to(BootEvents::NotKept);
         self.fingerprint = output.fingerprint;
         self.time_ahead = output.time_ahead;
         if self.running().is_looping() {
@@ -260,7 +299,8 @@ impl CachedServer {
             let packed = writes.pack(&mut output.written.changes);
             writes.count(&input.volumes);
             writes.count(&output.volumes.updates);
-            self.turns.push(Rc::new(Turn { input, output, syncs, last_error, logged, packed, writes }));
+            let turn = Turn { input, output, syncs, last_error, logged, packed, writes, events, event_bytes };
+            self.turns.push(Rc::new(turn));
             if writes.is_too_large(self.running().world().files().usage()) {
                 note_slowdown(UNSHARED, "a recording of all that a program writes would take too much memory");
                 (self.forks, self.turns) = Default::default();
@@ -279,19 +319,31 @@ impl CachedServer {
     }
 
     /// Takes a snapshot if a turn at this instant is the first behind a fork, unless there is one.
-    fn pass_forks(&mut self, now: u64) {
+    fn pass_forks(&mut self, now: u64, is_first_packet: bool) {
         let is_known = self.checkpoints.iter().any(|checkpoint| checkpoint.turns.len() == self.turns.len());
         self.running();
-        let passed = std::iter::from_fn(|| self.forks.pop_if(|fork| *fork < now)).min();
+        let (is_trial, has_booted) = (RunContext::is_trial(), RunContext::with(|context| context.has_booted));
+        let passed = match is_trial {
+            true if has_booted => self.forks.pop(),
+            true => self.forks.last().copied().filter(|_| is_first_packet),
+            false => std::iter::from_fn(|| self.forks.pop_if(|fork| *fork < now)).min(),
+        };
         if let Some(fork) = passed.filter(|_| !is_known && !self.turns.is_empty()) {
             let is_boot = RunContext::with(|context| context.boot_ends) == Some(fork);
             let node = self.boot_params.node();
-            let kind = if is_boot { Kind::Boot(node) } else { Kind::Branch(node) };
+            let kind = if is_boot {
+                Kind::Boot(node)
+            } else if is_trial {
+                Kind::Trial(node)
+            } else {
+                Kind::Branch(node)
+            };
             let usage = self.running().world().files().usage();
             let kept = self.running().snapshot().and_then(|snapshot| {
                 let (boot_params, turns) = (self.boot_params.clone(), self.turns.clone());
                 let written = turns.last().map_or(0, |turn| turn.writes.unshared(usage));
-                let bytes = snapshot.bytes() + written + turns.len() as u64 * BYTES_OF_TURN;
+                let events = turns.iter().rev().find_map(|turn| turn.event_bytes).unwrap_or(0);
+                let bytes = snapshot.bytes() + written + events + turns.len() as u64 * BYTES_OF_TURN;
                 snapshots::keep(Rc::new(Checkpoint { boot_params, turns, snapshot, kind, bytes }))
             });
             if is_boot && let Err(why) = kept {
@@ -355,6 +407,7 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
     }
     let restored = checkpoint.and_then(|checkpoint| Some((restore(&checkpoint)?, checkpoint.turns.len())));
     let (mut server, had) = restored.unwrap_or_else(|| (Server::switch_on(boot_params.clone(), Tree::default()), 0));
+    boot_events::switch_to(BootEvents::Repeated);
     for turn in &turns[had..] {
         let output = turn.input.clone().apply(&mut server, &mut FaultPoints::default());
         // Its disk and its peers have what it did the first time.
@@ -365,6 +418,7 @@ fn after(boot_params: &BootParams, turns: &[Rc<Turn>], checkpoints: Vec<Rc<Check
         }
         server.await_syncs(&turn.syncs);
     }
+    boot_events::switch_to(BootEvents::NotKept);
     server
 }
 

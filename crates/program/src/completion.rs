@@ -1,14 +1,19 @@
 //! Completes the scenario of an application: pins its images, finds its test templates, and makes its trial runs.
 
+use std::cell::RefCell;
+
 use seedstorm_application::lifecycle::Purpose;
 use seedstorm_application::shrunk;
 use seedstorm_application::spec::Application;
 use seedstorm_application::stored;
-use seedstorm_application::trial::{self, TrialRun, TrialRunner};
+use seedstorm_application::trial::{self, TrialRun, TrialRunner, TrialScope};
 use seedstorm_base::rng::{Seed, Seeds};
-use seedstorm_kernel::runner::{RunOptions, Runner};
+use seedstorm_kernel::logs;
+use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_kernel::sim::PANIC;
 use seedstorm_model::fault::FaultPlan;
+use seedstorm_supervisor::HostInputs;
 use serde_json::Value;
 
 use crate::context::RunContext;
@@ -16,6 +21,7 @@ use crate::image_volumes::share_image_volumes;
 use crate::pins::pin_images;
 use crate::restarts::Schedule;
 use crate::templates::add_templates;
+use crate::trial_cache::CacheEntry;
 use crate::{missing, run, start_date, unsupported};
 
 /// `typed` is the runner of the protocol itself. Returns whether the scenario has changed.
@@ -29,13 +35,17 @@ pub(crate) fn complete(typed: &dyn Runner, scenario: &mut Scenario, stated: &Val
             settings.start_date = start_date::for_certificates(&application);
         })?;
     }
-    let is_completed =
-        shrunk::complete(scenario, |scenario| trial::complete(&Trials(typed), application, scenario, stated))?;
+    let trials = Trials { runner: typed, entry: RefCell::default() };
+    let is_completed = shrunk::complete(scenario, |scenario| trial::complete(&trials, application, scenario, stated))?;
     Schedule::complete(scenario)?;
     Ok(is_completed || has_images)
 }
 
-struct Trials<'a>(&'a dyn Runner);
+struct Trials<'a> {
+    runner: &'a dyn Runner,
+    /// Where the result of the present runs belongs, if it may be stored.
+    entry: RefCell<Option<CacheEntry>>,
+}
 
 impl TrialRunner for Trials<'_> {
     fn check_installed(&self, application: &Application) -> Result<(), ScenarioError> {
@@ -44,10 +54,31 @@ impl TrialRunner for Trials<'_> {
         Err(first)
     }
 
-    fn run_trial(&self, scenario: &Scenario, seed: Seed) -> TrialRun {
+    fn load_result(&self, key: &str, scenario: &Scenario) -> Option<String> {
+        self.entry.replace(CacheEntry::of(key, scenario));
+        self.entry.borrow().as_ref()?.load()
+    }
+
+    fn store_result(&self, result: &str) {
+        self.entry.take().and_then(|entry| entry.store(result));
+    }
+
+    fn run_trial(&self, scenario: &Scenario, seed: Seed, scope: TrialScope) -> TrialRun {
         let plan = FaultPlan::without_faults(Seeds::derive(seed));
-        let context = RunContext { purpose: Purpose::Trial, ..RunContext::default() };
-        let (mut result, context) = context.enter(|| self.0.run(scenario, plan, RunOptions::default()));
+        // The instant of the fork is not known beforehand. A server that is played back prints nothing.
+        let forks = Vec::from_iter(logs::reader().is_none().then_some(u64::MAX));
+        let stops_before_tests = scope == TrialScope::Services;
+        let context = RunContext { purpose: Purpose::Trial, forks, stops_before_tests, ..RunContext::default() };
+        let run = || self.runner.run(scenario, plan, RunOptions::default());
+        let (mut result, context) = HostInputs::record(true, || context.enter(run));
+        // Real time and the limits of the host can end a run too, and they may not do so next time.
+        let has_known_end =
+            stops_before_tests && context.trial.tests_begin.is_some() || !context.trial.unhealthy.is_empty();
+        let has_panicked =
+            |result: &RunResult| result.outcome.violation.as_ref().is_some_and(|it| it.property == PANIC);
+        if context.loops.too_long.is_some() || result.as_ref().map_or(!has_known_end, has_panicked) {
+            self.entry.take();
+        }
         let names = || Application::of(scenario).map(|application| application.names()).unwrap_or_default();
         run::add_findings(&context, &mut result, &names);
         TrialRun {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_application::lifecycle::{Purpose, TrialReport};
 use seedstorm_base::time::Time;
+use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_search::route::Recorder;
 use seedstorm_supervisor::UsedFile;
 
@@ -42,6 +43,10 @@ pub(crate) struct RunContext {
     pub(crate) boot_ends: Option<u64>,
     /// The slots from whose snapshots programs may restart.
     pub(crate) restart_schedule: Option<Schedule>,
+    /// From when on the turns of machines are short, because a timed `preempt` fault may begin.
+    pub(crate) short_turns_from: Option<Time>,
+    /// Whether this trial run ends when the first test could begin.
+    pub(crate) stops_before_tests: bool,
 
     pub(crate) starts: Starts,
     pub(crate) causality: Causality,
@@ -59,13 +64,33 @@ pub(crate) struct RunContext {
     pub(crate) route: Option<Recorder>,
     /// Whether machines have communicated through a shared volume.
     pub(crate) has_volume_traffic: bool,
+    /// Whether the services have been ready.
+    pub(crate) has_booted: bool,
+    pub(crate) boot_events: BootEvents,
     /// The result of a trial run.
     pub(crate) trial: TrialReport,
     /// When the test had got far enough for the faults to stop.
     pub(crate) quiet_from: Option<Time>,
 }
 
+/// What happens to the events that a machine captures in its current turn.
+#[derive(Default)]
+pub(crate) enum BootEvents {
+    /// They are only reported.
+    #[default]
+    NotKept,
+    /// They are also kept, for the runs that play this turn back. The number is the memory for the whole boot so far.
+    Kept(Vec<NodeEvent>, u64),
+    /// They are dropped, because the turn was played back before.
+    Repeated,
+}
+
 impl RunContext {
+    /// Whether this is a trial run.
+    pub(crate) fn is_trial() -> bool {
+        Self::with(|context| context.purpose == Purpose::Trial)
+    }
+
     /// Calls `run` with this as the current context. Returns its result, and the context with what it has collected.
     pub(crate) fn enter<T>(self, run: impl FnOnce() -> T) -> (T, Self) {
         let context = RefCell::new(self);

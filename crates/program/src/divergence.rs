@@ -6,13 +6,20 @@ use seedstorm_model::fault::FaultPlan;
 
 use crate::context::{RecordedCall, RunContext};
 use crate::restarts::Schedule;
+use crate::run::short_turns_from;
 use crate::world::excerpt;
 
 /// Runs a plan twice, the second time without shortcuts, and compares the system calls.
 pub(crate) fn first_call(runner: &dyn Runner, scenario: &Scenario, plan: &FaultPlan) -> Option<FirstDifference> {
     let record = |is_plain: bool| {
         let restart_schedule = Schedule::of(scenario, plan);
-        let context = RunContext { is_plain, restart_schedule, calls: Some(Vec::new()), ..RunContext::default() };
+        let context = RunContext {
+            short_turns_from: short_turns_from(plan),
+            is_plain,
+            restart_schedule,
+            calls: Some(Vec::new()),
+            ..RunContext::default()
+        };
         let (_, context) = context.enter(|| runner.run(scenario, plan.clone(), RunOptions::default()));
         context.calls.unwrap_or_default()
     };

@@ -9,7 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use seedstorm_base::rng::Digest;
 use seedstorm_kernel::scenario::{Environment, FilePosition};
 use seedstorm_kernel::sim::Outcome;
-use seedstorm_supervisor::{RecordedOrder, UsedFile, host_kernel, host_processor, impose_time_order, listing, project};
+use seedstorm_supervisor::{
+    RecordedOrder, UsedFile, file_version, host_kernel, host_processor, impose_time_order, is_settled, listing, project,
+};
 use sha2::{Digest as _, Sha256};
 
 /// Raise it with each change after which seeds produce different runs of programs.
@@ -66,6 +68,20 @@ fn first_digits(hash: Sha256) -> String {
 
 /// The first 16 digits of the SHA-256 of a regular file, or of the names in a directory.
 fn hash(path: &str) -> Option<String> {
+    /// The hashes so far, by the paths and the versions of their files. Many reproducers have the same files.
+    static KNOWN: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+    let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let status = project::on_host(path).metadata().ok()?;
+    let (key, is_settled) = (format!("{path} {:?}", file_version(&status)), is_settled(&status));
+    if let Some(hash) = known().get(&key) {
+        return Some(hash.clone());
+    }
+    let hash = compute_hash(path)?;
+    known().extend(is_settled.then(|| (key, hash.clone())));
+    Some(hash)
+}
+
+fn compute_hash(path: &str) -> Option<String> {
     let (mut hash, real) = (Sha256::new(), project::on_host(path));
     if let Some(directory) = path.strip_suffix('/') {
         real.is_dir().then(|| hash.update(listing(directory).join("/")))?;

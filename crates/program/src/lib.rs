@@ -21,6 +21,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod boot_cache;
+mod boot_events;
 mod causality;
 mod check;
 mod client;
@@ -74,6 +75,7 @@ mod start_date;
 mod status;
 mod talker;
 mod templates;
+mod trial_cache;
 mod unsupported;
 mod version;
 mod volumes;

@@ -6,6 +6,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_machine::files::Tree;
 use seedstorm_supervisor::{Machine, Snapshot};
 
+use crate::context::RunContext;
 use crate::program::Program;
 use crate::snapshots::{self, Kind, Stored};
 use crate::world::NodeWorld;
@@ -65,7 +66,8 @@ fn remembered(program: &Program) -> Machine<NodeWorld> {
 
 /// A machine whose program has loaded its libraries, and needs a world.
 pub(crate) fn loaded_machine(program: &Program) -> Machine<NodeWorld> {
-    let mut machine = if program.is_plain { loaded(program) } else { remembered(program) };
+    // A trial run records the files that it uses, which the snapshot of another run would hide.
+    let mut machine = if program.is_plain || RunContext::is_trial() { loaded(program) } else { remembered(program) };
     if program.is_plain {
         machine.stop_at_each_call();
     }

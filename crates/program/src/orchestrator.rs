@@ -25,6 +25,7 @@ use crate::volumes::{Volumes, first_content};
 pub(crate) struct ProgramOrchestrator {
     lifecycle: Lifecycle,
     kill_within: Option<Span>,
+    nodes: u32,
     has_loopback_faults: bool,
     volumes: Rc<RefCell<Volumes>>,
 }
@@ -39,9 +40,27 @@ impl ProgramOrchestrator {
         let purpose = RunContext::with(|context| context.purpose);
         Self {
             lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
+            nodes: cluster.application.layout.len(),
             kill_within: cluster.application.shared_settings().kill_within,
             has_loopback_faults: plan.timeline.iter().any(|entry| entry.kind.is_on_loopback()),
             volumes: Rc::new(RefCell::new(Volumes::new(volumes))),
+        }
+    }
+
+    /// Tells the machines when the services are ready, and ends a trial run that is not meant to run the tests.
+    fn follow_boot(&self, actions: &mut Vec<Action>) {
+        let has_booted = self.lifecycle.has_booted();
+        let had_booted = RunContext::with(|context| std::mem::replace(&mut context.has_booted, has_booted));
+        if !RunContext::with(|context| context.stops_before_tests) {
+            return;
+        }
+        if self.lifecycle.may_begin_tests() {
+            self.report_trial();
+            give_up(ScenarioError::new("", "this trial run ends before the tests"));
+        }
+        if has_booted && !had_booted {
+            // A machine takes its snapshot in its next turn, which an idle one would not have.
+            actions.extend((0..self.nodes).map(|node| Action::Instruct(NodeId(node))));
         }
     }
 
@@ -103,10 +122,11 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         for node in std::mem::take(&mut self.volumes.borrow_mut().due) {
             self.lifecycle.wake_machine(node);
         }
-        let actions = self.lifecycle.act(now).unwrap_or_else(|mistake| {
+        let mut actions = self.lifecycle.act(now).unwrap_or_else(|mistake| {
             self.report_trial();
             give_up(mistake)
         });
+        self.follow_boot(&mut actions);
         RunContext::with(|context| {
             if context.purpose == Purpose::Trial {
                 context.loopback.recorded_nodes = self.lifecycle.testing_nodes();

@@ -6,18 +6,20 @@ use seedstorm_application::lifecycle::Purpose;
 use seedstorm_application::secrets::{Secrets, declared_in};
 use seedstorm_application::trial::possible_causes;
 use seedstorm_base::ids::NodeNames;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::logs;
+use seedstorm_kernel::runner::inspection::Inspection;
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::Record;
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::process::anchor::Route;
 use seedstorm_search::route::{self, Recorder};
 
 use crate::context::RunContext;
 use crate::loops::Computation;
 use crate::restarts::Schedule;
-use crate::{environment, full_disks, unsupported};
+use crate::{environment, full_disks, snapshots, unsupported};
 
 /// The context for the run of a plan.
 pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOptions<'_>) -> RunContext {
@@ -25,7 +27,10 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     let branches_at = plan.reseed.map(|reseed| reseed.at).or(options.shared_until).map(|at| at.0);
     // A server that is played back has no state to show, and prints nothing.
     let is_observed = options.observer.is_some() || !options.nodes.is_empty() || logs::reader().is_some();
-    let is_inspected = options.inspection.capture.is_some() || options.inspection.visitor.is_some();
+    let Inspection { capture, visitor, settings } = &options.inspection;
+    let looks_inside = settings.stop_at.is_some() || settings.export.is_some() || settings.core_file.is_some();
+    let is_inspected = visitor.is_some() || capture.is_some() && looks_inside;
+    snapshots::forget_trials();
     let mut forks = Vec::new();
     if !is_observed && !is_inspected {
         forks.extend(boot_ends);
@@ -33,7 +38,21 @@ pub(crate) fn context_for(scenario: &Scenario, plan: &FaultPlan, options: &RunOp
     }
     let restart_schedule = Schedule::of(scenario, plan);
     let route = route::is_requested(plan).then(Recorder::default);
-    RunContext { is_plain: options.plain, forks, boot_ends, restart_schedule, route, ..RunContext::default() }
+    RunContext {
+        is_plain: options.plain,
+        short_turns_from: short_turns_from(plan),
+        forks,
+        boot_ends,
+        restart_schedule,
+        route,
+        ..RunContext::default()
+    }
+}
+
+/// From when on machines need short turns: after the shared boot, if a `preempt` fault begins at a time.
+pub(crate) fn short_turns_from(plan: &FaultPlan) -> Option<Time> {
+    let has_any = plan.timeline.iter().any(|it| it.kind.kind() == FaultKind::Preempt && it.after.is_none());
+    has_any.then(|| plan.boot.map_or(Time::ZERO, |boot| boot.until + Span(1)))
 }
 
 /// Masks the secrets of a scenario in the trace of its run, which shows the bytes that programs send.

@@ -321,6 +321,7 @@ impl Runner for ProgramRunner {
             // Two runs in lockstep would restart in full, and so be other runs.
             return self.run(scenario, plan.clone(), RunOptions::default()).map(|result| Ok(result.outcome.digest));
         }
-        RunContext::default().enter(|| self.typed.run_lockstep(scenario, plan)).0
+        let context = RunContext { short_turns_from: run::short_turns_from(plan), ..RunContext::default() };
+        context.enter(|| self.typed.run_lockstep(scenario, plan)).0
     }
 }

@@ -8,6 +8,7 @@ use std::cell::RefCell;
 use std::mem::discriminant;
 
 use seedstorm_base::ids::NodeId;
+use seedstorm_supervisor::HostInputs;
 
 const GIB: u64 = 1 << 30;
 /// How many bytes the snapshots of a thread may have together.
@@ -25,6 +26,8 @@ pub(crate) enum Kind {
     Boot(NodeId),
     /// A node at a later instant, from which runs branch.
     Branch(NodeId),
+    /// A node during its boot in a trial run, for further trial runs.
+    Trial(NodeId),
     /// A program that has loaded its libraries.
     Loaded,
     /// A program after its start-up, for restarts.
@@ -35,7 +38,7 @@ impl Kind {
     /// How many snapshots of this kind, and for this node, are kept.
     fn most_entries(self) -> u64 {
         match self {
-            Self::Boot(_) => 3,
+            Self::Boot(_) | Self::Trial(_) => 3,
             Self::Branch(_) => 20,
             Self::Loaded => 16,
             Self::StartUp => u64::MAX,
@@ -75,6 +78,12 @@ pub(crate) fn take<T: Stored>(fits: impl Fn(&T) -> bool) -> Option<T> {
         let entry: Box<dyn Any> = store.remove(index);
         entry.downcast().ok().map(|entry| *entry)
     })
+}
+
+/// Removes the snapshots of trial runs, and the record of the files that these have used.
+pub(crate) fn forget_trials() {
+    STORE.with_borrow_mut(|store| store.retain(|entry| !matches!(entry.kind(), Kind::Trial(_))));
+    HostInputs::forget();
 }
 
 /// How many more bytes of this kind can be kept without removing an entry of the same kind.

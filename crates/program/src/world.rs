@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::RandomSource;
 use seedstorm_base::time::Span;
-use seedstorm_kernel::capture;
 use seedstorm_machine::alarm::outgoing_observed;
 use seedstorm_machine::faults::ActiveFaults;
 use seedstorm_machine::files::{Change, FileId, LostPage, OWNER, Tree};
@@ -21,6 +20,7 @@ use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::os::Conditions;
 use seedstorm_supervisor::{Command, Draw, Limits, Observer};
 
+use crate::boot_events;
 use crate::context::Unsupported;
 use crate::draws::Draws;
 use crate::full_disks::FullDisk;
@@ -183,7 +183,7 @@ impl NodeWorld {
         let mut observe = |passage: Passage, segment: &Segment| {
             self.has_loopback_data |= matches!(segment, Segment::Data { .. });
             if is_captured && let Some(packet) = segment.packet() {
-                capture::report(|| match passage {
+                boot_events::report(|| match passage {
                     Passage::Departure => NodeEvent::Sent(me, packet),
                     Passage::Arrival => NodeEvent::Received(me, packet),
                 });

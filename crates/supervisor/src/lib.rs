@@ -74,7 +74,10 @@ pub use guest::{Mapping, Watchpoint};
 pub use host::host_kernel;
 pub use inferior::{Inferior, InferiorThread};
 pub use machine::{Clocks, EndlessLoop, Helper, JitterReport, Machine, Session, Snapshot, UserCommand, Work};
-pub use root::{OrderedFile, RecordedOrder, UsedFile, impose_time_order, is_in_system, listing};
+pub use root::{
+    HostInputs, OrderedFile, RecordedOrder, UsedFile, file_version, impose_time_order, is_in_system, is_settled,
+    listing,
+};
 pub use table::{errno_number, reference_page, system_call_number};
 pub use world::shared_sockets::{SharedSocket, SocketMail, SocketMessage, SocketOutput};
 pub use world::{COMPUTE_LIMIT, Draw, FileLock, Limits, Locked, Observer, Settings, TIMER_SLACK, WORK_LIMIT, World};

@@ -240,9 +240,7 @@ impl<W: World> Machine<W> {
     }
 
     fn run_threads(&mut self, must_wait: bool) -> Result<Option<u64>, String> {
-        // After a stop at an anchor, the turn has only that call. So the shortest fault affects just this one.
-        self.scheduler.turn_ends =
-            self.now + if self.scheduler.stopped_thread.is_some() { 0 } else { self.busy.time_slice() };
+        let slice_ends = self.plan_end_of_turn();
         loop {
             while let Some(event) = self.scheduler.take_event_if(|time, _| time <= self.now) {
                 self.handle(event);
@@ -251,13 +249,15 @@ impl<W: World> Machine<W> {
             if self.scheduler.ready.is_empty() {
                 self.scheduler.stopped_thread = None;
                 self.busy.end_period();
+                self.end_burst();
                 break;
             }
             if must_wait {
                 return Ok(Some(self.now));
             }
             if self.now > self.scheduler.turn_ends {
-                return Ok(Some(self.end_time_slice()));
+                self.scheduler.slice_ends = Some(slice_ends).filter(|&end| self.now <= end);
+                return Ok(Some(if self.now <= slice_ends { self.now } else { self.end_time_slice() }));
             }
             let stopped = self.scheduler.ready.iter().position(|&it| Some(it) == self.scheduler.stopped_thread);
             let choice = stopped.unwrap_or_else(|| (self.world.random() % self.scheduler.ready.len() as u64) as usize);

@@ -2,6 +2,7 @@
 //! nothing changes them.
 
 mod image;
+mod inputs;
 mod time_order;
 
 use std::cell::RefCell;
@@ -24,6 +25,8 @@ use crate::cpu::sites::{self, Patch};
 use crate::project::{self, text};
 use crate::sdk;
 pub(crate) use image::Executable;
+use inputs::Aspect;
+pub use inputs::{HostInputs, file_version, is_settled};
 pub use time_order::{OrderedFile, RecordedOrder, impose_time_order, is_in_system};
 
 /// The directories in which programs are installed.
@@ -126,7 +129,12 @@ impl Root {
             return Self::of_image(command);
         }
         let container = Rc::new(command.container.clone());
-        let on_host = |path: &str| container.on_host(path);
+        let on_host = |path: &str| {
+            let file = container.on_host(path);
+            inputs::note(Aspect::Status, &file, &[]);
+            inputs::note(Aspect::Resolved, &file, &[]);
+            file
+        };
         let libraries = Path::new(program).parent().and_then(Path::parent).map(|prefix| text(&prefix.join("lib")));
         let libraries = libraries.filter(|path| on_host(path).is_dir() && !OWN.contains(&path.as_str()));
         let own: Vec<String> = libraries.into_iter().chain([program.to_owned()]).collect();
@@ -150,10 +158,14 @@ impl Root {
         Self { named, aliases, mentioned, container, cache, used, opened, archived_times, mounted_times, ordered }
     }
 
+    /// The real file behind a path. Each access to the host begins here, so the file becomes an input of the run.
     fn on_host(&self, path: &str) -> PathBuf {
-        let own = || {
-            self.image_at(path).map_or_else(|| self.container.on_host(path), |it| it.content(path).unwrap_or_default())
+        let of_host = || {
+            let file = self.container.on_host(path);
+            inputs::note(Aspect::Status, &file, &[]);
+            file
         };
+        let own = || self.image_at(path).map_or_else(of_host, |it| it.content(path).unwrap_or_default());
         sdk::file(path).map_or_else(own, |(file, _)| file)
     }
 
@@ -161,6 +173,8 @@ impl Root {
     pub(crate) fn take_used(&mut self) -> Vec<UsedFile> {
         let ordered = std::mem::take(&mut self.ordered);
         let used = std::mem::take(&mut self.used);
+        // The real kernel has opened some of them by itself.
+        used.iter().filter(|_| inputs::is_recording()).for_each(|path| _ = self.on_host(path));
         let recorded = |path: String| match self.container.mount_at(&path) {
             None => path,
             Some(_) if path.ends_with('/') => project::in_guest(&self.on_host(&path)) + "/",
@@ -293,7 +307,9 @@ impl Root {
         let directory = path.strip_suffix(".py").and_then(|path| path.rsplit_once('/'));
         let is_compiled = directory.is_some_and(|(it, _)| self.entry(&format!("{it}/__pycache__")).is_some());
         let may_be_archived = !self.archived_times.is_empty() && path.ends_with(".jar");
-        let status = (is_compiled || may_be_archived).then(|| fs::metadata(self.on_host(path)).ok()).flatten();
+        let file = (is_compiled || may_be_archived).then(|| self.on_host(path));
+        let status =
+            file.inspect(|file| inputs::note(Aspect::Modified, file, &[])).and_then(|file| file.metadata().ok());
         let status = status.filter(|status| is_compiled || self.archived_times.contains(&status.mtime()));
         status.map_or(INSTALLED_AT, |status| status.mtime().saturating_mul(SECOND.cast_signed()))
     }
@@ -307,7 +323,11 @@ impl Root {
         if let Some(&known) = self.mounted_times.get(path) {
             return Some(known);
         }
-        let file = time_order::place(&self.container.all_mounts, self.on_host(path))?;
+        let (mounts, on_host) = (&self.container.all_mounts, self.on_host(path));
+        if !mounts.is_empty() {
+            inputs::note(Aspect::Position, &on_host, mounts);
+        }
+        let file = time_order::place(mounts, on_host)?;
         let time = mounted_time(file.position);
         self.mounted_times.insert(path.to_owned(), time);
         self.ordered.push(file);
@@ -329,10 +349,9 @@ impl Root {
         }
         if self.contains(directory) {
             let is_filtered = is_in(directory, "/etc") || self.is_named(directory);
-            let is_listed = |(name, _): &(String, u8)| {
-                let path = format!("{directory}/{name}");
-                !is_filtered || self.entry(&path).is_some() && !is_own_output(&self.on_host(&path))
-            };
+            let is_listed = |(name, _): &(String, u8)| !is_filtered || self.is_listed(&format!("{directory}/{name}"));
+            let aspect = if is_filtered { Aspect::FilteredEntries } else { Aspect::Entries };
+            inputs::note(aspect, &self.on_host(directory), &[]);
             let exists = matches!(self.entry(directory), Some(Entry::Directory { .. }));
             let entries = exists.then(|| fs::read_dir(self.on_host(directory)).ok()).into_iter().flatten().flatten();
             let mounted = self.container.mounts.iter().filter_map(|mount| self.child(directory, &mount.target));
@@ -341,6 +360,18 @@ impl Root {
         let named = self.named.iter().chain(self.aliases.iter().filter(|_| !OWN.contains(&directory)));
         let all = OWN.into_iter().chain(SYSTEM).chain(named.map(String::as_str));
         all.filter_map(|path| self.child(directory, path)).collect()
+    }
+
+    /// Whether a file of the host appears in a filtered listing of its directory.
+    fn is_listed(&self, path: &str) -> bool {
+        let is_listed = || self.entry(path).is_some() && !is_own_output(&self.on_host(path));
+        if !inputs::is_recording() || !self.is_named(path) {
+            return is_listed();
+        }
+        // The guest learns only its name and its type. It becomes an input at its next lookup, if there is one.
+        let is_listed = HostInputs::record(false, is_listed);
+        self.cache.borrow_mut().remove(path);
+        is_listed
     }
 
     /// The entry of a directory that leads to this path, if any does.

@@ -7,6 +7,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::orchestrator::Transit;
 use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::{Connection, Message, Operation, Side};
+use serde::{Deserialize, Serialize};
 
 use super::test_clock::Activity;
 
@@ -14,7 +15,7 @@ use super::test_clock::Activity;
 const RESOLUTION: Span = Span::us(200);
 
 /// The traffic while the ordinary tests of a trial run were running.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct TrafficReport {
     /// When any service has sent a request.
     pub(crate) request_times: Vec<Time>,

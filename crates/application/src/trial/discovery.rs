@@ -1,7 +1,7 @@
 //! Repeats the trial run until it is known which services are jobs or tests, and whether a program reports its setup.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::json;
@@ -13,6 +13,7 @@ use seedstorm_kernel::{activity, logs};
 use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::spec::Faults;
 use seedstorm_model::process::jitter::PointsByNode;
+use serde::{Deserialize, Serialize};
 use serde_json::Map;
 
 use super::readiness::Readiness;
@@ -29,12 +30,12 @@ const TRIES: u64 = 3;
 const KEPT: usize = 256;
 
 /// The results so far, by their scenarios. Threads that need the same one wait for it.
-static KNOWN: Mutex<BTreeMap<(Extent, String), Found>> = Mutex::new(BTreeMap::new());
+static KNOWN: Mutex<BTreeMap<String, Found>> = Mutex::new(BTreeMap::new());
 
 type Found = Result<Discovery, ScenarioError>;
 
 /// How much of a [`Discovery`] is wanted.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug)]
 enum Extent {
     Whole,
     Times,
@@ -49,7 +50,31 @@ pub trait TrialRunner {
     fn check_installed(&self, application: &Application) -> Result<(), ScenarioError>;
 
     /// Runs a scenario without faults, as a [trial](crate::lifecycle::Purpose::Trial).
-    fn run_trial(&self, scenario: &Scenario, seed: Seed) -> TrialRun;
+    fn run_trial(&self, scenario: &Scenario, seed: Seed, scope: TrialScope) -> TrialRun;
+
+    /// The result that an earlier command has stored under this key, if nothing that its runs have seen has changed.
+    fn load_result(&self, key: &str, scenario: &Scenario) -> Option<String>;
+
+    /// Stores the result of the runs since the last call of [`load_result`](Self::load_result), under that key.
+    fn store_result(&self, result: &str);
+}
+
+/// How far a trial run goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TrialScope {
+    /// It ends with an error as soon as the first test could begin.
+    Services,
+    /// It runs the tests too.
+    Tests,
+}
+
+/// A trial run of this process in which every test and every assertion has passed.
+#[derive(Debug)]
+pub struct PassedTrial {
+    /// How it has ended.
+    pub outcome: Outcome,
+    /// Whether its boot has sent no packet, so that a trial run with another latency shares all of it.
+    pub has_silent_boot: bool,
 }
 
 /// The result of one trial run.
@@ -65,7 +90,7 @@ pub struct TrialRun {
 }
 
 /// The limits beyond which work counts as an endless loop. `None` stands for the default.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct LoopLimits {
     /// The setting `work_limit`.
     pub work: Option<u64>,
@@ -88,7 +113,7 @@ impl LoopLimits {
 }
 
 /// What the trial runs have found out about an application.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Discovery {
     /// The groups whose role the scenario does not state, or only guesses from their name.
     roles: BTreeMap<String, Role>,
@@ -105,6 +130,8 @@ pub(super) struct Discovery {
     pub(super) test_time: Option<Span>,
     pub(super) has_assertions: bool,
     pub(super) loop_limits: LoopLimits,
+    #[serde(skip)]
+    pub(super) passed: Option<Arc<PassedTrial>>,
 }
 
 /// How far it is known whether faults should wait for a program to report that the setup is complete.
@@ -118,30 +145,40 @@ enum Setup {
 
 impl Discovery {
     pub(super) fn of(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Self, ScenarioError> {
-        Self::remembered(Extent::Whole, scenario, &|scenario| discover(runner, scenario))
+        Self::remembered(runner, Extent::Whole, scenario, &|scenario| discover(runner, scenario))
     }
 
     /// Measures the times of a scenario whose roles and ports are known, in a single run.
     pub(super) fn once(runner: &dyn TrialRunner, scenario: &Scenario) -> Result<Self, ScenarioError> {
-        Self::remembered(Extent::Times, scenario, &|scenario| {
-            let TrialRun { outcome, report, .. } = runner.run_trial(scenario, Seed(0));
+        Self::remembered(runner, Extent::Times, scenario, &|scenario| {
+            let TrialRun { outcome, report, .. } = runner.run_trial(scenario, Seed(0), TrialScope::Tests);
             let mut found = Self::default();
             found.measure(&Application::of(scenario)?, &outcome?, report);
             Ok(found)
         })
     }
 
-    fn remembered(extent: Extent, scenario: &Scenario, find: &dyn Fn(&Scenario) -> Found) -> Found {
+    fn remembered(
+        runner: &dyn TrialRunner,
+        extent: Extent,
+        scenario: &Scenario,
+        find: &dyn Fn(&Scenario) -> Found,
+    ) -> Found {
         let scenario = without_faults(scenario)?;
-        let key = (extent, json::to_string(&scenario));
+        let key = format!("{extent:?} {}", json::to_string(&scenario));
         let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
         // A failure is repeated for a user who reads the logs to see its reason.
         if let Some(result) = known.get(&key).filter(|result| result.is_ok() || logs::reader().is_none()) {
             return result.clone();
         }
-        let result = find(&scenario);
+        let stored = runner.load_result(&key, &scenario).and_then(|text| json::from_str(&text).ok());
+        let is_new = stored.is_none();
+        let result = stored.map_or_else(|| find(&scenario), Ok);
         if activity::is_cancelled() {
             return result;
+        }
+        if is_new && let Ok(found) = &result {
+            runner.store_result(&json::to_string(found));
         }
         if known.len() >= KEPT {
             known.clear();
@@ -274,10 +311,14 @@ fn discover_from(
     let mut found =
         Discovery { roles, waits_for_setup: stated.waits_for_setup || has_templates, ..Discovery::default() };
     let mut setup = if stated.waits_for_setup { Setup::Known } else { Setup::Unknown };
+    if stated.shared_settings().suite && !has_templates && watch_services(runner, stated, &mut scenario, &mut found)? {
+        setup = Setup::Known;
+    }
     let mut failed_starts = 0;
     loop {
         let application = found.apply(&mut scenario)?;
-        let TrialRun { outcome, report, loop_limits, obstacles } = runner.run_trial(&scenario, Seed(failed_starts));
+        let TrialRun { outcome, report, loop_limits, obstacles } =
+            runner.run_trial(&scenario, Seed(failed_starts), TrialScope::Tests);
         *observed = Observed {
             has_passed: outcome.as_ref().is_ok_and(|outcome| outcome.violation.is_none()),
             has_started_tests: application.has_tests() && report.ready.is_some(),
@@ -297,9 +338,7 @@ fn discover_from(
         let may_need_setup = report.uses_sdk || (violation.is_some() && stopped.is_none());
 
         if let Some((service, end)) = exit
-            && end.exit == Exit::Code(0)
-            && service.healthcheck.as_ref().is_none_or(|check| check.optional)
-            && !stored::states_job(&scenario, &service.group)
+            && may_have_finished(service, end, &scenario)
         {
             // The command that releases a driver may be in another container.
             if report.ready.is_some() && stated.services.iter().any(|other| other.settings.driver.is_some()) {
@@ -327,8 +366,11 @@ fn discover_from(
             found.waits_for_setup = report.is_set_up;
             setup = Setup::Known;
         } else {
+            let has_silent_boot = !report.has_early_packets;
             found.measure(&application, &outcome, report);
             found.loop_limits = loop_limits;
+            let has_passed = found.has_passed && !has_failed_assertion && failed_starts == 0;
+            found.passed = has_passed.then(|| Arc::new(PassedTrial { outcome, has_silent_boot }));
             return Ok(found);
         }
     }
@@ -338,6 +380,47 @@ fn discover_from(
 #[must_use]
 pub fn possible_causes(obstacles: &[String]) -> String {
     obstacles.iter().flat_map(|obstacle| ["; possible cause: ", obstacle]).collect()
+}
+
+/// Whether this exit may show that a service is a job or a test.
+fn may_have_finished(service: &Service, end: &ProgramEnd, scenario: &Scenario) -> bool {
+    end.exit == Exit::Code(0)
+        && service.healthcheck.as_ref().is_none_or(|check| check.optional)
+        && !stored::states_job(scenario, &service.group)
+}
+
+/// Finds the jobs and the late ports in runs without the tests, so that a whole suite need not be repeated for them.
+/// Returns whether it has also become known if a program reports its setup.
+fn watch_services(
+    runner: &dyn TrialRunner,
+    stated: &Application,
+    scenario: &mut Scenario,
+    found: &mut Discovery,
+) -> Result<bool, ScenarioError> {
+    if stated.services.iter().all(|service| service.role != Role::Server) {
+        return Ok(true);
+    }
+    loop {
+        // The tests then wait for a minute, unless the report comes.
+        found.waits_for_setup = true;
+        let application = found.apply(scenario)?;
+        let TrialRun { outcome, report, .. } = runner.run_trial(scenario, Seed(0), TrialScope::Services);
+        found.waits_for_setup = stated.waits_for_setup || report.is_set_up;
+        if found.readiness.learn(&application, &report)? && !activity::is_cancelled() {
+            continue;
+        }
+        if report.tests_begin.is_some() {
+            // A service that starts later may still report its setup.
+            return Ok(report.is_set_up || stated.services.iter().all(|it| it.role != Role::Server || !it.is_late));
+        }
+        outcome?;
+        let Some((node, end)) = &report.unexpected_exit else { return Ok(false) };
+        let service = application.service(*node);
+        if !may_have_finished(service, end, scenario) {
+            return Ok(false);
+        }
+        found.roles.insert(service.group.clone(), role_after_success(service, &application));
+    }
 }
 
 fn cannot_start(service: &Service, end: &ProgramEnd, obstacles: Option<String>) -> ScenarioError {

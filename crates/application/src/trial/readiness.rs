@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use serde::{Deserialize, Serialize};
 
 use crate::lifecycle::TrialReport;
 use crate::spec::{Application, Role, Service};
@@ -12,7 +13,7 @@ use crate::stored;
 const MOST_REPEATS: u32 = 3;
 
 /// What is known about the readiness of each group.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Readiness {
     ports: BTreeMap<String, Vec<u16>>,
     /// The groups that open some ports only because of a test, so that waiting for these would be in vain.

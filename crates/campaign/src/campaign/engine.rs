@@ -130,8 +130,13 @@ pub fn run_rechecking(
         collector: Mutex::new(Collector::default()),
     };
     thread::scope(|scope| {
-        for _ in 0..options.jobs.get() {
+        // Snapshots belong to their thread, and the caller needs them to repeat the runs that have failed.
+        let works_here = job.is_expensive();
+        for _ in usize::from(works_here)..options.jobs.get() {
             scope.spawn(|| shared.work());
+        }
+        if works_here {
+            shared.work();
         }
     });
     let mut collector = shared.collector.into_inner().unwrap_or_else(PoisonError::into_inner);

@@ -15,12 +15,13 @@ use crate::report::terminal::visible;
 use seedstorm_application::settings::FaultLevel;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored::set_fault_level;
+use seedstorm_application::trial::take_passed_trial;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::formats::{load_compose_only, placed};
 use seedstorm_campaign::runner::{RunOptions, Runner, runner_for};
 use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, Translation};
-use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 /// Set up a test for a Compose file, and check that the application runs without faults
 ///
@@ -52,6 +53,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     note_origin(&document, console);
     errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));
     errors.extend(translation.errors.is_empty().then(|| runner_for(&[runner], &document).err()).flatten());
+    let with_faults = document.clone();
     set_fault_level(&mut document, FaultLevel::None);
     let job = Job { runner, document };
     errors.extend(job.all_missing());
@@ -59,7 +61,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         errors.sort_by_key(|error| (error.file.clone(), error.place));
         return Err(errors.into());
     }
-    check(&job, &args.only, console)
+    check(&job, &with_faults, &args.only, console)
 }
 
 /// Whether at least one service gets its image. If none does, a note gives the first reason.
@@ -132,14 +134,24 @@ fn write_new(path: &Path, text: &str) -> Result<bool, CliError> {
     }
 }
 
-fn check(job: &Job<'_>, only: &OnlyArgs, console: &mut Console) -> Result<Exit, CliError> {
+fn check(job: &Job<'_>, with_faults: &Document, only: &OnlyArgs, console: &mut Console) -> Result<Exit, CliError> {
     let (scenario, plan) = job.prepare(Seed(0))?;
     let placed = |error: CliError| match error.origin {
         ErrorLocation::Scenario(error) => job.document.add_place(*error).into(),
         _ => error,
     };
     let request = RunRequest { runner: job.runner, scenario: &scenario, plan: &plan };
-    let outcome = request.run(RunOptions::default()).map_err(placed)?.outcome;
+    let trial = take_passed_trial();
+    if trial.as_ref().is_some_and(|trial| trial.has_silent_boot)
+        && let Ok(mut scenario) = with_faults.resolve(Seed(0))
+    {
+        // Faults need a further trial run, which would cost the next command a boot. That command reports its errors.
+        let _ = job.runner.complete(&mut scenario, with_faults.value());
+    }
+    let outcome = match trial {
+        Some(trial) => trial.outcome.clone(),
+        None => request.run(RunOptions::default()).map_err(placed)?.outcome,
+    };
     let verdict = verdict::run_verdict(&scenario.expect, &outcome);
     console.print(&services::text(&scenario, &outcome, console.format()));
     console.print(&verdict::text_in((job.runner, &scenario), &verdict, &outcome, None, console.format()));

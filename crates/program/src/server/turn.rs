@@ -20,6 +20,7 @@ pub(crate) struct TurnContext {
     pub(super) lost_pages: Vec<LostPage>,
     /// The slots for a restart in this turn. A start-up in advance has the true time, so a wrong clock gets none.
     pub(super) restarts: Option<Schedule>,
+    pub(super) is_short: bool,
 }
 
 impl TurnContext {
@@ -29,7 +30,8 @@ impl TurnContext {
         let (now, wall) = (io.now().0, START.saturating_add_signed(io.wall().0));
         let schedule = RunContext::with(|context| context.restart_schedule);
         let restarts = schedule.filter(|schedule| schedule.has_begun(now) && wall == START + now);
-        Self { now, wall, conditions: io.conditions(), lost_pages, restarts }
+        let is_short = RunContext::with(|context| context.short_turns_from.is_some_and(|from| from <= io.true_time()));
+        Self { now, wall, is_short, conditions: io.conditions(), lost_pages, restarts }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Time;
-use seedstorm_kernel::{activity, capture, logs};
+use seedstorm_kernel::{activity, logs};
 use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::site::Site;
@@ -10,6 +10,7 @@ use seedstorm_supervisor::{Inferior, Observer};
 
 use super::NodeWorld;
 use super::recording::{Step, USES_DATA};
+use crate::boot_events;
 use crate::context::{RecordedCall, RunContext};
 use crate::full_disks::FullDisk;
 use crate::log::Source;
@@ -93,15 +94,15 @@ impl Observer for NodeWorld {
     }
 
     fn is_captured(&self) -> bool {
-        capture::is_on() && self.recording.is_none()
+        boot_events::are_wanted() && self.recording.is_none()
     }
 
     fn capture(&mut self, event: NodeEvent) {
-        capture::report(|| event);
+        boot_events::report(|| event);
     }
 
     fn capture_crash(&mut self, process: &Inferior, thread: u32, signal: (i32, Option<u64>)) {
-        capture::report(|| NodeEvent::FatalSignal(crashes::describe(process, thread, signal)));
+        boot_events::report(|| NodeEvent::FatalSignal(crashes::describe(process, thread, signal)));
     }
 
     fn count_work(&self, program: &str, call: Option<&'static str>, amount: u64) {

@@ -148,7 +148,8 @@ impl<W: World> Machine<W> {
     fn prepare_futexes(&mut self, index: usize, until: u64) {
         let goes_on = self.world.next_random().is_some_and(|drawn| !Self::switches_after_wake(drawn))
             && self.undelayed_points(index, DelayPoint::Handoff) > 0;
-        let may_wake = goes_on && self.next_steps_at().saturating_sub(WRITTEN as u64) >= until;
+        let may_wake =
+            goes_on && !self.awaits_handoff() && self.next_steps_at().saturating_sub(WRITTEN as u64) >= until;
         let own = Memory::Own(self.process(index).memory);
         let awaited = self.threads.iter().filter_map(|thread| match thread.state {
             State::Blocked(Wait::Futex { memory, address, bits }) if memory == own && bits != 0 => Some(address),

@@ -17,7 +17,60 @@ const LONGEST: u64 = 10;
 /// How many instructions may be stepped at the start, and how many more in each virtual second.
 const BUDGET: [u64; 2] = [600, 10];
 
+/// How many nanoseconds a short turn takes. Faults begin and end only between turns.
+const SHORT_TURN: u64 = 25_000;
+/// For how many nanoseconds a preemption that begins inside a burst of work may wait for a handoff.
+const HANDOFF_WITHIN: u64 = 1_000_000;
+
 impl<W: World> Machine<W> {
+    /// Sets whether turns are short, so that a preemption can begin inside a burst of work.
+    pub fn set_short_turns(&mut self, are_short: bool) {
+        self.scheduler.has_short_turns = are_short;
+    }
+
+    /// Sets when the turn ends at the latest. Returns when its time slice does.
+    pub(super) fn plan_end_of_turn(&mut self) -> u64 {
+        let scheduler = &mut self.scheduler;
+        let slice_ends = match scheduler.stopped_thread {
+            // After a stop at an anchor, the turn has only that call. So the shortest fault affects just this one.
+            Some(_) => self.now,
+            None => scheduler.slice_ends.unwrap_or(self.now + self.busy.time_slice()),
+        };
+        scheduler.turn_ends =
+            if scheduler.has_short_turns { slice_ends.min(self.now + SHORT_TURN) } else { slice_ends };
+        slice_ends
+    }
+
+    /// No thread is runnable.
+    pub(super) fn end_burst(&mut self) {
+        self.scheduler.slice_ends = None;
+        self.stop_awaiting_handoffs(None, u64::MAX);
+    }
+
+    pub(super) fn awaits_handoff(&self) -> bool {
+        self.scheduler.preemptions.iter().any(|it| matches!(it.stage, Stage::AwaitsHandoff { .. }))
+    }
+
+    /// Gives a thread, or else the next one that runs, the preemptions that would wait no longer than until this time.
+    fn stop_awaiting_handoffs(&mut self, thread: Option<usize>, time: u64) {
+        for preemption in &mut self.scheduler.preemptions {
+            if let Stage::AwaitsHandoff { instructions, until } = preemption.stage
+                && until <= time
+            {
+                preemption.stage = Stage::Pending(thread, instructions);
+            }
+        }
+    }
+
+    /// A thread has woken or started another one. Linux often gives the processor to a thread that wakes up, and less
+    /// often to a new one.
+    pub(super) fn preempt_after_handoff(&mut self, index: usize) {
+        let is_new = matches!(self.threads[index].call_number(), libc::SYS_clone | libc::SYS_clone3);
+        if self.awaits_handoff() && self.world.random().is_multiple_of(if is_new { 4 } else { 2 }) {
+            self.stop_awaiting_handoffs(Some(index), u64::MAX);
+        }
+    }
+
     /// Before which time a thread is not stepped, unless another one wakes up.
     pub(super) fn unstepped_until(&self, index: usize) -> u64 {
         let memory = |thread: usize| self.processes[self.threads[thread].process].memory;
@@ -44,7 +97,9 @@ impl<W: World> Machine<W> {
 
     /// Sets the preemptions that faults order, each as its id and its number of instructions. A new one affects the
     /// thread at an anchor, or else the next one that runs. The thread goes on when its preemption is no longer listed.
+    /// Inside a burst of work, most wait for a handoff: holding a thread that runs alone changes no order.
     pub fn set_preemptions(&mut self, ordered: &[(u32, u16)]) {
+        self.stop_awaiting_handoffs(None, self.now);
         let scheduler = &mut self.scheduler;
         for ended in scheduler.preemptions.extract_if(.., |it| ordered.iter().all(|&(id, _)| id != it.id)) {
             if let Stage::Holding(thread) = ended.stage {
@@ -53,7 +108,12 @@ impl<W: World> Machine<W> {
         }
         for &(id, instructions) in ordered {
             if scheduler.preemptions.iter().all(|known| known.id != id) {
-                let stage = Stage::Pending(scheduler.stopped_thread, instructions.into());
+                let is_in_burst = scheduler.stopped_thread.is_none() && scheduler.slice_ends.is_some();
+                let stage = if is_in_burst && !self.world.random().is_multiple_of(4) {
+                    Stage::AwaitsHandoff { instructions: instructions.into(), until: self.now + HANDOFF_WITHIN }
+                } else {
+                    Stage::Pending(scheduler.stopped_thread, instructions.into())
+                };
                 scheduler.preemptions.push(Preemption { id, stage });
             }
         }

@@ -32,6 +32,8 @@ pub(super) struct Preemption {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
+    /// It waits until this time at most for a thread that wakes or starts another one, and then becomes pending.
+    AwaitsHandoff { instructions: u64, until: u64 },
     /// This thread, or else the next one that runs, first executes this many instructions.
     Pending(Option<usize>, u64),
     /// This thread is in no queue.
@@ -60,6 +62,9 @@ pub(crate) struct Scheduler {
     pub(super) waits: u64,
     /// When the current turn of the machine ends at the latest.
     pub(super) turn_ends: u64,
+    /// Whether time slices are divided into short turns, and when the slice ends that such a turn has interrupted.
+    pub(super) has_short_turns: bool,
+    pub(super) slice_ends: Option<u64>,
     /// Whether the turn ends at once, because a fault is due, and the instant at which one did last.
     pub(super) must_stop: bool,
     pub(super) stopped_at: Option<u64>,
