@@ -344,7 +344,8 @@ impl Lifecycle {
                 let have_run = self.tests.run_first(false, &self.services, &mut self.agenda);
                 // Services may have waited for these tests.
                 let needs_grace = !self.agenda.report.is_set_up;
-                (have_run && self.services.are_ready(needs_grace, &mut self.agenda)).then_some(Stage::Booted)
+                let are_ready = have_run && self.services.are_ready(needs_grace, &mut self.agenda);
+                (are_ready && !self.services.release_next(&mut self.agenda)).then_some(Stage::Booted)
             }
             Stage::Booted => {
                 self.agenda.report.ready.get_or_insert(now);

@@ -29,7 +29,8 @@ pub fn is_ambiguous(name: &str) -> bool {
 }
 
 /// Whether such a name is also given to the servers that tests use, as `db-test` and `postgres_e2e` are.
-pub(crate) fn may_name_server(name: &str) -> bool {
+#[must_use]
+pub fn may_name_server(name: &str) -> bool {
     ["-test", "_test", "-e2e", "_e2e"].iter().any(|ending| name.ends_with(ending))
 }
 

@@ -25,7 +25,7 @@ pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
 pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
 pub use network::*;
-pub use origin::{AfterTrial, ComposeOrigin, Secret, SecretSource};
+pub use origin::{AfterTrial, ComposeOrigin, FromHost, Secret, SecretSource};
 #[cfg(feature = "schema")]
 use parts::FileText;
 pub use parts::{Parts, joined, texts};
@@ -259,6 +259,13 @@ pub struct Settings {
     /// What a shrunk scenario changes after the trial run of its Compose project. seedstorm sets this field itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after_trial: Option<AfterTrial>,
+    /// Marks a machine that has the working tree and the toolchain of the host. `seedstorm test` sets this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from_host: Option<FromHost>,
+    /// Makes the program wait until the other services are ready, the tests for "first" have run, and the programs with
+    /// a lower number are ready. `seedstorm test` sets this field for `--start`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_order: Option<u32>,
     /// Whether machines are set up like the containers of Docker Compose: they have names such as `db` or `worker-2`,
     /// and programs start in the project directory. A scenario without the group `server` always behaves this way.
     /// Setting this to `true` also turns off placeholders such as `{index}`.
@@ -430,6 +437,8 @@ impl Default for Settings {
             compose: None,
             secrets: BTreeMap::new(),
             after_trial: None,
+            from_host: None,
+            start_order: None,
             containers: false,
             working_dir: None,
             path: Vec::new(),

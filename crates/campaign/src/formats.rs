@@ -1,6 +1,7 @@
 //! Loads a scenario from any kind of file: JSON, YAML, a Compose file, or a scenario that names Compose files.
 
 pub(crate) mod shrunk;
+pub mod suite;
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use seedstorm_application::secrets::declared_in;
 use seedstorm_application::settings::ComposeOrigin;
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_application::stored::{add_project, find_project, include_files};
+use seedstorm_application::stored::{Layer, add_project, find_project, include_files};
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_compose::{self as compose, Translation, yaml};
@@ -138,13 +139,23 @@ fn load_as_written(own: Option<Document>, path: &Path, only: &[String]) -> Resul
         let (document, translation) = load_compose_only(path, only)?;
         return without_errors(document, &translation, None);
     };
-    let Some(named) = own.value().get("compose") else {
+    if own.value().get("compose").is_none() {
         add_project(&mut own, path, is_yaml(path));
         let found = own.value_mut().get_mut("params").and_then(Value::as_object_mut).map(|it| find_project(it, path));
         found.transpose().map_err(|error| vec![own.add_place(error)])?;
         read_secrets(own.value()).map_err(|all| all.into_iter().map(|it| own.add_place(it)).collect::<Vec<_>>())?;
+        suite::restore_json(own.value_mut()).map_err(|error| vec![own.add_place(error)])?;
         return Ok(own);
-    };
+    }
+    let (files, mut settings) = named_project(&own, path)?;
+    settings.extend(selecting(only));
+    let (document, translation) = translated(path, &files, &settings, Some(&own))?;
+    without_errors(document, &translation, Some(&own))
+}
+
+/// The Compose files that the scenario at `path` names, and its other settings.
+fn named_project(own: &Document, path: &Path) -> Result<(Vec<PathBuf>, Layer), Vec<ScenarioError>> {
+    let named = &own.value()["compose"];
     let beside = |name: &Value| Some(parent_directory(path).join(name.as_str()?).components().collect::<PathBuf>());
     let files = match named.as_array() {
         Some(names) => names.iter().map(beside).collect::<Option<Vec<_>>>().filter(|files| !files.is_empty()),
@@ -157,9 +168,7 @@ fn load_as_written(own: Option<Document>, path: &Path, only: &[String]) -> Resul
     settings.retain(|name, value| {
         !["seedstorm", "compose"].contains(&&**name) && (name != "protocol" || value != PROTOCOL)
     });
-    settings.extend(selecting(only));
-    let (document, translation) = translated(path, &files, &settings, Some(&own))?;
-    without_errors(document, &translation, Some(&own))
+    Ok((files, settings))
 }
 
 /// Loads a Compose file with the files that are merged into it. Unless `only` is empty, it selects services.
@@ -198,9 +207,20 @@ fn translated(
     scenario: Option<&Document>,
 ) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
     let translation = compose::translate(files, settings, environment());
-    let all_placed =
-        |errors: Vec<compose::Error>| errors.into_iter().map(|it| placed(it, scenario)).collect::<Vec<_>>();
-    let translation = Arc::new(translation.map_err(all_placed)?);
+    document_of(path, files, translation.map_err(|errors| all_placed(errors, scenario))?, scenario)
+}
+
+fn all_placed(errors: Vec<compose::Error>, scenario: Option<&Document>) -> Vec<ScenarioError> {
+    errors.into_iter().map(|error| placed(error, scenario)).collect()
+}
+
+fn document_of(
+    path: &Path,
+    files: &[PathBuf],
+    translation: Translation,
+    scenario: Option<&Document>,
+) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
+    let translation = Arc::new(translation);
     let names: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
     let merged = (files.len() > 1 && scenario.is_none()).then(|| format!("merged: {}", names.join(", ")));
     let notes = merged.into_iter().chain(translation.notes.iter().cloned()).collect();

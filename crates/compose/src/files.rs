@@ -9,6 +9,9 @@ pub const FILE_NAMES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compos
 const OVERRIDE_NAMES: [&str; 4] =
     ["compose.override.yml", "compose.override.yaml", "docker-compose.override.yml", "docker-compose.override.yaml"];
 
+/// The file that has the settings of a project without a Compose file.
+pub const SETTINGS_FILE: &str = "compose.seedstorm.yaml";
+
 /// The Compose file of a directory.
 #[must_use]
 pub fn file_in(directory: &Path) -> Option<PathBuf> {

@@ -2,9 +2,10 @@
 //!
 //! [`load`] follows the steps of Docker Compose: it parses each file, substitutes variables, resolves `include` and
 //! `extends`, merges the files, and then checks types and references. [`yaml::parse`] reads any other YAML file.
-//! [`translate`] turns a project into a scenario.
+//! [`translate`] turns a project into a scenario, and [`Suite`] adds the machines that run a test command.
 
 mod build;
+mod compile;
 mod documents;
 mod dotenv;
 mod environment;
@@ -32,18 +33,23 @@ mod service;
 mod settings;
 mod sharing;
 mod stored_secrets;
+mod suite;
+mod suite_proposal;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod toolchain;
 mod translation;
 mod tree;
 mod variables;
 mod volumes;
 mod words;
+mod workflow;
+mod working_tree;
 pub mod yaml;
 
 pub use build::Build;
-pub use files::{FILE_NAMES, file_in, files_of, own_file};
+pub use files::{FILE_NAMES, SETTINGS_FILE, file_in, files_of, own_file};
 pub use model::{Attachment, Dependency, Healthcheck, Mount, Options, Project, Service, Source};
 pub use place::{Error, Place, Places};
 pub use project::load;
@@ -53,4 +59,6 @@ pub use secrets::read_secret_file;
 pub use seedstorm_application::settings::Dependency as Condition;
 pub use settings::{COMMON_KEYS, OWN_KEYS, PROJECT_KEYS, SCENARIO_KEYS};
 pub use stored_secrets::{defines_secret, read_secrets};
+pub use suite::{Suite, restore_host};
+pub use suite_proposal::propose_suite;
 pub use translation::Translation;

@@ -8,11 +8,12 @@ use serde_json::Value;
 
 use crate::documents::Loader;
 use crate::field::Field;
+use crate::merge::{self, Level};
 use crate::model::{Options, Project, Service};
 use crate::place::{Error, Place, Places};
 use crate::report::{Report, TOO_LARGE};
 use crate::secrets::Collector;
-use crate::tree::{Origin, Variables};
+use crate::tree::{Node, Origin, Variables};
 use crate::{lifecycle, mounts, only, paths, service, syntax, variables};
 
 /// The top-level sections that declare resources, each with the keys of a declaration besides the common ones.
@@ -29,13 +30,33 @@ const RESOURCES: [(&str, &[&str]); 4] = [
 /// All errors that can be found at once, up to 500, sorted by position. Each file has the limits of
 /// [`yaml::parse`](crate::yaml::parse), except that the 64 MiB apply to the whole project.
 pub fn load(files: &[PathBuf], options: &Options) -> Result<Project, Vec<Error>> {
-    load_with(files, options, &Rc::default())
+    load_with((None, files), options, &Rc::default())
 }
 
-/// As [`load`], with placeholders for the secrets that `secrets` finds.
-pub(crate) fn load_with(files: &[PathBuf], options: &Options, secrets: &Rc<Collector>) -> Result<Project, Vec<Error>> {
+/// The directory of the project that these files make up.
+pub(crate) fn directory_of(files: &[PathBuf]) -> &Path {
     let directory = files.first().and_then(|file| file.parent()).filter(|parent| *parent != Path::new(""));
-    let directory = directory.unwrap_or(Path::new("."));
+    directory.unwrap_or(Path::new("."))
+}
+
+/// Reads only the top-level `x-seedstorm`. Errors are reported when the whole project is loaded.
+pub(crate) fn own_settings(files: &[PathBuf], environment: &Variables, secrets: &Rc<Collector>) -> (Value, Places) {
+    let (report, mut places) = (Report::new(secrets), Places::default());
+    let mut loader = Loader::new(directory_of(files), &report);
+    let texts: Vec<_> = files.iter().map(|path| (path.clone(), loader.read(path, None))).collect();
+    let variables = loader.variables(environment, ".", &[]);
+    let Some(tree) = loader.merged(&texts, ".", variables) else { return (Value::Null, places) };
+    tree.record(String::new(), &mut places);
+    (service::settings(&Field { node: &tree, key: String::new(), report: &report }), places)
+}
+
+/// As [`load`], with placeholders for the secrets that `secrets` finds. The files are merged into `base`.
+pub(crate) fn load_with(
+    (base, files): (Option<&Node>, &[PathBuf]),
+    options: &Options,
+    secrets: &Rc<Collector>,
+) -> Result<Project, Vec<Error>> {
+    let directory = directory_of(files);
     let report = Report::new(secrets);
     let mut loader = Loader::new(directory, &report);
     let texts: Vec<_> = files.iter().map(|path| (path.clone(), loader.read(path, None))).collect();
@@ -44,7 +65,18 @@ pub(crate) fn load_with(files: &[PathBuf], options: &Options, secrets: &Rc<Colle
     variables.insert("COMPOSE_PROJECT_NAME".to_owned(), name.clone());
     let profiles = active_profiles(options, &variables);
     check_file_variable(files, &variables, &report);
-    let tree = loader.merged(&texts, ".", variables).filter(|_| !loader.is_incomplete && !report.is_exhausted());
+    if files.is_empty() {
+        // Then `.env` belongs to the application, and is read only to mask its secrets.
+        report.discard(&|_| true);
+    }
+    let mut tree = loader.merged(&texts, ".", variables);
+    if let Some(mut base) = base.cloned() {
+        if let Some(over) = tree {
+            merge::merge(&mut base, over, Level::Root);
+        }
+        tree = Some(base);
+    }
+    let tree = tree.filter(|_| !loader.is_incomplete && !report.is_exhausted());
     let project = tree.and_then(|tree| {
         let root = Field { node: &tree, key: String::new(), report: &report };
         let selected = only::select(&root, options.only.as_deref(), &profiles);

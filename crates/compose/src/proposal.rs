@@ -8,13 +8,11 @@ use serde_json::Value;
 
 use crate::build::{Build, dockerfile_text};
 use crate::model::Service;
+use crate::toolchain::PROGRAM_DIRECTORIES;
 use crate::translation::Translation;
 
 /// The script that starts an installed PostgreSQL: its name beside the Compose file, and its text.
 pub const POSTGRES_SCRIPT: (&str, &str) = ("postgres.seedstorm.sh", include_str!("postgres.sh"));
-
-/// The directories in which package managers put the programs of a project.
-const PROGRAM_DIRECTORIES: [&str; 3] = [".venv/bin", "venv/bin", "node_modules/.bin"];
 
 /// The settings with which the services that have an image run installed programs instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -76,7 +74,7 @@ fn built_command(service: &Service, directory: &Path) -> Option<Vec<String>> {
 }
 
 /// A text in YAML, in which Compose substitutes nothing but the variables of secrets.
-fn scalar(text: &str) -> String {
+pub(crate) fn scalar(text: &str) -> String {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || " -_./=".contains(char);
     let is_plain =
         text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/') && text.chars().all(is_plain);

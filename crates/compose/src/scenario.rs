@@ -15,6 +15,7 @@ use crate::project::load_with;
 use crate::secrets::Collector;
 use crate::settings::{AllOverrides, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting, names_in};
 use crate::translation::{Translation, as_list};
+use crate::tree::Node;
 use crate::{files, ignored, selection, volumes};
 
 /// How many containers a project may have.
@@ -30,12 +31,34 @@ pub fn translate(
     environment: BTreeMap<String, String>,
 ) -> Result<Translation, Vec<Error>> {
     let secrets = Rc::new(Collector::new(&environment));
-    let mut project = secrets.repeat(|| load_with_profiles(files, scenario, &environment, &secrets))?;
+    let project = secrets.repeat(|| load_with_profiles((None, files), scenario, &environment, &secrets))?;
     let mut settings = AllOverrides::of(&project, scenario);
     let tests = selection::tests(&project, &mut settings);
+    let running = running(&project, &settings, &tests).map_err(|error| vec![error])?;
+    let mut translation = assemble(files, project, settings, &tests, running)?;
+    secrets.declare(&mut translation.scenario, &translation.project.directory);
+    Ok(translation)
+}
+
+/// The services that run, or an error if there is none. `tests` are those that are tests without stating it.
+pub(crate) fn running(
+    project: &Project,
+    settings: &AllOverrides,
+    tests: &BTreeSet<String>,
+) -> Result<BTreeSet<String>, Error> {
     let stated =
         settings.services.iter().filter(|(_, own)| selection::is_stated_test(own)).map(|(name, _)| name.clone());
-    let running = selection::running(&project, &stated.chain(tests.clone()).collect()).map_err(|error| vec![error])?;
+    selection::running(project, &stated.chain(tests.clone()).collect())
+}
+
+/// Translates the services that run. The secrets have yet to be declared.
+pub(crate) fn assemble(
+    files: &[PathBuf],
+    mut project: Project,
+    mut settings: AllOverrides,
+    tests: &BTreeSet<String>,
+    running: BTreeSet<String>,
+) -> Result<Translation, Vec<Error>> {
     check_size(&project, &running).map_err(|error| vec![error])?;
     volumes::resolve(&mut project, &running);
     let params = layer_of(|settings| {
@@ -58,7 +81,6 @@ pub fn translate(
     for name in &running {
         Machine::new(name, &project, &settings, &mut translation).translate(tests.contains(name));
     }
-    secrets.declare(&mut translation.scenario, &project.directory);
     translation.errors.sort_by(|a, b| a.place.cmp(&b.place));
     Ok(translation)
 }
@@ -85,8 +107,8 @@ fn notes(files: &[PathBuf], project: &Project, running: &BTreeSet<String>) -> Ve
 }
 
 /// The profiles are a setting in the files, so these may have to be read twice.
-fn load_with_profiles(
-    files: &[PathBuf],
+pub(crate) fn load_with_profiles(
+    files: (Option<&Node>, &[PathBuf]),
     scenario: &Map<String, Value>,
     environment: &BTreeMap<String, String>,
     secrets: &Rc<Collector>,

@@ -36,6 +36,9 @@ pub const OWN_KEYS: [&[&str]; 2] = [
     &["command", "driver", "installed", "job", "templates", "test", "tests"],
 ];
 
+/// The settings of a project that only `seedstorm test` reads.
+const SUITE_KEYS: &[&str] = &["command", "env", "env_file", "service", "setup", "start", "workflow"];
+
 /// Where the user has written something.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Key {
@@ -94,7 +97,7 @@ pub(crate) struct AllOverrides {
 impl AllOverrides {
     pub(crate) fn of(project: &Project, scenario: &Map<String, Value>) -> Self {
         let mut all = Self { project: Overrides::new(), services: BTreeMap::new(), errors: Vec::new() };
-        let of_project = [OWN_KEYS[0], SCENARIO_KEYS, PROJECT_KEYS, COMMON_KEYS].concat();
+        let of_project = [OWN_KEYS[0], SCENARIO_KEYS, PROJECT_KEYS, COMMON_KEYS, SUITE_KEYS].concat();
         let of_service = [OWN_KEYS[1], COMMON_KEYS].concat();
         for (name, service) in &project.services {
             let key = Key::in_compose(format!("services.{name}.x-seedstorm"));

@@ -185,8 +185,9 @@ fn usage_of_setting(path: &[&str]) -> Usage {
         ["command"] | ["tests", ITEM] | ["tests" | "status", _, "command"] | ["client", "program"] => {
             Usage::ShellCommand
         }
+        ["setup" | "start", ..] => Usage::ShellCommand,
         ["files", _, "from"] => Usage::Structure,
-        ["command" | "files" | "sql" | "image_sources", ..]
+        ["command" | "env" | "files" | "sql" | "image_sources", ..]
         | ["tests", _, ITEM | "command", ..]
         | ["status", _, "http" | "send" | "command", ..]
         | ["client", "http", ..] => Usage::Text,
@@ -208,7 +209,7 @@ fn substitute_below(node: &mut Node, key: &str, path: &[&str], report: &Report) 
             let lookup = &|name: &str| node.origin.variables.get(name).cloned();
             let substitution = Substitution { lookup, report, locate: &|message| node.error(key, message) };
             let result = substitution.apply(&text).map(|plain| {
-                let target = if let [.., "environment" | "args", name] = path { *name } else { "" };
+                let target = if let [.., "environment" | "env" | "args", name] = path { *name } else { "" };
                 substitution.mark_credentials(&text, target);
                 substitution.conceal(&text, plain, usage_at(path, &text))
             });

@@ -48,3 +48,38 @@ pub(crate) fn split(text: &str) -> Result<(Vec<String>, Option<char>), &'static 
     words.extend(word);
     if closer.is_some() { Err("expected a closing quote") } else { Ok((words, None)) }
 }
+
+/// Quotes a word for a POSIX shell.
+pub(crate) fn quote(word: &str) -> String {
+    if !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:,+@".contains(c)) {
+        return word.to_owned();
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// Joins words into a command line for a POSIX shell.
+pub(crate) fn join(words: &[String]) -> String {
+    words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+}
+
+/// The words that run a line for a POSIX shell. A shell is among them only if the line needs more than quoting.
+pub(crate) fn of_shell_line(line: &str) -> Result<Vec<String>, &'static str> {
+    let (mut closer, mut needs_shell) = (None, false);
+    for c in line.trim().chars() {
+        match (c, closer) {
+            ('"' | '\'', None) => closer = Some(c),
+            _ if closer == Some(c) => closer = None,
+            ('$' | '`' | '\\', Some('"')) => needs_shell = true,
+            (_, None) => needs_shell |= "$`\\;&|<>()*?~\n".contains(c),
+            _ => {}
+        }
+    }
+    if !needs_shell {
+        let words = shlex::split(line).ok_or("expected a closing quote")?;
+        let first = words.first().ok_or("expected a command")?;
+        if !first.contains('=') && ![".", ":", "!", "cd", "exec", "exit", "export"].contains(&first.as_str()) {
+            return Ok(words);
+        }
+    }
+    Ok(["sh", "-c", line].map(str::to_owned).into())
+}

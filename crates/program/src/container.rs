@@ -152,6 +152,7 @@ pub(crate) fn of(settings: &Settings, has_project: bool, image: Option<&Arc<Imag
         stop_signal: stop_signal.transpose()?,
         has_terminal: settings.tty,
         has_open_input: settings.stdin_open,
+        is_host: settings.from_host.is_some(),
     })
 }
 

@@ -15,8 +15,11 @@ pub(crate) fn all_mounts(application: &Application) -> Vec<Mount> {
         if application.naming == Naming::Containers && settings.image.is_none() && service.role != Role::Clients {
             own.push((real("."), project::DIRECTORY.to_owned()));
         }
-        own.extend(settings.mounts.iter().map(|mount| (real(&mount.source), mount.target.clone())));
-        for path in settings.read_only.iter().filter(|path| !is_in_system(path)) {
+        // Toolchains and package caches count as installed, so that their times do not influence a run.
+        let is_toolchain = |path: &str| settings.from_host.is_some() && path.starts_with('/');
+        let mounts = settings.mounts.iter().filter(|mount| !is_toolchain(&mount.source));
+        own.extend(mounts.map(|mount| (real(&mount.source), mount.target.clone())));
+        for path in settings.read_only.iter().filter(|path| !is_in_system(path) && !is_toolchain(path)) {
             let target = local::seen_as(&settings.in_project(path).to_string_lossy());
             own.push((Some(project::on_host(&target)), target));
         }

@@ -54,7 +54,9 @@ pub(crate) fn of_clients(settings: &Settings, at: &Placement<'_>) -> Result<Opti
 fn command_of(words: &[String], base: &Command, example: &str) -> Result<Command, String> {
     let (program, args) = words.split_first().ok_or(example)?;
     let mut command = Command { program: program.clone(), args: args.to_vec(), ..base.clone() };
-    local::add_installation(&mut command);
+    if !command.container.is_host {
+        local::add_installation(&mut command);
+    }
     Ok(command)
 }
 

@@ -72,6 +72,8 @@ pub struct Container {
     pub has_terminal: bool,
     /// Whether its standard input is a pipe that stays open, instead of `/dev/null`.
     pub has_open_input: bool,
+    /// Whether the machine stands for the host. The host's path of the project is then a symbolic link to its mount.
+    pub is_host: bool,
 }
 
 impl Container {

@@ -251,12 +251,25 @@ impl Root {
             Some((_, length)) => Some(Entry::File { mode: libc::S_IFREG | 0o755, length }),
             None if self.image_at(path).is_some() => return self.image_entry(path),
             None if !self.contains(path) || !is_reached() => None,
+            None if self.links_to_project(path) => {
+                Some(Entry::Symlink { text: project::DIRECTORY.to_owned(), target: project::DIRECTORY.to_owned() })
+            }
             None => self
                 .look_up(path)
                 .or_else(|| self.leads_to_mount(path).then_some(Entry::Directory { mode: libc::S_IFDIR | 0o755 })),
         };
         self.cache.borrow_mut().insert(path.to_owned(), entry.clone());
         entry
+    }
+
+    /// Whether this is the host's path of the project. Editable installs and compiled tests use it, and must find the
+    /// same files there as in their working directory.
+    fn links_to_project(&self, path: &str) -> bool {
+        self.container.is_host
+            && !OWN.contains(&path)
+            && !SYSTEM.contains(&path)
+            && !project::contains(path)
+            && self.container.mount_at(project::DIRECTORY).is_some_and(|mount| mount.source == Path::new(path))
     }
 
     /// Whether a file with this mode would make runs differ between hosts or users, although programs do not need it.

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_model::failure::Exit;
 use seedstorm_model::orchestrator::Action;
 use seedstorm_model::property::{Evidence, Violation};
 
+use super::selection::PlannedTest;
 use super::{Purpose, TrialReport};
 use crate::event::{CommandId, Order, Task};
 
@@ -79,6 +81,13 @@ impl Agenda {
         let details: String = evidence.details().map(|(name, text)| format!("; {name}: {text}")).collect();
         let message = format!("without any fault, {}; {remedy}{details}", evidence.kind);
         self.mistake.get_or_insert(ScenarioError::new(path, message));
+    }
+
+    /// Ends the run, because a setup command has failed.
+    pub(super) fn note_failed_setup(&mut self, setup: &PlannedTest, exit: Exit, output: &str) {
+        let output = if output.is_empty() { "none" } else { output };
+        let message = format!("`{}` {exit}, so no test has run; fix this setup; last output: {output}", setup.name);
+        self.mistake.get_or_insert(ScenarioError::new(setup.path.as_str(), message));
     }
 
     /// Ends the run because something has not happened in time. In a trial run, that is a mistake in the setting at

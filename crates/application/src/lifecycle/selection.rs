@@ -30,6 +30,8 @@ pub(super) struct PlannedTest {
     pub(super) timeout: Span,
     /// Whether it is the command of its service.
     pub(super) is_main: bool,
+    /// Whether it prepares a suite, which cannot run if it fails.
+    pub(super) is_setup: bool,
     /// The path of its setting.
     pub(super) path: String,
     /// The script that it gives to an interpreter, if any.
@@ -90,6 +92,7 @@ pub(super) fn all_tests(application: &Application) -> Vec<PlannedTest> {
                 template: test.template.clone(),
                 timeout: service.settings.test_timeout.unwrap_or(DEFAULT_TIMEOUT),
                 is_main: index_in_list.is_none(),
+                is_setup: service.settings.suite && test.when == When::First,
                 path: service.path(&index_in_list.map_or_else(|| "command".to_owned(), |n| format!("tests[{n}]"))),
                 script: script(test),
             });

@@ -9,7 +9,7 @@ use seedstorm_model::failure::{Exit, NotRecovered, ServiceExit, Symptom};
 use super::agenda::Agenda;
 use super::ports::Ports;
 use crate::event::{CommandEnd, CommandId, Order, ProgramEnd, Task};
-use crate::settings::{Dependency, Driver, RestartPolicy};
+use crate::settings::{Dependency, Driver, RestartPolicy, When};
 use crate::spec::{Application, Role, Service, StartUp};
 
 /// The name of the property that services are ready again after the faults.
@@ -24,6 +24,8 @@ const STABLE_AFTER: Span = Span::secs(5);
 const STABLE_AFTER_FAILURE: Span = Span::secs(15);
 /// How long a service may take to stay up.
 const STABLE_WITHIN: Span = Span::secs(120);
+/// How long a suite waits for the first port of a service, which may have none.
+const LISTENS_WITHIN: Span = Span::secs(30);
 /// How long a job may take to finish.
 const JOB_WITHIN: Span = Span::secs(600);
 /// Docker's delay before a restart doubles from the first value to the longest.
@@ -91,6 +93,8 @@ pub(super) struct Services {
     healed: Time,
     /// Since when the run has been waiting for a recovery.
     awaited_since: Option<Time>,
+    /// The greatest `start_order` with which a program may start.
+    released: Option<u32>,
 }
 
 impl Progress {
@@ -202,7 +206,7 @@ impl Services {
             Progress { state, ..Progress::default() }
         };
         let all = application.services.iter().map(at_start).collect();
-        Self { application, all, ports: Ports::default(), healed: Time::ZERO, awaited_since: None }
+        Self { application, all, ports: Ports::default(), healed: Time::ZERO, awaited_since: None, released: None }
     }
 
     /// Whether a service runs, and has passed its health check at some time.
@@ -216,7 +220,31 @@ impl Services {
         self.application.layout.nodes().filter(|node| self.all[node.index()].is_completed)
     }
 
+    /// Lets the programs with the next `start_order` start. Returns whether there are any.
+    pub(super) fn release_next(&mut self, agenda: &mut Agenda) -> bool {
+        let orders = self.application.services.iter().map(|service| service.settings.start_order);
+        let Some(next) = orders.filter(|order| *order > self.released).min() else { return false };
+        self.released = next;
+        agenda.wake(agenda.now);
+        true
+    }
+
+    /// Whether a suite probably needs a port of this service, although none is known.
+    fn is_expected_to_listen(&self, service: &Service) -> bool {
+        let settings = &service.settings;
+        let is_unknown = service.healthcheck.is_none() && settings.wait_for_ports.is_none();
+        let has_setup = || self.application.tests().any(|test| test.when == When::First);
+        settings.suite
+            && service.role == Role::Server
+            && is_unknown
+            && (settings.start_order.is_some() || !settings.published_ports.is_empty() || has_setup())
+    }
+
     fn may_start(&self, service: &Service) -> bool {
+        if service.settings.start_order > self.released {
+            return false;
+        }
+
         service.depends_on.iter().all(|prerequisite| {
             prerequisite.nodes.clone().map(|node| &self.all[node as usize]).all(|other| match prerequisite.condition {
                 Dependency::Started => other.first_start.is_some() || other.state == State::Finished,
@@ -258,12 +286,15 @@ impl Services {
             let waits_for_test = service.is_late && progress.first_start.is_none();
             // A spare node is down until a fault starts it.
             let is_spare = progress.state == State::Down && agenda.now > Time::ZERO;
-            if waits_for_test || is_spare {
+            if waits_for_test || is_spare || service.settings.start_order > self.released {
                 continue;
             }
             if progress.is_ready(service, grace, agenda) {
                 if let Some(started) = progress.first_start.filter(|_| progress.is_running()) {
                     are_ready &= self.ports.are_open(service, started, agenda);
+                    if self.is_expected_to_listen(service) && !self.ports.listeners().contains(&service.node) {
+                        are_ready &= agenda.has_come(started + LISTENS_WITHIN);
+                    }
                 }
                 continue;
             }

@@ -252,6 +252,7 @@ impl TestRuns {
         };
         match end.exit {
             Some(Exit::Code(0)) => {}
+            Some(exit) if agenda.is_trial() && test.is_setup => agenda.note_failed_setup(test, exit, &end.last_output),
             Some(exit) if agenda.is_trial() && test.has_not_started(exit, &end.last_output) => {
                 let remedy = format!("check that the programs and files in `{}` exist", test.name);
                 agenda.give_up(&test.name, evidence(TestEnd::Exited(exit)), &test.path, &remedy);

@@ -94,3 +94,18 @@ pub struct AfterTrial {
     /// The services that need fewer replicas than the project has.
     pub replicas: BTreeMap<String, u32>,
 }
+
+/// What it takes to prepare a command from the working tree again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct FromHost {
+    /// The directory in which the command starts, relative to the project.
+    pub directory: String,
+    /// The words of `go test` or `cargo test` that decide what is compiled.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub build: Vec<String>,
+    /// The named variables that the compiler gets.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub build_env: BTreeMap<String, String>,
+}

@@ -33,7 +33,7 @@ pub struct ScenarioFile {
 pub fn scenario_file(runner: &dyn Runner, shrunk: &ShrunkScenario, path: &Path, stop: &AtomicBool) -> ScenarioFile {
     let mut file = ScenarioFile { text: text(&shrunk.scenario), refers_to_project: false, note: None };
     if shrunk.scenario.protocol == PROTOCOL
-        && let Ok(settings @ Settings { containers: true, project_file: Some(_), .. }) =
+        && let Ok(settings @ Settings { containers: true, suite: false, project_file: Some(_), .. }) =
             stored::read(&shrunk.scenario.params)
     {
         match referring_text(runner, (shrunk, &settings), path, stop) {

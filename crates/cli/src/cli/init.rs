@@ -20,14 +20,15 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::formats::{load_compose_only, placed};
 use seedstorm_campaign::runner::{RunOptions, Runner, runner_for};
-use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, Translation};
+use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, SETTINGS_FILE, Translation, propose_suite};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 /// Set up a test for a Compose file, and check that the application runs without faults
 ///
 /// If none of the images can be pulled or built, seedstorm proposes programs that are installed on this machine
 /// instead. It writes these settings to a file next to the Compose file, such as compose.seedstorm.yaml, which only
-/// seedstorm reads. It never overwrites a file.
+/// seedstorm reads. If the project has a test suite, that file also gets the settings for `seedstorm test`, even
+/// without a Compose file. It never overwrites a file.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
     /// Compose file, or a directory that contains one
@@ -45,10 +46,19 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let runner = *runner.ok_or_else(|| {
         CliError::input("init needs a build of seedstorm that runs unmodified binaries (x86-64 Linux)")
     })?;
-    let file = compose_file(&args.path)?;
+    let file = match compose_file(&args.path) {
+        Ok(file) => file,
+        Err(missing) => return propose_without_compose(&args.path, console)?.ok_or(missing),
+    };
     let (document, translation) = load_compose_only(&file, &args.only.services)?;
     let keeps_images = !args.installed && has_usable_image(&Job { runner, document }, &translation, console);
-    let mut errors = if keeps_images { Vec::new() } else { propose(&file, &translation, console)? };
+    let suite = suite_settings(&translation);
+    let mut errors = Vec::new();
+    if keeps_images {
+        write_settings(&file, &suite, "", console)?;
+    } else {
+        errors = propose(&file, &translation, &suite, console)?;
+    }
     let (mut document, translation) = load_compose_only(&file, &args.only.services)?;
     note_origin(&document, console);
     errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));
@@ -101,7 +111,12 @@ fn find_postgres() -> Result<Option<PathBuf>, &'static str> {
 }
 
 /// Writes what can be proposed. Returns the problems that only this step can see.
-fn propose(file: &Path, translation: &Translation, console: &mut Console) -> Result<Vec<ScenarioError>, CliError> {
+fn propose(
+    file: &Path,
+    translation: &Translation,
+    suite: &str,
+    console: &mut Console,
+) -> Result<Vec<ScenarioError>, CliError> {
     let services = Proposal::of(translation, &[]).postgres;
     let postgres = if services.is_empty() { Ok(None) } else { find_postgres() };
     let project = std::path::absolute(&translation.project.directory).unwrap_or_default();
@@ -109,16 +124,8 @@ fn propose(file: &Path, translation: &Translation, console: &mut Console) -> Res
     let active = active.map(|it| it.strip_prefix(project).unwrap_or(&it).to_owned());
     let programs: Vec<PathBuf> = active.into_iter().chain(postgres.clone().unwrap_or_default()).collect();
     let Proposal { text, .. } = Proposal::of(translation, &programs);
-    if text.is_empty() {
-        return Ok(Vec::new());
-    }
-    let own = compose::own_file(file);
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let is_new = write_new(&own, &format!("# seedstorm merges this file into {}.\n{text}", visible(&name)))?;
-    let what = if is_new { "Wrote {}:" } else { "{} exists already. You can add this to it:" };
-    let lines: String = text.lines().map(|line| format!("    {}\n", visible(line))).collect();
-    console.print(&format!("{}\n\n{lines}\n", what.replace("{}", &visible(&own.to_string_lossy()))));
-    let script = own.with_file_name(POSTGRES_SCRIPT.0);
+    write_settings(file, suite, &text, console)?;
+    let script = file.with_file_name(POSTGRES_SCRIPT.0);
     if !services.is_empty() && write_new(&script, POSTGRES_SCRIPT.1)? {
         console.print(&format!("Wrote {}, which creates the database.\n\n", visible(&script.to_string_lossy())));
     }
@@ -134,7 +141,13 @@ fn write_new(path: &Path, text: &str) -> Result<bool, CliError> {
     }
 }
 
-fn check(job: &Job<'_>, with_faults: &Document, only: &OnlyArgs, console: &mut Console) -> Result<Exit, CliError> {
+fn check(
+    job: &Job<'_>,
+    with_faults: &Document,
+    only: &OnlyArgs,
+    has_suite: bool,
+    console: &mut Console,
+) -> Result<Exit, CliError> {
     let (scenario, plan) = job.prepare(Seed(0))?;
     let placed = |error: CliError| match error.origin {
         ErrorLocation::Scenario(error) => job.document.add_place(*error).into(),
@@ -158,6 +171,7 @@ fn check(job: &Job<'_>, with_faults: &Document, only: &OnlyArgs, console: &mut C
     let file = quote(job.document.file().unwrap_or_default()) + &only.suffix();
     let (what, words) = match outcome.violation {
         Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),
+        None if has_suite => ("Now run the tests", format!("test -f {file}")),
         None if outcome.assertions.is_empty() && outcome.by_operation.is_empty() => {
             ("There is no test yet. This page shows how to add one", "guide programs/tests".to_owned())
         }

@@ -197,10 +197,12 @@ pub(super) fn load_with_current_images<'e>(
 }
 
 fn prepare_to_run<'e>(
-    (mut reproducer, runner, notes): (Reproducer, &'e dyn Runner, Vec<String>),
+    (mut reproducer, runner, mut notes): (Reproducer, &'e dyn Runner, Vec<String>),
     file: &Path,
     console: &Console,
 ) -> Result<(Reproducer, &'e dyn Runner, Vec<String>), CliError> {
+    let restored = formats::suite::restore(&mut reproducer.scenario);
+    notes.extend(restored.map_err(|error| locate_error(file, error.under("scenario")))?);
     notes.iter().for_each(|note| console.print_note(note));
     formats::read_secrets(&json::to_value(&reproducer.scenario))
         .map_err(|all| all.into_iter().map(|error| locate_error(file, error.under("scenario"))).collect::<Vec<_>>())?;

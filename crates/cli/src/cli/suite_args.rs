@@ -1,0 +1,67 @@
+//! The arguments of `test` that say what runs: the services, the commands and their variables.
+
+use std::path::PathBuf;
+
+use super::console::Console;
+use super::error::CliError;
+use super::only::OnlyArgs;
+use seedstorm_campaign::formats::suite;
+use seedstorm_compose::Suite;
+use seedstorm_kernel::scenario::Document;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct SuiteArgs {
+    /// Compose file with the services, or a scenario that names one; can be repeated [default: the Compose file of the
+    /// working directory, if there is one]
+    #[arg(short = 'f', long = "file", value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Do not use the Compose file of the working directory
+    #[arg(long, conflicts_with = "files")]
+    no_compose: bool,
+    /// Take the services and the variables from this job of a GitHub workflow, such as ci.yml:test
+    #[arg(long, value_name = "FILE:JOB")]
+    workflow: Option<String>,
+    #[command(flatten)]
+    only: OnlyArgs,
+    /// Run the command in a container of this service, as `docker compose run` does
+    #[arg(long, value_name = "NAME")]
+    service: Option<String>,
+    /// Run this shell command once the services are ready, such as a migration; can be repeated
+    #[arg(long, value_name = "COMMAND")]
+    setup: Vec<String>,
+    /// Run this shell command on a machine of its own, and let the tests wait for its ports; can be repeated
+    #[arg(long, value_name = "COMMAND")]
+    start: Vec<String>,
+    /// Pass this variable to the commands; can be repeated. Variables that are not named are not passed
+    #[arg(short, long, value_name = "NAME[=VALUE]")]
+    env: Vec<String>,
+    /// Pass the variables in this file to the commands; can be repeated
+    #[arg(long, value_name = "FILE")]
+    env_file: Vec<String>,
+    /// Command that runs the tests [default: `command` under x-seedstorm, or else the test service of the Compose file]
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<String>,
+}
+
+impl SuiteArgs {
+    /// Makes the scenario. Tests in Go and Rust are compiled.
+    pub(super) fn load(&self, console: &Console) -> Result<Document, CliError> {
+        let suite = Suite {
+            command: self.command.clone(),
+            service: self.service.clone(),
+            setup: self.setup.clone(),
+            start: self.start.clone(),
+            workflow: self.workflow.clone(),
+            env: self.env.clone(),
+            env_file: self.env_file.clone(),
+        };
+        let mut files = self.files.clone();
+        if let Some(file) = suite::default_file(&suite).filter(|_| files.is_empty() && !self.no_compose) {
+            if !self.command.is_empty() && self.service.is_none() {
+                console.print_note(&format!("using {}; --no-compose runs the command without it", file.display()));
+            }
+            files.push(file);
+        }
+        Ok(suite::load(&suite, &files, &self.only.services)?)
+    }
+}

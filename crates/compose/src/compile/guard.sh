@@ -1,0 +1,11 @@
+#!/bin/sh
+# Stands in for go and cargo. In the simulation they have neither their caches nor a network.
+tool=${0##*/}
+case "$tool $1" in
+"go version" | "go env" | "go list")
+    PATH=${PATH#*/seedstorm/tools:}
+    exec go "$@"
+    ;;
+esac
+echo "$tool cannot compile inside the simulation; run \`seedstorm test -- $tool test\` directly, and build other programs beforehand" >&2
+exit 127

@@ -1,0 +1,228 @@
+//! Combines the command line of `seedstorm test` with the settings under `x-seedstorm`.
+
+use std::path::{Path, PathBuf};
+
+use seedstorm_application::secrets::{credentials_in, has_placeholder, is_distinctive, sensitive_parts};
+use serde_json::{Map, Value};
+
+use super::Suite;
+use crate::dotenv::EnvFile;
+use crate::model::Project;
+use crate::place::Places;
+use crate::report::Report;
+use crate::secrets::Collector;
+use crate::settings::Key;
+use crate::tree::Variables;
+use crate::workflow::Job;
+use crate::working_tree::{relative, text};
+use crate::{paths, words};
+
+/// The value of an option or of a setting.
+pub(super) struct Stated {
+    pub(super) text: String,
+    pub(super) key: Key,
+    /// What it is relative to: the working directory for an option, and the project for a setting.
+    pub(super) directory: PathBuf,
+}
+
+/// A command, which has at least one word.
+pub(super) struct Command {
+    pub(super) words: Vec<String>,
+    pub(super) key: Key,
+    pub(super) directory: PathBuf,
+}
+
+/// What is to run.
+pub(super) struct Plan {
+    pub(super) command: Option<Command>,
+    pub(super) service: Option<Stated>,
+    pub(super) setup: Vec<Command>,
+    pub(super) start: Vec<Command>,
+    /// The variables of all these commands, with placeholders for secrets.
+    pub(super) variables: Variables,
+    /// The services that the user has selected.
+    pub(super) only: Vec<String>,
+    pub(super) job: Option<Job>,
+}
+
+/// The settings that apply where the command line says nothing.
+pub(super) struct Sources<'a> {
+    /// The `x-seedstorm` of the Compose files.
+    pub(super) stated: &'a Value,
+    pub(super) places: &'a Places,
+    /// The scenario that names these files.
+    pub(super) scenario: &'a Map<String, Value>,
+    pub(super) project: &'a Path,
+    pub(super) report: &'a Report,
+}
+
+/// A key that has no position in a Compose file.
+pub(super) fn unplaced(name: &str) -> Key {
+    Key { path: name.to_owned(), is_in_scenario: true }
+}
+
+fn scalar(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(_) | Value::Bool(_) => Some(value.to_string()),
+        _ => None,
+    }
+}
+
+impl Sources<'_> {
+    pub(super) fn plan(&self, suite: &Suite, environment: &Variables) -> Plan {
+        let mut variables = Variables::new();
+        self.read_files(&self.of_setting("env_file"), environment, &mut variables);
+        self.assign(&self.of_setting("env"), environment, &mut variables);
+        self.read_files(&of_option("env-file", &suite.env_file), environment, &mut variables);
+        self.assign(&of_option("env", &suite.env), environment, &mut variables);
+        Plan {
+            command: self.test_command(&suite.command),
+            service: self.single("service", &suite.service),
+            setup: self.commands("setup", &suite.setup),
+            start: self.commands("start", &suite.start),
+            variables,
+            only: Vec::new(),
+            job: None,
+        }
+    }
+
+    pub(super) fn fail(&self, key: &Key, message: &str) {
+        self.report.error(key.error(self.places, message));
+    }
+
+    fn setting(&self, name: &str) -> (&Value, Key) {
+        match self.scenario.get(name) {
+            Some(value) => (value, unplaced(name)),
+            None => (&self.stated[name], Key::in_compose(format!("x-seedstorm.{name}"))),
+        }
+    }
+
+    /// Reads a setting that is a string or a list of strings. `env` may also be a mapping.
+    fn of_setting(&self, name: &str) -> Vec<Stated> {
+        let (value, key) = self.setting(name);
+        let mut all = Vec::new();
+        let mut add = |text: Option<String>, key: Key| match text.filter(|text| !text.contains('\0')) {
+            Some(text) => all.push(Stated { text, key, directory: self.project.to_owned() }),
+            None => self.fail(&key, "expected a string"),
+        };
+        match value {
+            Value::Null => {}
+            Value::Array(items) => {
+                for (index, item) in items.iter().enumerate() {
+                    add(scalar(item), Key { path: format!("{}[{index}]", key.path), ..key });
+                }
+            }
+            Value::Object(entries) if name == "env" => {
+                for (name, value) in entries {
+                    let assignment = scalar(value).map(|value| format!("{name}={value}"));
+                    add(if value.is_null() { Some(name.clone()) } else { assignment }, key.child(name));
+                }
+            }
+            other => add(scalar(other), key),
+        }
+        all
+    }
+
+    fn values(&self, name: &str, given: &[String]) -> Vec<Stated> {
+        if given.is_empty() { self.of_setting(name) } else { of_option(name, given) }
+    }
+
+    pub(super) fn single(&self, name: &str, given: &Option<String>) -> Option<Stated> {
+        let mut values = self.values(name, given.as_slice());
+        if let Some(second) = values.get(1) {
+            self.fail(&second.key, "expected only one value");
+        }
+        values.pop()
+    }
+
+    fn commands(&self, name: &str, given: &[String]) -> Vec<Command> {
+        let mut commands = Vec::new();
+        for Stated { text, key, directory } in self.values(name, given) {
+            match words::of_shell_line(&text) {
+                Ok(words) => commands.push(Command { words, key, directory }),
+                Err(why) => self.fail(&key, why),
+            }
+        }
+        commands
+    }
+
+    fn test_command(&self, given: &[String]) -> Option<Command> {
+        if !given.is_empty() {
+            return Some(Command { words: given.to_vec(), key: unplaced("the test command"), directory: ".".into() });
+        }
+        let (Value::Array(_), key) = self.setting("command") else { return self.commands("command", &[]).pop() };
+        let words: Vec<String> = self.of_setting("command").iter().map(|word| word.text.clone()).collect();
+        (!words.is_empty()).then(|| Command { words, key, directory: self.project.to_owned() })
+    }
+
+    fn read_files(&self, files: &[Stated], environment: &Variables, variables: &mut Variables) {
+        let (report, mut read) = (self.report, Variables::new());
+        for stated in files {
+            let path = paths::on_host(&stated.directory, &stated.text);
+            match paths::read(&path, report) {
+                Ok(content) => {
+                    // A reproducer looks for the file from the project.
+                    let file = &text(&paths::on_host(self.project, &relative(self.project, &path)));
+                    let outer = &|name: &str| environment.get(name).cloned();
+                    EnvFile { file, outer, is_raw: false, report }.parse(&content, &mut read);
+                }
+                Err(error) => {
+                    let why = paths::unreadable(&path, &error);
+                    self.fail(&stated.key, &format!("{why}; name a file with lines such as NAME=value"));
+                }
+            }
+        }
+        for (name, value) in &read {
+            variables.insert(name.clone(), report.secrets.conceal_of_service(name, value));
+        }
+    }
+
+    fn assign(&self, assignments: &[Stated], environment: &Variables, variables: &mut Variables) {
+        for Stated { text, key, .. } in assignments {
+            let (name, given) = text.split_once('=').map_or((&**text, None), |(name, value)| (name, Some(value)));
+            // As in the rest of a Compose file, what is written there is no secret.
+            let is_public = given.is_some_and(|value| key.path != "--env" || value.contains("${{"));
+            match given.or(environment.get(name).map(String::as_str)) {
+                _ if name.is_empty() || name.contains(' ') => self.fail(key, "expected NAME or NAME=VALUE"),
+                Some(value) if is_public => _ = variables.insert(name.to_owned(), value.to_owned()),
+                Some(value) => _ = variables.insert(name.to_owned(), self.report.secrets.conceal(name, value)),
+                None => self.fail(key, &format!("the variable {name} is not set; export it, or write {name}=VALUE")),
+            }
+        }
+    }
+}
+
+fn of_option(name: &str, values: &[String]) -> Vec<Stated> {
+    let key = unplaced(&format!("--{name}"));
+    values.iter().map(|text| Stated { text: text.clone(), key: key.clone(), directory: ".".into() }).collect()
+}
+
+impl Plan {
+    /// Decides which credentials on the command line are stored. A password that the services have in plain text is
+    /// stored anyway, so a replay need not ask for it. The value of a named secret is not, even as part of a command.
+    pub(super) fn compare_credentials(&mut self, suite: &Suite, project: &mut Project, secrets: &Collector) {
+        let services = &project.services;
+        let is_public = |part: &&str| services.values().any(|it| it.environment.values().any(|value| value == part));
+        for (name, given) in suite.env.iter().filter_map(|assignment| assignment.split_once('=')) {
+            if let Some(stored) = self.variables.get_mut(name).filter(|stored| secrets.reveal(stored) == given)
+                && sensitive_parts(name, given).iter().all(is_public)
+            {
+                given.clone_into(stored);
+            }
+        }
+        for command in self.command.iter_mut().chain(&mut self.setup).chain(&mut self.start) {
+            for placeholder in self.variables.values().filter(|stored| has_placeholder(stored)) {
+                let value = secrets.reveal(placeholder);
+                for word in command.words.iter_mut().skip(1).filter(|_| is_distinctive(&value)) {
+                    *word = word.replace(&value, placeholder);
+                }
+            }
+            let is_private = |part: &&str| !is_public(part) && !has_placeholder(part) && !part.starts_with('$');
+            if command.key.is_in_scenario && credentials_in(&command.words.join(" ")).iter().any(is_private) {
+                let message = "it seems to have a password, which reproducers will store; pass that with -e as well";
+                project.warnings.push(command.key.error(&project.places, message));
+            }
+        }
+    }
+}

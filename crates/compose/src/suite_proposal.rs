@@ -1,0 +1,97 @@
+//! Proposes the settings for `seedstorm test` from the files of a project.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::model::Project;
+use crate::proposal::scalar;
+use crate::workflow;
+use crate::working_tree::{entries, text};
+
+/// A file, a text in that file, and the command that they suggest. The first match counts.
+type Rules = [(&'static str, &'static str, &'static str)];
+
+const TESTS: &Rules = &[
+    ("go.mod", "", "go test ./..."),
+    ("Cargo.toml", "[workspace]", "cargo test --workspace"),
+    ("Cargo.toml", "", "cargo test"),
+    ("mvnw", "", "./mvnw test"),
+    ("pom.xml", "", "mvn test"),
+    ("gradlew", "", "./gradlew --offline --no-daemon test"),
+    ("pytest.ini", "", "pytest"),
+    ("conftest.py", "", "pytest"),
+    ("tests/conftest.py", "", "pytest"),
+    ("pyproject.toml", "pytest", "pytest"),
+    ("setup.cfg", "pytest", "pytest"),
+    ("tox.ini", "pytest", "pytest"),
+    ("requirements.txt", "pytest", "pytest"),
+    ("manage.py", "django", "python3 manage.py test"),
+    (".rspec", "", "bundle exec rspec"),
+];
+const SETUPS: &Rules = &[
+    ("alembic.ini", "", "alembic upgrade head"),
+    ("prisma/schema.prisma", "", "npx prisma migrate deploy"),
+    ("package.json", "\"migrate\":", "npm run migrate"),
+    ("package.json", "\"db:migrate\":", "npm run db:migrate"),
+    ("bin/rails", "", "bin/rails db:prepare"),
+    ("manage.py", "django", "python3 manage.py migrate"),
+];
+const STARTS: &Rules =
+    &[("package.json", "\"start\":", "npm start"), ("manage.py", "django", "python3 manage.py runserver --noreload")];
+
+fn read(file: &Path) -> Option<String> {
+    crate::paths::read(file.is_file().then_some(file)?, &Default::default()).ok()
+}
+
+fn first_match(directory: &Path, rules: &Rules) -> Option<&'static str> {
+    let matches = |file: &str, part: &str| read(&directory.join(file)).is_some_and(|content| content.contains(part));
+    rules.iter().find(|(file, part, _)| matches(file, part)).map(|(.., command)| *command)
+}
+
+/// The command that probably runs the tests of the project in a directory.
+pub(crate) fn test_command(directory: &Path) -> Option<&'static str> {
+    let package = read(&directory.join("package.json")).unwrap_or_default();
+    let package: Value = seedstorm_base::json::parse(&package).unwrap_or_default();
+    let has_script = package["scripts"]["test"].as_str().is_some_and(|script| !script.contains("no test specified"));
+    let files = [entries(directory), entries(&directory.join("tests"))].concat();
+    let has_python_tests = files.iter().any(|file| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        name.starts_with("test_") && name.ends_with(".py")
+    });
+    first_match(directory, TESTS)
+        .or(has_script.then_some("npm test"))
+        .or(has_python_tests.then_some("pytest"))
+        .or_else(|| first_match(directory, &[("Makefile", "test:", "make test")]))
+}
+
+/// The lines for `x-seedstorm` with which `seedstorm test` runs the suite in a directory. What may not be needed is a
+/// comment. The text is empty if there is nothing to propose.
+#[must_use]
+pub fn propose_suite(directory: &Path, project: Option<&Project>) -> String {
+    let mut lines = test_command(directory).map(|command| format!("  command: {command}\n")).unwrap_or_default();
+    let mut has_services = project.is_some();
+    if lines.is_empty() && has_services {
+        return lines;
+    }
+    for file in entries(&directory.join(workflow::DIRECTORY)).iter().filter(|file| file.is_file()) {
+        for job in workflow::jobs_with_services(file) {
+            let reference = scalar(&format!("{}:{job}", text(file.strip_prefix(directory).unwrap_or(file))));
+            lines += &format!("  {}workflow: {reference}\n", if has_services { "# " } else { "" });
+            has_services = true;
+        }
+    }
+    if lines.is_empty() {
+        return lines;
+    }
+    if let Some((name, _)) = project.and_then(|it| it.services.iter().find(|(_, service)| service.build.is_some())) {
+        lines += &format!("  # service: {} # If the tests run in its container.\n", scalar(name));
+    }
+    if let Some(command) = first_match(directory, SETUPS) {
+        lines += &format!("  # setup: {command} # If the tests do not create their tables.\n");
+    }
+    if let Some(command) = first_match(directory, STARTS) {
+        lines += &format!("  # start: {command} # If the tests need the running application.\n");
+    }
+    lines
+}
