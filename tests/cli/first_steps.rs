@@ -175,7 +175,7 @@ fn the_shortest_scenario_runs_and_other_input_is_refused() {
 fn a_mistyped_command_is_met_with_the_right_one() {
     let lab = Sandbox::new();
     let typed =
-        [("rnu", "run"), ("test", "gate"), ("shrnik", "shrink"), ("a.json", "run a.json"), ("raft", "run raft")];
+        [("rnu", "run"), ("fuzz", "gate"), ("shrnik", "shrink"), ("a.json", "run a.json"), ("raft", "run raft")];
     for (word, meant) in typed {
         let said = lab.run(&[word]);
         assert!(said.code == 2 && said.err.contains(&format!("seedstorm {meant}`?")), "{}", said.err);

@@ -39,7 +39,10 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
         Fault::NewAddress {} => return (format!("restart of {who} at a new address"), true),
         Fault::Pause { .. } => format!("pause of {who}"),
         Fault::Preempt { .. } => format!("a thread of {who} is preempted"),
-        Fault::Jitter(_) => format!("threads of {who} are delayed"),
+        Fault::Jitter(jitter) => match jitter.only.as_deref() {
+            Some([one]) => format!("a thread of {who} (id {}) is delayed by {}", one.thread, rounded(one.by)),
+            _ => format!("threads of {who} are delayed by up to {}", rounded(jitter.by)),
+        },
         Fault::KillChild {} => format!("SIGKILL to a child process of {who}"),
         Fault::Slow { by } => format!("{who} takes {} longer for each event", rounded(*by)),
         Fault::Partition { .. } => format!("partition {links}"),

@@ -20,6 +20,7 @@ mod run;
 mod seen;
 pub(crate) mod stated;
 pub mod stats;
+pub mod suite;
 mod tally;
 mod verdict;
 mod warnings;

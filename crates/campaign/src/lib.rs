@@ -4,6 +4,7 @@
 pub mod campaign;
 pub mod chances;
 pub mod crash_points;
+pub mod disturbance;
 pub mod formats;
 pub mod metrics;
 pub mod recording;

@@ -19,6 +19,7 @@ mod early_findings;
 mod error;
 mod exit;
 mod explore;
+mod failed_tests;
 mod failure_files;
 mod fault_level;
 mod file_systems;
@@ -34,6 +35,7 @@ mod interrupt;
 mod list;
 mod maelstrom;
 mod merge;
+mod missing_variables;
 mod nearby;
 mod new;
 mod only;
@@ -56,8 +58,10 @@ mod shell;
 mod shrink;
 mod spinner;
 mod stop_timer;
+mod suite_args;
 mod sweep;
 mod sweep_files;
+mod test;
 mod ticker;
 mod time_limit;
 mod visit;
@@ -90,6 +94,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    Test(test::Args),
     Run(run::Args),
     Replay(replay::Args),
     Gate(gate::Args),
@@ -214,6 +219,7 @@ impl Command {
             Self::Run(args) => args.options.output.console(),
             Self::Maelstrom(args) => args.options.output.console(),
             Self::Replay(args) => args.output.console(),
+            Self::Test(args) => Console::new(args.outputs.json),
             Self::Gate(args) => Console::new(args.outputs.json),
             Self::Crashes(args) => Console::new(args.json),
             Self::Explore(args) => Console::new(args.json),
@@ -247,6 +253,7 @@ impl Command {
         match self {
             Self::Run(args) => run::execute(args, runners, console),
             Self::Replay(args) => replay::execute(args, runners, console),
+            Self::Test(args) => test::execute(args, runners, console),
             Self::Gate(args) => gate::execute(args, runners, console),
             Self::Crashes(args) => crashes::execute(args, runners, console),
             Self::Explore(args) => explore::execute(args, runners, console),

@@ -242,6 +242,9 @@ impl fmt::Display for CoverageGap {
 impl CoverageGap {
     /// Returns the required faults, events and checks that happened in no run of a scenario.
     fn all(job: &Job<'_>, tally: &Tally) -> Vec<Self> {
+        if tally.suite.is_some() {
+            return Self::of_suite(tally);
+        }
         let Tally { runs, empty, excused, .. } = *tally;
         if runs == 0 {
             return vec![Self::Runs { runs, empty, excused }];
@@ -250,13 +253,7 @@ impl CoverageGap {
         if (empty + excused) * 2 > runs {
             missing.push(Self::Runs { runs, empty, excused });
         }
-        let idle = tally.ledger.used().filter(|line| line.took_effect == 0);
-        missing.extend(idle.map(|line| Self::Fault {
-            kind: line.kind,
-            planned: line.planned,
-            attempted: line.attempted,
-            suppressed: line.suppressed,
-        }));
+        missing.extend(idle_faults(tally));
         missing.extend(idle_points(job, tally));
         let expected = expected_violation(&job.document);
         // A run that ends with the expected violation need not get as far as the other checks.
@@ -277,6 +274,21 @@ impl CoverageGap {
         missing.extend(unseen.map(|fact| Self::Situation { fact }));
         if let Some(property) = expected.filter(|_| tally.expected.is_none()) {
             missing.push(Self::Violation { property });
+        }
+        missing
+    }
+
+    /// What the runs of a test suite did not test.
+    #[must_use]
+    pub fn of_suite(tally: &Tally) -> Vec<Self> {
+        /// In fewer runs, it can be chance that no fault takes effect.
+        const ENOUGH_RUNS: u64 = 10;
+        if let Some(gap) = lacks_tests(tally) {
+            return vec![gap];
+        }
+        let mut missing: Vec<Self> = missing_assertions(tally).filter(|_| tally.findings.is_empty()).collect();
+        if tally.runs >= ENOUGH_RUNS && tally.ledger.used().all(|line| line.took_effect == 0) {
+            missing.extend(idle_faults(tally));
         }
         missing
     }
@@ -317,7 +329,7 @@ impl Coverage {
         // No campaign of this scenario has more runs, so they are not too few.
         let is_whole = job.max_seeds().is_some_and(|most| tally.runs >= most);
         coverage.missing.retain(|gap| match (gap.seen_as(), usual) {
-            _ if gap.is_certain(job) => true,
+            _ if gap.is_certain(job) || tally.suite.is_some() => true,
             (None, None) => true,
             // More than half of few runs can be chance. Whether there are more than usual is checked below.
             (None, Some(usual)) => usual.tests_nothing() || tally.runs == 0,
@@ -398,6 +410,15 @@ pub(super) fn lacks_tests(tally: &Tally) -> Option<CoverageGap> {
 fn lacks_connections(tally: &Tally) -> bool {
     let has_network_faults = tally.ledger.used().any(|line| line.planned > 0 && line.kind.affects_links());
     has_network_faults && tally.unconnected == Some(tally.runs)
+}
+
+fn idle_faults(tally: &Tally) -> impl Iterator<Item = CoverageGap> {
+    tally.ledger.used().filter(|line| line.took_effect == 0).map(|line| CoverageGap::Fault {
+        kind: line.kind,
+        planned: line.planned,
+        attempted: line.attempted,
+        suppressed: line.suppressed,
+    })
 }
 
 fn missing_assertions(tally: &Tally) -> impl Iterator<Item = CoverageGap> {

@@ -1,15 +1,17 @@
 //! Groups failing runs: runs with the same identity form one finding.
 
+use std::cmp::Ordering;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use super::run::{SeedResult, SeedVerdict};
+use super::suite::Disturbance;
 use seedstorm_base::rng::{Digest, Seed};
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::sim::{Failure, FailureIdentity, FailureKind};
 use seedstorm_model::explain::Explanation;
-use seedstorm_model::failure::FailureCause;
+use seedstorm_model::failure::{FailureCause, REASON};
 use seedstorm_model::property::Evidence;
 
 /// The signature of a failure: what went wrong, without details of a single run.
@@ -41,7 +43,7 @@ pub struct Finding {
     pub branches: u64,
     /// The run with the lowest seed, or the first branch if no seed has failed.
     pub first: FailingRun,
-    /// The run with the fewest events; among equals, the one with the lowest seed.
+    /// The run with the fewest events, or in a suite with the least delay; among equals, the one with the lowest seed.
     pub cheapest: FailingRun,
     /// The lowest seeds of its runs, at most a hundred, each with its reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -69,7 +71,7 @@ impl FailingSeed {
     fn new(seed: Seed, evidence: &Evidence) -> Self {
         let reason = match evidence.details().collect::<Vec<_>>().as_slice() {
             [] => evidence.kind.clone(),
-            [(name, text)] if name == "why" => text.clone(),
+            [(name, text)] if name == "why" || name == REASON => text.clone(),
             values => values.iter().map(|(name, text)| format!("{name} {text}")).collect::<Vec<_>>().join(", "),
         };
         Self { seed, reason: reason.chars().take(LONGEST_REASON).collect() }
@@ -105,6 +107,9 @@ pub struct Artifacts {
     /// Under which file systems the violation was found, if a fault of the run can lose data of programs or services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_systems: Option<String>,
+    /// For a test of a suite: the least that makes it fail. The reproducer has only that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disturbance: Option<Disturbance>,
 }
 
 /// One failing run.
@@ -118,6 +123,9 @@ pub struct FailingRun {
     pub branch: Option<u64>,
     /// Number of events.
     pub events: u64,
+    /// In a suite: the sum of all delays of threads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delay: Option<Span>,
     /// Identifies everything that happened in the run.
     pub digest: Digest,
     /// Virtual time of the failure.
@@ -188,10 +196,12 @@ impl Finding {
         Some(Self::new(failure, run))
     }
 
-    fn new(failure: &Failure, run: &SeedResult) -> Self {
+    pub(super) fn new(failure: &Failure, run: &SeedResult) -> Self {
         let Failure { at, evidence, .. } = failure.clone();
         let failing_seeds = vec![FailingSeed::new(run.seed, &evidence)];
-        let first = FailingRun { seed: run.seed, branch: None, events: run.events, digest: run.digest, at, evidence };
+        let delay = run.suite.as_ref().map(|suite| suite.delay);
+        let first =
+            FailingRun { seed: run.seed, delay, branch: None, events: run.events, digest: run.digest, at, evidence };
         Self {
             shape: FailureSignature::of(failure),
             count: 1,
@@ -211,6 +221,7 @@ impl Finding {
 
     /// Adds other runs with the same identity.
     pub fn add(&mut self, other: Self) {
+        let disturbances = other.disturbance().zip(self.disturbance());
         self.count += other.count;
         self.branches += other.branches;
         self.failing_seeds.extend(other.failing_seeds);
@@ -219,8 +230,9 @@ impl Finding {
         if (other.first.branch, other.first.seed) < (self.first.branch, self.first.seed) {
             (self.shape, self.first) = (other.shape, other.first);
         }
-        let key = |run: &FailingRun| (run.events, run.branch, run.seed);
-        if key(&other.cheapest) < key(&self.cheapest) {
+        let key = |run: &FailingRun| (run.delay, run.events, run.branch, run.seed);
+        let by_disturbance = disturbances.map_or(Ordering::Equal, |(others, own)| others.cmp(&own));
+        if by_disturbance.then(key(&other.cheapest).cmp(&key(&self.cheapest))).is_lt() {
             (self.cheapest, self.kept) = (other.cheapest, other.kept);
         }
     }
@@ -264,6 +276,7 @@ mod tests {
         let first = FailingRun {
             seed: Seed(seed),
             branch: None,
+            delay: None,
             events: 1,
             digest: Digest::default(),
             at: Time::ZERO,

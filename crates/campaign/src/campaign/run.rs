@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::pairs;
+use super::suite::SuiteRun;
 use crate::runner::{DrawnRun, RunOptions, Runner, prepare, runner_for};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::intern::intern;
@@ -76,6 +77,8 @@ pub struct SeedResult {
     pub settings: Vec<String>,
     /// The results of the assertions and the tests of programs.
     pub assertions: Assertions,
+    /// The failed tests, if the scenario is a suite.
+    pub suite: Option<SuiteRun>,
 }
 
 /// The verdict on one seed, given what its scenario expects.
@@ -230,8 +233,8 @@ impl<'e> Job<'e> {
             }
             let (scenario, result) = ran?;
             let settings = pairs::settings(&self.runner.params(&scenario)?, &self.document.value()["params"]);
-            Ok((!result.interrupted)
-                .then(|| SeedResult { settings, ..SeedResult::of(seed, &scenario.expect, &result.outcome) }))
+            let run = SeedResult::of(seed, &scenario.expect, &result.outcome).with_tests(&scenario, &result.outcome);
+            Ok((!result.interrupted).then_some(SeedResult { settings, ..run }))
         };
         catch_panic(run).unwrap_or_else(|panic| Ok(Some(SeedResult::panicked_at_start(seed, &panic))))
     }
@@ -276,6 +279,7 @@ impl SeedResult {
             latency: median(&outcome.clients.service_time.ended),
             settings: Vec::new(),
             assertions: outcome.assertions.clone(),
+            suite: None,
         }
     }
 
@@ -309,6 +313,7 @@ impl SeedResult {
             latency: None,
             settings: Vec::new(),
             assertions: Assertions::new(),
+            suite: None,
         }
     }
 

@@ -8,6 +8,7 @@ use super::finding::{self, Finding};
 use super::pairs::{self, Together};
 use super::run::SeedResult;
 use super::seen;
+use super::suite::SuiteTally;
 use super::warnings::{self, RunWarning};
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
@@ -71,6 +72,9 @@ pub struct Tally {
     pub expected: Option<Finding>,
     /// The runs that failed, grouped by identity.
     pub findings: Vec<Finding>,
+    /// More results, if the scenario is a test suite.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub suite: Option<SuiteTally>,
 }
 
 /// The run whose core took longest to converge.
@@ -87,7 +91,9 @@ impl Tally {
     /// Returns the number of failed runs.
     #[must_use]
     pub fn failures(&self) -> u64 {
-        self.findings.iter().map(|finding| finding.count).sum()
+        self.suite
+            .as_ref()
+            .map_or_else(|| self.findings.iter().map(|finding| finding.count).sum(), |suite| suite.failed_runs)
     }
 
     /// Returns the number of branches of the guided search that have failed. They are not among the runs.
@@ -135,7 +141,8 @@ impl Tally {
         warnings::merge(&mut self.warnings, warnings::of_run(run.seed, &run.warnings));
         pairs::add(&mut self.together, run);
         self.merge_expected(Finding::expected(run));
-        finding::merge(&mut self.findings, Finding::of(run).into_iter().collect());
+        finding::merge(&mut self.findings, run.findings());
+        SuiteTally::merge(&mut self.suite, SuiteTally::of(run));
     }
 
     /// Adds the results of other runs.
@@ -160,6 +167,7 @@ impl Tally {
         pairs::merge(&mut self.together, &other.together);
         self.merge_expected(other.expected);
         finding::merge(&mut self.findings, other.findings);
+        SuiteTally::merge(&mut self.suite, other.suite);
     }
 
     fn add_operations(&mut self, operations: &BTreeMap<String, OperationCounts>) {

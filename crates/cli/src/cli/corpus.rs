@@ -19,7 +19,8 @@ use seedstorm_campaign::shipped;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Expect, Scenario};
 use seedstorm_kernel::sim::Failure;
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::failure::FailureCause;
+use seedstorm_model::fault::{Fault, FaultPlan};
 
 /// Runs all cases in a directory, and prints the status of each.
 pub(super) fn run(folder: &Path, runners: &[&dyn Runner], console: &mut Console) -> Result<Vec<CorpusCase>, CliError> {
@@ -68,6 +69,18 @@ struct SavedCase<'a> {
 /// Maximum number of further runs of a case that holds, and of events in them.
 const TRIES: u64 = 200;
 const EVENTS: u64 = 20_000_000;
+/// The same for a test of a suite, because each run has all tests.
+const TRIES_OF_SUITE: u64 = 30;
+
+/// Delays at exact places no longer fit after a change of the code, so this replaces them with random ones of their
+/// kind.
+fn redraw_delays(plan: &mut FaultPlan, seed: Seed) {
+    for entry in &mut plan.timeline {
+        if let Fault::Jitter(jitter) = &mut entry.kind {
+            (jitter.only, plan.seeds.plan) = (None, seed);
+        }
+    }
+}
 
 impl<'a> SavedCase<'a> {
     fn load(file: &Path, runners: &[&'a dyn Runner], console: &Console) -> Result<Self, CliError> {
@@ -102,13 +115,16 @@ impl<'a> SavedCase<'a> {
     fn check(self, file: &Path, console: &Console) -> Result<(Option<String>, Option<CorpusStatus>), CliError> {
         let was = self.was.as_ref().map(|failure| failure.property.clone());
         let (mut tries, mut events) = (0, 0);
-        while tries == 0 || (tries <= TRIES && events < EVENTS) {
+        let cause = self.was.as_ref().map(|failure| failure.identity().cause);
+        let most = if matches!(cause, Some(FailureCause::SuiteTest { .. })) { TRIES_OF_SUITE } else { TRIES };
+        while tries == 0 || (tries <= most && events < EVENTS) {
             let mut plan = self.plan.clone();
             if tries > 0 {
                 (plan.seeds.network, plan.seeds.node) = (Seed(tries), Seed(tries));
                 if tries.is_multiple_of(2) {
                     plan.seeds.workload = Seed(tries);
                 }
+                redraw_delays(&mut plan, Seed(tries));
             }
             let options = RunOptions { stop: Some(interrupt::stop_flag()), ..RunOptions::default() };
             let result = self.runner.run(&self.scenario, plan, options)?;

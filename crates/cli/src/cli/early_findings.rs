@@ -13,6 +13,9 @@ use crate::report::terminal::clipped;
 use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
 use seedstorm_kernel::sim::FailureIdentity;
 
+/// If a suite is broken, hundreds of its tests fail at once. The final report has them all.
+const MOST_OF_ONE_RUN: usize = 10;
+
 /// Listens to a campaign.
 pub(super) struct EarlyFindings<'a> {
     job: &'a Job<'a>,
@@ -33,6 +36,10 @@ impl<'a> EarlyFindings<'a> {
         limit: Option<&'a TimeLimit>,
     ) -> Self {
         Self { job, guided, failures, progress, limit, reported: Mutex::default(), written: Mutex::default() }
+    }
+
+    pub(super) fn has_written(&self, path: &PathBuf) -> bool {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner).contains(path)
     }
 
     /// Removes the reproducers that those of shorter runs have replaced. Which run fails first depends on the speed of
@@ -58,7 +65,7 @@ impl ProgressListener for EarlyFindings<'_> {
     }
 
     fn run_failed(&self, run: &SeedResult) {
-        Finding::of(run).iter().for_each(|finding| self.report(finding));
+        run.findings().iter().take(MOST_OF_ONE_RUN).for_each(|finding| self.report(finding));
     }
 
     fn branch_failed(&self, finding: &Finding) {

@@ -22,6 +22,7 @@ use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::suite::select_test;
 use seedstorm_campaign::campaign::{
     Artifacts, FailingRun, Finding, GuidedSearch, Job, Nondeterminism, ScenarioResults,
 };
@@ -38,10 +39,10 @@ pub(super) struct FailureArgs {
     out: PathBuf,
     /// Do not shrink failures
     #[arg(long)]
-    no_shrink: bool,
+    pub(super) no_shrink: bool,
     /// Do not write an HTML report for each finding, and do not print its story
     #[arg(long)]
-    no_reports: bool,
+    pub(super) no_reports: bool,
     /// Time limit for shrinking all findings of a scenario, such as 30s [default: 2min for unmodified binaries;
     /// otherwise shrinking is limited by a number of events]
     #[arg(long, value_name = "TIME", value_parser = wall_time, conflicts_with = "no_shrink")]
@@ -53,7 +54,7 @@ const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
 
 /// A reproducer in its file.
 pub(super) struct Saved {
-    reproducer: Reproducer,
+    pub(super) reproducer: Reproducer,
     pub(super) path: PathBuf,
     /// Whether the file was not there before.
     pub(super) is_new: bool,
@@ -116,12 +117,13 @@ impl FailureArgs {
 
     /// Writes the reproducer of a finding's cheapest run, without repeating the run.
     pub(super) fn save_reproducer(&self, (job, guided): Runs<'_>, finding: &Finding) -> Result<Saved, CliError> {
-        let FailingRun { seed, branch, events, digest, at, evidence } = finding.cheapest.clone();
-        let (scenario, plan) = match branch.and_then(|branch| guided?.run_of(branch)) {
+        let FailingRun { seed, branch, events, digest, at, evidence, .. } = finding.cheapest.clone();
+        let (mut scenario, plan) = match branch.and_then(|branch| guided?.run_of(branch)) {
             Some(run) => run,
             None => catch_panic(|| job.prepare(seed)).map_err(|panic| panicked_at_start(seed, &panic))??,
         };
         let failure = Failure { property: finding.name().to_owned(), kind: finding.shape.fault, at, evidence };
+        select_test(&mut scenario, &failure)?;
         let reproducer = reproducer_of(job.runner, seed, (&scenario, &plan), (Some(failure), digest, events));
         self.save(job, Reproducer { seed: reproducer.seed.filter(|_| branch.is_none()), ..reproducer })
     }
@@ -223,7 +225,7 @@ impl FailureArgs {
 }
 
 impl Saved {
-    fn artifacts(&self) -> Artifacts {
+    pub(super) fn artifacts(&self) -> Artifacts {
         let reproducer = self.path.display().to_string();
         let replay = command(&format!("replay {}", quote(&reproducer)));
         Artifacts { reproducer, replay, ..Artifacts::default() }

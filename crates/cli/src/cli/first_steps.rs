@@ -10,6 +10,7 @@ use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::shipped;
 
 const STEPS: &[(&str, &str)] = &[
+    ("test -- pytest", "Run your own test command under many schedules, and find its flaky tests"),
     ("init", "Set up a test of the Compose file in this directory"),
     ("run raft", "Run the built-in Raft once, with random faults"),
     ("gate raft --bug no-log-check --seeds 50 --open", "Inject a bug, find it, shrink it, and open the HTML report"),
@@ -22,7 +23,7 @@ const STEPS: &[(&str, &str)] = &[
 /// What other tools call our commands.
 const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("run", &["simulate", "sim", "start", "exec"]),
-    ("gate", &["test", "check", "fuzz", "campaign", "ci", "verify"]),
+    ("gate", &["check", "fuzz", "campaign", "ci", "verify"]),
     ("replay", &["reproduce", "repro", "debug"]),
     ("shrink", &["minimize", "minimise", "reduce"]),
     ("sweep", &["plot", "chart", "bench"]),

@@ -120,13 +120,24 @@ pub(super) fn wall_time(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_nanos(span.0))
 }
 
+/// Checks that there are `count` seeds from this one on, and at least one for each shard.
+pub(super) fn check_seeds(from: u64, count: u64, shard: Option<Shard>) -> Result<(), CliError> {
+    let message = match shard {
+        _ if count == 0 => "--seeds must be at least 1".to_owned(),
+        _ if from.checked_add(count).is_none() => format!("--from: there are not enough seeds after {from}"),
+        Some(Shard { of, .. }) if of > count => format!("--shard: {count} seeds are too few for {of} shards"),
+        _ => return Ok(()),
+    };
+    Err(CliError::input(message))
+}
+
 const DEFAULT_SEEDS: u64 = 1_000;
 
 /// How long a Compose file runs if no option limits it.
-const COMPOSE_TIME: Duration = Duration::from_secs(300);
+pub(super) const COMPOSE_TIME: Duration = Duration::from_secs(300);
 
 /// More seeds than can ever run.
-const UNLIMITED: u64 = u64::MAX / 4;
+pub(super) const UNLIMITED: u64 = u64::MAX / 4;
 
 /// One in this many runs is repeated.
 pub(super) const RECHECK_EVERY: u64 = 100;
@@ -219,9 +230,7 @@ impl Args {
 
     /// Rejects invalid and contradictory options before anything runs.
     fn check(&self, runners: &[&dyn Runner]) -> Result<(), CliError> {
-        if self.seeds == Some(0) {
-            return Err(CliError::input("--seeds must be at least 1"));
-        }
+        check_seeds(self.from, self.count(), self.shard)?;
         if self.save_frequencies && self.count() < DEFAULT_SEEDS {
             return Err(CliError::input("--save-frequencies: reliable frequencies need at least 1,000 seeds"));
         }
@@ -233,16 +242,6 @@ impl Args {
         }
         if self.fail_fast && self.max_failures.is_some() {
             return Err(CliError::input("--fail-fast and --max-failures cannot be combined"));
-        }
-        if self.from.checked_add(self.count()).is_none() {
-            return Err(CliError::input(format!("--from: there are not enough seeds after {}", self.from)));
-        }
-        if let Some(shard) = self.shard.filter(|shard| shard.of > self.count()) {
-            return Err(CliError::input(format!(
-                "--shard: {} seeds are too few for {} shards",
-                self.count(),
-                shard.of
-            )));
         }
         let bugs = || runners.iter().flat_map(|runner| runner.bugs()).map(|bug| bug.name);
         match &self.bug {

@@ -14,7 +14,7 @@ use crate::report::campaign::text;
 use crate::report::terminal::plural;
 use crate::sweep;
 use crate::sweep::journal::Journal;
-use seedstorm_campaign::campaign::{Frequencies, Job, Results};
+use seedstorm_campaign::campaign::{CoverageGap, Finding, Frequencies, Job, Results};
 use seedstorm_campaign::runner::Runner;
 
 /// Combine the results of all shards of a gate or a sweep
@@ -55,6 +55,12 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     let mut results = all.ok_or_else(|| CliError::input("there is nothing to merge"))?;
     for scenario in results.scenarios.iter_mut().filter(|scenario| scenario.explored.is_none()) {
+        if scenario.tally.suite.is_some() {
+            scenario.missing = CoverageGap::of_suite(&scenario.tally);
+            scenario.find_missing_seeds();
+            Finding::sort_by_disturbance(&mut scenario.tally.findings);
+            continue;
+        }
         // The name comes from a file, and may be that of a device without an end.
         if Path::new(&scenario.file).metadata().is_ok_and(|about| !about.is_file()) {
             return Err(CliError::input(format!("{}: this is not a regular file", scenario.file)));

@@ -11,6 +11,7 @@ use super::check;
 use super::digests;
 use super::early_findings::EarlyFindings;
 use super::error::CliError;
+use super::failed_tests::FailedTests;
 use super::failure_files::{FailureArgs, Saved};
 use super::interrupt;
 use super::progress::Progress;
@@ -89,8 +90,9 @@ impl ScenarioCampaign<'_> {
         if !self.is_shard && !interrupted {
             errors.extend(self.compare_with_usual(job, &mut results).err());
         }
-        let saved =
+        let mut saved =
             self.failures.save_reproducers((job, guided.as_ref()), &mut results).map_err(|error| errors.push(error));
+        saved.iter_mut().flatten().for_each(|it| it.is_new |= early.has_written(&it.path));
         early.remove_replaced(&results);
         found(&results);
         if !interrupted {
@@ -125,7 +127,12 @@ impl ScenarioCampaign<'_> {
         }
         let (deadline, control) =
             (limit.and_then(TimeLimit::shrink_deadline), (stop, progress as _, self.options.jobs));
-        errors.extend(self.failures.explain_all(job, results, saved, deadline, control).err());
+        if results.tally.suite.is_some() {
+            let tests = FailedTests { job, files: self.failures, progress, stop };
+            errors.extend(tests.explain_all(results, saved, deadline).err());
+        } else {
+            errors.extend(self.failures.explain_all(job, results, saved, deadline, control).err());
+        }
         if let Some(limit) = limit.filter(|_| !interrupt::stop_flag().load(Ordering::Relaxed)) {
             for note in limit.notes() {
                 progress.print_line(&format!("{}: {note}", results.file));

@@ -2,7 +2,9 @@
 
 mod caveats;
 pub(crate) mod crashes;
+pub(crate) mod disturbance;
 pub mod explored;
+mod findings;
 pub mod github;
 #[cfg(feature = "junit")]
 pub mod junit;
@@ -10,4 +12,5 @@ pub mod kill_matrix;
 mod kill_matrix_chart;
 pub(crate) mod page;
 pub mod shrink;
+mod suite;
 pub mod text;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::text::add_artifacts;
+use super::findings::add_artifacts;
 use crate::report::TextFormat;
 use crate::report::run::verdict::with_names;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural};

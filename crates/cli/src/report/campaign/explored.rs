@@ -1,6 +1,7 @@
 //! The report of a small model whose runs were explored.
 
-use super::text::{add_artifacts, scenario_title};
+use super::findings::add_artifacts;
+use super::text::scenario_title;
 use crate::report::TextFormat;
 use crate::report::run::explanation;
 use crate::report::terminal::{Table, TextReport, TextStyle, bytes, clipped, count, plural};

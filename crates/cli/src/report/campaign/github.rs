@@ -1,6 +1,7 @@
 //! The report of a campaign for GitHub Actions: annotations of the scenario files, and a step summary.
 
 use super::caveats::warning_text;
+use super::suite;
 use super::text::{how_often, proven};
 use seedstorm_campaign::campaign::CorpusCase;
 use seedstorm_campaign::campaign::Finding;
@@ -128,8 +129,8 @@ pub fn summary(results: &Results) -> String {
 /// The section with the warnings of runs; empty if there are none.
 fn warnings(results: &Results) -> String {
     let of = |scenario: &ScenarioResults| -> String {
-        let line = |warning| format!("{}: {}", scenario_name(scenario), warning_text(warning, scenario));
-        scenario.tally.warnings.iter().map(|warning| format!("- {}\n", escape(&line(warning)))).collect()
+        let all = scenario.tally.warnings.iter().map(|it| warning_text(it, scenario)).chain(suite::warnings(scenario));
+        all.map(|text| format!("- {}\n", escape(&format!("{}: {text}", scenario_name(scenario))))).collect()
     };
     let each_skipped =
         results.skipped.iter().map(|it| format!("- {}\n", escape(&format!("skipped: {}: {}", it.file, it.error))));
@@ -149,6 +150,9 @@ fn problems(scenario: &ScenarioResults) -> String {
             finding.first.name()
         );
         if let Some(artifacts) = &finding.kept {
+            text.extend(
+                artifacts.disturbance.and(artifacts.why.as_ref()).map(|why| format!("\n  It {}.\n", escape(why))),
+            );
             text += &code_block(&artifacts.replay);
             text +=
                 &artifacts.report.as_ref().map_or_else(String::new, |page| format!("\n  Report: {}\n", escape(page)));

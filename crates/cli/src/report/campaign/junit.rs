@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::caveats::warning_text;
+use super::suite;
 use super::text::{how_often, proven};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_campaign::campaign::{CoverageGap, Finding};
 use seedstorm_kernel::sim::{ENDLESS, FailureKind, PANIC};
-use seedstorm_model::orchestrator::Assertion;
+use seedstorm_model::orchestrator::{Assertion, AssertionKind};
 
 /// Returns the report of a campaign as XML.
 ///
@@ -88,7 +89,8 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     }
     cases.push(TestCase::new("determinism", determinism_status(scenario)));
     let mut seen = TestCase::new("seen", coverage_status(scenario));
-    let warnings: Vec<String> = scenario.tally.warnings.iter().map(|it| warning_text(it, scenario)).collect();
+    let warnings = scenario.tally.warnings.iter().map(|it| warning_text(it, scenario));
+    let warnings: Vec<String> = warnings.chain(suite::warnings(scenario)).collect();
     if !warnings.is_empty() {
         seen.set_system_out(warnings.join("\n"));
     }
@@ -121,13 +123,16 @@ fn property_case(scenario: &ScenarioResults, name: &str, evaluated: u64) -> Test
 fn assertion_case(scenario: &ScenarioResults, name: &str, assertion: &Assertion) -> TestCase {
     let gap = scenario.missing.iter().find(|gap| matches!(gap, CoverageGap::Assertion { name: it, .. } if it == name));
     let status = property_status(scenario, name).unwrap_or_else(|| match gap {
-        _ if assertion.failed > 0 => {
+        // In a suite, each failure that counts has a finding.
+        _ if assertion.failed > 0 && scenario.tally.suite.is_none() => {
             let message =
                 format!("it failed in runs that have another finding ({})", how_often([assertion.failed, 0], scenario));
             failure_status(NonSuccessKind::Failure, "safety", &message, "")
         }
         Some(gap) => failure_status(NonSuccessKind::Failure, "vacuous", &gap.to_string(), ""),
-        None if assertion.is_missing() => TestCaseStatus::skipped(),
+        None if assertion.is_missing() || assertion.kind == AssertionKind::TestCase && assertion.passed == 0 => {
+            TestCaseStatus::skipped()
+        }
         None => TestCaseStatus::success(),
     });
     let mut case = TestCase::new(name, status);

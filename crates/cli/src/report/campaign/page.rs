@@ -147,6 +147,7 @@ fn section(number: usize, scenario: &ScenarioResults, locate: Locate<'_>) -> Str
         differences
             .chain(gaps)
             .chain(rare)
+            .chain(super::suite::warnings(scenario).into_iter().map(|text| ("warning", text)))
             .map(|(class, text)| format!("<p class=\"{class}\">{}</p>\n", Escaped(text))),
     );
     html.extend(tally.findings.iter().map(|it| finding(it, scenario, locate)));

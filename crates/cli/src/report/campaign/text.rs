@@ -1,16 +1,13 @@
 //! The report of a campaign as text.
 
-use std::collections::BTreeSet;
 use std::slice::from_ref;
 
-use super::{caveats, explored};
-use crate::report::run::explanation;
-use crate::report::run::verdict::with_names;
+use super::findings::add_findings;
+use super::{caveats, explored, suite};
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
-use seedstorm_base::ids::NodeNames;
+use seedstorm_campaign::campaign::CoverageGap;
 use seedstorm_campaign::campaign::stats::interval;
-use seedstorm_campaign::campaign::{Artifacts, CoverageGap, Finding};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_kernel::sim::FailureKind;
@@ -18,6 +15,9 @@ use seedstorm_kernel::sim::FailureKind;
 /// Formats the results of one scenario in full: faults, checks, determinism, coverage gaps and findings.
 #[must_use]
 pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> String {
+    if let Some(tests) = &scenario.tally.suite {
+        return suite::details(scenario, tests, format);
+    }
     if let Some(model) = &scenario.explored {
         return explored::details(scenario, model, format);
     }
@@ -167,7 +167,7 @@ fn scenario_name(scenario: &ScenarioResults) -> String {
     }
 }
 
-fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
+pub(super) fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
     let tally = &scenario.tally;
     let ranges: Vec<String> = scenario.seeds.iter().map(|&[from, to]| seed_range(from, to)).collect();
     let seeds = if ranges.is_empty() { String::new() } else { format!(": {}", ranges.join(", ")) };
@@ -203,7 +203,7 @@ pub(super) fn branch_count(branches: u64) -> String {
 }
 
 /// In how many branches of the guided search something was found, as an addition to the number of seeds.
-fn and_branches(found: u64, scenario: &ScenarioResults) -> String {
+pub(super) fn and_branches(found: u64, scenario: &ScenarioResults) -> String {
     let guided = scenario.guided.as_ref().filter(|_| found > 0);
     guided.map_or_else(String::new, |guided| format!(" and {} of {}", count(found), branch_count(guided.branches)))
 }
@@ -238,7 +238,7 @@ fn add_checks(out: &mut TextReport, scenario: &ScenarioResults) {
     out.row("facts", &facts.join(", "));
 }
 
-fn add_determinism(out: &mut TextReport, scenario: &ScenarioResults) {
+pub(super) fn add_determinism(out: &mut TextReport, scenario: &ScenarioResults) {
     let recheck = &scenario.recheck;
     let repeated = match (recheck.twice, recheck.elsewhere) {
         (0, 0) => None,
@@ -268,89 +268,6 @@ fn add_difference(out: &mut TextReport, difference: &seedstorm_campaign::campaig
     }
 }
 
-fn add_findings(out: &mut TextReport, scenario: &ScenarioResults) {
-    for finding in &scenario.tally.findings {
-        add_finding(out, finding, scenario);
-        finding.kept.iter().for_each(|artifacts| add_artifacts(out, artifacts));
-    }
-}
-
-fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults) {
-    let (runs, names) = (scenario.tally.runs, NodeNames(scenario.node_names.clone()));
-    let what = match finding.shape.fault {
-        FailureKind::Panic => "PANIC".to_owned(),
-        FailureKind::Endless => "UNKNOWN".to_owned(),
-        FailureKind::Safety | FailureKind::Liveness => format!("VIOLATED: {}", finding.shape.property),
-    };
-    let often =
-        format!("{} of {} seeds{}", count(finding.count), count(runs), and_branches(finding.branches, scenario));
-    out.raw("");
-    out.row_in(TextStyle::Bad, "found", &format!("{what}, in {often}"));
-    out.row("", &finding.shape.kind);
-    let (first, cheapest) = (&finding.first, &finding.cheapest);
-    if let Some(explanation) = finding.explanation() {
-        out.row("", &format!("this is what happened with {}:", cheapest.name()));
-        explanation::add_text(out, explanation);
-    }
-    out.row("first", &format!("{}, at {}", first.name(), first.at));
-    for (name, value) in &with_names(&first.evidence, &names).values {
-        out.row("", &format!("{name} {}", clipped(value, 200)));
-    }
-    add_other_seeds(out, finding);
-    if cheapest.name() != first.name() {
-        out.row("shortest", &format!("{}, at {}, {}", cheapest.name(), cheapest.at, plural(cheapest.events, "event")));
-    }
-}
-
-/// Lists the other seeds of a finding. If there are many, only some get their reason: first those that say something
-/// new.
-fn add_other_seeds(out: &mut TextReport, finding: &Finding) {
-    const WITH_REASON: usize = 7;
-    const WITHOUT_REASON: usize = 12;
-    let mut known = BTreeSet::new();
-    let mut is_new =
-        |reason: &str| known.insert(reason.chars().filter(|char| char.is_alphabetic()).collect::<String>());
-    let all = finding.failing_seeds.iter().map(|failing| (!is_new(&failing.reason), failing.seed, &failing.reason));
-    let mut others: Vec<_> = all.filter(|(_, seed, _)| *seed != finding.first.seed).collect();
-    let shown = if others.len() <= WITH_REASON { others.len() } else { WITH_REASON / 2 };
-    others.sort();
-    let (explained, rest) = others.split_at_mut(shown);
-    explained.sort_by_key(|&(_, seed, _)| seed);
-    rest.sort_by_key(|&(_, seed, _)| seed);
-    for (place, (_, seed, reason)) in explained.iter().enumerate() {
-        out.row(if place == 0 { "also" } else { "" }, &format!("seed {seed}: {}", clipped(reason, 200)));
-    }
-    if !rest.is_empty() {
-        let seeds: Vec<String> = rest.iter().take(WITHOUT_REASON).map(|(_, seed, _)| seed.to_string()).collect();
-        let more = match finding.count.saturating_sub((1 + shown + seeds.len()) as u64) {
-            0 => String::new(),
-            more => format!(" and {} more", count(more)),
-        };
-        out.row("", &format!("seeds {}{more}; --json has the reasons of up to 100", seeds.join(", ")));
-    }
-}
-
-pub(super) fn add_artifacts(out: &mut TextReport, artifacts: &Artifacts) {
-    out.row_to_copy("reproducer", &artifacts.reproducer);
-    out.row_to_copy("replay it:", &artifacts.replay);
-    if let Some(report) = &artifacts.report {
-        out.row("report", report);
-    }
-    if let Some(shrunk) = &artifacts.shrunk {
-        out.row("shrunk", shrunk);
-    }
-    if let Some(report) = &artifacts.shrunk_report {
-        out.row("its report", report);
-    }
-    if let Some(why) = &artifacts.why {
-        out.row("why", why);
-    }
-    if let Some(file_systems) = &artifacts.file_systems {
-        out.row("disk", file_systems);
-    }
-    out.raw_lines(&artifacts.story);
-}
-
 fn verdict_word(verdict: CampaignVerdict) -> (TextStyle, &'static str) {
     match verdict {
         CampaignVerdict::Panicked => (TextStyle::Bad, "PANICS"),
@@ -373,6 +290,10 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
         (CampaignVerdict::Holds | CampaignVerdict::Vacuous, _) if tally.runs == 0 => {
             return (TextStyle::Warning, format!("NO RESULT: {}", confidence_text(0, 0)));
         }
+        (CampaignVerdict::Holds, _) if tally.suite.as_ref().is_some_and(|suite| !suite.injected.is_empty()) => {
+            let seeds = plural(tally.runs, "seed");
+            format!("HOLDS: no wrong result in {seeds}, but injected errors have reached the tests")
+        }
         (CampaignVerdict::Holds, Some(expected)) => {
             let often = format!("{} of {} seeds", count(expected.count), count(tally.runs));
             return (
@@ -387,6 +308,7 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
             let gaps: Vec<String> = first.chain(more).collect();
             return (style, format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", ")));
         }
+        (CampaignVerdict::Safety, _) if tally.suite.is_some() => suite::failure_verdict(tally),
         (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
         _ => format!("{word}: {}", proven(scenario)),
     };

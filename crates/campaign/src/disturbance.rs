@@ -1,0 +1,216 @@
+//! Finds the least disturbance under which a test of a suite still fails.
+//!
+//! The random delays of a failing run become a list. Removing a delay can change the order of threads in all that
+//! follows, but nothing before it. So the search first bisects for the last delay that matters. Then it tries that one
+//! alone, removes others by delta debugging, and shortens what is left. Each step keeps a run that fails.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use seedstorm_base::ddmin::ddmin;
+use seedstorm_base::rng::Seed;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::runner::{RunOptions, Runner};
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::{FailureIdentity, Outcome};
+use seedstorm_model::fault::{Fault, FaultPlan};
+use seedstorm_model::process::jitter::FixedDelay;
+
+use crate::campaign::suite::Disturbance;
+
+/// How many runs the search may take until it only shortens the delays that are left.
+const MOST_RUNS: u32 = 120;
+/// Under how many other orders of threads a single delay is tried.
+const RETRIES: u64 = 3;
+/// Up to this many delays are shortened one by one.
+const FEW: usize = 3;
+
+/// A run that fails.
+#[derive(Debug)]
+pub struct FailingPlan {
+    /// Its faults.
+    pub plan: FaultPlan,
+    /// Its result.
+    pub outcome: Outcome,
+}
+
+impl FailingPlan {
+    /// How much its faults disturb the test.
+    #[must_use]
+    pub fn disturbance(&self) -> Disturbance {
+        let mut total = Span(self.outcome.delays.iter().map(|delay| delay.fixed.by.0).sum());
+        for entry in &self.plan.timeline {
+            total += match &entry.kind {
+                Fault::Jitter(_) | Fault::Jump { .. } => Span::ZERO,
+                Fault::Delay { by, .. } => by.upper(),
+                Fault::Pause { .. } => entry.lasts.unwrap_or_default(),
+                _ => return Disturbance::Faults,
+            };
+        }
+        if self.plan.timeline.is_empty() { Disturbance::SeedOnly } else { Disturbance::Delay(total) }
+    }
+}
+
+/// A part of a plan that can be removed: one delay of a `jitter` entry, or another entry.
+#[derive(Clone, Copy, PartialEq)]
+struct Part {
+    at: Time,
+    entry: usize,
+    delay: Option<FixedDelay>,
+}
+
+impl Part {
+    fn length(&self) -> Span {
+        self.delay.map_or(Span::ZERO, |delay| delay.by)
+    }
+
+    fn with_length(self, by: Span) -> Self {
+        Self { delay: self.delay.map(|delay| FixedDelay { by, ..delay }), ..self }
+    }
+}
+
+/// Round durations below `limit`, in ascending order.
+fn lengths_below(limit: Span) -> Vec<Span> {
+    let milliseconds = (1..20).chain((20..100).step_by(5)).chain((100..1_000).step_by(10));
+    let all = [10, 100, 200, 500].into_iter().map(Span::us).chain(milliseconds.map(Span::ms));
+    all.take_while(|&length| length < limit).collect()
+}
+
+struct Search<'a> {
+    runner: &'a dyn Runner,
+    scenario: &'a Scenario,
+    original: FaultPlan,
+    failure: Option<FailureIdentity>,
+    best: FailingPlan,
+    /// The parts of the best run.
+    parts: Vec<Part>,
+    runs_left: u32,
+    deadline: Instant,
+    stop: &'a AtomicBool,
+    is_cut_short: bool,
+}
+
+/// Reduces the faults of a run. Also returns whether the deadline or `stop` has cut the search short.
+pub fn least(
+    (runner, scenario): (&dyn Runner, &Scenario),
+    run: FailingPlan,
+    deadline: Instant,
+    stop: &AtomicBool,
+) -> (FailingPlan, bool) {
+    let others = run.plan.timeline.iter().enumerate().filter(|(_, entry)| !matches!(entry.kind, Fault::Jitter(_)));
+    let mut parts: Vec<Part> =
+        others.map(|(entry, it)| Part { at: it.at.unwrap_or(Time::ZERO), entry, delay: None }).collect();
+    parts.extend(run.outcome.delays.iter().map(|it| Part {
+        at: it.at,
+        entry: it.entry as usize,
+        delay: Some(it.fixed),
+    }));
+    parts.sort_by_key(|part| part.at);
+    let mut search = Search {
+        runner,
+        scenario,
+        original: run.plan.clone(),
+        failure: run.outcome.failure().map(|failure| failure.identity()),
+        best: run,
+        parts,
+        runs_left: MOST_RUNS,
+        deadline: deadline - deadline.saturating_duration_since(Instant::now()) / 3,
+        stop,
+        is_cut_short: false,
+    };
+    if !search.original.timeline.is_empty() && !search.fails_with(&[]) {
+        search.remove_parts();
+        (search.runs_left, search.deadline) = (u32::MAX, deadline);
+        search.shorten_delays();
+    }
+    (search.best, search.is_cut_short)
+}
+
+impl Search<'_> {
+    fn fails_with(&mut self, parts: &[Part]) -> bool {
+        self.fails_under(self.best.plan.seeds.node, parts)
+    }
+
+    /// Makes a run with only these parts, and with this seed for the order of threads. Keeps it if it fails.
+    fn fails_under(&mut self, order: Seed, parts: &[Part]) -> bool {
+        let is_over = Instant::now() >= self.deadline || self.stop.load(Ordering::Relaxed);
+        self.is_cut_short |= is_over;
+        if is_over || self.runs_left == 0 {
+            return false;
+        }
+        self.runs_left -= 1;
+        let mut plan = self.original.clone();
+        plan.seeds.node = order;
+        for (index, mut entry) in std::mem::take(&mut plan.timeline).into_iter().enumerate() {
+            let own = || parts.iter().filter(|part| part.entry == index);
+            if let Fault::Jitter(jitter) = &mut entry.kind {
+                jitter.only = Some(own().filter_map(|part| part.delay).collect());
+            }
+            plan.timeline.extend(own().next().map(|_| entry));
+        }
+        let options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
+        match self.runner.run(self.scenario, plan.clone(), options) {
+            Ok(result) if !result.interrupted && result.outcome.failure().map(|it| it.identity()) == self.failure => {
+                (self.best, self.parts) = (FailingPlan { plan, outcome: result.outcome }, parts.to_vec());
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Bisects for the first of `count` candidates that fails, if the later ones do too.
+    fn bisect(&mut self, count: usize, candidate: &dyn Fn(usize) -> Vec<Part>) {
+        let (mut low, mut high) = (0, count);
+        while low < high {
+            let middle = low.midpoint(high);
+            if self.fails_with(&candidate(middle)) { high = middle } else { low = middle + 1 }
+        }
+    }
+
+    fn remove_parts(&mut self) {
+        let all = self.parts.clone();
+        self.bisect(all.len().saturating_sub(1), &|last| all[..=last].to_vec());
+        if self.parts.len() > 1 && !self.try_single_delays() {
+            ddmin(&mut self.parts.clone(), |rest| !rest.is_empty() && self.fails_with(rest));
+            if self.parts.len() > 1 {
+                self.try_single_delays();
+            }
+        }
+        if self.best.plan == self.original {
+            // This drops the entries that have had no effect.
+            self.fails_with(&all);
+        }
+    }
+
+    /// Tries the last part alone, and then the longest. Short delays may have added up, so it gets their total length.
+    fn try_single_delays(&mut self) -> bool {
+        let longest = self.scenario.faults.jitter.clone().unwrap_or_default().longest;
+        let total = Span(self.parts.iter().map(|part| part.length().0).sum()).min(longest);
+        let candidates = self.parts.last().into_iter().chain(self.parts.iter().max_by_key(|part| part.length()));
+        let mut candidates: Vec<Part> = candidates.map(|part| part.with_length(total)).collect();
+        candidates.dedup();
+        let mut orders = [self.best.plan.seeds.node].into_iter().chain((0..RETRIES).map(Seed));
+        let has_failed = orders.any(|order| candidates.iter().any(|&part| self.fails_under(order, &[part])));
+        if has_failed && self.best.plan.seeds != self.original.seeds {
+            // The other order may be enough by itself.
+            self.fails_with(&[]);
+        }
+        has_failed
+    }
+
+    fn shorten_delays(&mut self) {
+        let count = self.parts.len();
+        let group = if count > FEW { count } else { 1 };
+        for first in (0..count).step_by(group) {
+            let (parts, range) = (self.parts.clone(), first..first + group);
+            let lengths = lengths_below(parts[range.clone()].iter().map(Part::length).max().unwrap_or_default());
+            self.bisect(lengths.len(), &|index| {
+                let mut shorter = parts.clone();
+                for part in &mut shorter[range.clone()] {
+                    *part = part.with_length(part.length().min(lengths[index]));
+                }
+                shorter
+            });
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! Explains the failed tests of a suite: which fail without any fault, and what the others need at least.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
+use std::time::Instant;
+
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::suite::{Disturbance, failures_of, select_test};
+use seedstorm_campaign::campaign::{Artifacts, Finding, Job, Nondeterminism, ScenarioResults, Tally};
+use seedstorm_campaign::disturbance::{self, FailingPlan};
+use seedstorm_kernel::runner::RunOptions;
+use seedstorm_kernel::scenario::{Reproducer, Scenario};
+use seedstorm_kernel::sim::{Failure, FailureIdentity, Outcome};
+use seedstorm_model::fault::FaultPlan;
+
+use super::error::CliError;
+use super::exit::Exit;
+use super::failure_files::{FailureArgs, Saved};
+use super::missing_variables;
+use super::progress::Progress;
+use super::reproducer_file::reproducer_of;
+use super::run_page::{Extras, ReplayCommands};
+use super::run_request::RunRequest;
+use super::saved_report::SavedReport;
+use crate::report::campaign::disturbance::sentence;
+use crate::report::run::setup::RunSetup;
+
+/// A test that has failed with every seed counts as broken if it also fails in this many runs without faults.
+const RUNS_WITHOUT_FAULTS: u64 = 3;
+/// The same for a test that has passed with some seeds.
+const MORE_RUNS_WITHOUT_FAULTS: u64 = 8;
+/// How many tests get an HTML report. Each report takes a run of the whole suite.
+const MOST_REPORTS: usize = 5;
+
+pub(super) struct FailedTests<'a> {
+    pub(super) job: &'a Job<'a>,
+    pub(super) files: &'a FailureArgs,
+    pub(super) progress: &'a Progress,
+    pub(super) stop: &'a AtomicBool,
+}
+
+impl FailedTests<'_> {
+    /// Gives each finding its least disturbance, a reproducer with only that, and a report. `saved` has the reproducer
+    /// of a seed for each finding.
+    pub(super) fn explain_all(
+        &self,
+        results: &mut ScenarioResults,
+        saved: &[Saved],
+        deadline: Option<Instant>,
+    ) -> Result<(), CliError> {
+        missing_variables::add_obstacles(self.job, results);
+        let explained =
+            self.mark_broken(&mut results.tally, saved).and_then(|()| self.reduce_all(results, saved, deadline));
+        Finding::sort_by_disturbance(&mut results.tally.findings);
+        self.progress.show_activity("");
+        explained.or_else(|error| if error.exit == Exit::Interrupted { Ok(()) } else { Err(error) })
+    }
+
+    fn run(&self, scenario: &Scenario, plan: &FaultPlan) -> Result<Outcome, CliError> {
+        let options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
+        let result = self.job.runner.run(scenario, plan.clone(), options)?;
+        if result.interrupted { Err(CliError::new(Exit::Interrupted, "interrupted")) } else { Ok(result.outcome) }
+    }
+
+    /// Marks the tests that fail in every run without faults, and those that fail in some.
+    fn mark_broken(&self, tally: &mut Tally, saved: &[Saved]) -> Result<(), CliError> {
+        self.progress.show_activity("; running the tests without faults");
+        let (runs, has_faults) = (tally.runs, tally.ledger.used().next().is_some());
+        let mut suspects: Vec<(&mut Finding, &Saved)> = tally.findings.iter_mut().zip(saved).collect();
+        if !has_faults {
+            for (finding, _) in suspects {
+                set_cause(
+                    finding,
+                    if finding.count == runs { Disturbance::AlwaysFails } else { Disturbance::SeedOnly },
+                );
+            }
+            return Ok(());
+        }
+        suspects.retain(|(finding, _)| finding.count * 2 > runs);
+        for number in 0.. {
+            let needed = |it: &Finding| if it.count == runs { RUNS_WITHOUT_FAULTS } else { MORE_RUNS_WITHOUT_FAULTS };
+            if suspects.iter().all(|(finding, _)| number >= needed(finding)) {
+                break;
+            }
+            let (scenario, mut plan) = self.job.prepare(Seed(number))?;
+            plan.timeline.clear();
+            let outcome = self.run(&scenario, &plan)?;
+            let mut failures: BTreeMap<FailureIdentity, Failure> =
+                failures_of(&outcome).into_iter().map(|it| (it.identity(), it)).collect();
+            let run = FailingPlan { plan, outcome };
+            for (finding, saved) in std::mem::take(&mut suspects) {
+                match failures.remove(&finding.identity()) {
+                    Some(failure) if number == 0 => {
+                        finding.kept = Some(self.replace(saved, (&scenario, &run), failure)?.artifacts());
+                        set_cause(finding, Disturbance::AlwaysFails);
+                        suspects.push((finding, saved));
+                    }
+                    Some(_) => suspects.push((finding, saved)),
+                    None if number == 0 => {}
+                    None => set_cause(finding, Disturbance::SeedOnly),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Saves the reproducer of a run in place of an earlier one.
+    fn replace(
+        &self,
+        earlier: &Saved,
+        (scenario, run): (&Scenario, &FailingPlan),
+        failure: Failure,
+    ) -> Result<Saved, CliError> {
+        let mut scenario = scenario.clone();
+        select_test(&mut scenario, &failure)?;
+        let result = (Some(failure), run.outcome.digest, run.outcome.events);
+        let reproducer = reproducer_of(self.job.runner, Seed(0), (&scenario, &run.plan), result);
+        let saved = self.files.save(self.job, Reproducer { seed: None, ..reproducer })?;
+        if earlier.is_new {
+            // One that stays does no harm.
+            let _ = std::fs::remove_file(&earlier.path);
+        }
+        Ok(saved)
+    }
+
+    fn reduce_all(
+        &self,
+        results: &mut ScenarioResults,
+        saved: &[Saved],
+        deadline: Option<Instant>,
+    ) -> Result<(), CliError> {
+        let own_deadline = Instant::now() + self.files.shrink_time(self.job).unwrap_or_default();
+        let deadline = deadline.map_or(own_deadline, |deadline| deadline.min(own_deadline));
+        let mut flaky: Vec<(&mut Finding, &Saved)> = results.tally.findings.iter_mut().zip(saved).collect();
+        flaky.retain(|(finding, _)| finding.disturbance().is_none());
+        flaky.sort_by_key(|(finding, _)| std::cmp::Reverse(finding.count));
+        let count = flaky.len();
+        for (place, (finding, saved)) in flaky.into_iter().enumerate() {
+            let began = Instant::now();
+            if place >= MOST_REPORTS && (began >= deadline || self.files.no_shrink) {
+                break;
+            }
+            self.progress.show_activity(&format!("; reducing the delays of test {} of {count}", place + 1));
+            let Reproducer { scenario, plan, digest, .. } = &saved.reproducer;
+            let run = FailingPlan { plan: plan.clone(), outcome: self.run(scenario, plan)? };
+            if *digest != Some(run.outcome.digest) {
+                let what = "it failed, but gave a different result when it was run again".to_owned();
+                let parting = RunRequest { runner: self.job.runner, scenario, plan }.first_difference(self.stop);
+                results.recheck.differed.push(Nondeterminism { seed: finding.cheapest.seed, what, parting });
+                results.recheck.name_sources(self.job.runner);
+                continue;
+            }
+            // Too small a share of the time would be of no use to any test.
+            let share = deadline.saturating_duration_since(began) / (count - place).min(3) as u32;
+            let run = if self.files.no_shrink { run } else { self.reduce(finding, saved, run, began + share)? };
+            if let Some(kept) = finding.kept.as_mut().filter(|_| place < MOST_REPORTS && !self.files.no_reports) {
+                self.add_report(kept, scenario, &run)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn reduce(
+        &self,
+        finding: &mut Finding,
+        saved: &Saved,
+        run: FailingPlan,
+        deadline: Instant,
+    ) -> Result<FailingPlan, CliError> {
+        let scenario = &saved.reproducer.scenario;
+        let (run, is_cut_short) = disturbance::least((self.job.runner, scenario), run, deadline, self.stop);
+        let Some(failure) = run.outcome.failure() else { return Ok(run) };
+        let mut why = sentence(&run, &self.job.runner.node_names(scenario));
+        if is_cut_short {
+            why += "; less may be enough, and --shrink-time gives the search more time";
+        }
+        let artifacts = self.replace(saved, (scenario, &run), failure)?.artifacts();
+        finding.kept = Some(Artifacts { why: Some(why), disturbance: Some(run.disturbance()), ..artifacts });
+        Ok(run)
+    }
+
+    fn add_report(&self, kept: &mut Artifacts, scenario: &Scenario, run: &FailingPlan) -> Result<(), CliError> {
+        if run.outcome.is_endless() {
+            return Ok(());
+        }
+        let (source, open) = (self.job.document.file().unwrap_or_default(), BTreeSet::new());
+        let setup = RunSetup { runner: self.job.runner, scenario, plan: &run.plan, seed: None, source, open: &open };
+        let commands = ReplayCommands { replay: &kept.replay, before: None };
+        let extras = Extras { why: kept.why.as_deref().unwrap_or_default(), ..Extras::default() };
+        let report = SavedReport::of((&setup, &run.outcome), (kept.reproducer.as_ref(), &commands), extras, self.stop)?;
+        (kept.report, kept.story) = (Some(report.path), report.story);
+        Ok(())
+    }
+}
+
+/// Notes that a test needs no fault to fail.
+fn set_cause(finding: &mut Finding, disturbance: Disturbance) {
+    let why = match disturbance {
+        Disturbance::AlwaysFails => "fails in every run without faults",
+        _ => crate::report::campaign::disturbance::SEED_ONLY,
+    };
+    if let Some(kept) = &mut finding.kept {
+        (kept.disturbance, kept.why) = (Some(disturbance), Some(why.to_owned()));
+    }
+}

@@ -1,0 +1,135 @@
+//! The report of `seedstorm test` as text: which tests can fail, how often, and what it takes.
+
+use std::slice::from_ref;
+
+use seedstorm_base::ids::NodeNames;
+use seedstorm_campaign::campaign::suite::{Disturbance, SuiteTally};
+use seedstorm_campaign::campaign::{Finding, ScenarioResults, Tally};
+use seedstorm_model::failure::{FailureCause, REASON};
+use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions};
+
+use super::caveats;
+use super::text::{add_determinism, add_runs, scenario_verdict};
+use crate::report::run::verdict::with_names;
+use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible};
+use crate::report::{TextFormat, assertions, ledger};
+
+/// How many failing seeds of a test are listed.
+const MOST_SEEDS: usize = 8;
+
+fn is_broken(finding: &&Finding) -> bool {
+    finding.disturbance() == Some(Disturbance::AlwaysFails)
+}
+
+fn is_test(finding: &&Finding) -> bool {
+    matches!(finding.identity().cause, FailureCause::SuiteTest { .. })
+}
+
+fn test_cases(tally: &Tally) -> impl Iterator<Item = &Assertion> {
+    tally.assertions.values().filter(|test| test.kind == AssertionKind::TestCase)
+}
+
+/// What may explain the tests that never pass. Many passing tests connect to a closed port on purpose.
+fn obstacles(scenario: &ScenarioResults) -> impl Iterator<Item = &String> {
+    let tally = &scenario.tally;
+    let never_passes = !scenario.missing.is_empty()
+        || test_cases(tally).any(|test| test.passed == 0)
+        || tally.findings.iter().any(|finding| finding.count == tally.runs);
+    tally.suite.iter().filter(move |_| never_passes).flat_map(|suite| &suite.obstacles)
+}
+
+/// The obstacles and the injected errors of a suite, for the reports that have no sections for them.
+pub(super) fn warnings(scenario: &ScenarioResults) -> Vec<String> {
+    let injected = scenario.tally.suite.iter().flat_map(|suite| &suite.injected).map(|finding| {
+        let reason = finding.first.evidence.get(REASON).unwrap_or_default();
+        format!("{} met an injected error in {}: {reason}", finding.name(), plural(finding.count, "seed"))
+    });
+    obstacles(scenario).cloned().chain(injected).collect()
+}
+
+pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: TextFormat) -> String {
+    let (mut out, tally) = (TextReport::new(format), &scenario.tally);
+    let commands = tally.assertions.iter().filter(|(_, it)| it.kind == AssertionKind::Test);
+    out.heading(&commands.map(|(name, _)| name.as_str()).collect::<Vec<_>>().join("; "));
+    add_runs(&mut out, scenario);
+    out.row("tests", &test_counts(tally));
+    ledger::add_faults(&mut out, tally.ledger.used());
+    let mut others: Assertions = tally.assertions.clone();
+    others.retain(|_, it| !matches!(it.kind, AssertionKind::Test | AssertionKind::TestCase));
+    assertions::add_counts(&mut out, &others);
+    add_determinism(&mut out, scenario);
+    scenario.missing.iter().for_each(|gap| out.row_in(TextStyle::Warning, "vacuous", &gap.to_string()));
+    caveats::add_notes(&mut out, from_ref(scenario));
+    let (broken, flaky): (Vec<&Finding>, Vec<&Finding>) = tally.findings.iter().partition(is_broken);
+    let violated = (TextStyle::Bad, "VIOLATED");
+    for (heading, (style, word), findings) in [
+        ("These fail in every run without faults", violated, broken),
+        ("These can fail, and the first need the least disturbance", violated, flaky),
+        (
+            "These met an injected error, which is no wrong result",
+            (TextStyle::Warning, "warning"),
+            suite.injected.iter().collect(),
+        ),
+    ] {
+        if !findings.is_empty() {
+            out.heading(heading);
+        }
+        for finding in findings {
+            let often = format!("{} of {}", count(finding.count), plural(tally.runs, "seed"));
+            out.raw("");
+            out.raw(&format.paint(style, &format!("{word}: {}, in {often}", visible(finding.name()))));
+            add_finding(&mut out, finding, scenario);
+        }
+    }
+    for (place, obstacle) in obstacles(scenario).enumerate() {
+        if place == 0 {
+            out.heading("Likely causes of tests that always fail or are skipped");
+        }
+        out.paragraph(TextStyle::Warning, obstacle);
+    }
+    let (style, line) = scenario_verdict(scenario);
+    out.raw("");
+    out.line(style, &line);
+    out.into_text()
+}
+
+fn test_counts(tally: &Tally) -> String {
+    let all = test_cases(tally).count();
+    if all == 0 {
+        return "the command has reported no single tests, so only its exit code counts".to_owned();
+    }
+    let failed = test_cases(tally).filter(|test| test.failed > 0).count();
+    let skipped = test_cases(tally).filter(|test| test.failed + test.passed == 0).count();
+    let parts = [(all - failed - skipped, "always passed"), (failed, "failed at least once"), (skipped, "skipped")];
+    let parts =
+        parts.iter().filter(|(tests, _)| *tests > 0).map(|(tests, what)| format!("{} {what}", count(*tests as u64)));
+    format!("{}: {}", count(all as u64), parts.collect::<Vec<_>>().join(", "))
+}
+
+fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults) {
+    let evidence = with_names(&finding.cheapest.evidence, &NodeNames(scenario.node_names.clone()));
+    match evidence.get(REASON).filter(|_| is_test(&finding)) {
+        Some(reason) => out.row(REASON, &clipped(reason, 600)),
+        None => out.row(REASON, &clipped(&evidence.to_string(), 600)),
+    }
+    if !is_broken(&finding) {
+        out.row("why", finding.kept.as_ref().and_then(|kept| kept.why.as_deref()).unwrap_or_default());
+        let seeds: Vec<String> = finding.failing_seeds.iter().take(MOST_SEEDS).map(|it| it.seed.to_string()).collect();
+        let more = if finding.count > MOST_SEEDS as u64 { ", …" } else { "" };
+        out.row("seeds", &format!("{}{more}; `--seed {}` repeats the first", seeds.join(", "), finding.first.seed));
+    }
+    if let Some(kept) = &finding.kept {
+        out.row_to_copy("replay it:", &kept.replay);
+        kept.report.iter().for_each(|report| out.row_to_copy("report", report));
+    }
+}
+
+/// The last line of the report of a suite that has findings.
+pub(super) fn failure_verdict(tally: &Tally) -> String {
+    let tests = || tally.findings.iter().filter(is_test);
+    let (all, broken) = (tests().count(), tests().filter(is_broken).count());
+    let parts =
+        [(broken, "always failing test"), (all - broken, "flaky test"), (tally.findings.len() - all, "other finding")];
+    let parts: Vec<String> = parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| plural(*n as u64, what)).collect();
+    format!("FAILS: {}, in {} of {}", parts.join(" and "), count(tally.failures()), plural(tally.runs, "seed"))
+}
