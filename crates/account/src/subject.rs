@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use seedstorm_kernel::sim::{Verbatim, kind_of};
+use seedstorm_model::failure::FAILED_TEST;
 use seedstorm_model::property::{Evidence, Violation};
 
 use crate::entry::{Entry, Kind};
@@ -14,8 +15,8 @@ pub(crate) const MOST_FAULTS: usize = 4;
 const MOST_MENTIONS: usize = 24;
 
 /// The values of the evidence that say nothing about the data.
-const IGNORED: [&str; 9] =
-    ["last fault", "program", "exited", "location", "key", "command", "stack", "hint", "confirmed"];
+const IGNORED: [&str; 10] =
+    ["last fault", "program", "exited", "location", "key", "command", "stack", "hint", "confirmed", FAILED_TEST];
 
 /// The words of a text that could identify something: those with a digit.
 fn identifiers(text: &str) -> impl Iterator<Item = &str> {

@@ -5,6 +5,7 @@ use std::fmt;
 use seedstorm_base::time::Span;
 use seedstorm_model::failure::{Exit, LoopingProgram, TestCase};
 use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_suite::{Reason, Report};
 
 /// Identifies a command that the lifecycle has started.
 pub type CommandId = u32;
@@ -16,6 +17,8 @@ pub enum Task {
     Healthcheck,
     /// The test with this index among those of the service.
     Test(usize),
+    /// The same, with the hooks that report each test of a suite.
+    Suite(usize),
 }
 
 /// An instruction for a machine.
@@ -27,6 +30,8 @@ pub enum Order {
     Run(CommandId, Task),
     /// Kills a command, with all processes that it has started.
     Kill(CommandId),
+    /// Lets a machine go on after [`Event::SuiteReady`].
+    Resume,
 }
 
 /// The program of a service has exited.
@@ -48,7 +53,7 @@ impl fmt::Display for ProgramEnd {
 }
 
 /// A health check or a test has ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommandEnd {
     /// The command.
     pub id: CommandId,
@@ -58,6 +63,10 @@ pub struct CommandEnd {
     pub last_output: String,
     /// The assertion or error that has made a test fail, if its output shows one.
     pub case: Option<TestCase>,
+    /// The results of its single tests.
+    pub tests: Box<Report>,
+    /// The error at the end of its output, unless it has passed.
+    pub error: Reason,
 }
 
 /// One report about an assertion.
@@ -107,4 +116,6 @@ pub enum Event {
     VolumeChanged,
     /// A program is in an endless loop, so its machine has stopped.
     EndlessLoop(LoopingProgram),
+    /// The runner of this command is about to run its first test. Its machine waits for [`Order::Resume`].
+    SuiteReady(CommandId),
 }

@@ -3,6 +3,7 @@
 //! A [`Lifecycle`] is a state machine: it gets [events](Event) and returns [orders](Order). A run has these stages:
 //!
 //! 1. Services start, until all are ready and all jobs have finished. The tests for `first` run.
+//!    The runner of a suite loads its tests.
 //! 2. The shared boot ends. The `first_` command of a test template runs.
 //! 3. Faults begin, and with them the other tests.
 //! 4. The faults stop. The running tests end, and the services must recover.
@@ -11,9 +12,11 @@
 mod agenda;
 mod assertions;
 mod fault_control;
+mod outages;
 mod ports;
 mod selection;
 mod services;
+mod suite;
 mod test_clock;
 mod test_runs;
 #[cfg(test)]
@@ -27,19 +30,20 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::failure::{LoopingProgram, PROGRESS};
-use seedstorm_model::fault::FaultPlan;
+use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::orchestrator::{Action, Conclusion, Transit};
 use seedstorm_model::process::capture::PacketContent;
 use seedstorm_model::process::jitter::PointsByNode;
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
-use crate::event::{Event, Order, ProgramEnd};
+use crate::event::{CommandId, Event, Order, ProgramEnd};
 use crate::spec::{Application, Role, StartUp};
 use agenda::Agenda;
 use assertions::Reports;
 use fault_control::FaultControl;
 pub use ports::Ports;
+pub(crate) use selection::DEFAULT_TIMEOUT;
 pub use services::RECOVERY;
 use services::Services;
 use test_clock::Activity;
@@ -76,6 +80,8 @@ pub struct TrialReport {
     pub ready: Option<Time>,
     /// When faults could begin.
     pub faults_begin: Option<Time>,
+    /// When the command of a suite started, if its runner has waited before the first test. It was ready only then.
+    pub suite_starts_at: Option<Time>,
     /// How long the longest test took that runs once.
     pub test_time: Option<Span>,
     /// Whether a program has reported that the setup is complete.
@@ -177,6 +183,7 @@ impl Lifecycle {
             Event::SetupComplete if self.is_orchestrated() && !self.tests.runs_on(node) => {
                 self.agenda.report.is_set_up = true;
             }
+            Event::SuiteReady(id) => self.on_suite_ready(*id),
             Event::StopFaults(span) => self.faults.stop_for(*span, &mut self.agenda),
             Event::PauseFaults(true) => self.faults.pause(node, &mut self.agenda),
             Event::PauseFaults(false) => self.faults.unpause(node),
@@ -186,6 +193,15 @@ impl Lifecycle {
             event => return self.reports.add(now, node, event),
         }
         self.agenda.wake(now);
+    }
+
+    /// A trial run learns here that all that has happened so far can be a part of the boot.
+    fn on_suite_ready(&mut self, id: CommandId) {
+        if let Some(started) = self.tests.on_suite_ready(id).filter(|_| self.agenda.is_trial()) {
+            let (now, report) = (self.agenda.now, &mut self.agenda.report);
+            (report.suite_starts_at, report.ready, report.faults_begin) = (Some(started), Some(now), Some(now));
+            self.traffic.restart(now);
+        }
     }
 
     /// A packet between two machines has been sent, or has arrived.
@@ -223,7 +239,8 @@ impl Lifecycle {
         if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() {
             self.begin_activity(None);
             let ends_with_tests = self.application.shared_settings().quiet_after.is_some_and(|it| it.at_end_of_tests);
-            if ends_with_tests && !self.is_testing() && self.agenda.healed.is_none() {
+            let has_suite_ended = self.application.shared_settings().suite && self.tests.have_ended();
+            if (has_suite_ended || ends_with_tests && !self.is_testing()) && self.agenda.healed.is_none() {
                 self.agenda.actions.push(Action::Heal);
             }
         }
@@ -284,7 +301,9 @@ impl Lifecycle {
             }
             WorldEvent::Phase(Phase::Liveness) if self.stage != Stage::Done => {
                 self.agenda.healed = Some(now);
-                self.services.on_heal(now);
+                if self.checks_recovery() {
+                    self.services.on_heal(now);
+                }
             }
             _ => return,
         }
@@ -292,8 +311,18 @@ impl Lifecycle {
     }
 
     /// A fault has taken effect.
-    pub fn on_fault(&mut self) {
+    pub fn on_fault(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>) {
         self.has_had_faults = true;
+        self.tests.suite.outages.add(now, kind, lasts);
+    }
+
+    /// The run of a suite ends with its tests, unless a fault has done more than to delay something.
+    fn checks_recovery(&self) -> bool {
+        !self.application.shared_settings().suite || self.tests.suite.outages.need_recovery
+    }
+
+    fn has_recovered(&mut self) -> bool {
+        !self.checks_recovery() || self.services.have_recovered(&mut self.agenda)
     }
 
     /// When [`act`](Self::act) has to be called next, if ever.
@@ -327,6 +356,9 @@ impl Lifecycle {
             }
             self.stage = next;
         }
+        if let Some(faults_begin) = self.agenda.report.faults_begin {
+            self.tests.resume_suites(faults_begin, &mut self.agenda);
+        }
         self.faults.work(&mut self.agenda);
         match self.agenda.mistake.take() {
             Some(mistake) => Err(mistake),
@@ -349,7 +381,10 @@ impl Lifecycle {
             }
             Stage::Booted => {
                 self.agenda.report.ready.get_or_insert(now);
-                self.agenda.has_come(self.agenda.boot_ends + Span(1)).then_some(Stage::FirstOfTemplate)
+                let starts_at = self.application.shared_settings().suite_starts_at;
+                let is_loaded =
+                    starts_at.is_none_or(|at| self.tests.load_suite(Time::ZERO + at, &self.services, &mut self.agenda));
+                (is_loaded && self.agenda.has_come(self.agenda.boot_ends + Span(1))).then_some(Stage::FirstOfTemplate)
             }
             Stage::FirstOfTemplate => {
                 self.tests.run_first(true, &self.services, &mut self.agenda).then_some(Stage::Faults)
@@ -358,11 +393,11 @@ impl Lifecycle {
                 let since = *self.agenda.report.faults_begin.get_or_insert(now);
                 let are_done = self.tests.drive(&self.services, &mut self.agenda);
                 let may_end = are_done && (!self.agenda.is_trial() || self.has_watched_since(since));
-                (may_end && self.services.have_recovered(&mut self.agenda)).then_some(Stage::Final)
+                (may_end && self.has_recovered()).then_some(Stage::Final)
             }
             Stage::Final => {
                 let are_done = self.tests.run_final(&self.services, &mut self.agenda);
-                (are_done && self.services.have_recovered(&mut self.agenda)).then_some(Stage::Done)
+                (are_done && self.has_recovered()).then_some(Stage::Done)
             }
             Stage::Done => None,
         }
@@ -379,6 +414,13 @@ impl Lifecycle {
 
     /// Whether a trial run has waited long enough for services that exit by themselves.
     fn has_watched_since(&mut self, since: Time) -> bool {
+        if self.application.shared_settings().suite && self.tests.have_ended() {
+            let listeners = self.services.ports.listeners();
+            let mut servers = self.application.services.iter().filter(|service| service.role == Role::Server);
+            if servers.all(|server| server.healthcheck.is_some() || listeners.contains(&server.node)) {
+                return true;
+            }
+        }
         let has_clients = self.application.services.iter().any(|service| service.role == Role::Clients);
         let is_checked = self.application.has_tests() || has_clients || self.reports.has_assertions();
         let mut drivers = self.application.services.iter().filter(|it| it.settings.driver.is_some());
@@ -447,11 +489,12 @@ impl Lifecycle {
     #[must_use]
     pub fn conclusion(&self) -> Conclusion {
         let mut conclusion = self.reports.conclusion();
+        self.tests.suite.conclude(self.application.shared_settings(), &mut conclusion);
         if self.agenda.is_trial() {
             // A failed assertion would hide how the run has ended.
             conclusion.violation = None;
         }
-        if self.application.has_healthchecks() && self.stage == Stage::Done {
+        if self.application.has_healthchecks() && self.stage == Stage::Done && self.checks_recovery() {
             conclusion.recovery = self.services.recovery();
         }
         conclusion.notes.extend(self.tests.notes());

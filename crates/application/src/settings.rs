@@ -210,6 +210,10 @@ pub struct Settings {
     /// The one test of such a suite whose failure makes the run fail. The other tests still run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_test: Option<String>,
+    /// When the command of such a suite starts, if that is during the boot. It then waits before its first test until
+    /// the faults begin. seedstorm sets this automatically if the runner allows it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub suite_starts_at: Option<Span>,
     /// Whether faults wait until a program reports that its setup is complete, by printing
     /// `{"seedstorm": {"ready": true}}` or through an Antithesis SDK. seedstorm sets this automatically if a program
     /// reports that in the trial run.
@@ -425,6 +429,7 @@ impl Default for Settings {
             test_timeout: None,
             suite: false,
             only_test: None,
+            suite_starts_at: None,
             wait_for_setup: false,
             fault_level: None,
             quiet_after: None,

@@ -22,6 +22,7 @@ use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError, parse_settings};
 use seedstorm_kernel::sim::config::NetworkConfig;
 use serde_json::Value;
 
+use crate::lifecycle::DEFAULT_TIMEOUT;
 use crate::presets::Scale;
 use crate::settings::{FaultLevel, When};
 use crate::spec::{Application, Role, StartUp};
@@ -166,11 +167,17 @@ fn add_boot(
     mut period: FaultPeriod,
 ) -> Result<(), ScenarioError> {
     const MILLISECOND: u64 = Span::ms(1).0;
-    let lasts = rounded_up(discovery.ready.since(Time::ZERO));
+    // Under another seed, the runner of a suite may take a little longer to load its tests.
+    let margin = discovery.suite_starts_at.map_or(Span::ZERO, |at| Span(discovery.ready.since(at).0 / 8) + Span::ms(2));
+    let lasts = rounded_up(discovery.ready.since(Time::ZERO) + margin);
     let start = lasts + Span(discovery.faults_begin.since(discovery.ready).0 / MILLISECOND * MILLISECOND);
     period.postpone(start - lasts);
     scenario.run_for = lasts + period.longest;
     stored::edit(&mut scenario.params, |settings| {
+        settings.suite_starts_at = discovery.suite_starts_at.map(|at| at.since(Time::ZERO));
+        if let Some(time) = discovery.test_time.filter(|_| settings.suite) {
+            settings.test_timeout.get_or_insert(DEFAULT_TIMEOUT + Span::secs(time.0 / Span::secs(1).0).times(2));
+        }
         settings.quiet_after = settings.quiet_after.or(period.quiet_after);
         settings.traffic = settings.traffic.take().or(period.traffic);
         let length = settings.quiet_after.map_or(period.longest, |quiet| quiet.time);

@@ -4,16 +4,19 @@ use seedstorm_application::event::{CommandEnd, Event, Task};
 use seedstorm_application::secrets::replace_placeholders;
 use seedstorm_base::time::Time;
 use seedstorm_model::failure::TestCase;
-use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError};
+use seedstorm_suite::{Reader, Reason, Report, hooks};
+use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError, World};
 
 use crate::log::{Source, last_words};
 use crate::reports::in_output;
-use crate::world::NodeWorld;
+use crate::world::{NodeWorld, RunnerState};
 
 /// How many bytes at the end of a command's output are searched for the assertion or error that has failed.
 const KEPT: usize = 64 << 10;
 /// How many of these are searched for the lines that reports quote.
 const QUOTED: usize = 8 << 10;
+/// A larger XML file is not read.
+const LARGEST_REPORT: u64 = 256 << 20;
 
 #[derive(Clone)]
 struct Running {
@@ -21,6 +24,10 @@ struct Running {
     task: Task,
     helper: Helper,
     output: Vec<u8>,
+    reader: Box<Reader>,
+    /// When it has started, and what the wall clock showed then.
+    since: u64,
+    since_on_wall: u64,
 }
 
 /// The commands that have not ended.
@@ -50,23 +57,55 @@ impl Running {
         let world = &mut machine.world;
         if self.task != Task::Healthcheck && !printed.is_empty() {
             world.log.add(Source::Command(self.id), &printed, (Time(world.sockets.now), world.sockets.me()));
+            self.reader.read_output(&printed, world.sockets.now);
+        }
+        for report in world.runners.reports.extract_if(.., |report| report.command == self.id) {
+            self.reader.read_hook(report, world.sockets.now);
+        }
+        if world.runners.state == RunnerState::Ready(self.id) {
+            // A script may have run the tests of another runner first.
+            if self.reader.has_begun() {
+                world.runners.state = RunnerState::Running;
+            } else {
+                world.runners.state = RunnerState::Suspended;
+                world.log.facts.push(Event::SuiteReady(self.id).into());
+            }
         }
         self.output.extend(printed);
         self.output.drain(..self.output.len().saturating_sub(KEPT));
         exit
     }
 
-    fn report_end(&self, exit: Option<Exit>, world: &mut NodeWorld) {
+    /// The results of its tests, with those in the XML files that have been written since it started.
+    fn take_results(&mut self, world: &NodeWorld) -> Report {
+        let (files, now) = (world.files(), world.sockets.now);
+        for (path, file) in files.names().filter(|(path, _)| Reader::may_be_report(path)) {
+            if let Some((_, times)) = files.mode_and_times(file)
+                && let Ok(after) = u64::try_from(times.modified.saturating_sub_unsigned(self.since_on_wall))
+                && let Some(data) = files.data.get(&file).filter(|data| data.len() <= LARGEST_REPORT)
+            {
+                self.reader.read_file(path, &data.written(), now.min(self.since.saturating_add(after)));
+            }
+        }
+        std::mem::take(&mut *self.reader).finish(now, &|text| world.log.secrets.mask(text))
+    }
+
+    fn report_end(&mut self, exit: Option<Exit>, world: &mut NodeWorld) {
+        if self.task == Task::Suite(0) {
+            world.runners.state = RunnerState::Running;
+        }
+        let tests = Box::new(if self.task == Task::Healthcheck { Report::default() } else { self.take_results(world) });
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
         let end = &self.output[self.output.len().saturating_sub(QUOTED)..];
         // The output of a health check is not in the log.
         let lines = end.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
-        let mut report = CommandEnd { id: self.id, exit, last_output: String::new(), case: None };
+        let mut report = CommandEnd { id: self.id, exit, tests, ..CommandEnd::default() };
         if exit != Some(Exit::Code(0)) {
             report.last_output = why_failed(&world.log.secrets.mask(&String::from_utf8_lossy(end)));
-            if exit.is_some() && self.task != Task::Healthcheck {
-                let masked = world.log.secrets.mask(&String::from_utf8_lossy(&self.output));
+            let masked = world.log.secrets.mask(&String::from_utf8_lossy(&self.output));
+            report.error = Reason::of_output(&masked);
+            if exit.is_some() && matches!(self.task, Task::Test(_)) {
                 // A test's name cannot have brackets. In a message, a word with a digit counts as a value.
                 report.case = TestCase::in_output(&replace_placeholders(&masked, &mut |_| Some("secret0".to_owned())));
             }
@@ -80,13 +119,20 @@ impl Commands {
         &mut self,
         (id, task): (u32, Task),
         command: &Command,
+        since_on_wall: u64,
         machine: &mut Machine<NodeWorld>,
     ) -> Result<(), StartError> {
-        let helper = machine.start_command(command)?;
+        let mut command = command.clone();
+        if let Task::Suite(_) = task {
+            machine.world.provide_hooks();
+            hooks::add_variables(&mut command.env, id);
+        }
+        let helper = machine.start_command(&command)?;
         if task == Task::Healthcheck {
             machine.mark_as_probe(helper);
         }
-        self.0.push(Running { id, task, helper, output: Vec::new() });
+        let since = machine.world.sockets.now;
+        self.0.push(Running { id, task, helper, output: Vec::new(), reader: Box::default(), since, since_on_wall });
         Ok(())
     }
 
@@ -94,11 +140,13 @@ impl Commands {
     pub(crate) fn poll(&mut self, machine: &mut Machine<NodeWorld>) {
         self.0
             .retain_mut(|it| it.poll(machine).inspect(|&exit| it.report_end(Some(exit), &mut machine.world)).is_none());
+        // Processes may outlive their command.
+        machine.world.runners.reports.clear();
     }
 
     /// Kills the one with this number, or all, and reports that.
     pub(crate) fn kill(&mut self, id: Option<u32>, machine: &mut Machine<NodeWorld>) {
-        for it in self.0.extract_if(.., |it| id.is_none_or(|id| id == it.id)) {
+        for mut it in self.0.extract_if(.., |it| id.is_none_or(|id| id == it.id)) {
             machine.stop_helper(it.helper);
             it.report_end(None, &mut machine.world);
         }

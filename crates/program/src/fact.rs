@@ -82,6 +82,7 @@ impl NodeFact {
                 let condition = condition.map_or("declared".to_owned(), |holds| holds.to_string());
                 ("Assertion", vec![message, kind.name().replace(' ', "_"), condition, location, details])
             }
+            Event::SuiteReady(id) => ("SuiteReady", vec![id.to_string()]),
             Event::UsesSdk => ("UsesSdk", Vec::new()),
             Event::SetupComplete => ("SetupComplete", Vec::new()),
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),

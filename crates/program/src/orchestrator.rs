@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use seedstorm_application::event::Event;
 use seedstorm_application::lifecycle::{Lifecycle, Purpose, RECOVERY};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -79,6 +80,12 @@ impl Orchestrator<Node> for ProgramOrchestrator {
     fn on_fact(&mut self, at: EventContext, fact: &NodeFact) -> bool {
         let NodeFact::Event(event) = fact else { return false };
         self.lifecycle.on_event(at.now, at.node, event);
+        if matches!(event, Event::SuiteReady(_)) && self.lifecycle.trial_report().suite_starts_at.is_some() {
+            RunContext::with(|context| {
+                context.delays.points.clear();
+                context.loopback.times.clear();
+            });
+        }
         true
     }
 
@@ -110,8 +117,8 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.on_cut_short(id, lasted, planned);
     }
 
-    fn on_fault(&mut self, _: Time, _: FaultKind, _: Option<Span>) {
-        self.lifecycle.on_fault();
+    fn on_fault(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>) {
+        self.lifecycle.on_fault(now, kind, lasts);
     }
 
     fn due(&self) -> Option<Time> {

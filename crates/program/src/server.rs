@@ -24,7 +24,7 @@ use seedstorm_model::process::{DiskError, Durable, FaultPoints, Io, Process, Wri
 use seedstorm_model::property::Evidence;
 use seedstorm_operations::excerpt;
 use seedstorm_search::route::Passage;
-use seedstorm_supervisor::{Clocks, Exit, Machine, Session, Snapshot, UserCommand};
+use seedstorm_supervisor::{Clocks, Exit, JitterReport, Machine, Session, Snapshot, UserCommand};
 
 pub(crate) use self::boot::BootParams;
 pub(crate) use self::turn::{TurnContext, TurnEffects};
@@ -38,7 +38,7 @@ use crate::program::{JudgedExits, Program};
 use crate::restarts::{Schedule, Start};
 use crate::start::start;
 use crate::status::Inquiry;
-use crate::world::{NodeWorld, UPTIME};
+use crate::world::{NodeWorld, RunnerState, UPTIME};
 
 /// Ends the run, which says nothing about the program.
 fn end_run(why: impl Into<String>) -> ! {
@@ -176,12 +176,12 @@ impl Server {
         if self.state.restarts_at.is_some_and(|at| at <= now) {
             self.restart(now, restarts);
         }
-        self.follow_orders(now, restarts);
+        self.follow_orders((now, wall + self.state.program.date_offset), restarts);
         self.machine.set_short_turns(is_short);
         self.machine.set_preemptions(&conditions.preemptions);
         self.machine.set_jitter(&conditions.jitter);
         let mut wakes_at = self.state.restarts_at;
-        if self.state.restarts_at.is_none() && !self.state.is_stopped {
+        if self.can_run() {
             std::mem::swap(points, &mut self.machine.world.points);
             wakes_at = self.run(now, wall + self.state.program.date_offset);
             std::mem::swap(points, &mut self.machine.world.points);
@@ -218,11 +218,24 @@ impl Server {
         });
         let used_files = self.machine.take_used_files();
         let (may_loop, too_long) = (self.may_loop(), self.too_long_computation());
-        let jitter = self.machine.take_jitter_report();
+        let jitter = self.take_jitter_report();
         let NodeWorld { changes, unsupported, full_disk, .. } = &mut self.machine.world;
         let (changes, unsupported, full_disk) =
             (std::mem::take(changes), std::mem::take(unsupported), full_disk.take());
         (TurnEffects { noticed, changes, unsupported, used_files, full_disk, may_loop, too_long, jitter }, wakes_at)
+    }
+
+    fn can_run(&self) -> bool {
+        self.state.restarts_at.is_none()
+            && !self.state.is_stopped
+            && self.machine.world.runners.state != RunnerState::Suspended
+    }
+
+    /// The delays of this turn, with the times of the run.
+    fn take_jitter_report(&mut self) -> JitterReport {
+        let mut report = self.machine.take_jitter_report();
+        report.delays.iter_mut().for_each(|delay| delay.at.0 += self.machine.world.lag);
+        report
     }
 
     fn check_facts(&self) {

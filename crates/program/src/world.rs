@@ -4,6 +4,7 @@ mod observer;
 mod provided_files;
 mod recording;
 mod resources;
+mod runners;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,6 +31,8 @@ pub(crate) use observer::excerpt;
 pub use observer::{POINT_PREFIX, REPORT_PREFIX};
 use recording::Recording;
 pub(crate) use recording::USES_DATA;
+pub(crate) use runners::RunnerState;
+use runners::Runners;
 
 /// What clocks that count from boot show at the start, since programs subtract from it.
 pub(crate) const UPTIME: u64 = 3_600_000_000_000;
@@ -76,6 +79,7 @@ pub(crate) struct NodeWorld {
     /// How many processors programs see.
     pub(crate) processors: u32,
     pub(crate) log: Log,
+    pub(crate) runners: Runners,
     /// What was printed for the simulation.
     pub(crate) reports: Vec<Vec<u8>>,
     /// The fault points of the run, while programs run.
@@ -97,7 +101,7 @@ pub(crate) struct NodeWorld {
     pub(crate) has_loopback_data: bool,
     /// What a program has done, if this is the world in which it starts in advance.
     recording: Option<Recording>,
-    /// How far the machine's own time is behind, because its program has started in advance.
+    /// How far the machine's own time is behind, because its program has started in advance or was suspended.
     pub(crate) lag: u64,
 }
 
@@ -120,6 +124,7 @@ impl NodeWorld {
             hosts: String::new(),
             processors: 1,
             log: Log::default(),
+            runners: Runners::default(),
             reports: Vec::new(),
             points: FaultPoints::default(),
             has_reached_point: false,

@@ -13,7 +13,9 @@ use crate::spec::{Application, Role, Service};
 /// How many characters of its command the name of a test has.
 const LONGEST_NAME: usize = 60;
 /// How long a test may take unless the scenario says otherwise.
-const DEFAULT_TIMEOUT: Span = Span::secs(300);
+pub(crate) const DEFAULT_TIMEOUT: Span = Span::secs(300);
+/// The same for a suite, until the trial run has shown how long it takes.
+const SUITE_TIMEOUT: Span = Span::secs(1_800);
 /// What sh, bash, Perl, Ruby, Python and pytest print if their script `{}` does not exist.
 const MISSING_SCRIPT: [&str; 6] =
     ["cannot open {}:", "sh: {}: No such file", "script \"{}\"", "directory -- {}", "{}': [Errno 2]", "not found: {}"];
@@ -30,6 +32,8 @@ pub(super) struct PlannedTest {
     pub(super) timeout: Span,
     /// Whether it is the command of its service.
     pub(super) is_main: bool,
+    /// Whether each test that it reports is a property of its own.
+    pub(super) is_suite: bool,
     /// Whether it prepares a suite, which cannot run if it fails.
     pub(super) is_setup: bool,
     /// The path of its setting.
@@ -84,13 +88,19 @@ pub(super) fn all_tests(application: &Application) -> Vec<PlannedTest> {
             if all.iter().any(|other| other.node == service.node && other.name == name) {
                 name += &format!(" ({})", index + 1);
             }
+            let is_suite = application.shared_settings().suite && test.when != When::First;
             all.push(PlannedTest {
                 node: service.node,
                 index,
                 name,
                 when: test.when,
                 template: test.template.clone(),
-                timeout: service.settings.test_timeout.unwrap_or(DEFAULT_TIMEOUT),
+                timeout: service.settings.test_timeout.unwrap_or(if is_suite {
+                    SUITE_TIMEOUT
+                } else {
+                    DEFAULT_TIMEOUT
+                }),
+                is_suite,
                 is_main: index_in_list.is_none(),
                 is_setup: service.settings.suite && test.when == When::First,
                 path: service.path(&index_in_list.map_or_else(|| "command".to_owned(), |n| format!("tests[{n}]"))),

@@ -11,6 +11,7 @@ use super::agenda::Agenda;
 use super::assertions::Reports;
 use super::selection::{PlannedTest, select};
 use super::services::Services;
+use super::suite::{Suite, stuck_since};
 use crate::event::{CommandEnd, CommandId, Order, Task};
 use crate::settings::When;
 use crate::spec::Application;
@@ -26,6 +27,9 @@ const TRIED_FOR: Span = Span::secs(5);
 /// How long a test waits for its service to start, once no other test runs.
 const STARTS_WITHIN: Span = Span::secs(900);
 
+/// How long after the faults have begun a suspended suite goes on, so that those of the first instant are active.
+const RESUMES_AFTER: Span = Span::us(1);
+
 /// Runs one command after another.
 struct Lane {
     choices: Vec<usize>,
@@ -40,6 +44,17 @@ struct Running {
     lane: Option<usize>,
     /// Why the lifecycle has killed it, if it has.
     killed: Option<Killed>,
+    progress: Progress,
+}
+
+/// How far a command has got.
+#[derive(Clone, Copy, PartialEq)]
+enum Progress {
+    /// It has been started during the boot, and its runner is loading the tests.
+    Loading,
+    /// Its machine waits before the first test.
+    Suspended,
+    Testing,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -61,6 +76,7 @@ pub(super) struct TestRuns {
     /// Whether a fault has ever killed a command.
     was_interrupted: bool,
     skipped: Vec<String>,
+    pub(super) suite: Suite,
 }
 
 impl TestRuns {
@@ -86,6 +102,7 @@ impl TestRuns {
             last_end: Time::ZERO,
             was_interrupted: false,
             skipped: Vec::new(),
+            suite: Suite::default(),
         }
     }
 
@@ -95,7 +112,8 @@ impl TestRuns {
 
     /// The nodes on which an ordinary test runs, which is one that runs once and belongs to no template.
     pub(super) fn ordinary_nodes(&self) -> impl Iterator<Item = NodeId> {
-        let running = self.running.values().map(|it| &self.tests[it.test]);
+        let running =
+            self.running.values().filter(|it| it.progress == Progress::Testing).map(|it| &self.tests[it.test]);
         running.filter(|test| test.when == When::Once && test.template.is_none()).map(|test| test.node)
     }
 
@@ -105,10 +123,11 @@ impl TestRuns {
 
     /// Starts a test if its service is up. Returns whether it need not be tried again.
     fn start(&mut self, test: usize, lane: Option<usize>, services: &Services, agenda: &mut Agenda) -> bool {
-        let PlannedTest { node, index, ref name, .. } = self.tests[test];
+        let PlannedTest { node, index, ref name, is_suite, .. } = self.tests[test];
         if services.is_running(node) {
-            let id = agenda.run(node, Task::Test(index));
-            self.running.insert(id, Running { test, since: agenda.now, lane, killed: None });
+            let id = agenda.run(node, if is_suite { Task::Suite(index) } else { Task::Test(index) });
+            self.running
+                .insert(id, Running { test, since: agenda.now, lane, killed: None, progress: Progress::Testing });
             // Its deadline is computed then.
             agenda.wake(agenda.now);
             return true;
@@ -119,6 +138,54 @@ impl TestRuns {
             self.skipped.push(name.clone());
         }
         is_hopeless
+    }
+
+    /// The suite whose runner may start during the boot. Nothing else may need its machine or start with it.
+    fn only_suite(&self) -> Option<usize> {
+        let mut once = (0..self.tests.len()).filter(|&test| self.tests[test].when == When::Once);
+        let is_alone = self.lanes.is_empty() && self.tests.iter().all(|test| test.template.is_none());
+        once.next()
+            .filter(|&test| is_alone && once.next().is_none() && self.tests[test].is_suite && self.tests[test].is_main)
+    }
+
+    /// Starts the suite at this time of the boot. Returns whether its runner has got as far as it may before the faults.
+    pub(super) fn load_suite(&mut self, at: Time, services: &Services, agenda: &mut Agenda) -> bool {
+        if let Some(test) = self.only_suite().filter(|test| self.pending.contains(test))
+            && agenda.has_come(at)
+            && self.start(test, None, services, agenda)
+        {
+            self.pending.retain(|&other| other != test);
+            self.running.values_mut().for_each(|it| it.progress = Progress::Loading);
+        }
+        self.running.values().all(|it| it.progress != Progress::Loading)
+    }
+
+    /// A runner waits before its first test. Returns when it has started, if it could have done so during the boot.
+    pub(super) fn on_suite_ready(&mut self, id: CommandId) -> Option<Time> {
+        let only = self.only_suite();
+        let it = self.running.get_mut(&id)?;
+        it.progress = Progress::Suspended;
+        (only == Some(it.test)).then_some(it.since)
+    }
+
+    pub(super) fn resume_suites(&mut self, faults_begin: Time, agenda: &mut Agenda) {
+        let only = self.only_suite();
+        for it in self.running.values_mut() {
+            if it.progress == Progress::Suspended && agenda.has_come(faults_begin + RESUMES_AFTER) {
+                agenda.order(self.tests[it.test].node, Order::Resume);
+                it.progress = Progress::Testing;
+                if only.is_some() {
+                    it.since = agenda.now;
+                }
+            }
+        }
+    }
+
+    /// Whether there were tests that run once, and no test is left for the time with faults.
+    pub(super) fn have_ended(&self) -> bool {
+        let is_once = |test: &PlannedTest| test.when == When::Once;
+        let is_pending = self.pending.iter().any(|&test| is_once(&self.tests[test]));
+        self.running.is_empty() && self.lanes.is_empty() && !is_pending && self.tests.iter().any(is_once)
     }
 
     /// Runs these pending tests one after another. Returns whether all have ended.
@@ -143,7 +210,13 @@ impl TestRuns {
     }
 
     pub(super) fn run_first(&mut self, of_template: bool, services: &Services, agenda: &mut Agenda) -> bool {
-        self.run_in_order(&|test| test.when == When::First && test.template.is_some() == of_template, services, agenda)
+        // A suite that has started during the boot belongs to no template.
+        self.running.values().any(|it| it.progress == Progress::Suspended)
+            || self.run_in_order(
+                &|test| test.when == When::First && test.template.is_some() == of_template,
+                services,
+                agenda,
+            )
     }
 
     pub(super) fn run_final(&mut self, services: &Services, agenda: &mut Agenda) -> bool {
@@ -242,7 +315,9 @@ impl TestRuns {
         let test = &self.tests[test];
         self.last_end = agenda.now;
         if test.when == When::Once {
-            agenda.report.test_time = agenda.report.test_time.max(Some(agenda.now.since(since)));
+            // Other runs need not wait for as long as a trial run has waited for a test that hangs.
+            let until = stuck_since(end).filter(|_| test.is_suite && killed.is_some()).unwrap_or(agenda.now);
+            agenda.report.test_time = agenda.report.test_time.max(Some(until.max(since).since(since)));
         }
         if test.is_main && end.exit.is_some() {
             agenda.report.exited.insert(test.node);
@@ -250,27 +325,31 @@ impl TestRuns {
         let evidence = |how: TestEnd| {
             FailedTest { node: test.node, end: how, last_output: &end.last_output, case: end.case.as_ref() }.evidence()
         };
+        if end.exit.is_none() && killed != Some(Killed::ForTimeout) {
+            self.was_interrupted = true;
+            reports.add_test(&test.name, None);
+            return false;
+        }
+        let (mut has_passed, ran) = (self.suite.note_end(test, end), [since, agenda.now]);
         match end.exit {
-            Some(Exit::Code(0)) => {}
             Some(exit) if agenda.is_trial() && test.is_setup => agenda.note_failed_setup(test, exit, &end.last_output),
             Some(exit) if agenda.is_trial() && test.has_not_started(exit, &end.last_output) => {
                 let remedy = format!("check that the programs and files in `{}` exist", test.name);
                 agenda.give_up(&test.name, evidence(TestEnd::Exited(exit)), &test.path, &remedy);
             }
-            Some(exit) => agenda.violate(&test.name, evidence(TestEnd::Exited(exit))),
-            None if killed == Some(Killed::ForTimeout) => {
+            _ if test.is_suite => {
+                has_passed = self.suite.add(test, end, has_passed, ran);
+                agenda.has_failed |= !has_passed;
+            }
+            Some(Exit::Code(0)) => {}
+            Some(exit) => agenda.violate(&test.name, self.suite.describe(evidence(TestEnd::Exited(exit)), end, ran)),
+            None => {
                 let other =
                     if test.is_main { "; if this service is not a test, name the test under `test`" } else { "" };
                 let remedy = format!("make `{}` finish, or raise test_timeout{other}", test.name);
                 agenda.give_up(&test.name, evidence(TestEnd::TimedOut(test.timeout)), &test.path, &remedy);
             }
-            None => {
-                self.was_interrupted = true;
-                reports.add_test(&test.name, None);
-                return false;
-            }
         }
-        let has_passed = end.exit == Some(Exit::Code(0));
         reports.add_test(&test.name, Some(has_passed));
         has_passed && test.is_main
     }

@@ -82,7 +82,7 @@ impl Run {
     fn end_command(&mut self, name: &str, code: Option<i32>) {
         let node = self.node(name);
         let id = self.commands[node.index()];
-        let end = CommandEnd { id, exit: code.map(Exit::Code), last_output: String::new(), case: None };
+        let end = CommandEnd { id, exit: code.map(Exit::Code), ..CommandEnd::default() };
         self.lifecycle.on_event(self.now, node, &Event::CommandEnded(end));
     }
 

@@ -82,6 +82,13 @@ impl TrafficRecorder {
         self.activity = next.map(|activity| (activity, now));
     }
 
+    /// Forgets the start-up of a test runner. A connection that it has opened counts as opened now.
+    pub(super) fn restart(&mut self, now: Time) {
+        self.report =
+            TrafficReport { first_connection: self.report.first_connection.and(Some(now)), ..TrafficReport::default() };
+        self.activity = None;
+    }
+
     /// A node has sent a packet.
     pub(super) fn add(&mut self, now: Time, packet: &Packet, is_from_test: bool) {
         let report = &mut self.report;

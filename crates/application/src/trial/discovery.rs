@@ -127,6 +127,7 @@ pub(super) struct Discovery {
     pub(super) waits_for_setup: bool,
     pub(super) ready: Time,
     pub(super) faults_begin: Time,
+    pub(super) suite_starts_at: Option<Time>,
     pub(super) test_time: Option<Span>,
     pub(super) has_assertions: bool,
     pub(super) loop_limits: LoopLimits,
@@ -210,6 +211,7 @@ impl Discovery {
         self.faults_begin = report.faults_begin.unwrap_or(self.ready);
         let driven_for = report.finished_drivers.values().max().map(|end| end.since(self.faults_begin));
         self.test_time = report.test_time.or(driven_for);
+        self.suite_starts_at = report.suite_starts_at;
         self.has_assertions = !outcome.assertions.is_empty();
         self.has_passed = outcome.violation.is_none();
         self.is_connected = application.services.len() > 1 && !outcome.unconnected;

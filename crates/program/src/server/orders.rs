@@ -6,6 +6,7 @@ use seedstorm_supervisor::Exit;
 use super::{Server, end_run};
 use crate::program::JudgedExits;
 use crate::restarts::Schedule;
+use crate::world::RunnerState;
 
 impl Server {
     /// They are carried out in the next turn in which programs run.
@@ -13,7 +14,7 @@ impl Server {
         self.state.orders.extend(orders);
     }
 
-    pub(super) fn follow_orders(&mut self, now: u64, restarts: Option<Schedule>) {
+    pub(super) fn follow_orders(&mut self, (now, wall): (u64, u64), restarts: Option<Schedule>) {
         if self.state.restarts_at.is_some() {
             return;
         }
@@ -22,22 +23,33 @@ impl Server {
                 Order::Start if self.state.is_stopped => self.restart(now, restarts),
                 Order::Start => {}
                 Order::Run(id, _) if self.state.is_stopped => {
-                    let end = CommandEnd { id, exit: None, last_output: String::new(), case: None };
+                    let end = CommandEnd { id, ..CommandEnd::default() };
                     self.machine.world.log.facts.push(Event::CommandEnded(end).into());
                 }
-                Order::Run(id, task) => self.run_command(id, task),
+                Order::Run(id, task) => self.run_command(id, task, wall),
+                Order::Resume => self.resume(now),
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
             }
         }
     }
 
-    fn run_command(&mut self, id: u32, task: Task) {
+    /// The monotonic clock has stood still meanwhile, so that no timer of the suite expires because of the suspension.
+    fn resume(&mut self, now: u64) {
+        let behind = now.saturating_sub(self.machine.now() + 1);
+        let world = &mut self.machine.world;
+        (world.runners.state, world.lag) = (RunnerState::Running, world.lag.max(behind));
+    }
+
+    fn run_command(&mut self, id: u32, task: Task, wall: u64) {
         let command = match task {
             Task::Healthcheck => self.state.program.healthcheck.as_ref(),
-            Task::Test(index) => self.state.program.tests.get(index),
+            Task::Test(index) | Task::Suite(index) => self.state.program.tests.get(index),
         };
         let Some(command) = command else { end_run("an upgrade has removed a test or a health check; keep them") };
-        let started = self.state.commands.start((id, task), command, &mut self.machine);
+        if task == Task::Suite(0) && self.state.program.is_idle {
+            self.machine.world.runners.state = RunnerState::Loading(id);
+        }
+        let started = self.state.commands.start((id, task), command, wall, &mut self.machine);
         started.unwrap_or_else(|why| end_run(format!("on {}, {why}", self.machine.world.name)));
     }
 

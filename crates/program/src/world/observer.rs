@@ -6,6 +6,7 @@ use seedstorm_kernel::{activity, logs};
 use seedstorm_model::process::anchor::Mark;
 use seedstorm_model::process::capture::NodeEvent;
 use seedstorm_model::process::site::Site;
+use seedstorm_suite::hooks::{HookReport, is_surefire_ready};
 use seedstorm_supervisor::{Inferior, Observer};
 
 use super::NodeWorld;
@@ -134,8 +135,16 @@ impl Observer for NodeWorld {
         Some(self.points.reach(self.sockets.me(), name, odds.parse().ok()?).into())
     }
 
+    fn note_pipe_write(&mut self, bytes: &[u8]) {
+        if is_surefire_ready(bytes) {
+            self.stop_before_first_test();
+        }
+    }
+
     fn report(&mut self, line: &[u8]) {
-        if !self.record(|| Step::Report(line.to_vec())) {
+        if let Some(report) = HookReport::parse(line) {
+            self.add_hook_report(report);
+        } else if !self.record(|| Step::Report(line.to_vec())) {
             self.log.report(line, Time(self.sockets.now));
         }
     }

@@ -20,6 +20,15 @@ impl NodeWorld {
         self.install(path, FileKind::File, if text.starts_with("#!") { mode | mode >> 2 & 0o111 } else { mode }, text);
     }
 
+    /// Puts the hooks for test runners into a directory that every machine has.
+    pub(crate) fn provide_hooks(&mut self) {
+        for (path, text) in seedstorm_suite::hooks::FILES {
+            if self.files.at(path).is_none() {
+                self.install(path, FileKind::File, 0o644, text);
+            }
+        }
+    }
+
     /// Puts a directory on the disk, with those above it, unless it is there.
     pub(crate) fn provide_directory(&mut self, path: &str) {
         if self.has_image {

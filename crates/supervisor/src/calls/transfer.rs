@@ -417,6 +417,7 @@ impl<W: World> Machine<W> {
                 let to = to.filter(|_| pipe.channel == Channel::Sockets(libc::SOCK_DGRAM));
                 let to = to.map(|to| self.datagram_socket_at(thread, to)).transpose()?;
                 let parcel = self.sent_parcel(thread, (object, to), io.header())?;
+                self.world.note_pipe_write(bytes);
                 self.put_into_pair((object, to), bytes, parcel)?
             }
             Kind::Fifo(end) if end.access[1] => {

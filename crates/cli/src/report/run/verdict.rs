@@ -1,5 +1,6 @@
 //! The verdict of a run: a value, a headline, and the evidence of a violation.
 
+use seedstorm_model::failure::FAILED_TEST;
 use serde::Serialize;
 
 use super::explanation;
@@ -189,6 +190,10 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
     caveats.extend(failing.map(|(name, _)| format!("no {name} succeeded")));
     caveats.extend(outcome.report.notes.iter().filter_map(|note| note.split(':').next().map(str::to_owned)));
     let evaluated = outcome.properties.iter().filter(|line| line.evaluated > 0).count();
+    let untested = outcome.assertions.values().find_map(|command| command.untested.as_ref());
+    if let Some(why) = untested.filter(|_| outcome.by_operation.is_empty()) {
+        return (TextStyle::Warning, format!("HOLDS VACUOUSLY: {why}"));
+    }
     let has_passed = outcome.assertions.values().any(|assertion| assertion.passed > 0);
     if evaluated == 0 && !outcome.properties.is_empty() && absences.is_empty() && !has_passed {
         let unchecked =
@@ -201,6 +206,7 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
     }
     let absences = absences.join(", ");
     let held = match evaluated {
+        _ if !outcome.failed_tests.is_empty() => "the selected test did not fail, although others did",
         _ if has_passed => "no test, assertion or invariant failed",
         0 if !absences.is_empty() => &absences,
         0 => "nothing failed",
@@ -245,7 +251,7 @@ fn add_evidence(out: &mut TextReport, description: &str, (violation, most): (&Vi
     let nodes = if few { nodes.join(" ") } else { phrases::node_set(&evidence.nodes.iter().copied().collect()) };
     out.row("nodes", &names.replace_in(&nodes));
     for (name, value) in &evidence.values {
-        out.row(name, &without_middle(value, most));
+        out.row(name, &without_middle(value, if name == FAILED_TEST { usize::MAX } else { most }));
     }
 }
 

@@ -1,0 +1,90 @@
+//! Remembers the faults that can give a correct program errors, and decides whether one explains a failed test.
+
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::FaultKind;
+use seedstorm_suite::{OutageError, Reason};
+
+/// A pause of this length is an outage. A test that fails because of a shorter one is flaky.
+const LONG_PAUSE: Span = Span::secs(1);
+/// For how long after a fault a service may still be starting, or TCP may still wait to retransmit.
+const AFTERMATH: Span = Span::secs(3);
+
+struct Outage {
+    kind: FaultKind,
+    begins: Time,
+    ends: Time,
+    errors: &'static [OutageError],
+}
+
+#[derive(Default)]
+pub(super) struct Outages {
+    all: Vec<Outage>,
+    /// Whether there was a fault that a service may fail to recover from.
+    pub(super) need_recovery: bool,
+}
+
+fn errors_of(kind: FaultKind, lasts: Option<Span>) -> &'static [OutageError] {
+    use FaultKind::*;
+    use OutageError::{Connection, Disk, Timeout};
+    match kind {
+        Crash | Kill | Power | Wipe | Damage | Retire | Upgrade | Terminate | KillChild | NewAddress | Partition
+        | Reset | Dns => &[Connection, Timeout],
+        SyncFail | DiskFull | ReadError | ReadOnly | TooManyFiles => &[Connection, Timeout, Disk],
+        Loss => &[Timeout],
+        // A proxy turns its timeout into an error.
+        Pause | Clog | DiskStall if lasts.is_none_or(|lasts| lasts >= LONG_PAUSE) => &[Connection, Timeout],
+        _ => &[],
+    }
+}
+
+impl Outages {
+    /// A fault has taken effect.
+    pub(super) fn add(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>) {
+        self.need_recovery |=
+            !matches!(kind, FaultKind::Jitter | FaultKind::Delay | FaultKind::Slow | FaultKind::DiskStall);
+        let errors = errors_of(kind, lasts);
+        if !errors.is_empty() {
+            self.need_recovery = true;
+            let lasts = if kind == FaultKind::Reset { Some(Span::ZERO) } else { lasts };
+            let ends = lasts.map_or(Time::MAX, |lasts| now + lasts + AFTERMATH);
+            self.all.push(Outage { kind, begins: now, ends, errors });
+        }
+    }
+
+    /// Names the injected error, if that is why a test has failed that ran between these times. A pool can hand out a
+    /// broken connection at any later time, whereas a timeout must overlap with the outage.
+    pub(super) fn explain(&self, reason: &Reason, [began, ended]: [Time; 2]) -> Option<String> {
+        let error = reason.outage_error()?;
+        let outage = self.all.iter().rfind(|it| {
+            it.begins <= ended && it.errors.contains(&error) && (error != OutageError::Timeout || began <= it.ends)
+        })?;
+        let what = match error {
+            OutageError::Connection => "a connection or a service was lost after",
+            OutageError::Timeout => "a timeout expired during",
+            OutageError::Disk => "a file operation failed after",
+        };
+        Some(format!("{what} the fault `{}`", outage.kind))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_earlier_outage_explains_an_error() {
+        let explains = |kind, message: &str, seconds: [u64; 2]| {
+            let mut outages = Outages::default();
+            outages.add(Time::ZERO + Span::secs(10), kind, Some(Span::ms(200)));
+            outages.explain(&Reason::of_output(message), seconds.map(|it| Time::ZERO + Span::secs(it))).is_some()
+        };
+        assert!(explains(FaultKind::Kill, "connection refused", [60, 61]));
+        assert!(!explains(FaultKind::Kill, "connection refused", [1, 2]));
+        assert!(!explains(FaultKind::Kill, "assert 1 == 2", [9, 11]));
+        assert!(explains(FaultKind::Partition, "timed out", [9, 11]));
+        assert!(!explains(FaultKind::Partition, "timed out", [60, 61]));
+        for kind in [FaultKind::Jitter, FaultKind::Delay, FaultKind::Pause] {
+            assert!(!explains(kind, "timed out", [9, 11]));
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Receives the reports of the hooks in test runners, and suspends the machine before the first test of a suite.
+
+use seedstorm_suite::hooks::HookReport;
+
+use super::NodeWorld;
+
+/// How far the runner of a suite has got.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum RunnerState {
+    /// Nothing waits for its first test.
+    #[default]
+    Running,
+    /// The command with this number is loading its tests.
+    Loading(u32),
+    /// It has reached its first test in this turn.
+    Ready(u32),
+    /// The machine does not run until the lifecycle resumes it.
+    Suspended,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Runners {
+    pub(crate) state: RunnerState,
+    /// The reports of this turn.
+    pub(crate) reports: Vec<HookReport>,
+}
+
+impl NodeWorld {
+    pub(super) fn add_hook_report(&mut self, report: HookReport) {
+        if report.is_ready() && self.runners.state == RunnerState::Loading(report.command) {
+            self.stop_before_first_test();
+        }
+        self.runners.reports.push(report);
+    }
+
+    /// Ends the turn after the current system call.
+    pub(super) fn stop_before_first_test(&mut self) {
+        if let RunnerState::Loading(command) = self.runners.state {
+            self.runners.state = RunnerState::Ready(command);
+            self.log.anchors.is_due = true;
+        }
+    }
+}

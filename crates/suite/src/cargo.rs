@@ -1,0 +1,85 @@
+//! Reads the output of `cargo test` and of its test binaries.
+
+use crate::reason::Reason;
+use crate::results::{MOST_RUNNING, Results, Status};
+use crate::text::{add_line, count_of, cut, number_at};
+
+#[derive(Clone, Default)]
+pub(crate) struct Cargo {
+    /// The name of the test binary, followed by `::`.
+    prefix: String,
+    is_running: bool,
+    /// The test whose line has no result yet, because the test prints.
+    pending: Option<String>,
+    /// The panics that `--nocapture` shows at once, each with the name of its thread.
+    panics: Vec<(String, String)>,
+    is_in_reports: bool,
+}
+
+impl Cargo {
+    fn name(&self, test: &str) -> String {
+        format!("{}{}", self.prefix, test.trim_end_matches(" - should panic"))
+    }
+
+    pub(crate) fn read(&mut self, line: &str, results: &mut Results) {
+        if let Some(target) = line.trim_start().strip_prefix("Running ").filter(|it| it.contains(".rs (")) {
+            let file = target.trim_end_matches(')').rsplit(['/', '(']).next().unwrap_or_default();
+            let kind = if target.contains("src/main.rs") { " (bin)" } else { "" };
+            self.prefix = format!("{}{kind}::", file.rsplit_once('-').map_or(file, |(name, _hash)| name));
+        } else if line.starts_with("   Doc-tests ") {
+            self.prefix.clear();
+        } else if line.strip_prefix("running ").and_then(number_at).is_some() && line.contains(" test") {
+            *self = Self { prefix: std::mem::take(&mut self.prefix), is_running: true, ..Self::default() };
+        } else if line.starts_with("test result: ") {
+            results.end_report();
+            results.summarise(count_of(line, "passed") > 0 || line.contains("FAILED"), count_of(line, "ignored") > 0);
+            self.is_running = false;
+        } else if self.is_running && line == "failures:" {
+            results.end_report();
+            self.is_in_reports = true;
+        } else if self.is_running && self.is_in_reports {
+            match line.strip_prefix("---- ").and_then(|rest| rest.strip_suffix(" stdout ----")) {
+                Some(test) => results.begin_report(&self.name(test)),
+                None => results.add_to_report(line),
+            }
+        } else if self.is_running {
+            self.read_progress(line, results);
+        }
+    }
+
+    fn read_progress(&mut self, mut line: &str, results: &mut Results) {
+        if let Some(rest) = line.strip_prefix("test ") {
+            if let Some((test, _)) = rest.split_once(" has been running for over ") {
+                results.start(&self.name(test));
+            } else if let Some((test, result)) = rest.split_once(" ...") {
+                self.pending.iter().for_each(|earlier| results.stop(earlier));
+                (self.pending, line) = (Some(self.name(test)), result.trim());
+                results.has_started = true;
+            }
+        }
+        let (status, why) = match cut(line, ", ") {
+            ("ok", "") => (Status::Passed, ""),
+            ("FAILED", "") => (Status::Failed, ""),
+            ("ignored", why) => (Status::Skipped, why),
+            _ => return self.read_panic(line),
+        };
+        let Some(name) = self.pending.take() else { return };
+        let panic = self.panics.iter().find(|(thread, _)| status == Status::Failed && *thread == name);
+        results.end(&name, status, Reason::of_report(panic.map_or(why, |(_, text)| text)));
+    }
+
+    fn read_panic(&mut self, line: &str) {
+        if line.starts_with("thread '") && self.panics.len() < MOST_RUNNING {
+            self.panics.push((self.name(cut(cut(line, "'").1, "'").0), String::new()));
+        }
+        if let Some((_, text)) = self.panics.last_mut() {
+            add_line(text, line);
+        }
+    }
+
+    pub(crate) fn finish(self, results: &mut Results) {
+        if let Some(name) = self.pending.filter(|_| self.is_running) {
+            results.end(&name, Status::Unfinished, Reason::default());
+        }
+    }
+}

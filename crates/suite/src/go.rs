@@ -1,0 +1,174 @@
+//! Reads the output of `go test` and of its test binaries, also with `-v` and `-json`.
+//!
+//! With `-v`, the messages of a test come before its result, and otherwise after it. A panic follows in both cases. The
+//! name of the package comes last.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::reason::Reason;
+use crate::results::{MOST_RUNNING, Results, Status};
+use crate::text::{add_line, cut, number_at, plain, starts_with_any, without_duration};
+
+/// The packages that have not ended. Only `-json` mixes several, and names them in advance.
+#[derive(Clone, Default)]
+pub(crate) struct Go(BTreeMap<String, Package>);
+
+#[derive(Clone, Default)]
+struct Package {
+    results: Results,
+    /// The test to which messages belong.
+    current: String,
+    /// The messages of the tests that are running or have failed.
+    messages: BTreeMap<String, String>,
+    /// The output from a panic on, and the tests that it ends.
+    panic: Option<(String, Vec<String>)>,
+    /// Whether nothing but messages has followed the failure of the current test.
+    has_just_failed: bool,
+    has_no_tests: bool,
+}
+
+/// Go prints logs and errors alike. The reason is the first error of testify, or else the last message.
+fn reason_in(messages: &str) -> Reason {
+    if let Some((_, trace)) = messages.split_once("Error Trace:") {
+        return Reason::new(cut(cut(trace, "\tError:").1, "\tTest:").0, trace);
+    }
+    let lines: Vec<&str> = messages.lines().collect();
+    let has_place = |line: &&str| number_at(cut(cut(line.trim_start(), " ").0, ".go:").1).is_some();
+    let Some(last) = lines.iter().rposition(has_place) else { return Reason::new(messages, "") };
+    let text = lines[last..].join("\n");
+    let (place, message) = cut(&text, ": ");
+    Reason::new(message, place)
+}
+
+impl Go {
+    pub(crate) fn read(&mut self, line: &str, results: &mut Results) {
+        if !starts_with_any(line, &["{\"Time\":", "{\"Action\":"]) {
+            self.read_text("", line, results);
+        } else if let Ok(event) = serde_json::from_str::<Value>(line) {
+            let field = |name: &str| event[name].as_str().unwrap_or_default();
+            if let Some(package) = self.0.get_mut(field("Package")).filter(|_| !field("Test").is_empty()) {
+                field("Test").clone_into(&mut package.current);
+            }
+            for line in plain(field("Output")).lines() {
+                self.read_text(field("Package"), line, results);
+            }
+        }
+    }
+
+    fn read_text(&mut self, key: &str, line: &str, results: &mut Results) {
+        if starts_with_any(line, &["ok  \t", "FAIL\t", "?   \t"]) {
+            let mut package = self.0.remove(key).unwrap_or_default();
+            let is_listed = package.results.has_started || package.has_no_tests || line.contains("[no test");
+            results.summarise(!is_listed, false);
+            if line.starts_with("ok") {
+                package.pass();
+            }
+            let name = line.split_whitespace().nth(1).unwrap_or_default();
+            results.absorb(package.into_results(), &format!("{name}."));
+        } else if self.0.len() < MOST_RUNNING {
+            let package = self.0.entry(key.to_owned()).or_default();
+            package.results.now = results.now;
+            package.read(line);
+            results.has_started |= package.results.has_started;
+        }
+    }
+
+    pub(crate) fn finish(self, results: &mut Results) {
+        for (name, package) in self.0 {
+            results.absorb(package.into_results(), &if name.is_empty() { name } else { name + "." });
+        }
+    }
+}
+
+impl Package {
+    fn read(&mut self, line: &str) {
+        // A test may have printed something without a line feed.
+        let (verdict, rest) = line.rsplit_once("--- ").map_or(("", ""), |(_, result)| cut(result, ": "));
+        if let Some((verb @ ("RUN" | "CONT" | "NAME" | "PAUSE"), name)) =
+            line.strip_prefix("=== ").map(|it| cut(it, " "))
+        {
+            (self.current, self.panic, self.has_just_failed) = (name.trim().to_owned(), None, false);
+            match verb {
+                "PAUSE" => self.results.stop(&self.current),
+                "NAME" => {}
+                _ => self.results.start(&self.current),
+            }
+        } else if ["PASS", "FAIL", "SKIP"].contains(&verdict) && rest.ends_with("s)") {
+            self.end_test(without_duration(rest), verdict);
+        } else if line == "testing: warning: no tests to run" {
+            self.has_no_tests = true;
+            self.results.summarise(false, false);
+        } else if line == "PASS" {
+            self.panic = None;
+            self.results.has_run |= !self.results.has_started && !std::mem::take(&mut self.has_no_tests);
+            self.has_no_tests = !self.results.has_run;
+        } else if let Some((text, _)) = &mut self.panic {
+            add_line(text, line);
+        } else if starts_with_any(line, &["panic: ", "fatal error: "]) {
+            let is_reported = self.has_just_failed && line.contains(" [recovered");
+            let tests = if is_reported { vec![self.current.clone()] } else { self.results.innermost_running() };
+            self.panic = Some((format!("{}\n", cut(line, " [recovered").0), tests));
+        } else if (line.starts_with("    ") || self.current.starts_with("Example"))
+            && !self.current.is_empty()
+            && self.messages.len() < MOST_RUNNING
+        {
+            add_line(self.messages.entry(self.current.clone()).or_default(), line);
+        }
+    }
+
+    fn end_test(&mut self, name: &str, verdict: &str) {
+        // After a panic, `-test.v=test2json` reports a subtest before its parents.
+        let is_parent = self.current.strip_prefix(name).is_some_and(|rest| rest.starts_with('/'));
+        if !(is_parent && self.has_just_failed) {
+            name.clone_into(&mut self.current);
+        }
+        (self.panic, self.has_just_failed) = (None, verdict == "FAIL");
+        if self.has_just_failed {
+            // With `-count`, the test runs again, and its messages then are not those of this failure.
+            let messages = self.messages.remove(name).unwrap_or_default();
+            return self.results.end(name, Status::Failed, reason_in(&messages));
+        }
+        let messages = self.messages.remove(name).filter(|_| verdict == "SKIP").unwrap_or_default();
+        self.results.end(name, if verdict == "SKIP" { Status::Skipped } else { Status::Passed }, reason_in(&messages));
+    }
+
+    /// The package has passed, so any failure in its output was printed by one of its tests.
+    fn pass(&mut self) {
+        let mut all = Results::default();
+        all.absorb(std::mem::take(&mut self.results), "");
+        self.panic = None;
+        for test in all.tests.into_iter().filter(|test| test.status <= Status::Passed) {
+            self.results.add(test);
+        }
+    }
+
+    fn into_results(mut self) -> Results {
+        let (panic, mut ended) = self.panic.unwrap_or_default();
+        let (message, running) = cut(cut(&panic, "\n\n").0, "\trunning tests:\n");
+        if !running.is_empty() {
+            ended = running.lines().map(|line| without_duration(line.trim()).to_owned()).collect();
+        }
+        let of_panic = Reason::new(cut(message, "\n").0, if running.is_empty() { &panic } else { "" });
+        for name in &ended {
+            self.results.end(name, Status::Failed, Reason::default());
+        }
+        let mut parents = BTreeSet::new();
+        for test in self.results.tests.iter_mut().filter(|test| test.status == Status::Failed) {
+            parents.extend(test.name.match_indices('/').map(|(end, _)| test.name[..end].to_owned()));
+            if ended.contains(&test.name) {
+                test.reason = of_panic.clone();
+            } else if let Some(messages) = self.messages.get(&test.name).filter(|_| test.reason.is_empty()) {
+                test.reason = reason_in(messages);
+            }
+        }
+        let mut all = Results::default();
+        all.now = self.results.now;
+        all.absorb(self.results, "");
+        // The failure of a subtest is not a further failure of its parent, and a panic interrupts all other tests.
+        all.tests
+            .retain(|test| !parents.contains(&test.name) && (ended.is_empty() || test.status != Status::Unfinished));
+        all
+    }
+}

@@ -1,0 +1,86 @@
+//! Scripts that run inside Python and Node.js, and report each test when it begins and ends.
+//!
+//! They only observe the runner, so its options and its reporters stay as they are. The outermost runner removes their
+//! variables, so that a runner which a test starts reports nothing. A report is one line, with tabs between its fields:
+//! [`PREFIX`], the number of the command, the language, the event, and the name, the message and the stack of a test.
+
+use crate::reason::Reason;
+use crate::results::{Results, Status};
+
+/// The path and the text of each script.
+pub const FILES: [(&str, &str); 2] = [
+    ("/run/antithesis/sitecustomize.py", include_str!("hooks/sitecustomize.py")),
+    ("/run/antithesis/seedstorm.cjs", include_str!("hooks/seedstorm.cjs")),
+];
+
+/// The start of each report.
+pub const PREFIX: &[u8] = b"seedstorm-test\t";
+
+/// Adds the variables that load the scripts to those of the command with this number.
+pub fn add_variables(env: &mut Vec<String>, command: u32) {
+    let loaders =
+        [("PYTHONPATH=", "/run/antithesis", ':'), ("NODE_OPTIONS=", "--require=/run/antithesis/seedstorm.cjs", ' ')];
+    for (name, own, separator) in loaders {
+        let stated = env.iter().rev().find_map(|it| it.strip_prefix(name)).filter(|value| !value.is_empty());
+        let rest = stated.map(|value| format!("{separator}{value}")).unwrap_or_default();
+        env.retain(|it| !it.starts_with(name));
+        env.push(format!("{name}{own}{rest}"));
+    }
+    env.push(format!("SEEDSTORM_SUITE={command}"));
+}
+
+/// Whether these bytes, which a program writes to a pipe, are Surefire's event that a class of tests begins.
+#[must_use]
+pub fn is_surefire_ready(bytes: &[u8]) -> bool {
+    let start = &bytes[..bytes.len().min(60)];
+    let of_version_2 =
+        start.starts_with(b"1,") && String::from_utf8_lossy(start).contains(",org.apache.maven.surefire.");
+    of_version_2 || (start.starts_with(b":maven") && String::from_utf8_lossy(start).contains("testset-starting"))
+}
+
+/// One report of a script.
+#[derive(Clone, Debug)]
+pub struct HookReport {
+    /// The number of the command that it belongs to.
+    pub command: u32,
+    pub(crate) is_python: bool,
+    event: String,
+    name: String,
+    reason: Reason,
+}
+
+impl HookReport {
+    /// Reads a line, if it is such a report.
+    #[must_use]
+    pub fn parse(line: &[u8]) -> Option<Self> {
+        let line = String::from_utf8_lossy(line.strip_prefix(PREFIX)?.trim_ascii_end()).replace('\x1e', "\n");
+        let mut fields = line.split('\t');
+        let mut next = || fields.next().unwrap_or_default();
+        Some(Self {
+            command: next().parse().ok()?,
+            is_python: next() == "python",
+            event: next().to_owned(),
+            name: next().to_owned(),
+            reason: Reason::new(next(), next()),
+        })
+    }
+
+    /// Whether it says that the runner is about to run its first test.
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        self.event == "ready"
+    }
+
+    pub(crate) fn apply(self, results: &mut Results) {
+        match self.event.as_str() {
+            "start" => results.start(&self.name),
+            "stop" => results.stop(&self.name),
+            "retry" => results.retry(&self.name),
+            "passed" => results.end(&self.name, Status::Passed, self.reason),
+            "failed" => results.end(&self.name, Status::Failed, self.reason),
+            "skipped" => results.end(&self.name, Status::Skipped, self.reason),
+            "empty" => results.has_found_none = true,
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,219 @@
+// Reports the tests of Jest, Vitest and node:test to seedstorm. It must load in old versions of Node.js too.
+"use strict";
+const { openSync, writeSync, closeSync } = require("fs");
+const { relative } = require("path");
+const Module = require("module");
+
+const command = process.env.SEEDSTORM_SUITE;
+const directory = guarded(() => process.cwd())();
+let runner;
+let hasFailed = false;
+
+// A runner whose internals have changed must still work. Its output and its exit code then count.
+function guarded(observer) {
+  return (first, second) => {
+    try {
+      return observer(first, second);
+    } catch (error) {
+      return undefined;
+    }
+  };
+}
+
+const write = guarded((line) => {
+  const file = openSync(`${__dirname}/sdk.jsonl`, "a");
+  writeSync(file, line);
+  closeSync(file);
+});
+
+function send(...fields) {
+  const texts = fields.map((field) => String(field || "").slice(0, 20000).replace(/\t/g, " ").replace(/\n/g, "\x1e"));
+  write(`seedstorm-test\t${command}\tnode\t${texts.join("\t")}\n`);
+}
+
+function sendError(name, error, place) {
+  const describe = (it) => [it.name, it.message || it.code].filter(Boolean).join(": ") || it.stack || String(it);
+  const message = [error, error && error.cause].filter(Boolean).map(describe).join("\n");
+  hasFailed = true;
+  send("failed", name, message, `${(error && error.stack) || message}\n${place || ""}`);
+}
+
+// Returns whether this is the outermost runner, and hides this file from the programs that its tests start.
+function claim(name, env = process.env) {
+  delete env.SEEDSTORM_SUITE;
+  env.NODE_OPTIONS = (env.NODE_OPTIONS || "").replace(`--require=${__filename}`, "").trim();
+  if (!env.NODE_OPTIONS) delete env.NODE_OPTIONS;
+  runner = runner || name;
+  return runner === name;
+}
+
+// Returns a function that names tests by their titles. It numbers those whose titles are the same.
+function namer(titlesOf) {
+  const [names, counts] = [new WeakMap(), new Map()];
+  return (test) => {
+    if (!names.has(test)) {
+      const name = titlesOf(test).filter(Boolean).join(" > ");
+      counts.set(name, (counts.get(name) || 0) + 1);
+      names.set(test, counts.get(name) > 1 ? `${name} (${counts.get(name)})` : name);
+    }
+    return names.get(test);
+  };
+}
+
+function watchJest(runFile) {
+  return async (...args) => {
+    if (!claim("jest")) return runFile(...args);
+    const [globalConfig, config, environment, , path] = args;
+    guarded(() => claim("jest", environment.global.process.env))();
+    const file = (config.displayName ? `${config.displayName.name} ` : "") + relative(globalConfig.rootDir, path);
+    const titlesOf = (it) => (it.parent ? [...titlesOf(it.parent), it.name] : [file]);
+    const nameOf = namer(titlesOf);
+    const observe = guarded(({ name, test }) => {
+      const event = { test_start: "start", test_retry: "retry", test_skip: "skipped", test_todo: "skipped" }[name];
+      if (name === "run_start") send("ready");
+      else if (event) send(event, nameOf(test));
+      else if (name === "test_done" && !test.errors.length) send("passed", nameOf(test));
+      else if (name === "test_done") {
+        const [error, origin] = [].concat(test.errors[0]);
+        sendError(nameOf(test), error, origin && origin.stack);
+      }
+    });
+    const handle = environment.handleTestEvent;
+    environment.handleTestEvent = (event, state) => {
+      // The project's own environment may change the result.
+      const handled = handle && handle.call(environment, event, state);
+      return handled && handled.then ? handled.then(() => observe(event)) : observe(event);
+    };
+    try {
+      const result = await runFile(...args);
+      if (result.testExecError) guarded(sendError)(file, result.testExecError);
+      return result;
+    } catch (error) {
+      guarded(sendError)(file, error);
+      throw error;
+    }
+  };
+}
+
+const watchedStates = new WeakSet();
+
+// A worker of Vitest has a global state, with its current test and its connection to the main process.
+function watchVitest(state) {
+  if (!claim("vitest") || watchedStates.has(state)) return;
+  watchedStates.add(state);
+  const open = new Map();
+  const titlesOf = (it) => (it.filepath ? [it.projectName, it.name] : [...titlesOf(it.suite || it.file), it.name]);
+  const nameOf = namer(titlesOf);
+  const finish = (task) => {
+    if (!task || !open.has(task.id)) return;
+    const { state: status = task.mode, errors = [], duration } = task.result || {};
+    const isSkipped = status === "skip" || status === "todo";
+    // A test without a duration may still be tried again.
+    if (task.tasks ? status !== "fail" || !errors.length : !isSkipped && duration === undefined) return;
+    open.delete(task.id);
+    if (status === "fail") sendError(nameOf(task), errors[0]);
+    else send(isSkipped ? "skipped" : "passed", nameOf(task));
+  };
+  const collect = (task) => {
+    open.set(task.id, task);
+    if (task.tasks) task.tasks.forEach(collect);
+    else nameOf(task);
+    finish(task);
+  };
+  const observers = new Map([
+    ["onCollected", guarded((files) => (send("ready"), files.forEach(collect)))],
+    ["onTaskUpdate", guarded((packs) => packs.forEach(([id]) => finish(open.get(id))))],
+  ]);
+  state.rpc = new Proxy(state.rpc, {
+    get: (rpc, key) =>
+      observers.has(key) ? Object.assign((...args) => (observers.get(key)(args[0]), rpc[key](...args)), rpc[key]) : rpc[key],
+  });
+  let current = state.current;
+  const set = guarded((task) => {
+    const previous = current;
+    current = task;
+    finish(previous);
+    if (task && !task.tasks && open.has(task.id)) send("start", nameOf(task));
+  });
+  Object.defineProperty(state, "current", { get: () => current, set, configurable: true, enumerable: true });
+}
+
+function watchNodeTests(prototype, file) {
+  const titlesOf = (it) => (it.parent ? [...titlesOf(it.parent), it.name] : [file]);
+  const nameOf = namer(titlesOf);
+  const isTest = (it) => it.constructor.name === "Test" && it.parent && !it.filtered;
+  let isReady = false;
+  const begin = guarded((test) => {
+    if (!isReady) send("ready");
+    isReady = true;
+    if (isTest(test)) send("start", nameOf(test));
+  });
+  const end = guarded((test) => {
+    if (!test.parent || test.filtered || test.constructor.name === "TestHook") return;
+    const { error, loc } = test;
+    if (test.skipped || test.isTodo) send("skipped", nameOf(test), test.message);
+    else if (!test.passed && error && error.failureType !== "subtestsFailed") {
+      sendError(nameOf(test), error.cause || error, loc && `${loc.file}:${loc.line}`);
+    } else if (isTest(test)) send(test.passed ? "passed" : "stop", nameOf(test));
+  });
+  const { run, postRun } = prototype;
+  if (!run || !postRun) return;
+  prototype.run = function (...args) {
+    begin(this);
+    return run.apply(this, args);
+  };
+  prototype.postRun = function (...args) {
+    const result = postRun.apply(this, args);
+    end(this);
+    return result;
+  };
+}
+
+// This process runs one file for `node --test`. The class of tests is not exported, but each is an async resource.
+function watchNodeFile() {
+  claim("node");
+  const file = relative(directory, process.argv[1]);
+  let hasTests = false;
+  let uncaught;
+  const hook = require("async_hooks").createHook({
+    init(id, type, trigger, resource) {
+      if (type !== "Test" || hasTests) return;
+      hasTests = true;
+      hook.disable();
+      guarded(watchNodeTests)(Object.getPrototypeOf(resource), file);
+    },
+  });
+  hook.enable();
+  process.on("uncaughtExceptionMonitor", (error) => (uncaught = error));
+  const end = (code) => {
+    if (code && !hasFailed) sendError(file, uncaught || `the file exited with code ${code}`);
+    else if (!hasTests) ["start", "passed"].forEach((event) => send(event, file));
+  };
+  process.on("exit", guarded(end));
+}
+
+function install() {
+  if (process.env.NODE_TEST_CONTEXT) return watchNodeFile();
+  if (process.env.VITEST) {
+    Object.defineProperty = new Proxy(Object.defineProperty, {
+      apply(define, self, args) {
+        if (args[1] === "__vitest_worker__") guarded(watchVitest)(args[2].value);
+        return define(args[0], args[1], args[2]);
+      },
+    });
+    return;
+  }
+  const load = Module.prototype.load;
+  Module.prototype.load = function (path, ...rest) {
+    const result = load.call(this, path, ...rest);
+    if (/\/jest-circus\/(build\/)?runner\.js$/.test(path)) {
+      const runFile = this.exports.default || this.exports;
+      if (typeof runFile === "function") {
+        this.exports = runFile === this.exports ? watchJest(runFile) : { __esModule: true, default: watchJest(runFile) };
+      }
+    }
+    return result;
+  };
+}
+
+if (command) guarded(install)();
