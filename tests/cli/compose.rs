@@ -14,6 +14,7 @@ mod linux;
 mod loopback;
 mod loops;
 mod networks;
+mod obstacles;
 mod readiness;
 mod secrets;
 mod services;

@@ -1,5 +1,6 @@
 //! Says in words what a fault does, and where in a program it begins.
 
+use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{NodeNames, NodeSet};
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry};
@@ -47,6 +48,12 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
         Fault::Slow { by } => format!("{who} takes {} longer for each event", rounded(*by)),
         Fault::Partition { .. } => format!("partition {links}"),
         Fault::Clog { .. } => format!("packets are held back {links}"),
+        Fault::Delay { by: Distribution::Constant(by), .. } if fault.is_on_loopback() => {
+            format!("packets are delayed by {} {links}", rounded(*by))
+        }
+        Fault::Delay { by: Distribution::Uniform(least, most), .. } if fault.is_on_loopback() => {
+            format!("packets are delayed by {} to {} {links}", rounded(*least), rounded(*most))
+        }
         Fault::Delay { .. } => format!("packets are delayed {links}"),
         Fault::Loss { .. } => format!("packets are lost {links}"),
         Fault::Duplicate { .. } => format!("packets are duplicated {links}"),

@@ -98,7 +98,12 @@ impl Observer for NodeWorld {
         boot_events::are_wanted() && self.recording.is_none()
     }
 
-    fn capture(&mut self, event: NodeEvent) {
+    fn capture(&mut self, mut event: NodeEvent) {
+        if let NodeEvent::Loopback { processes, .. } = &mut event {
+            for name in processes {
+                *name = self.log.secrets.mask(name);
+            }
+        }
         boot_events::report(|| event);
     }
 
