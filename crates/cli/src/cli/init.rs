@@ -71,7 +71,58 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         errors.sort_by_key(|error| (error.file.clone(), error.place));
         return Err(errors.into());
     }
-    check(&job, &with_faults, &args.only, console)
+    check(&job, &with_faults, &args.only, states_suite(&translation), console)
+}
+
+fn states_suite(translation: &Translation) -> bool {
+    ["command", "service"].iter().any(|key| translation.project.settings.get(key).is_some())
+}
+
+/// The lines for `x-seedstorm` that run the project's suite, unless it has a test already.
+fn suite_settings(translation: &Translation) -> String {
+    let Translation { scenario, project, running, .. } = translation;
+    let has_test = |name: &String| ["test", "tests"].iter().any(|key| !scenario["params_of"][name][key].is_null());
+    if states_suite(translation) || running.iter().any(has_test) {
+        return String::new();
+    }
+    propose_suite(&project.directory, Some(project))
+}
+
+/// Returns `None` if the directory has no suite.
+fn propose_without_compose(directory: &Path, console: &mut Console) -> Result<Option<Exit>, CliError> {
+    let suite = propose_suite(directory, None);
+    if suite.is_empty() {
+        return Ok(None);
+    }
+    let file = directory.strip_prefix(".").unwrap_or(directory).join(SETTINGS_FILE);
+    write_and_show(&file, "The settings of `seedstorm test`", &format!("x-seedstorm:\n{suite}"), console)?;
+    let words = format!("test -f {}", quote(&file.to_string_lossy()));
+    console.print(&format!("Now run the tests:\n    {}\n", visible(&command(&words))));
+    Ok(Some(Exit::Holds))
+}
+
+/// Writes the file that is merged into a Compose file. `suite` has further lines for the `x-seedstorm` of `text`.
+fn write_settings(file: &Path, suite: &str, text: &str, console: &mut Console) -> Result<(), CliError> {
+    let text = match (suite, text) {
+        ("", "") => return Ok(()),
+        ("", _) => text.to_owned(),
+        _ => format!("x-seedstorm:\n{suite}{}", text.trim_start_matches("x-seedstorm:\n")),
+    };
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    write_and_show(
+        &compose::own_file(file),
+        &format!("seedstorm merges this file into {}", visible(&name)),
+        &text,
+        console,
+    )
+}
+
+fn write_and_show(file: &Path, heading: &str, text: &str, console: &mut Console) -> Result<(), CliError> {
+    let is_new = write_new(file, &format!("# {heading}.\n{text}"))?;
+    let what = if is_new { "Wrote {}:" } else { "{} exists already. You can add this to it:" };
+    let lines: String = text.lines().map(|line| format!("    {}\n", visible(line))).collect();
+    console.print(&format!("{}\n\n{lines}\n", what.replace("{}", &visible(&file.to_string_lossy()))));
+    Ok(())
 }
 
 /// Whether at least one service gets its image. If none does, a note gives the first reason.
