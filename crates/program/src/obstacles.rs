@@ -170,7 +170,8 @@ impl Explainer<'_> {
         }
         let has_services = self.application.services.iter().any(|it| self.topology.stack_of(it.node) != HOST);
         let settings = self.application.shared_settings();
-        if settings.suite && !has_services && settings.project_file.is_none() {
+        let extension = settings.project_file.as_deref().and_then(|file| file.rsplit('.').next());
+        if settings.suite && !has_services && !matches!(extension, Some("yaml" | "yml")) {
             return "no Compose file or workflow with services was given, so name one with -f or --workflow, or start \
                     the server with --start"
                 .to_owned();
