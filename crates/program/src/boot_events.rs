@@ -49,7 +49,7 @@ fn bytes_of(event: &NodeEvent) -> u64 {
     let data = match event {
         NodeEvent::Line(line) => line.len(),
         NodeEvent::Sent(_, packet) | NodeEvent::Received(_, packet) => match &packet.content {
-            PacketContent::Data(.., data) => data.len(),
+            PacketContent::Data(_, data) | PacketContent::Datagram(_, data) => data.len(),
             _ => 0,
         },
         _ => 0,

@@ -20,7 +20,10 @@ const BUDGET: [u64; 2] = [600, 10];
 /// How many nanoseconds a short turn takes. Faults begin and end only between turns.
 const SHORT_TURN: u64 = 25_000;
 /// For how many nanoseconds a preemption that begins inside a burst of work may wait for a handoff.
-const HANDOFF_WITHIN: u64 = 1_000_000;
+const HANDOFF_WITHIN: u64 = 2_000_000;
+/// How many instructions after that handoff it begins at most. That is a few microseconds on a real processor, in which
+/// an interpreter releases the locks that it has held for the handoff.
+const AFTER_HANDOFF: u64 = 8_192;
 
 impl<W: World> Machine<W> {
     /// Sets whether turns are short, so that a preemption can begin inside a burst of work.
@@ -44,7 +47,7 @@ impl<W: World> Machine<W> {
     /// No thread is runnable.
     pub(super) fn end_burst(&mut self) {
         self.scheduler.slice_ends = None;
-        self.stop_awaiting_handoffs(None, u64::MAX);
+        self.stop_awaiting_handoffs(None, 0, u64::MAX);
     }
 
     pub(super) fn awaits_handoff(&self) -> bool {
@@ -52,12 +55,13 @@ impl<W: World> Machine<W> {
     }
 
     /// Gives a thread, or else the next one that runs, the preemptions that would wait no longer than until this time.
-    fn stop_awaiting_handoffs(&mut self, thread: Option<usize>, time: u64) {
+    /// They begin `after` this many instructions.
+    fn stop_awaiting_handoffs(&mut self, thread: Option<usize>, after: u64, time: u64) {
         for preemption in &mut self.scheduler.preemptions {
             if let Stage::AwaitsHandoff { instructions, until } = preemption.stage
                 && until <= time
             {
-                preemption.stage = Stage::Pending(thread, instructions);
+                preemption.stage = Stage::Pending(thread, after + instructions);
             }
         }
     }
@@ -67,7 +71,8 @@ impl<W: World> Machine<W> {
     pub(super) fn preempt_after_handoff(&mut self, index: usize) {
         let is_new = matches!(self.threads[index].call_number(), libc::SYS_clone | libc::SYS_clone3);
         if self.awaits_handoff() && self.world.random().is_multiple_of(if is_new { 4 } else { 2 }) {
-            self.stop_awaiting_handoffs(Some(index), u64::MAX);
+            let after = if self.world.random().is_multiple_of(4) { 0 } else { self.world.random() % AFTER_HANDOFF };
+            self.stop_awaiting_handoffs(Some(index), after, u64::MAX);
         }
     }
 
@@ -99,7 +104,7 @@ impl<W: World> Machine<W> {
     /// thread at an anchor, or else the next one that runs. The thread goes on when its preemption is no longer listed.
     /// Inside a burst of work, most wait for a handoff: holding a thread that runs alone changes no order.
     pub fn set_preemptions(&mut self, ordered: &[(u32, u16)]) {
-        self.stop_awaiting_handoffs(None, self.now);
+        self.stop_awaiting_handoffs(None, 0, self.now);
         let scheduler = &mut self.scheduler;
         for ended in scheduler.preemptions.extract_if(.., |it| ordered.iter().all(|&(id, _)| id != it.id)) {
             if let Stage::Holding(thread) = ended.stage {
