@@ -332,8 +332,9 @@ impl TestRuns {
         }
         let (mut has_passed, ran) = (self.suite.note_end(test, end), [since, agenda.now]);
         match end.exit {
+            Some(_) if has_passed && !test.is_suite => {}
             Some(exit) if agenda.is_trial() && test.is_setup => agenda.note_failed_setup(test, exit, &end.last_output),
-            Some(exit) if agenda.is_trial() && test.has_not_started(exit, &end.last_output) => {
+            Some(exit) if agenda.is_trial() && !has_passed && test.has_not_started(exit, &end.last_output) => {
                 let remedy = format!("check that the programs and files in `{}` exist", test.name);
                 agenda.give_up(&test.name, evidence(TestEnd::Exited(exit)), &test.path, &remedy);
             }
@@ -341,7 +342,7 @@ impl TestRuns {
                 has_passed = self.suite.add(test, end, has_passed, ran);
                 agenda.has_failed |= !has_passed;
             }
-            Some(Exit::Code(0)) => {}
+
             Some(exit) => agenda.violate(&test.name, self.suite.describe(evidence(TestEnd::Exited(exit)), end, ran)),
             None => {
                 let other =
