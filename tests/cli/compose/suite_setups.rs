@@ -1,1 +1,236 @@
+//! The ways into `seedstorm test`: services, setups, workflows, variables, and the toolchain of the host.
 
+use std::process::Command;
+
+use super::{assert_has, expect, expect_with, project, shell};
+use crate::lab::{ProgramOutput, Sandbox};
+use crate::require::require;
+
+/// `serve ADDRESS PORT FILE` answers each connection with the file. It listens only after three seconds.
+const SERVE: (&str, &str) = ("serve", "#!/bin/sh\nsleep 3\nwhile :; do nc -Nl $1 $2 <$3; done\n");
+
+fn without_compose(files: &[(&str, &str)]) -> Sandbox {
+    let lab = project("", files);
+    shell(&lab, "rm compose.yaml");
+    lab
+}
+
+/// One run of `seedstorm test` without faults.
+fn once(lab: &Sandbox, words: &[&str]) -> Command {
+    let options = ["test", "--faults=none", "--seeds=1", "--recheck-every=0", "--no-shrink", "--no-reports"];
+    lab.command(&[&options, words].concat())
+}
+
+/// Checks the exit code, and returns all output.
+#[track_caller]
+fn exits(code: i32, command: &mut Command) -> String {
+    let said = ProgramOutput::of(&command.output().unwrap());
+    assert_eq!(said.code, code, "{command:?}:\n{}{}", said.out, said.err);
+    said.out + &said.err
+}
+
+fn reproducer(lab: &Sandbox) -> String {
+    shell(lab, "ls failures/*.reproducer.json | head -1").trim().to_owned()
+}
+
+#[test]
+fn a_command_gets_its_words_its_repository_and_only_named_variables() {
+    let check = r#"#!/bin/sh -ex
+[ "$1 $2" = "\${A} {index}'\"" ]
+[ "$A $B $C ${D-unset} $LANG $PWD" = "1 2 3 unset C.UTF-8 /seedstorm/project/api" ]
+echo new >../data
+grep new "$3"
+"#;
+    let lab = without_compose(&[(".git/HEAD", ""), ("data", "old"), ("api/check", check), ("api/vars", "B=0\nC=3")]);
+    let mut command = once(&lab, &["-eA", "-eB=2", "--env-file=vars", "--", "./check", "${A}", "{index}'\""]);
+    exits(0, command.arg(lab.path("data")).envs([("A", "1"), ("D", "4")]).current_dir(lab.path("api")));
+    assert_eq!(lab.read("data"), "old");
+}
+
+#[test]
+fn services_come_first_then_the_setup_then_the_application() {
+    if !require("nc") {
+        return;
+    }
+    let compose = r"
+services:
+  host: {command: ./serve 0.0.0.0 70 data, ports: ['7000:70']}
+  test: {command: 'false'}
+x-seedstorm:
+  setup: [nc -d localhost 7000 >first, cp first second]
+  start: ./serve 127.0.0.1 8000 second
+  command: nc -d localhost 8000 | grep $$WORD
+  env: {WORD: hello}
+";
+    let lab = project(compose, &[SERVE, ("data", "hello\n")]);
+    assert_has(&exits(0, &mut once(&lab, &[])), &["services.test: this service does not run"]);
+    let said = exits(2, &mut once(&lab, &["--setup", "echo no such $WORD; exit 3"]));
+    assert_has(&said, &["--setup", "code 3", "no such hello"]);
+    assert_has(&expect(&lab, 1, "run compose.yaml --faults none").out, &["test: false"]);
+}
+
+#[test]
+fn a_service_runs_the_command_with_only_its_dependencies() {
+    let compose = r"
+services:
+  db: {command: sleep 1000}
+  broken: {image: absent, use_api_socket: true}
+  web: {entrypoint: sh -ec, command: [sleep 1000], environment: {A: a, B: x}, depends_on: [db], profiles: [dev]}
+";
+    let lab = project(compose, &[]);
+    let script = "[ $A$B = ab ]; getent hosts db; cat /tmp/made";
+    exits(0, &mut once(&lab, &["--service=web", "-eB=b", "--setup=touch /tmp/made", "--", script]));
+    exits(0, &mut once(&lab, &["--service=web", "--only=web", "--", "getent hosts web web-run"]));
+    assert_has(&exits(2, &mut once(&lab, &["--service=wbe"])), &["--service: there is no service \"wbe\""]);
+}
+
+const WORKFLOW: &str = r#"
+env: {A: outer, B: "${{ vars.NOT_SET || 'b' }}"}
+jobs:
+  lint: {steps: []}
+  test:
+    strategy: {matrix: {version: [1, 2.10], exclude: [{version: 1}]}}
+    env:
+      A: ${{ matrix.version }}$x
+      PORT: ${{ job.services.db.ports[70] }}
+      LICENCE: ${{ secrets.OUR_LICENCE }}
+    services:
+      db:
+        image: db:${{ matrix.version }}
+        env: {READY: ready}
+        ports: [70/tcp]
+        options: --health-cmd "test $READY" --health-interval=5s
+      other:
+        image: ${{ matrix.version == 1 && 'other' || '' }}
+"#;
+
+#[test]
+fn a_workflow_gives_services_and_variables() {
+    if !require("nc") {
+        return;
+    }
+    let installed = ("compose.seedstorm.yaml", "services: {db: {x-seedstorm: {command: ./serve 0.0.0.0 70 serve}}}");
+    let lab = without_compose(&[SERVE, installed, (".github/workflows/ci.yml", WORKFLOW)]);
+    let script = "[ $A$B$LICENCE = '2.10$xbc' ]; nc -d ${DB-localhost} $PORT | grep sleep";
+    let run = |job: &str| once(&lab, &["--workflow", job, "-eDB", "--", "sh", "-exc", script]);
+    let said = exits(2, run("ci.yml").env("DB", ""));
+    assert_has(&said, &["ci.yml:10:7: jobs.test.env.LICENCE", "-e OUR_LICENCE=VALUE"]);
+    assert_has(&exits(2, run("ci.yml:tset").env("DB", "")), &["has no job \"tset\""]);
+    exits(0, run(".github/workflows/ci.yml:test").envs([("OUR_LICENCE", "c"), ("DB", "localhost")]));
+    lab.write("container.yml", &format!("{WORKFLOW}    container: debian\n"));
+    exits(0, run("container.yml").envs([("OUR_LICENCE", "c"), ("DB", "db")]));
+}
+
+#[test]
+fn bad_input_is_named() {
+    let lab = without_compose(&[("check", "#!/bin/sh"), ("go.mod", "")]);
+    let cases: [(&[&str], &str); 9] = [
+        (&[], "`seedstorm test -- go test ./...`"),
+        (&["--", "pytset"], "\"pytset\" was not found; install it"),
+        (&["--", "check"], "write ./check"),
+        (&["--", "A=1", "true"], "pass variables with -e"),
+        (&["--start=absent", "--", "true"], "--start: \"absent\" was not found"),
+        (&["--setup=", "--", "true"], "--setup: expected a command"),
+        (&["-eNOT_SET", "--", "true"], "the variable NOT_SET is not set"),
+        (&["--env-file=absent", "--", "true"], "--env-file: the file absent does not exist"),
+        (&["--", "sh", "-c", "go test"], "go cannot compile inside the simulation"),
+    ];
+    for (words, message) in cases {
+        assert_has(&exits(2, &mut once(&lab, words)), &[message]);
+    }
+}
+
+#[test]
+fn reproducers_need_no_compose_file_and_have_no_secret() {
+    let check = "#!/bin/sh\necho $API_TOKEN $DB_PASSWORD $1; exit 1";
+    let lab = without_compose(&[("check", check), ("vars", "DB_PASSWORD=hush-4711")]);
+    let said = exits(1, &mut once(&lab, &["-eAPI_TOKEN=hush-0815", "--env-file=vars", "--", "./check", "hush-4711"]));
+    let (file, token) = (reproducer(&lab), [("API_TOKEN", "hush-0815")]);
+    assert_has(&expect(&lab, 2, &format!("replay {file}")).err, &["the secret API_TOKEN is missing"]);
+    expect_with(&lab, &token, 1, &format!("replay {file}"));
+    expect_with(&lab, &token, 0, &format!("shrink {file} --no-report --out failures/small.shrunk.json"));
+    expect_with(&lab, &token, 1, "run failures/small.shrunk.json");
+    assert!(!(said + &shell(&lab, "cat failures/*")).contains("hush-"));
+}
+
+#[test]
+fn the_machine_has_the_toolchain_but_not_the_home_directory() {
+    let tool = "#!/bin/sh -e\ncat ${0%/*}/../lib/data; linked; [ ! -e $OLD/.local/share ]; [ ! -e $OLD/key ]; exit 42";
+    let lab = without_compose(&[
+        ("home/.pyenv/bin/pyenv", "#!/bin/sh\necho $PYENV_ROOT/versions/1/bin/$2"),
+        ("home/.pyenv/shims/tool", "#!/bin/sh\nexit 1"),
+        ("home/.pyenv/versions/1/bin/tool", tool),
+        ("home/.pyenv/versions/1/lib/data", ""),
+        ("home/.local/pipx/bin/linked", "#!/bin/sh"),
+        ("home/.local/share/keyring", ""),
+        ("home/key", ""),
+    ]);
+    shell(&lab, "mkdir work home/.local/bin; ln -s ../pipx/bin/linked home/.local/bin");
+    let in_home = |name: &str, mut command: Command| {
+        let home = lab.path(name).display().to_string();
+        command.env("PATH", format!("{home}/.pyenv/shims:{home}/.local/bin:{home}:/usr/bin:/bin"));
+        exits(1, command.env("HOME", &home).env("OLD", &home).current_dir(lab.path("work")))
+    };
+    assert_has(&in_home("home", once(&lab, &["-eOLD", "--out=../failures", "--", "tool"])), &["code 42"]);
+    shell(&lab, "mv home other");
+    let said = in_home("other", lab.command(&["replay", &format!("../{}", reproducer(&lab))]));
+    assert_has(&said, &["code 42", "its own PATH"]);
+}
+
+#[test]
+fn go_tests_are_compiled_outside_and_again_for_a_replay() {
+    if !require("go") {
+        return;
+    }
+    let source = |name: &str, file: &str| {
+        let body = format!("if _, err := os.Stat({file:?}); err != nil {{ t.Fatal(err) }}");
+        format!("package store\nimport (\"os\"; \"testing\")\nfunc {name}(t *testing.T) {{ {body} }}")
+    };
+    let lab = without_compose(&[
+        ("go.mod", "module shop\ngo 1.19"),
+        ("a/store/a_test.go", &source("TestA", "absent")),
+        ("b/store/b_test.go", &source("TestB", "b_test.go")),
+    ]);
+    let words = ["--", "go", "test", "-count", "1", "./...", "-run", "A$|B$"];
+    assert_has(&exits(1, &mut once(&lab, &words)), &["TestA"]);
+    let file = reproducer(&lab);
+    assert_has(&expect(&lab, 1, &format!("replay {file} --logs")).err, &["PASS: TestB"]);
+
+    let mut edited = lab.json(&file);
+    edited["scenario"]["params_of"]["host"]["from_host"]["build"][2] = "-toolexec=false".into();
+    lab.write("edited.json", &edited.to_string());
+    assert_has(&expect(&lab, 2, "replay edited.json").err, &["if you trust it"]);
+    lab.write("a/store/a_test.go", "package store\nvar x = y");
+    assert_has(&expect(&lab, 2, &format!("replay {file}")).err, &["undefined: y", "do not compile"]);
+}
+
+#[test]
+fn cargo_tests_all_run_with_their_variables() {
+    let test = r#"#[test] fn runs_program() {
+        assert_eq!(std::env::var("CARGO_PKG_VERSION_MINOR").unwrap(), "2");
+        assert!(std::path::Path::new("tests/cli.rs").exists());
+        assert!(std::process::Command::new(env!("CARGO_BIN_EXE_shop")).status().unwrap().success());
+    }"#;
+    let lab = without_compose(&[
+        ("Cargo.toml", "[workspace]\nmembers = ['shop']"),
+        ("shop/Cargo.toml", "[package]\nname = 'shop'\nversion = '1.2.3'"),
+        ("shop/src/main.rs", "fn main() {} #[test] fn is_broken() { panic!() }"),
+        ("shop/tests/cli.rs", test),
+    ]);
+    let said = exits(1, once(&lab, &["--", "cargo", "test", "-p", "shop"]).env("CARGO_TARGET_DIR", "target"));
+    assert_has(&said, &["is_broken", "doctests are left out"]);
+    let said = expect_with(&lab, &[("CARGO_TARGET_DIR", "target")], 1, &format!("replay {} --logs", reproducer(&lab)));
+    assert_has(&said.err, &["Running tests/cli.rs", "ok. 1 passed"]);
+}
+
+#[test]
+fn init_proposes_the_suite() {
+    let files = [("pytest.ini", ""), ("alembic.ini", ""), (".github/workflows/ci.yml", WORKFLOW)];
+    let lab = without_compose(&files);
+    expect(&lab, 0, "init");
+    let settings = ["command: pytest workflow: \".github/workflows/ci.yml:test\"", "# setup: alembic upgrade head"];
+    assert_has(&lab.read("compose.seedstorm.yaml"), &settings);
+    assert_has(&exits(2, &mut once(&lab, &[])), &["jobs.test.env.LICENCE"]);
+    let lab = project("services: {db: {command: sleep 1000}}", &files);
+    assert_has(&expect(&lab, 0, "init").out, &["command: pytest # workflow:", "test -f compose.yaml"]);
+}
