@@ -1,15 +1,18 @@
 //! The health checks and the tests that run on a machine beside its program.
 
+use std::collections::BTreeMap;
+
 use seedstorm_application::event::{CommandEnd, Event, Task};
 use seedstorm_application::secrets::replace_placeholders;
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_machine::files::{FileId, Tree};
 use seedstorm_model::failure::TestCase;
 use seedstorm_suite::{Reader, Reason, Report, hooks};
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError, World};
 
 use crate::log::{Source, last_words};
 use crate::reports::in_output;
-use crate::world::{NodeWorld, RunnerState};
+use crate::world::{NodeWorld, RunnerState, START};
 
 /// How many bytes at the end of a command's output are searched for the assertion or error that has failed.
 const KEPT: usize = 64 << 10;
@@ -28,6 +31,8 @@ struct Running {
     /// When it has started, and what the wall clock showed then.
     since: u64,
     since_on_wall: u64,
+    /// The XML files that existed then, with their modification times.
+    earlier_reports: BTreeMap<FileId, u64>,
 }
 
 /// The commands that have not ended.
@@ -48,6 +53,16 @@ fn why_failed(output: &str) -> String {
     } else {
         failures.iter().map(|line| shortened(&line.trim())).collect::<Vec<_>>().join("; ")
     }
+}
+
+/// The XML files that programs have written, with their modification times. Those of the host are months older than
+/// the run, even if its clock has jumped back.
+fn written_reports(files: &Tree) -> impl Iterator<Item = (&str, FileId, u64)> {
+    const MONTH: Span = Span::secs(30 * 86_400);
+    files.names().filter(|(path, _)| Reader::may_be_report(path)).filter_map(|(path, file)| {
+        let modified = u64::try_from(files.mode_and_times(file)?.1.modified).ok()?;
+        (modified > START - MONTH.0).then_some((path, file, modified))
+    })
 }
 
 impl Running {
@@ -79,12 +94,12 @@ impl Running {
     /// The results of its tests, with those in the XML files that have been written since it started.
     fn take_results(&mut self, world: &NodeWorld) -> Report {
         let (files, now) = (world.files(), world.sockets.now);
-        for (path, file) in files.names().filter(|(path, _)| Reader::may_be_report(path)) {
-            if let Some((_, times)) = files.mode_and_times(file)
-                && let Ok(after) = u64::try_from(times.modified.saturating_sub_unsigned(self.since_on_wall))
+        for (path, file, modified) in written_reports(files) {
+            if self.earlier_reports.get(&file) != Some(&modified)
                 && let Some(data) = files.data.get(&file).filter(|data| data.len() <= LARGEST_REPORT)
             {
-                self.reader.read_file(path, &data.written(), now.min(self.since.saturating_add(after)));
+                let written = self.since.saturating_add(modified.saturating_sub(self.since_on_wall));
+                self.reader.read_file(path, &data.written(), now.min(written));
             }
         }
         std::mem::take(&mut *self.reader).finish(now, &|text| world.log.secrets.mask(text))
@@ -132,7 +147,20 @@ impl Commands {
             machine.mark_as_probe(helper);
         }
         let since = machine.world.sockets.now;
-        self.0.push(Running { id, task, helper, output: Vec::new(), reader: Box::default(), since, since_on_wall });
+        let mut earlier_reports = BTreeMap::new();
+        if task != Task::Healthcheck {
+            earlier_reports.extend(written_reports(machine.world.files()).map(|(_, file, modified)| (file, modified)));
+        }
+        self.0.push(Running {
+            id,
+            task,
+            helper,
+            output: Vec::new(),
+            reader: Box::default(),
+            since,
+            since_on_wall,
+            earlier_reports,
+        });
         Ok(())
     }
 

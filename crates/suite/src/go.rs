@@ -48,7 +48,9 @@ impl Go {
             self.read_text("", line, results);
         } else if let Ok(event) = serde_json::from_str::<Value>(line) {
             let field = |name: &str| event[name].as_str().unwrap_or_default();
-            if let Some(package) = self.0.get_mut(field("Package")).filter(|_| !field("Test").is_empty()) {
+            if let Some(package) =
+                self.0.get_mut(field("Package")).filter(|it| !it.has_just_failed && !field("Test").is_empty())
+            {
                 field("Test").clone_into(&mut package.current);
             }
             for line in plain(field("Output")).lines() {

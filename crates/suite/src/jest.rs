@@ -13,7 +13,10 @@ impl Jest {
     pub(crate) fn read(&mut self, line: &str, results: &mut Results) {
         if starts_with_any(line, &["FAIL ", " FAIL ", "PASS ", " PASS ", "Test Suites: ", "Summary of all failing"]) {
             results.end_report();
-            self.file = line.trim_start().strip_prefix("FAIL ").map(|file| without_duration(file.trim()).to_owned());
+            self.file = line
+                .trim_start()
+                .strip_prefix("FAIL ")
+                .map(|file| without_duration(file.trim().trim_start_matches("./")).to_owned());
         } else if line.starts_with("Tests: ") && line.ends_with(" total") {
             results.summarise(contains_any(line, &["passed", "failed"]), contains_any(line, &["skipped", "todo"]));
         } else if line.starts_with("No tests found, exiting with code") {

@@ -43,7 +43,8 @@ fn split_name(text: &str) -> (&str, &str) {
         depth += i32::from(char == '[') - i32::from(char == ']');
         char == ' ' && depth <= 0
     });
-    end.map_or_else(|| cut(text, " - "), |end| (&text[..end], text[end..].trim_start_matches([' ', '-'])))
+    let whole = if depth == 0 { (text, "") } else { cut(text, " - ") };
+    end.map_or(whole, |end| (&text[..end], text[end..].trim_start_matches([' ', '-'])))
 }
 
 fn title_of(name: &str) -> String {

@@ -1,1 +1,115 @@
-//! Tests with recorded output.
+//! Reads output that was recorded from the real runners.
+
+use crate::hooks::HookReport;
+use crate::{OutageError, Reader, Reason, Report};
+
+fn reader_of(output: &str) -> Reader {
+    let mut reader = Reader::default();
+    output.as_bytes().chunks(7).for_each(|chunk| reader.read_output(chunk, 0));
+    reader
+}
+
+fn finish(reader: Reader) -> Report {
+    reader.finish(0, &|text| text.replace("hunter2", "***"))
+}
+
+fn listed(reader: Reader) -> String {
+    let lines =
+        finish(reader).tests.into_iter().map(|test| format!("{:?} {} | {}", test.status, test.name, test.reason));
+    lines.map(|line| line.trim_end_matches([' ', '|']).to_owned() + "\n").collect()
+}
+
+/// `expected.txt` has the name of each recording, followed by its results.
+#[test]
+fn each_runner_gives_names_and_reasons() {
+    let (expected, mut found) = (include_str!("output/expected.txt"), String::new());
+    for name in expected.lines().filter_map(|line| line.strip_prefix("# ")) {
+        let output = std::fs::read_to_string(format!("{}/src/output/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        found += &format!("# {name}\n{}", listed(reader_of(&output)));
+        assert!(!finish(reader_of(&output)).is_vacuous, "{name}");
+    }
+    assert!(found == expected, "{found}");
+}
+
+#[test]
+fn xml_has_failures_errors_and_skips() {
+    let xml = r#"<?xml version="1.0"?><testsuite><testcase name="a" classname="shop.T"><flakyFailure/></testcase>
+        <testcase name="b" classname="shop.T"><failure message="expected: &lt;hunter2&gt;" type="Wrong"><![CDATA[Wrong
+        at org.junit.Assert.fail(Assert.java:89)
+        at shop.T.b(T.java:12)]]></failure><system-out>noise</system-out></testcase>
+        <testcase name="c"><error>1 &gt; 2</error></testcase><testcase name="d"><skipped message="off"/></testcase><cut"#;
+    let mut reader = Reader::default();
+    reader.read_file("/app/report.xml", xml.as_bytes(), 0);
+    reader.read_file("/app/pom.xml", b"<project><testcase name='e'/></project>", 0);
+    let expected =
+        "Passed shop.T.a\nFailed shop.T.b | Wrong: expected: <***> (T.java:12)\nFailed c | 1 > 2\nSkipped d | off\n";
+    assert_eq!(listed(reader), expected);
+}
+
+#[test]
+fn hooks_replace_only_the_output_of_their_language() {
+    let mut reader = reader_of(concat!(include_str!("output/unittest.txt"), "--- PASS: TestA (0.00s)\nok  \tshop\n"));
+    for event in ["start\ta", "failed\ta\tno", "retry\ta", "passed\ta", "start\tb"] {
+        reader.read_hook(HookReport::parse(format!("seedstorm-test\t1\tpython\t{event}\n").as_bytes()).unwrap(), 0);
+    }
+    assert_eq!(listed(reader), "Passed shop.TestA\nPassed a\nUnfinished b\n");
+}
+
+#[test]
+fn a_runner_without_tests_is_vacuous() {
+    for (output, is_vacuous) in [
+        ("=== no tests ran in 0.01s ===", true),
+        ("2 skipped in 0.01s", true),
+        ("1 passed, 2 skipped in 0.01s", false),
+        ("s\nRan 1 test in 0.000s\n\nOK (skipped=1)", true),
+        ("s.\nRan 1 test in 0.000s\n\nOK (skipped=1)", false),
+        ("testing: warning: no tests to run\nPASS\nok  \tshop", true),
+        ("?   \tshop\t[no test files]\nok  \tshop/api\t0.1s", false),
+        ("=== RUN   TestA\n--- SKIP: TestA (0.00s)\nPASS\nok  \tshop", true),
+        ("running 0 tests\n\ntest result: ok. 0 passed; 0 failed; 0 ignored", true),
+        ("No tests found, exiting with code 1", true),
+        ("No test files found, exiting with code 1", true),
+        ("TAP version 13\n1..0\n# pass 0", true),
+        ("[INFO] No tests to run.\n[INFO] Tests run: 2, Failures: 0, Errors: 0, Skipped: 1", false),
+        ("0 errors in 50 requests\n3 skipped in 2 queues\nPASS", false),
+    ] {
+        assert_eq!(finish(reader_of(output)).is_vacuous, is_vacuous, "{output}");
+    }
+    assert!(!finish(reader_of("no tests ran in 0.01s\nERROR: not found: a.py::b")).has_found_none);
+}
+
+#[test]
+fn errors_of_outages_differ_from_wrong_results() {
+    use OutageError::{Connection, Timeout};
+    let refused = "Traceback\n  File \"a.py\", line 3, in f\n    connect()\nConnectionRefusedError: [Errno 111]\n";
+    for (output, expected) in [
+        (refused, Some(Connection)),
+        (&format!("{refused}order 7 was lost"), None),
+        (&format!("{refused}Traceback\n  File \"a.py\", line 5, in f\n    f(timeout)\nAssertionError"), None),
+        ("Error: connect ECONNREFUSED\n    at f (node:net:1:2) {\n  errno: -111\n}\n\nNode.js v20", Some(Connection)),
+        ("Exception in thread \"main\" java.net.SocketException: Reset\n\tat A.b(A.java:1)", Some(Connection)),
+        ("thread 'main' panicked at a.rs:1:2:\nOs { kind: BrokenPipe }\nnote: run with", Some(Connection)),
+        ("Get \"http://api\": EOF\nexit status 1", Some(Connection)),
+        ("assert 503 == 200", Some(Connection)),
+        ("assert 503 == 504", None),
+        ("AssertionError: an order was lost after a connection reset", None),
+        ("Failed: DID NOT RAISE ConnectionError", None),
+        ("read tcp: i/o timeout", Some(Timeout)),
+    ] {
+        assert_eq!(Reason::of_output(output).outage_error(), expected, "{output}");
+    }
+}
+
+#[test]
+fn long_and_shuffled_output_is_read() {
+    let noise = format!("    {}\n", "é".repeat(9_000)).repeat(20);
+    let output = format!("=== RUN   TestA\n{noise}    a_test.go:3: no\n--- FAIL: TestA (0.00s)");
+    assert_eq!(listed(reader_of(&output)), "Failed TestA | no (a_test.go:3)\n");
+    let all = [include_str!("output/pytest.txt"), include_str!("output/go.txt"), include_str!("output/node-tap.txt")]
+        .concat();
+    let lines: Vec<&str> = all.lines().collect();
+    for step in 2..20 {
+        let shuffled: String = (0..lines.len()).flat_map(|n| [lines[n * step % lines.len()], "\n"]).collect();
+        let _ = (listed(reader_of(&shuffled)), Reason::of_output(&shuffled));
+    }
+}

@@ -40,8 +40,8 @@ fn errors_of(kind: FaultKind, lasts: Option<Span>) -> &'static [OutageError] {
 impl Outages {
     /// A fault has taken effect.
     pub(super) fn add(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>) {
-        self.need_recovery |=
-            !matches!(kind, FaultKind::Jitter | FaultKind::Delay | FaultKind::Slow | FaultKind::DiskStall);
+        use FaultKind::{Delay, DiskStall, Jitter, Jump, Slow};
+        self.need_recovery |= !matches!(kind, Jitter | Jump | Delay | Slow | DiskStall);
         let errors = errors_of(kind, lasts);
         if !errors.is_empty() {
             self.need_recovery = true;
