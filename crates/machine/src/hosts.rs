@@ -31,6 +31,8 @@ pub struct Host {
     pub extra: Vec<(String, Ipv4Addr)>,
     /// The names that the simulated host has in that file.
     pub gateway_names: Vec<String>,
+    /// Whether its name server gives `localhost` and all names below it both loopback addresses (RFC 6761).
+    pub has_localhost_zone: bool,
 }
 
 impl Host {
@@ -204,6 +206,9 @@ impl Hosts {
             for name in &host.gateway_names {
                 file += &format!("{gateway} {name}\n");
             }
+        }
+        if own.has_localhost_zone {
+            served += "127.0.0.1 *.localhost\n::1 localhost *.localhost\n";
         }
         if self.topology.has_host && !self.all.iter().any(|host| host.has_name(HOST_NAME)) {
             served += &format!("{gateway} {HOST_NAME}\n");

@@ -5,6 +5,7 @@ mod topology;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use seedstorm_application::settings::NetworkMode;
 use seedstorm_application::spec::{Application, SERVER_GROUP, Service};
 use seedstorm_machine::hosts::{Host, Hosts, is_host_name};
 use seedstorm_machine::image::Image;
@@ -74,5 +75,14 @@ fn host(application: &Application, service: &Service, shared_names: &[String]) -
     aliases.retain(|alias| !names.contains(alias) && !is_other_group(alias));
     let extra = settings.extra_hosts.iter().map(|(name, address)| (name.clone(), *address)).collect();
     let gateway_names = settings.host_gateway.clone();
-    Ok(Host { names, aliases, networks: settings.networks.clone(), address: settings.address, extra, gateway_names })
+    let has_localhost_zone = settings.suite && settings.network_mode == Some(NetworkMode::Host);
+    Ok(Host {
+        names,
+        aliases,
+        networks: settings.networks.clone(),
+        address: settings.address,
+        extra,
+        gateway_names,
+        has_localhost_zone,
+    })
 }

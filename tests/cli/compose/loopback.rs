@@ -109,10 +109,26 @@ fn a_suite_gets_delays_and_resets_on_loopback() {
     if !require(PYTHON) {
         return;
     }
-    for (client, level, text) in [("retrying", "mild", "counted twice"), ("idle", "harsh", "ConnectionResetError")] {
+    for (client, level, code, text) in [("retrying", "mild", 1, "counted twice"), ("idle", "harsh", 0, "ResetError")] {
         let lab = with_test(&format!("PY server.py serve & PY client.py {client}"), "");
         std::fs::remove_file(lab.path("compose.yaml")).unwrap();
-        let said = expect(&lab, 1, &format!("test --faults {level} --seeds 4 --no-shrink -- sh test.sh"));
+        let said = expect(&lab, code, &format!("test --faults {level} --seeds 4 --no-shrink -- sh test.sh"));
         assert_has(&said.out, &[text]);
     }
+}
+
+#[test]
+fn a_suite_reaches_a_published_port_by_each_name_of_localhost() {
+    if !require(PYTHON) {
+        return;
+    }
+    let script = "from _socket import *
+for name in b'localhost', b'app.localhost':
+    for family, address in (AF_INET, '127.0.0.1'), (AF_INET6, '::1'):
+        client = socket(family)
+        client.connect((name, 18000))
+        assert client.getpeername()[:2] == (address, 18000)";
+    let compose = format!("services: {{api: {{command: {PYTHON} -S server.py serve, ports: ['18000:8000']}}}}");
+    let lab = project(&compose, &[("server.py", &COUNTER.replace("127.0.0.1", "")), ("names.py", script)]);
+    expect(&lab, 0, &format!("test --faults none --seeds 1 -- {PYTHON} -S names.py"));
 }

@@ -1,6 +1,6 @@
 //! The name server of a machine, for resolvers that do not read `/etc/hosts`. The format is that of RFC 1035.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 /// The port on which it answers datagrams from its own machine, unless a program uses that port.
 pub(super) const PORT: u16 = 53;
@@ -9,6 +9,7 @@ const HEADER: usize = 12;
 const LONGEST_QUESTION: usize = 259;
 const TYPE_A: u16 = 1;
 const TYPE_PTR: u16 = 12;
+const TYPE_AAAA: u16 = 28;
 const SERVER_FAILURE: u8 = 2;
 const NO_SUCH_NAME: u8 = 3;
 const TIME_TO_LIVE: u32 = 30;
@@ -36,7 +37,7 @@ fn encoded(name: &str) -> Vec<u8> {
 }
 
 /// Answers a query from these lines of `/etc/hosts`, or with a failure if there are none. Returns `None` if the
-/// datagram is no query.
+/// datagram is no query. A name in these lines may begin with the wildcard `*`.
 pub(super) fn answer(hosts: Option<&str>, query: &[u8]) -> Option<Vec<u8>> {
     let (header, rest) = query.split_first_chunk::<HEADER>().filter(|(header, _)| header[2] & 0xf8 == 0)?;
     let (name, kind, length) = question(rest)?;
@@ -44,13 +45,16 @@ pub(super) fn answer(hosts: Option<&str>, query: &[u8]) -> Option<Vec<u8>> {
     let (mut exists, mut records) = (false, Vec::new());
     for line in ["127.0.0.1 localhost"].into_iter().chain(hosts.unwrap_or_default().lines()) {
         let mut words = line.split(' ');
-        let [a, b, c, d] = words.next()?.parse::<Ipv4Addr>().ok()?.octets();
-        if name == format!("{d}.{c}.{b}.{a}.in-addr.arpa") {
+        let (address_kind, address) = match words.next()?.parse().ok()? {
+            IpAddr::V4(ip) => (TYPE_A, ip.octets().to_vec()),
+            IpAddr::V6(ip) => (TYPE_AAAA, ip.octets().to_vec()),
+        };
+        if matches!(address[..], [a, b, c, d] if name == format!("{d}.{c}.{b}.{a}.in-addr.arpa")) {
             exists = true;
-            records.extend(words.next().filter(|_| kind == TYPE_PTR).map(encoded));
-        } else if words.any(|known| known == name) {
+            records.extend(words.next().filter(|known| kind == TYPE_PTR && !known.starts_with('*')).map(encoded));
+        } else if words.any(|known| known == name || known.strip_prefix('*').is_some_and(|end| name.ends_with(end))) {
             exists = true;
-            records.extend((kind == TYPE_A).then(|| vec![a, b, c, d]));
+            records.extend((kind == address_kind).then_some(address));
         }
     }
     // An authoritative response from a recursive server, with the identifier and the question of the query.
