@@ -38,7 +38,7 @@ fn remove_secrets_of_build(build: &mut ImageBuild) {
 /// Says how to run a Compose project without the services whose images are missing, and those that depend on them.
 fn advice_to_leave_out<'a>(mut left_out: BTreeSet<&'a str>, application: &'a Application) -> Option<String> {
     let settings = &application.services.first()?.settings;
-    if left_out.is_empty() || settings.project_file.is_none() || !settings.image_digests.is_empty() {
+    if left_out.is_empty() || settings.project_file.is_none() && !settings.suite || !settings.image_digests.is_empty() {
         return None;
     }
     let mut rest: Vec<&Service> = application.services.iter().filter(|it| it.role != Role::Clients).collect();
@@ -48,6 +48,7 @@ fn advice_to_leave_out<'a>(mut left_out: BTreeSet<&'a str>, application: &'a App
     while let Some(position) = rest.iter().position(|service| is_affected(service, &left_out)) {
         left_out.insert(&rest.remove(position).group);
     }
+    rest.retain(|service| service.settings.from_host.is_none());
     let mut names: Vec<&str> = rest.iter().map(|service| service.group.as_str()).collect();
     names.dedup();
     if names.is_empty() {

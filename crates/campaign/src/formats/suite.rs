@@ -26,6 +26,12 @@ pub fn default_file(suite: &Suite) -> Option<PathBuf> {
 /// An argument or a file is invalid, a program is missing, or the tests do not compile.
 pub fn load(suite: &Suite, named: &[PathBuf], only: &[String]) -> Result<Document, Vec<ScenarioError>> {
     let named: Vec<PathBuf> = named.iter().map(|path| compose::file_in(path).unwrap_or_else(|| path.clone())).collect();
+    if let Some(file) = named.iter().find(|file| parent_directory(file).ends_with(".github/workflows"))
+        && super::read(file).is_ok_and(|text| text.lines().any(|line| line.starts_with("jobs:")))
+    {
+        let message = format!("this is a workflow; write `--workflow {}:JOB`", file.display());
+        return Err(vec![ScenarioError::new("--file", message)]);
+    }
     let own = match &named[..] {
         [path] if is_yaml(path) || path.extension().is_some_and(|ending| ending == "json") => read_scenario(path)?,
         _ => None,

@@ -23,8 +23,10 @@ const TEST_OPTIONS: [&str; 20] = [
     "memprofile", "memprofilerate", "mutexprofile", "mutexprofilefraction", "outputdir", "parallel", "run", "shuffle",
     "skip", "timeout", "trace",
 ];
-/// Makes `go list` print the name of a package, its directory, and a mark if it has tests.
-const LISTING: &str = "-f={{.ImportPath}}\t{{.Dir}}\t{{if or .TestGoFiles .XTestGoFiles}}tests{{end}}";
+/// Makes `go list` print the name of a package, its directory, the minor version of Go, and a mark if it has
+/// tests.
+const LISTING: &str =
+    "-f={{.ImportPath}}\t{{.Dir}}\t{{len context.ReleaseTags}}\t{{if or .TestGoFiles .XTestGoFiles}}tests{{end}}";
 
 pub(super) fn divide(words: &[String]) -> Result<Option<Divided>, String> {
     let start = match words.get(1) {
@@ -36,7 +38,7 @@ pub(super) fn divide(words: &[String]) -> Result<Option<Divided>, String> {
         return Ok(None);
     }
     let mut build = vec![words[0].clone(), "test".to_owned()];
-    let mut run = Vec::from(["-test.paniconexit0", "-test.timeout=10m0s", "-test.v=test2json"].map(str::to_owned));
+    let mut run = Vec::from(["-test.paniconexit0", "-test.timeout=10m0s"].map(str::to_owned));
     let (mut takes_packages, mut note) = (true, None);
     let mut rest = words[1..start].iter().chain(&words[start + 1..]);
     while let Some(word) = rest.next() {
@@ -83,7 +85,7 @@ pub(super) fn compile(build: &Build) -> Result<Script, String> {
     let listing = build.run(go, &[&["list"], &list_flags[..], &[LISTING], &patterns].concat())?;
     let (mut script, mut taken) = (Script::default(), Vec::new());
     for line in listing.lines() {
-        let [package, directory, mark] = line.split('\t').collect::<Vec<_>>()[..] else { continue };
+        let [package, directory, version, mark] = line.split('\t').collect::<Vec<_>>()[..] else { continue };
         let name = quote(package);
         if mark.is_empty() {
             script.text += &format!("printf '?   \\t%s\\t[no test files]\\n' {name}\n");
@@ -95,8 +97,10 @@ pub(super) fn compile(build: &Build) -> Result<Script, String> {
         build.run(go, &[&["test"], &flags[..], &["-c", "-o", &text(&linked)], &sources].concat())?;
         let is_version = |part: &str| part.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok());
         let binary = build.keep(&linked, package.rsplit('/').find(|it| !is_version(it)).unwrap_or("go"), &mut taken)?;
+        // Before Go 1.20, this flag has no value that marks the lines of the test framework.
+        let verbose = if version.parse().unwrap_or(0_u32) < 20 { "-test.v" } else { "-test.v=test2json" };
         script.text += &format!(
-            "if cd {} && {binary} \"$@\" 2>&1; then printf 'ok  \\t%s\\n' {name}\n\
+            "if cd {} && {binary} {verbose} \"$@\" 2>&1; then printf 'ok  \\t%s\\n' {name}\n\
              else printf 'FAIL\\t%s\\n' {name}; status=1; fi\n",
             quote(&build.tree.in_guest(Path::new(directory)))
         );

@@ -70,7 +70,6 @@ impl Host<'_> {
         let (tree, project) = (self.tree_of(command), &self.out.project.directory);
         let shared = &self.out.scenario["params"];
         let mut settings = Settings {
-            command: join(&command.words),
             env: self.plan.variables.clone(),
             from_host: Some(FromHost { directory: relative(project, &tree.directory), ..FromHost::default() }),
             network_mode: Some(NetworkMode::Host),
@@ -84,11 +83,11 @@ impl Host<'_> {
             settings.shared_volumes.push(SharedVolume { name, target, read_only: false, nocopy: true });
         }
         let toolchain = Toolchain::find(&tree, &self.words, self.plan.variables.get("PATH"));
-        for step in setup {
+        for (index, step) in setup.iter().enumerate() {
             let directory = real(&step.directory);
             let mut line = join(&step.words);
             if directory == tree.directory {
-                self.check_program(step, &toolchain)?;
+                line = self.command_line(step, &toolchain, index > 0)?;
             } else {
                 line = format!("sh -c {}", quote(&format!("cd {} && {line}", quote(&tree.in_guest(&directory)))));
             }
@@ -97,18 +96,21 @@ impl Host<'_> {
             }
             settings.tests.push(Test { command: line, when: When::First, template: None });
         }
-        let program = &command.words[0];
-        if !self.plan.setup.is_empty() && program.contains('/') && toolchain.program(program).is_none() {
-            // The setup may yet create the program, so it is looked for when it starts.
-            settings.command = format!("env {}", settings.command);
-        } else {
-            self.check_program(command, &toolchain)?;
-        }
+        settings.command = self.command_line(command, &toolchain, !self.plan.setup.is_empty())?;
         toolchain.apply(&self.words, &mut settings);
         if ["go.mod", "go.work", "Cargo.toml"].iter().any(|manifest| tree.has(manifest)) {
             compile::add_guards(&mut settings).map_err(|why| self.error(command, why))?;
         }
         Ok(settings)
+    }
+
+    /// A program that an earlier setup may yet create is looked for only when it starts.
+    fn command_line(&self, command: &Command, toolchain: &Toolchain, follows_setup: bool) -> Result<String, Error> {
+        match self.check_program(command, toolchain) {
+            Ok(()) => Ok(join(&command.words)),
+            Err(_) if follows_setup && command.words[0].contains('/') => Ok(format!("env {}", join(&command.words))),
+            Err(error) => Err(error),
+        }
     }
 
     fn check_program(&self, command: &Command, toolchain: &Toolchain) -> Result<(), Error> {
