@@ -121,6 +121,7 @@ pub fn least(
     if !search.original.timeline.is_empty() && !search.fails_with(&[]) {
         search.remove_parts();
         (search.runs_left, search.deadline) = (u32::MAX, deadline);
+        search.try_single_threads();
         search.shorten_delays();
     }
     (search.best, search.is_cut_short)
@@ -196,6 +197,21 @@ impl Search<'_> {
             self.fails_with(&[]);
         }
         has_failed
+    }
+
+    /// Tries whether one late thread is enough where a whole process has stood still.
+    fn try_single_threads(&mut self) {
+        if self.best.outcome.delays.iter().any(|delay| delay.whole_process) {
+            let original = self.original.clone();
+            for entry in &mut self.original.timeline {
+                if let Fault::Jitter(jitter) = &mut entry.kind {
+                    jitter.whole_process = false;
+                }
+            }
+            if !self.fails_with(&self.parts.clone()) {
+                self.original = original;
+            }
+        }
     }
 
     fn shorten_delays(&mut self) {

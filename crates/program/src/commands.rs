@@ -69,6 +69,7 @@ impl Running {
     /// Passes on what it has printed. Returns how it has ended, if it has.
     fn poll(&mut self, machine: &mut Machine<NodeWorld>) -> Option<Exit> {
         let (printed, exit) = machine.poll_command(self.helper);
+        let boundaries = self.reader.boundaries();
         let world = &mut machine.world;
         if self.task != Task::Healthcheck && !printed.is_empty() {
             world.log.add(Source::Command(self.id), &printed, (Time(world.sockets.now), world.sockets.me()));
@@ -86,6 +87,7 @@ impl Running {
                 world.log.facts.push(Event::SuiteReady(self.id).into());
             }
         }
+        machine.refill_allowance(self.reader.boundaries().saturating_sub(boundaries));
         self.output.extend(printed);
         self.output.drain(..self.output.len().saturating_sub(KEPT));
         exit

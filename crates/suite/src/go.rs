@@ -77,6 +77,11 @@ impl Go {
         }
     }
 
+    /// The results so far of the packages that have not ended.
+    pub(crate) fn unfinished(&self) -> impl Iterator<Item = &Results> {
+        self.0.values().map(|package| &package.results)
+    }
+
     pub(crate) fn finish(self, results: &mut Results) {
         for (name, package) in self.0 {
             results.absorb(package.into_results(), &if name.is_empty() { name } else { name + "." });

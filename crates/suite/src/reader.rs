@@ -97,6 +97,14 @@ impl Reader {
         junit::read(content, results);
     }
 
+    /// How many tests have ended while no other one was known to run.
+    #[must_use]
+    pub fn boundaries(&self) -> u64 {
+        let hooked = self.of_python.boundaries + self.of_node.boundaries;
+        let printed = self.printed.iter().chain(self.go.unfinished()).map(|it| it.boundaries);
+        hooked.max(printed.sum())
+    }
+
     /// Whether any test is known to have begun.
     #[must_use]
     pub fn has_begun(&self) -> bool {

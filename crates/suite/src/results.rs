@@ -46,6 +46,8 @@ pub(crate) struct Results {
     pub(crate) tests: Vec<TestResult>,
     indices: BTreeMap<String, usize>,
     running: BTreeMap<String, u64>,
+    /// How many tests have ended while no other one was known to run.
+    pub(crate) boundaries: u64,
     /// The failed tests whose report is being printed, and that report.
     described: Vec<String>,
     report: String,
@@ -92,6 +94,7 @@ impl Results {
     pub(crate) fn end(&mut self, name: &str, status: Status, reason: Reason) {
         let name = short_name(name);
         let began = self.running.remove(&name);
+        self.boundaries += u64::from(self.running.is_empty() && status != Status::Skipped);
         self.add(TestResult { began, ended: self.now, name, status, reason });
     }
 
@@ -165,6 +168,7 @@ impl Results {
             self.summarise(other.has_run, other.has_skipped);
         }
         self.has_started |= other.has_started;
+        self.boundaries += other.boundaries;
         self.has_found_none |= other.has_found_none;
         if self.skip_reason.is_empty() {
             self.skip_reason = other.skip_reason;

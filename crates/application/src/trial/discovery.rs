@@ -12,6 +12,7 @@ use seedstorm_kernel::sim::Outcome;
 use seedstorm_kernel::{activity, logs};
 use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::spec::Faults;
+use seedstorm_model::orchestrator::AssertionKind;
 use seedstorm_model::process::jitter::PointsByNode;
 use serde::{Deserialize, Serialize};
 use serde_json::Map;
@@ -130,6 +131,8 @@ pub(super) struct Discovery {
     pub(super) suite_starts_at: Option<Time>,
     pub(super) test_time: Option<Span>,
     pub(super) has_assertions: bool,
+    /// How many single tests a suite has.
+    pub(super) test_cases: u32,
     pub(super) loop_limits: LoopLimits,
     #[serde(skip)]
     pub(super) passed: Option<Arc<PassedTrial>>,
@@ -212,6 +215,7 @@ impl Discovery {
         let driven_for = report.finished_drivers.values().max().map(|end| end.since(self.faults_begin));
         self.test_time = report.test_time.or(driven_for);
         self.suite_starts_at = report.suite_starts_at;
+        self.test_cases = outcome.assertions.values().filter(|it| it.kind == AssertionKind::TestCase).count() as u32;
         self.has_assertions = !outcome.assertions.is_empty();
         self.has_passed = outcome.violation.is_none();
         self.is_connected = application.services.len() > 1 && !outcome.unconnected;

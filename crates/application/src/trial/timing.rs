@@ -4,6 +4,7 @@ use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::FaultKind;
 use seedstorm_model::fault::spec::{Faults, JitterProfile};
+use seedstorm_model::process::jitter::ALLOWANCE_PER_TEST;
 
 use super::discovery::Discovery;
 use super::fault_period::{FaultPeriod, rounded_up};
@@ -25,7 +26,8 @@ pub(super) fn period(application: &Application, faults: &Faults, discovery: &Dis
         Some(level) => level == FaultLevel::Timing,
     };
     let applies = has_jitter && has_only_jitter(faults) && application.services.iter().any(Service::has_ordinary_test);
-    let time = rounded_up(discovery.test_time.filter(|_| applies)?.times(4) + MARGIN);
+    let usual = discovery.test_time.filter(|_| applies)? + ALLOWANCE_PER_TEST.times(discovery.test_cases.into());
+    let time = rounded_up(usual.times(4) + MARGIN);
     let quiet_after = Some(QuietAfter { time, at_end_of_tests: true, ..QuietAfter::default() });
     Some(FaultPeriod { quiet_after, ..FaultPeriod::fixed(time) })
 }
@@ -35,6 +37,7 @@ pub(super) fn profile(application: &Application, discovery: &Discovery, period: 
     JitterProfile {
         lasts: discovery.test_time.unwrap_or(period),
         tests: application.services.iter().filter(|it| !it.tests.is_empty()).map(|it| it.node).collect(),
+        cases: discovery.test_cases,
         points: discovery.delay_points.clone(),
         uses_network: discovery.is_connected,
         uses_loopback: !discovery.traffic.loopback_times.is_empty(),

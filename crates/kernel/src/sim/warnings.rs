@@ -1,6 +1,7 @@
 //! Reasons why a run shows less than it seems to.
 
 use super::{Ending, Liveness, Outcome};
+use seedstorm_model::fault::FaultKind;
 
 /// How the warning about a run without progress begins.
 pub const EMPTY_RUN: &str = "the run was empty";
@@ -17,9 +18,11 @@ impl Outcome {
         if self.liveness == Liveness::Excused {
             warnings.push(NO_QUORUM.to_owned());
         }
-        // A run that ended early had no time for the rest of its plan.
+        // A run that ended early had no time for the rest of its plan. Jitter leaves some runs alone on purpose.
+        let has_jitter = self.ledger.used().any(|line| line.kind == FaultKind::Jitter);
         if self.ending == Ending::Completed {
             let idle = self.ledger.used().filter(|line| line.planned > 0 && line.took_effect == 0);
+            let idle = idle.filter(|line| !has_jitter || !matches!(line.kind, FaultKind::Jitter | FaultKind::Delay));
             warnings.extend(idle.map(|line| format!("{} was planned but never took effect", line.kind)));
         }
         let unused = [

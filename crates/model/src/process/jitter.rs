@@ -13,6 +13,15 @@ use serde::{Deserialize, Serialize};
 
 use super::{NodeId, Span, Time};
 
+/// The random delays of a machine share an allowance, so that it is never much slower than a busy real one. Without
+/// it, a test with thousands of wake-ups would exceed any timeout. It holds at most this much, or one longer delay.
+pub const ALLOWANCE: Span = Span::ms(250);
+/// The allowance grows by half of the time without a delay, and by this much for each system call, since computing
+/// takes no virtual time.
+pub const ALLOWANCE_PER_CALL: Span = Span::us(20);
+/// It also grows by this much between two tests.
+pub const ALLOWANCE_PER_TEST: Span = Span::ms(50);
+
 /// A place at which a thread can be delayed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -28,7 +37,9 @@ pub enum DelayPoint {
     Sync,
     /// After the thread has woken or started another one.
     Handoff,
-    /// Before a system call.
+    /// Before a system call whose effect others can see, such as `write`, `listen`, `rename` or `exit`.
+    Effect,
+    /// Before any system call.
     Call,
     /// Before the thread reads a clock.
     Clock,
@@ -38,8 +49,17 @@ pub enum DelayPoint {
 
 impl DelayPoint {
     /// All of them, in the order of their declaration.
-    pub const ALL: [Self; 8] =
-        [Self::Start, Self::WakeUp, Self::Timer, Self::Sync, Self::Handoff, Self::Call, Self::Clock, Self::Instruction];
+    pub const ALL: [Self; 9] = [
+        Self::Start,
+        Self::WakeUp,
+        Self::Timer,
+        Self::Sync,
+        Self::Handoff,
+        Self::Effect,
+        Self::Call,
+        Self::Clock,
+        Self::Instruction,
+    ];
 }
 
 /// How often each of [`DelayPoint::ALL`] was passed.
@@ -137,6 +157,8 @@ pub struct Delay {
     pub point: DelayPoint,
     /// Whether the whole process stood still.
     pub whole_process: bool,
+    /// The name of the thread's latest system call.
+    pub call: &'static str,
     /// The name of the program.
     pub program: String,
     /// The number of the thread among those of its process, from 1 for the main thread.
@@ -152,15 +174,16 @@ impl Delay {
             1 => format!("the main thread of `{}`", self.program),
             number => format!("thread {number} of `{}`", self.program),
         };
+        let call = self.call;
         match self.point {
             DelayPoint::Start => format!("{who} starts {by} late"),
-            DelayPoint::WakeUp => format!("{who} wakes {by} late"),
+            DelayPoint::WakeUp => format!("{who} wakes {by} late from `{call}`"),
             DelayPoint::Timer => format!("{who} wakes {by} late from a sleep or a timeout"),
             DelayPoint::Sync => format!("{who} waits {by} longer for a sync"),
             DelayPoint::Handoff => format!("{who} is preempted for {by} after it wakes or starts another thread"),
-            DelayPoint::Call => format!("{who} is preempted for {by} before a system call"),
+            DelayPoint::Effect | DelayPoint::Call => format!("{who} is preempted for {by} before it calls `{call}`"),
             DelayPoint::Clock => format!("{who} is preempted for {by} before it reads the clock"),
-            DelayPoint::Instruction => format!("{who} is preempted for {by} between two system calls"),
+            DelayPoint::Instruction => format!("{who} is preempted for {by} shortly after it calls `{call}`"),
         }
     }
 }

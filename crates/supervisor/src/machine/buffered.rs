@@ -98,7 +98,7 @@ impl<W: World> Machine<W> {
             return;
         }
         let (calls, until) = self.scheduler.undisturbed();
-        let calls = [DelayPoint::Call, DelayPoint::Instruction]
+        let calls = [DelayPoint::Effect, DelayPoint::Call, DelayPoint::Instruction]
             .into_iter()
             .fold(calls, |calls, point| calls.min(self.undelayed_points(index, point)));
         // The bytes of a call take time, too.

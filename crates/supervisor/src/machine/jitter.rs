@@ -1,24 +1,47 @@
 //! Applies `jitter` faults: counts the points that threads pass, and holds a thread back at the chosen ones.
-//!
-//! Random delays share an allowance, so that a machine is never much slower than a busy real one. Without it, a test
-//! with thousands of wake-ups would exceed any timeout.
 
 use std::collections::BTreeSet;
 
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::process::jitter::{ActiveJitter, Delay, DelayPoint, FixedDelay, PassedPoints};
+use seedstorm_model::process::jitter::{
+    ALLOWANCE, ALLOWANCE_PER_CALL, ALLOWANCE_PER_TEST, ActiveJitter, Delay, DelayPoint, FixedDelay, PassedPoints,
+};
 
 use super::{Event, Machine, State};
 use crate::guest::Stop;
+use crate::table;
 use crate::world::World;
 
-/// The allowance holds at most this much, or the longest delay of a fault if that is more.
-const ALLOWANCE: Span = Span::ms(250);
-/// It grows by half of the time without a delay, and by this much for each system call, since computing takes no
-/// virtual time.
-const ALLOWANCE_PER_CALL: Span = Span::us(20);
 /// What is left of a delay if the allowance is used up.
 const SHORTEST: Span = Span::us(1);
+
+/// The system calls of [`DelayPoint::Effect`].
+const EFFECTS: [i64; 24] = [
+    libc::SYS_write,
+    libc::SYS_writev,
+    libc::SYS_pwrite64,
+    libc::SYS_pwritev,
+    libc::SYS_sendto,
+    libc::SYS_sendmsg,
+    libc::SYS_connect,
+    libc::SYS_listen,
+    libc::SYS_shutdown,
+    libc::SYS_rename,
+    libc::SYS_renameat,
+    libc::SYS_renameat2,
+    libc::SYS_unlink,
+    libc::SYS_unlinkat,
+    libc::SYS_mkdir,
+    libc::SYS_mkdirat,
+    libc::SYS_rmdir,
+    libc::SYS_link,
+    libc::SYS_ftruncate,
+    libc::SYS_flock,
+    libc::SYS_kill,
+    libc::SYS_execve,
+    libc::SYS_exit,
+    libc::SYS_exit_group,
+];
 
 /// The jitter of one machine.
 #[derive(Clone, Default)]
@@ -60,6 +83,11 @@ impl<W: World> Machine<W> {
         faults.clone_into(&mut self.scheduler.jitter.faults);
     }
 
+    /// This many tests have ended, so the next one can be delayed again.
+    pub fn refill_allowance(&mut self, tests: u64) {
+        self.scheduler.jitter.used = self.scheduler.jitter.used.saturating_sub(ALLOWANCE_PER_TEST.times(tests).0);
+    }
+
     /// What has happened since the last call.
     pub fn take_jitter_report(&mut self) -> JitterReport {
         std::mem::take(&mut self.scheduler.jitter.report)
@@ -98,6 +126,9 @@ impl<W: World> Machine<W> {
         self.scheduler.jitter.used = self.scheduler.jitter.used.saturating_sub(ALLOWANCE_PER_CALL.0);
         self.pass_points(index, DelayPoint::Call, 1);
         self.pass_points(index, DelayPoint::Instruction, 1);
+        if EFFECTS.contains(&self.threads[index].call_number()) {
+            self.pass_points(index, DelayPoint::Effect, 1);
+        }
     }
 
     /// The system call in which a thread was blocked has its result.
@@ -151,6 +182,7 @@ impl<W: World> Machine<W> {
             fixed,
             point: fault.jitter.point,
             whole_process: fault.jitter.whole_process && process.threads.len() > 1,
+            call: table::name_of(self.threads[index].call_number()).unwrap_or_default(),
             program: process.name().to_owned(),
             thread_number: 1 + process.threads.iter().take_while(|&&thread| thread != index).count(),
         });

@@ -15,7 +15,7 @@ use super::{PlanContext, Targets};
 use crate::fault::links::{Links, Shape};
 use crate::fault::spec::{JitterProfile, JitterSpec};
 use crate::fault::{Fault, FaultEntry, FaultPlan, Target};
-use crate::process::jitter::{DelayPoint, Jitter};
+use crate::process::jitter::{ALLOWANCE, ALLOWANCE_PER_CALL, ALLOWANCE_PER_TEST, DelayPoint, Jitter};
 
 /// The names of all drawn entries begin with this.
 pub(super) const PREFIX: &str = "jitter-";
@@ -88,34 +88,47 @@ impl Generator<'_> {
 
     /// Draws one to three kinds of delay for a machine.
     fn delay_threads(&mut self, node: NodeId) {
-        let mut kinds = DelayPoint::ALL.to_vec();
-        // Sleeps and timeouts are the most common cause of flaky tests.
-        kinds.extend([DelayPoint::Timer, DelayPoint::WakeUp, DelayPoint::Start]);
+        use DelayPoint::{Effect, Handoff, Timer, WakeUp};
+        // Most flaky tests depend on one of these, so they are drawn more often.
+        let mut kinds = [&DelayPoint::ALL[..], &[Timer, WakeUp, Effect, Handoff, Handoff]].concat();
         kinds.retain(|&point| self.points(node, point) > 0);
+        let mut allowance = self.allowance(node);
         for _ in 0..=self.rng.below(3) {
             let Some(point) = self.one_of(&kinds) else { return };
             kinds.retain(|&other| other != point);
-            let jitter = self.jitter(point, self.points(node, point));
+            let jitter = self.jitter(point, self.points(node, point), &mut allowance);
             self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
         }
     }
 
-    /// Draws the length and the frequency of delays at a kind of point that a run passes `count` times.
-    fn jitter(&mut self, point: DelayPoint, count: u64) -> Jitter {
+    /// For how long a machine can be delayed in all, before it shortens further delays.
+    fn allowance(&self, node: NodeId) -> Span {
+        let cases = self.spec.profile.as_ref().filter(|it| it.tests.contains(&node)).map_or(0, |it| it.cases);
+        let for_work =
+            ALLOWANCE_PER_CALL.times(self.points(node, DelayPoint::Call)) + ALLOWANCE_PER_TEST.times(cases.into());
+        ALLOWANCE.max(self.spec.longest) + Span(self.lasts.0 / 2) + for_work
+    }
+
+    /// Draws the length and the frequency of delays at a kind of point that a run passes `count` times, and takes their
+    /// expected total from the allowance.
+    fn jitter(&mut self, point: DelayPoint, count: u64, allowance: &mut Span) -> Jitter {
         let longest = self.spec.longest.0;
-        let by = match self.rng.below(8) {
-            0 => log_uniform(MILLISECOND / 16, MILLISECOND, &mut self.rng),
-            1 | 2 => longest,
-            _ => log_uniform(MILLISECOND, longest, &mut self.rng),
+        let by = match self.rng.below(6) {
+            // This is long enough for all other threads to go as far as they can.
+            0 => log_uniform(MILLISECOND / 4, MILLISECOND, &mut self.rng),
+            // After such a time slice, Python and Go take the processor from a thread.
+            1 => log_uniform(10 * MILLISECOND, 25 * MILLISECOND, &mut self.rng).min(longest),
+            2 | 3 => log_uniform(MILLISECOND, longest, &mut self.rng),
+            _ => longest,
         };
-        // A machine shortens the delays that exceed about this total.
-        let total = (2 * longest + self.lasts.0 / 2).saturating_add(count.saturating_mul(MILLISECOND / 50));
-        let limit = if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS };
-        let most = (total / by).clamp(1, limit).min(count);
-        let delays = if self.rng.below(2) == 0 { most } else { log_uniform(1, most, &mut self.rng) };
-        // If all threads are late, their order stays the same.
-        let one_in = NonZeroU64::new((count / delays).max(count.min(2))).unwrap_or(NonZeroU64::MIN);
-        let whole_process = point != DelayPoint::Start && self.rng.below(4) == 0;
+        let (mean, limit) =
+            (by / 4 * 3, if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS });
+        let most = allowance.0.div_ceil(mean).clamp(1, limit).min(count);
+        let delays = if self.rng.below(3) > 0 { most } else { log_uniform(1, most, &mut self.rng) };
+        *allowance = *allowance - Span(delays * mean);
+        // If all threads are late, their order often stays the same.
+        let one_in = NonZeroU64::new((count / delays).max(1 + self.rng.below(2))).unwrap_or(NonZeroU64::MIN);
+        let whole_process = point != DelayPoint::Start && self.rng.below(5) == 0;
         Jitter { point, one_in, by: Span::us(by / 1_000), whole_process, only: None }
     }
 

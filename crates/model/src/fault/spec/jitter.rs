@@ -35,6 +35,8 @@ impl Default for JitterSpec {
 pub struct JitterProfile {
     /// How long the tests take.
     pub lasts: Span,
+    /// How many single tests they report.
+    pub cases: u32,
     /// The nodes on which they run.
     pub tests: Vec<NodeId>,
     /// How many points the threads of each node pass.
