@@ -5,7 +5,7 @@ use crate::lab::Sandbox;
 use crate::require::require;
 
 const PYTHON: &str = "/usr/bin/python3";
-const COUNTER: &str = include_str!("networks/counter.py");
+const COUNTER: &str = include_str!("loopback/counter.py");
 
 const DELAY: &str = "{at: 0s, who: test, kind: {delay: {by: [60ms, 300ms], links: {shape: loopback}}}}";
 const IDLE_SERVICE: &str = "  db: {command: sleep 1000}";

@@ -1,64 +1,31 @@
-"""A counter over HTTP, and its clients. Usage: counter.py serve | once | retrying | thread | fork | ordered | idle"""
-import _socket, _thread, os, sys, time
+"""A server counts requests on a Unix socket or on localhost. Its client must notice each restart, and never hang."""
+import os
+import socket
+import sys
+import time
 
-mode, ADDRESS = sys.argv[1], ("127.0.0.1", 8000)
+role, is_unix = sys.argv[1], sys.argv[2] == "unix"
+family, address = (socket.AF_UNIX, "/v/socket") if is_unix else (socket.AF_INET, (b"127.0.0.1", 7000))
 
-
-def serve(listener):
-    count = 0
+if role == "server":
+    if is_unix and os.path.exists(address):
+        os.unlink(address)
+    listener = socket.create_server(address, family=family)
     while True:
-        peer = _socket.socket(fileno=listener._accept()[0])
-        try:
-            while peer.recv(100):
-                count += 1
-                peer.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\n%03d" % count)
-        except OSError:
-            pass
+        connection, count = listener.accept()[0], 0
+        while connection.recv(1):
+            count += 1
+            connection.send(b"%d" % count)
 
-
-def connect(timeout=None):
-    connection = _socket.socket()
-    connection.settimeout(timeout)
-    connection.connect(ADDRESS)
-    return connection
-
-
-def add(connection):
-    connection.sendall(b"POST /add HTTP/1.1\r\n\r\n")
-    return int(connection.recv(100)[-3:])
-
-
-if mode in ("serve", "thread", "fork", "ordered"):
-    listener = _socket.socket()
-    listener.bind(ADDRESS)
-    listener.listen()
-    if mode == "thread":
-        _thread.start_new_thread(serve, (listener,))
-    elif mode == "serve" or mode == "fork" and os.fork() == 0:
-        serve(listener)
-time.sleep(0.2)
-
-if mode == "ordered":
-    if os.fork() == 0:
-        connection = connect()
-        connection.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
-        for byte in range(100):
-            connection.sendall(bytes([byte]) * 20_000)
-            time.sleep(0.001)
-    else:
-        assert open(listener._accept()[0], "rb").read() == b"".join(bytes([byte]) * 20_000 for byte in range(100))
-elif mode == "idle":
-    connection = connect(5)
-    for _ in range(20):
-        add(connection)
-        time.sleep(0.1)
-else:
-    for expected in range(1, 21):
+while True:
+    connection, count = socket.socket(family), 0
+    connection.settimeout(1)
+    try:
+        connection.connect(address)
+        print("connected", flush=True)
+        while connection.send(b"x") and (answer := connection.recv(9)):
+            count += 1
+            assert int(answer) == count
+            time.sleep(0.2)
+    except (ConnectionError, FileNotFoundError):
         time.sleep(0.2)
-        connection = connect(None if mode == "once" else 0.1)
-        try:
-            count = add(connection)
-        except TimeoutError:
-            connection.close()
-            count = add(connect())
-        assert count == expected, "one call was counted twice"
