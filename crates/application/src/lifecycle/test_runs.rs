@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::{RandomSource, RngKey, Seeds, Stream};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_model::failure::{Exit, FailedTest, TestEnd};
+use seedstorm_model::failure::{FailedTest, TestEnd};
 
 use super::agenda::Agenda;
 use super::assertions::Reports;
