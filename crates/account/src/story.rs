@@ -24,8 +24,8 @@ const AFTERMATH: Span = Span::secs(3);
 const DYING: Span = Span::ms(20);
 /// Parts of the frames of runtimes and their libraries.
 const RUNTIMES: [&str; 5] = ["/src/runtime/", "node:internal", "java.base/", "/lib/python", "/rustc/"];
-/// Parts of the paths of files that tools keep for their own speed.
-const CACHES: [&str; 4] = ["/__pycache__/", "_cache/", "/.cache/", "/hsperfdata_"];
+/// Parts of the paths of files that tools keep for their own speed, and of the hooks in test runners.
+const CACHES: [&str; 5] = ["/__pycache__", "/run/antithesis/", "_cache/", "/.cache/", "/hsperfdata_"];
 
 /// What led to a violation.
 #[derive(Clone, Debug, Default)]

@@ -17,6 +17,8 @@ pub(crate) struct Go(BTreeMap<String, Package>);
 
 #[derive(Clone, Default)]
 struct Package {
+    /// Its name, if a line `pkg: NAME` has announced it.
+    name: Option<String>,
     results: Results,
     /// The test to which messages belong.
     current: String,
@@ -83,7 +85,8 @@ impl Go {
     }
 
     pub(crate) fn finish(self, results: &mut Results) {
-        for (name, package) in self.0 {
+        for (key, mut package) in self.0 {
+            let name = package.name.take().unwrap_or(key);
             results.absorb(package.into_results(), &if name.is_empty() { name } else { name + "." });
         }
     }
@@ -107,6 +110,8 @@ impl Package {
         } else if line == "testing: warning: no tests to run" {
             self.has_no_tests = true;
             self.results.summarise(false, false);
+        } else if let Some(name) = line.strip_prefix("pkg: ") {
+            self.name.get_or_insert_with(|| name.to_owned());
         } else if line == "PASS" {
             self.panic = None;
             self.results.has_run |= !self.results.has_started && !std::mem::take(&mut self.has_no_tests);

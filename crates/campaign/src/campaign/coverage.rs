@@ -159,11 +159,12 @@ const NO_CONNECTION: &str = "no two services ever connected, so network faults d
     are not skipped, or list the other kinds under \"faults\"; for a server that a test starts as another process, \
     give \"delay\" the shape \"loopback\"";
 
-fn how_to_run_tests(why: &Untested) -> &'static str {
-    match why {
-        Untested::AllSkipped(_) => "give the tests the variables and services that they need",
-        Untested::NoTests => "check its arguments and its working directory",
-    }
+fn why_untested(command: &str, why: &Untested) -> String {
+    let Untested::AllSkipped(reason) = why else {
+        return format!("{why}: check the arguments and the working directory of `{command}`");
+    };
+    let reason = if reason.is_empty() { "the runner gave no reason" } else { reason };
+    format!("every test was skipped: {reason}; check that `{command}` gets the variables and services that it needs")
 }
 
 fn why_missing(kind: AssertionKind, reached: u64) -> &'static str {
@@ -229,7 +230,7 @@ impl fmt::Display for CoverageGap {
             Self::Verdict { name } => write!(f, "{name} never had a verdict: its result was unknown every time"),
             Self::Assertion { name, kind, reached } => write!(f, "{}: {name}", why_missing(*kind, *reached)),
             Self::Connection => f.write_str(NO_CONNECTION),
-            Self::Tests { command, why } => write!(f, "{why} by `{command}`; {}", how_to_run_tests(why)),
+            Self::Tests { command, why } => f.write_str(&why_untested(command, why)),
             Self::AnyCheck => write!(
                 f,
                 "no invariant was evaluated in any run; add clients or faults, or name what to check under \

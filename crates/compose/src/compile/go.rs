@@ -99,6 +99,8 @@ pub(super) fn compile(build: &Build) -> Result<Script, String> {
         let binary = build.keep(&linked, package.rsplit('/').find(|it| !is_version(it)).unwrap_or("go"), &mut taken)?;
         // Before Go 1.20, this flag has no value that marks the lines of the test framework.
         let verbose = if version.parse().unwrap_or(0_u32) < 20 { "-test.v" } else { "-test.v=test2json" };
+        // This line of Go's benchmarks names the package even if one of its tests hangs.
+        script.text += &format!("printf 'pkg: %s\\n' {name}\n");
         script.text += &format!(
             "if cd {} && {binary} {verbose} \"$@\" 2>&1; then printf 'ok  \\t%s\\n' {name}\n\
              else printf 'FAIL\\t%s\\n' {name}; status=1; fi\n",

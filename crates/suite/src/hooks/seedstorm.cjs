@@ -125,8 +125,14 @@ function watchVitest(state) {
     ["onTaskUpdate", guarded((packs) => packs.forEach(([id]) => finish(open.get(id))))],
   ]);
   state.rpc = new Proxy(state.rpc, {
-    get: (rpc, key) =>
-      observers.has(key) ? Object.assign((...args) => (observers.get(key)(args[0]), rpc[key](...args)), rpc[key]) : rpc[key],
+    get(rpc, key) {
+      if (!observers.has(key)) return rpc[key];
+      const call = (...args) => {
+        observers.get(key)(args[0]);
+        return rpc[key](...args);
+      };
+      return Object.assign(call, rpc[key]);
+    },
   });
   let current = state.current;
   const set = guarded((task) => {
@@ -209,7 +215,8 @@ function install() {
     if (/\/jest-circus\/(build\/)?runner\.js$/.test(path)) {
       const runFile = this.exports.default || this.exports;
       if (typeof runFile === "function") {
-        this.exports = runFile === this.exports ? watchJest(runFile) : { __esModule: true, default: watchJest(runFile) };
+        const watched = watchJest(runFile);
+        this.exports = runFile === this.exports ? watched : { __esModule: true, default: watched };
       }
     }
     return result;
