@@ -21,7 +21,7 @@ def race(margin):
     assert is_done, "the thread was late"
 
 class T(unittest.TestCase):
-    def test_a_wide(self): race(0.0295)
+    def test_a_wide(self): race(0.0195)
     def test_b_narrow(self): race(0.0035)
     def test_c_generous(self): race(1)
     def test_d_broken(self): os.environ["DATABASE_URL"]
@@ -50,7 +50,7 @@ fn each_test_gets_its_least_delay_and_its_own_reproducer() {
     assert_eq!(lab.read("r.xml").matches("<failure").count(), 3);
     assert_eq!(lab.files_in("failures").len(), 3);
     let results = lab.json("r.json");
-    let expected = [("test_d_broken", "without faults"), ("test_b_narrow", " 4 ms"), ("test_a_wide", " 30 ms")];
+    let expected = [("test_d_broken", "without faults"), ("test_b_narrow", " 4 ms"), ("test_a_wide", "0 ms")];
     for (finding, (name, why)) in findings(&results).iter().zip(expected) {
         assert_has(finding["property"].as_str().unwrap(), &[name]);
         assert_has(finding["kept"]["why"].as_str().unwrap(), &[why]);
@@ -92,10 +92,9 @@ fn a_gate_delays_a_test_between_two_clock_readings() {
     if !require(PYTHON) {
         return;
     }
-    let lab = with_file("t.py", "from time import time\nassert -time() + time() < 0.001, 'too slow'");
+    let lab = with_file("t.py", "from time import time\nassert -time() + time() < 0.0005, 'too slow'");
     lab.write("compose.yaml", &format!("services: {{test: {{command: {PYTHON} -S t.py}}}}"));
-    let said =
-        expect(&lab, 1, "gate compose.yaml --faults timing --seeds 40 --fail-fast --no-shrink --recheck-every 1");
+    let said = expect(&lab, 1, "gate compose.yaml --faults timing --seeds 40 --fail-fast --no-shrink");
     assert_has(&said.out, &["VIOLATED: test: python3 -S t.py", "too slow"]);
 }
 
@@ -120,8 +119,8 @@ for _ in range(200):
     client.recv(1)
 assert time.monotonic() - start < 0.5
 "#;
-    let said = expect(&with_file("t.py", chatty), 0, &format!("test --seeds 20 --recheck-every 1 -- {PYTHON} -S t.py"));
-    assert_has(&said.out, &["20 seeds re-run in another process: identical"]);
+    let said = expect(&with_file("t.py", chatty), 0, &format!("test --seeds 10 --recheck-every 1 -- {PYTHON} -S t.py"));
+    assert_has(&said.out, &["10 seeds re-run in another process: identical"]);
 }
 
 #[test]

@@ -43,7 +43,7 @@ pub struct Finding {
     pub branches: u64,
     /// The run with the lowest seed, or the first branch if no seed has failed.
     pub first: FailingRun,
-    /// The run with the fewest events, or in a suite with the least delay; among equals, the one with the lowest seed.
+    /// The run with the fewest events, or in a suite with the shortest delays; among equals, the one with the lowest seed.
     pub cheapest: FailingRun,
     /// The lowest seeds of its runs, at most a hundred, each with its reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -123,7 +123,7 @@ pub struct FailingRun {
     pub branch: Option<u64>,
     /// Number of events.
     pub events: u64,
-    /// In a suite: the sum of all delays of threads.
+    /// In a suite: the longest delay of a thread.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delay: Option<Span>,
     /// Identifies everything that happened in the run.

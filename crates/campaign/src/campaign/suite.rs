@@ -22,7 +22,7 @@ const MOST_OBSTACLES: usize = 8;
 pub struct SuiteRun {
     /// The failed tests, and what else has failed.
     pub failures: Vec<Failure>,
-    /// The sum of all delays of threads.
+    /// The longest delay of a thread.
     pub delay: Span,
     /// What the tests needed and the simulation did not have.
     pub obstacles: Vec<String>,
@@ -90,7 +90,7 @@ impl SeedResult {
             let failures = failures_of(outcome);
             let first = failures.iter().find(|failure| !is_injected(&failure.evidence));
             self.verdict = first.cloned().map_or(SeedVerdict::Holds, SeedVerdict::Failed);
-            let delay = Span(outcome.delays.iter().map(|delay| delay.fixed.by.0).sum());
+            let delay = outcome.delays.iter().map(|delay| delay.fixed.by).max().unwrap_or_default();
             self.suite = Some(SuiteRun { failures, delay, obstacles: outcome.obstacles.clone() });
         }
         self

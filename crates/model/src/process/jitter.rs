@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::num::NonZeroU64;
+use std::num::{NonZeroU16, NonZeroU32};
 use std::sync::Arc;
 
 use seedstorm_base::rng::{RandomSource, RngKey, Seed};
@@ -31,7 +31,7 @@ pub enum DelayPoint {
     Start,
     /// When a blocked thread gets what it has waited for, such as data or a lock.
     WakeUp,
-    /// When a sleep or a timeout ends.
+    /// When a sleep or a timeout of at least half a millisecond ends.
     Timer,
     /// When a sync of the disk ends.
     Sync,
@@ -43,7 +43,7 @@ pub enum DelayPoint {
     Call,
     /// Before the thread reads a clock.
     Clock,
-    /// A random number of instructions after a system call.
+    /// A random number of instructions after a system call, in a process with several threads.
     Instruction,
 }
 
@@ -76,7 +76,10 @@ pub struct Jitter {
     /// Where threads are delayed.
     pub point: DelayPoint,
     /// Each thread is delayed at one in this many such points.
-    pub one_in: NonZeroU64,
+    pub one_in: NonZeroU32,
+    /// At how many such points in a row a thread is delayed, so that it is slow for a while. Default: 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub burst: Option<NonZeroU16>,
     /// The longest delay. The shortest is half as long.
     pub by: Span,
     /// Whether the other threads of the process stand still too, as under a CPU quota.
@@ -116,20 +119,24 @@ impl ActiveJitter {
         RngKey::new(self.seed).fold_in(thread.into()).fold_in(number)
     }
 
-    /// The next delay of a thread that has passed this many points. Each block of `one_in` points has exactly one, so
+    /// The next delay of a thread that has passed this many points. Each block of points has exactly one burst, so
     /// that every part of a long run gets its share.
     #[must_use]
     pub fn next(&self, thread: u32, passed: u64) -> Option<FixedDelay> {
-        let Jitter { one_in, by, ref only, .. } = self.jitter;
+        let Jitter { one_in, burst, by, ref only, .. } = self.jitter;
         if let Some(only) = only {
             return only.iter().copied().filter(|it| it.thread == thread && it.nth > passed).min_by_key(|it| it.nth);
         }
-        let in_block = |block: u64| {
-            let mut rng = self.key(thread, block).stream();
-            let nth = block.saturating_mul(one_in.get()).saturating_add(1 + rng.below(one_in.get()));
-            FixedDelay { thread, nth, by: Span(by.0 - rng.below(by.0 / 2 + 1)) }
+        let burst = burst.map_or(1, |burst| u64::from(burst.get()));
+        let size = u64::from(one_in.get()) * burst;
+        // A burst wraps around the end of its block, so that all points are equally likely.
+        let in_block = |block: u64, from: u64| {
+            let start = self.key(thread, block).stream().below(size);
+            let place = if (from + size - start) % size < burst { from } else { start };
+            (place >= from).then_some(block * size + place + 1)
         };
-        Some(in_block(passed / one_in)).filter(|it| it.nth > passed).or_else(|| Some(in_block(passed / one_in + 1)))
+        let nth = in_block(passed / size, passed % size).or_else(|| in_block(passed / size + 1, 0))?;
+        Some(FixedDelay { thread, nth, by: Span(by.0 - self.key(thread, !nth).stream().below(by.0 / 2 + 1)) })
     }
 
     /// How many instructions come before a delay at [`DelayPoint::Instruction`]. Each costs as much real time as a
@@ -193,13 +200,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_block_of_points_has_one_delay() {
-        let one_in = NonZeroU64::new(7).unwrap();
-        let jitter = Jitter { point: DelayPoint::Timer, one_in, by: Span::ms(4), whole_process: false, only: None };
+    fn each_block_of_points_has_one_burst() {
+        let (one_in, burst) = (NonZeroU32::new(7).unwrap(), NonZeroU16::new(2));
+        let jitter =
+            Jitter { point: DelayPoint::Timer, one_in, burst, by: Span::ms(4), whole_process: false, only: None };
         let active = ActiveJitter { entry: 0, seed: Seed(1), jitter };
         let at = |passed| active.next(3, passed).filter(|it| it.nth == passed + 1);
         let delays: Vec<FixedDelay> = (0..700).filter_map(at).collect();
-        assert_eq!(Vec::from_iter(delays.iter().map(|it| (it.nth - 1) / 7)), Vec::from_iter(0..100));
+        assert_eq!(Vec::from_iter(delays.iter().map(|it| (it.nth - 1) / 14)), Vec::from_iter((0..100).map(|n| n / 2)));
         assert!(delays.iter().all(|it| (Span::ms(2)..=Span::ms(4)).contains(&it.by)));
         assert!(delays.windows(2).all(|pair| active.next(3, pair[0].nth) == Some(pair[1])));
     }

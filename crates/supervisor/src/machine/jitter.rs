@@ -14,6 +14,8 @@ use crate::world::World;
 
 /// What is left of a delay if the allowance is used up.
 const SHORTEST: Span = Span::us(1);
+/// Runtimes poll with many shorter sleeps, which would crowd out the timers of a test.
+const NAP: Span = Span::us(500);
 
 /// The system calls of [`DelayPoint::Effect`].
 const EFFECTS: [i64; 24] = [
@@ -60,6 +62,8 @@ pub(super) struct MachineJitter {
 pub(super) struct ThreadJitter {
     passed: PassedPoints,
     delayed_until: u64,
+    /// When it has made its latest system call.
+    called_at: u64,
     /// Whether it is ready but in no run queue, until that time.
     is_held: bool,
     /// The delay that begins after some more instructions.
@@ -124,8 +128,11 @@ impl<W: World> Machine<W> {
     /// A thread has made a system call.
     pub(super) fn pass_call(&mut self, index: usize) {
         self.scheduler.jitter.used = self.scheduler.jitter.used.saturating_sub(ALLOWANCE_PER_CALL.0);
+        self.threads[index].jitter.called_at = self.now;
         self.pass_points(index, DelayPoint::Call, 1);
-        self.pass_points(index, DelayPoint::Instruction, 1);
+        if self.process(index).threads.len() > 1 {
+            self.pass_points(index, DelayPoint::Instruction, 1);
+        }
         if EFFECTS.contains(&self.threads[index].call_number()) {
             self.pass_points(index, DelayPoint::Effect, 1);
         }
@@ -136,6 +143,7 @@ impl<W: World> Machine<W> {
         let thread = &self.threads[index];
         let point = match thread.deadline {
             _ if matches!(thread.call_number(), libc::SYS_fsync | libc::SYS_fdatasync) => DelayPoint::Sync,
+            Some(deadline) if deadline <= self.now.min(thread.jitter.called_at + NAP.0) => return,
             Some(deadline) if deadline <= self.now => DelayPoint::Timer,
             _ => DelayPoint::WakeUp,
         };

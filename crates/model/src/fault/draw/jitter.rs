@@ -1,10 +1,10 @@
 //! Draws how busy the machines are in one run.
 //!
-//! As in rr's chaos mode, each seed picks a few kinds of delay, and a length and a frequency for each. As in PCT, the
+//! As in rr's chaos mode, each seed picks a length of delay, a few kinds of point, and how often. As in PCT, the
 //! frequency comes from the number of points in a run without faults, so that a test with three points and a suite with
 //! a million both get runs with one delay and runs with many.
 
-use std::num::NonZeroU64;
+use std::num::{NonZeroU16, NonZeroU32};
 
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::NodeId;
@@ -86,19 +86,40 @@ impl Generator<'_> {
         profile.points.get(node.index()).and_then(|counts| counts.get(&point)).copied().unwrap_or(0)
     }
 
-    /// Draws one to three kinds of delay for a machine.
+    /// Draws one to four kinds of delay for a machine.
     fn delay_threads(&mut self, node: NodeId) {
         use DelayPoint::{Effect, Handoff, Timer, WakeUp};
         // Most flaky tests depend on one of these, so they are drawn more often.
-        let mut kinds = [&DelayPoint::ALL[..], &[Timer, WakeUp, Effect, Handoff, Handoff]].concat();
+        let mut kinds = [&DelayPoint::ALL[..], &[Timer, Timer, WakeUp, Effect, Handoff, Handoff]].concat();
         kinds.retain(|&point| self.points(node, point) > 0);
-        let mut allowance = self.allowance(node);
-        for _ in 0..=self.rng.below(3) {
-            let Some(point) = self.one_of(&kinds) else { return };
-            kinds.retain(|&other| other != point);
-            let jitter = self.jitter(point, self.points(node, point), &mut allowance);
+        let mut chosen = Vec::new();
+        for _ in 0..=self.rng.below(4) {
+            chosen.extend(self.one_of(&kinds));
+            kinds.retain(|point| !chosen.contains(point));
+        }
+        // What the rare kinds cannot use of their share goes to the frequent ones.
+        chosen.sort_by_key(|&point| self.points(node, point));
+        let (by, mut allowance) = (self.length(), self.allowance(node));
+        for (place, &point) in chosen.iter().enumerate() {
+            let (count, mean) = (self.points(node, point), Span(by.0 / 4 * 3));
+            let affordable = (allowance.0 / (chosen.len() - place) as u64).div_ceil(mean.0);
+            let jitter = self.jitter(point, by, count, affordable);
+            allowance = allowance - Span(mean.times(count).0 / u64::from(jitter.one_in.get()));
             self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
         }
+    }
+
+    fn length(&mut self) -> Span {
+        let longest = self.spec.longest.0;
+        let length = match self.rng.below(5) {
+            // This is long enough for all other threads to go as far as they can.
+            0 => log_uniform(MILLISECOND / 4, 4 * MILLISECOND, &mut self.rng),
+            // After such a time slice, Python and Go take the processor from a thread.
+            1 => log_uniform(10 * MILLISECOND, 20 * MILLISECOND, &mut self.rng),
+            2 | 3 => log_uniform(MILLISECOND, longest, &mut self.rng),
+            _ => longest,
+        };
+        Span::us(length.min(longest) / 1_000)
     }
 
     /// For how long a machine can be delayed in all, before it shortens further delays.
@@ -109,27 +130,18 @@ impl Generator<'_> {
         ALLOWANCE.max(self.spec.longest) + Span(self.lasts.0 / 2) + for_work
     }
 
-    /// Draws the length and the frequency of delays at a kind of point that a run passes `count` times, and takes their
-    /// expected total from the allowance.
-    fn jitter(&mut self, point: DelayPoint, count: u64, allowance: &mut Span) -> Jitter {
-        let longest = self.spec.longest.0;
-        let by = match self.rng.below(6) {
-            // This is long enough for all other threads to go as far as they can.
-            0 => log_uniform(MILLISECOND / 4, MILLISECOND, &mut self.rng),
-            // After such a time slice, Python and Go take the processor from a thread.
-            1 => log_uniform(10 * MILLISECOND, 25 * MILLISECOND, &mut self.rng).min(longest),
-            2 | 3 => log_uniform(MILLISECOND, longest, &mut self.rng),
-            _ => longest,
-        };
-        let (mean, limit) =
-            (by / 4 * 3, if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS });
-        let most = allowance.0.div_ceil(mean).clamp(1, limit).min(count);
-        let delays = if self.rng.below(3) > 0 { most } else { log_uniform(1, most, &mut self.rng) };
-        *allowance = *allowance - Span(delays * mean);
+    /// Draws the frequency of delays at a kind of point that a run passes `count` times.
+    fn jitter(&mut self, point: DelayPoint, by: Span, count: u64, affordable: u64) -> Jitter {
+        let most =
+            affordable.clamp(1, if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS });
+        let delays = if self.rng.below(4) > 0 { most } else { log_uniform(1, most, &mut self.rng) };
         // If all threads are late, their order often stays the same.
-        let one_in = NonZeroU64::new((count / delays).max(1 + self.rng.below(2))).unwrap_or(NonZeroU64::MIN);
-        let whole_process = point != DelayPoint::Start && self.rng.below(5) == 0;
-        Jitter { point, one_in, by: Span::us(by / 1_000), whole_process, only: None }
+        let one_in = (count / delays).max(if self.rng.below(4) == 0 { 1 } else { 2 });
+        let one_in = u32::try_from(one_in).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MAX);
+        let burst = NonZeroU16::new(delays.min(8) as u16).filter(|_| delays >= 3 && self.rng.below(2) == 0);
+        // On a real machine, a long delay is often that of a CPU quota or of the hypervisor.
+        let whole_process = point != DelayPoint::Start && self.rng.below(if by > Span::ms(30) { 3 } else { 8 }) == 0;
+        Jitter { point, one_in, burst, by, whole_process, only: None }
     }
 
     /// The milliseconds of a real wall clock and of a monotonic one begin at different instants. Containers share both.
