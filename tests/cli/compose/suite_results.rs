@@ -19,6 +19,10 @@ fn reproducers(lab: &Sandbox) -> Vec<Value> {
     let _ = fs::remove_dir_all(lab.path("failures"));
     let said = expect(lab, 1, "test --seeds 1 --no-shrink --recheck-every 0 --faults none");
     assert!(!(said.out + &said.err).contains("from scratch"));
+    saved(lab)
+}
+
+fn saved(lab: &Sandbox) -> Vec<Value> {
     let mut paths: Vec<_> = fs::read_dir(lab.path("failures")).unwrap().map(|it| it.unwrap().path()).collect();
     paths.retain(|path| path.to_string_lossy().ends_with(".reproducer.json"));
     paths.sort();
@@ -136,9 +140,13 @@ fn an_error_after_a_kill_is_marked_as_injected() {
                    x-seedstorm:\n  faults:\n    timeline: [{id: k, at: 1s, kind: {kill: {strike: between}}, who: db, lasts: 1s}]\n";
     for (message, is_injected) in [("dial tcp: connection refused", true), ("an order was lost", false)] {
         let lab = project(compose, &[("test.sh", &format!("sleep 2; echo {message}; exit 1"))]);
-        for command in ["run compose.yaml", "test --seeds 1 --no-shrink --recheck-every 0"] {
+        expect(&lab, 1, "gate compose.yaml --seeds 1 --no-shrink --recheck-every 0");
+        let mut scenario = saved(&lab)[0]["scenario"].take();
+        scenario["params"]["suite"] = true.into();
+        lab.write("failures/suite.json", &scenario.to_string());
+        for command in ["run compose.yaml", "run failures/suite.json"] {
             let said = expect(&lab, 1, command);
-            assert_eq!(said.out.to_lowercase().contains("injected error"), is_injected, "{}", said.out);
+            assert_eq!(said.out.contains("injected error"), is_injected, "{}", said.out);
         }
     }
 }

@@ -4,12 +4,15 @@ use seedstorm_base::time::Span;
 
 use super::Server;
 use crate::volumes::{Published, SocketNews, Update, Updates};
+use crate::world::RunnerState;
 
 impl Server {
     /// `ahead` says how far in the future of this turn the last of the changes was made.
     pub(crate) fn update_volumes(&mut self, updates: Updates, ahead: Span) {
         let world = &self.machine.world;
-        self.machine.continue_from(world.sockets.now + ahead.0 - world.lag);
+        if world.runners.state != RunnerState::Suspended {
+            self.machine.continue_from(world.sockets.now + ahead.0 - world.lag);
+        }
         for (name, Update { changes, locks }) in updates {
             let Some(volume) = self.machine.world.volumes.volume_named(&name) else { continue };
             for change in changes {
