@@ -97,13 +97,15 @@ fn check_size(project: &Project, running: &BTreeSet<String>) -> Result<(), Error
 /// Returns the notes about the files, services and keys that do not take effect.
 fn notes(files: &[PathBuf], project: &Project, running: &BTreeSet<String>) -> Vec<String> {
     let mut notes = files::notes(files);
-    if !project.left_out.is_empty() {
-        let names: Vec<&str> = project.left_out.iter().map(String::as_str).collect();
-        notes.push(format!("`only` leaves out: {}", names.join(", ")));
-    }
+    notes.extend(note_left_out(project));
     let ignored: Vec<_> = running.iter().map(|name| (name.as_str(), &project.services[name].ignored[..])).collect();
     notes.extend(project.warnings.iter().chain(&ignored::warnings(&ignored)).map(Error::to_string));
     notes
+}
+
+pub(crate) fn note_left_out(project: &Project) -> Option<String> {
+    let names: Vec<&str> = project.left_out.iter().map(String::as_str).collect();
+    (!names.is_empty()).then(|| format!("`only` leaves out: {}", names.join(", ")))
 }
 
 /// The profiles are a setting in the files, so these may have to be read twice.

@@ -69,7 +69,10 @@ impl Suite {
         }
         let tests = services::prepare(&plan, &mut project, &mut settings).map_err(|error| vec![error])?;
         let running = scenario::running(&project, &settings, &tests).unwrap_or_default();
+        let left_out = scenario::note_left_out(&project);
         let mut translation = scenario::assemble(files, project, settings, &tests, running)?;
+        // `--service` selects services too, but the user has then not written `only`.
+        translation.notes.retain(|note| !plan.only.is_empty() || Some(note) != left_out.as_ref());
         let params = &mut translation.scenario["params"];
         params["fault_level"] = "timing".into();
         let project_file = files.is_empty().then(|| identifying_file(&plan)).flatten();

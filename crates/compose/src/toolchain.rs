@@ -44,8 +44,9 @@ const OFFLINE: [(&str, &str, &str); 5] = [
     ("package.json", "npm_config_update_notifier", "false"),
     ("uv.lock", "UV_NO_SYNC", "1"),
     ("uv.lock", "UV_OFFLINE", "1"),
-    // Maven would refuse artifacts from a mirror that only the user's `settings.xml` names.
-    ("pom.xml", "MAVEN_OPTS", "-Daether.enhancedLocalRepository.trackingFilename=_untracked"),
+    // Maven would refuse artifacts from a mirror that only the user's `settings.xml` names. Its own JVM runs too
+    // briefly to gain from the optimising compiler.
+    ("pom.xml", "MAVEN_OPTS", "-XX:TieredStopAtLevel=1 -Daether.enhancedLocalRepository.trackingFilename=_untracked"),
 ];
 /// The home directory in a machine.
 const HOME: &str = "/root";

@@ -83,6 +83,10 @@ pub(crate) fn read(
         let message = "the command uses the programs of this machine instead, and reaches services by their names";
         report.warn(container.error(message));
     }
+    if services.is_empty() {
+        report
+            .warn(job.error("this job has no `services`; if a step starts some with Compose, name that file with -f"));
+    }
     note_variables_of_steps(&job, named);
     contexts.note_matrix(&job);
     let compose = node.with(Kind::Map([("services".to_owned(), job.node.with(Kind::Map(services)))].into()));

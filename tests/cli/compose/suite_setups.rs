@@ -148,7 +148,7 @@ fn reproducers_need_no_compose_file_and_have_no_secret() {
     let (file, token) = (reproducer(&lab), [("API_TOKEN", "hush-0815")]);
     assert_has(&expect(&lab, 2, &format!("replay {file}")).err, &["the secret API_TOKEN is missing"]);
     expect_with(&lab, &token, 1, &format!("replay {file}"));
-    expect_with(&lab, &token, 0, &format!("shrink {file} --no-report --out failures/small.shrunk.json"));
+    expect_with(&lab, &token, 0, &format!("shrink {file} --jobs 1 --no-report --out failures/small.shrunk.json"));
     expect_with(&lab, &token, 1, "run failures/small.shrunk.json");
     assert!(!(said + &shell(&lab, "cat failures/*")).contains("hush-"));
 }
