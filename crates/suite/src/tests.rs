@@ -37,7 +37,8 @@ fn xml_has_failures_errors_and_skips() {
         <testcase name="b" classname="shop.T"><failure message="expected: &lt;hunter2&gt;" type="Wrong"><![CDATA[Wrong
         at org.junit.Assert.fail(Assert.java:89)
         at shop.T.b(T.java:12)]]></failure><system-out>noise</system-out></testcase>
-        <testcase name="c"><error>1 &gt; 2</error></testcase><testcase name="d"><skipped message="off"/></testcase><cut"#;
+        <testcase name="c"><error>1 &gt; 2</error></testcase>
+        <testcase name="d"><skipped message="off"/></testcase><cut"#;
     let mut reader = Reader::default();
     reader.read_file("/app/report.xml", xml.as_bytes(), 0);
     reader.read_file("/app/pom.xml", b"<project><testcase name='e'/></project>", 0);

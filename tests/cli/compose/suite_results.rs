@@ -137,7 +137,8 @@ fn a_suite_that_tests_nothing_is_vacuous() {
 #[test]
 fn an_error_after_a_kill_is_marked_as_injected() {
     let compose = "services:\n  db:\n    command: sleep 999\n  test:\n    command: sh test.sh\n\
-                   x-seedstorm:\n  faults:\n    timeline: [{id: k, at: 1s, kind: {kill: {strike: between}}, who: db, lasts: 1s}]\n";
+                   x-seedstorm:\n  faults:\n    \
+                   timeline: [{id: k, at: 1s, kind: {kill: {strike: between}}, who: db, lasts: 1s}]\n";
     for (message, is_injected) in [("dial tcp: connection refused", true), ("an order was lost", false)] {
         let lab = project(compose, &[("test.sh", &format!("sleep 2; echo {message}; exit 1"))]);
         expect(&lab, 1, "gate compose.yaml --seeds 1 --no-shrink --recheck-every 0");

@@ -148,7 +148,7 @@ impl TestRuns {
             .filter(|&test| is_alone && once.next().is_none() && self.tests[test].is_suite && self.tests[test].is_main)
     }
 
-    /// Starts the suite at this time of the boot. Returns whether its runner has got as far as it may before the faults.
+    /// Starts the suite at this time of the boot. Returns whether the faults need not wait for its runner.
     pub(super) fn load_suite(&mut self, at: Time, services: &Services, agenda: &mut Agenda) -> bool {
         if let Some(test) = self.only_suite().filter(|test| self.pending.contains(test))
             && agenda.has_come(at)

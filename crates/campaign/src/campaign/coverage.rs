@@ -155,6 +155,9 @@ pub struct Coverage {
     pub too_few: Vec<TooFewRuns>,
 }
 
+const NO_CHECK: &str = "no invariant was evaluated in any run; add clients or faults, or name what to check under \
+    \"never\", \"sometimes\" or \"checks\"";
+
 const NO_CONNECTION: &str = "no two services ever connected, so network faults did nothing; check that the tests \
     are not skipped, or list the other kinds under \"faults\"; for a server that a test starts as another process, \
     give \"delay\" the shape \"loopback\"";
@@ -231,11 +234,7 @@ impl fmt::Display for CoverageGap {
             Self::Assertion { name, kind, reached } => write!(f, "{}: {name}", why_missing(*kind, *reached)),
             Self::Connection => f.write_str(NO_CONNECTION),
             Self::Tests { command, why } => f.write_str(&why_untested(command, why)),
-            Self::AnyCheck => write!(
-                f,
-                "no invariant was evaluated in any run; add clients or faults, or name what to check under \
-                 \"never\", \"sometimes\" or \"checks\""
-            ),
+            Self::AnyCheck => f.write_str(NO_CHECK),
         }
     }
 }
