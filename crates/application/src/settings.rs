@@ -221,8 +221,8 @@ pub struct Settings {
     pub wait_for_setup: bool,
     /// Adds a preset of faults whose rates and durations are scaled to the run: "none", "mild" (network delays and
     /// short pauses), "default" (also partitions and killed processes), "harsh" (also power failures, stop signals,
-    /// connection resets and disk stalls) or "severe" (also silently dropped connections and long outages). "timing" has only
-    /// the delays of a busy machine. A kind of fault under `faults` replaces the same kind in the preset.
+    /// connection resets and disk stalls) or "severe" (also silently dropped connections and long outages). "timing"
+    /// has only the delays of a busy machine. A kind of fault under `faults` replaces the same kind in the preset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault_level: Option<FaultLevel>,
     /// Stops the faults when the test has got far enough, even if `run_for` has not passed. seedstorm sets this from

@@ -219,11 +219,14 @@ impl Search<'_> {
         let group = if count > FEW { count } else { 1 };
         for first in (0..count).step_by(group) {
             let (parts, range) = (self.parts.clone(), first..first + group);
-            let lengths = lengths_below(parts[range.clone()].iter().map(Part::length).max().unwrap_or_default());
+            let longest = parts[range.clone()].iter().map(Part::length).max().unwrap_or_default();
+            let lengths = lengths_below(longest);
             self.bisect(lengths.len(), &|index| {
                 let mut shorter = parts.clone();
                 for part in &mut shorter[range.clone()] {
-                    *part = part.with_length(part.length().min(lengths[index]));
+                    // Delays that shrink in proportion end in the same order.
+                    let length = u128::from(part.length().0) * u128::from(lengths[index].0) / u128::from(longest.0);
+                    *part = part.with_length(Span(length as u64));
                 }
                 shorter
             });

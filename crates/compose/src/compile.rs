@@ -83,6 +83,10 @@ impl Divided {
         let stated = FromHost { build: self.build, build_env, ..settings.from_host.take().unwrap_or_default() };
         settings.command = format!("{BINARIES}/{} {}", tool_of(words), join(&words[1..]));
         settings.env.insert(ARGUMENTS.to_owned(), join(&self.run));
+        if tool_of(words) == "go" {
+            // With only two, a delayed thread keeps one, and all other goroutines take turns without any race.
+            settings.processors = 4;
+        }
         cache::remember(&tree.directory, tool_of(words))?;
         cache::remember(&tree.directory, &recipe(&stated))?;
         build(&stated, tree, settings)?;

@@ -98,11 +98,10 @@ pub fn credentials_in(text: &str) -> Vec<&str> {
 
 /// Whether a field only names something, as `"sort_key": "created_at"` does.
 fn is_identifier_field(name: &str, value: &str) -> bool {
+    const KINDS: [&str; 9] = ["", "cache", "foreign", "partition", "primary", "range", "routing", "shard", "sort"];
     let name = name.to_ascii_lowercase();
-    let is_plain_key = name.strip_suffix("key").is_some_and(|start| {
-        !is_secret_name(start)
-            && !["access", "api", "encryption", "private", "signing"].iter().any(|it| start.contains(it))
-    });
+    let is_plain_key =
+        name.strip_suffix("key").is_some_and(|start| KINDS.contains(&start.trim_end_matches(['_', '-'])));
     is_plain_key && value.chars().all(|char| char.is_ascii_lowercase() || char == '_')
 }
 
@@ -164,7 +163,7 @@ mod tests {
 
     #[test]
     fn a_key_in_json_may_be_an_identifier() {
-        let text = r#"{"sort_key": "created_at", "api_key": "abc", "secretKey": "def", "key": "x1", "auth": "off"}"#;
+        let text = r#"{"sort_key": "created_at", "hmac_key": "abc", "secretKey": "def", "key": "x1", "auth": "off"}"#;
         assert_eq!(secret_fields_in(text), ["abc", "def", "x1"]);
     }
 

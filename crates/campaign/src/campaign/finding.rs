@@ -43,7 +43,8 @@ pub struct Finding {
     pub branches: u64,
     /// The run with the lowest seed, or the first branch if no seed has failed.
     pub first: FailingRun,
-    /// The run with the fewest events, or in a suite with the shortest delays; among equals, the one with the lowest seed.
+    /// The run with the fewest events, or in a suite with the shortest delays; among equals, the one with the
+    /// lowest seed.
     pub cheapest: FailingRun,
     /// The lowest seeds of its runs, at most a hundred, each with its reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use seedstorm_application::spec::Application;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{Job, ScenarioResults};
+use seedstorm_model::orchestrator::Untested;
 
 const MOST_NAMED: usize = 5;
 
@@ -43,7 +44,11 @@ pub(super) fn add_obstacles(job: &Job<'_>, results: &mut ScenarioResults) {
     let is_on_host = |name: &str| std::env::var_os(name).is_some();
     let broken = tally.findings.iter().filter(|finding| finding.count == tally.runs);
     let texts = broken.flat_map(|finding| finding.first.evidence.details()).map(|(_, text)| text);
-    let names: BTreeSet<&str> = texts.flat_map(|text| missed_in(text, &is_on_host)).collect();
+    let skipped = tally.assertions.values().filter_map(|it| match &it.untested {
+        Some(Untested::AllSkipped(why)) => Some(why),
+        _ => None,
+    });
+    let names: BTreeSet<&str> = texts.chain(skipped).flat_map(|text| missed_in(text, &is_on_host)).collect();
     for name in names.into_iter().filter(|name| !is_passed(name)).take(MOST_NAMED) {
         let value = if is_on_host(name) { "" } else { "=VALUE" };
         tally.suite.get_or_insert_default().obstacles.insert(format!(

@@ -141,6 +141,7 @@ impl Host<'_> {
         let has_container = self.plan.job.as_ref().is_some_and(|job| job.has_container);
         settings.networks.insert(if has_container { "default".to_owned() } else { format!("only {name}") }, Vec::new());
         let mut layer = layer_of(|all| *all = settings);
+        layer.retain(|name, _| name != "processors" || self.out.scenario["params"].get(name).is_none());
         if let (Some(Value::Object(own)), Value::Object(shared)) =
             (layer.get_mut("files"), &self.out.scenario["params"]["files"])
         {

@@ -135,8 +135,9 @@ impl Generator<'_> {
         let most =
             affordable.clamp(1, if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS });
         let delays = if self.rng.below(4) > 0 { most } else { log_uniform(1, most, &mut self.rng) };
-        // If all threads are late, their order often stays the same.
-        let one_in = (count / delays).max(if self.rng.below(4) == 0 { 1 } else { 2 });
+        // If all threads start or wake late, their order often stays the same.
+        let odds = if matches!(point, DelayPoint::Start | DelayPoint::WakeUp | DelayPoint::Timer) { 4 } else { 2 };
+        let one_in = (count / delays).max(if self.rng.below(odds) == 0 { 1 } else { 2 });
         let one_in = u32::try_from(one_in).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MAX);
         let burst = NonZeroU16::new(delays.min(8) as u16).filter(|_| delays >= 3 && self.rng.below(2) == 0);
         // On a real machine, a long delay is often that of a CPU quota or of the hypervisor.
