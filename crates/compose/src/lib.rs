@@ -60,5 +60,5 @@ pub use seedstorm_application::settings::Dependency as Condition;
 pub use settings::{COMMON_KEYS, OWN_KEYS, PROJECT_KEYS, SCENARIO_KEYS};
 pub use stored_secrets::{defines_secret, read_secrets};
 pub use suite::{Suite, restore_host};
-pub use suite_proposal::propose_suite;
+pub use suite_proposal::{propose_suite, test_command};
 pub use translation::Translation;

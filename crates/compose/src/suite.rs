@@ -19,7 +19,7 @@ use crate::secrets::Collector;
 use crate::settings::{AllOverrides, names_in};
 use crate::translation::Translation;
 use crate::tree::{Kind, Node, Tag, Variables};
-use crate::working_tree::MANIFESTS;
+use crate::working_tree::{MANIFESTS, entries, text};
 use crate::{project, scenario, workflow};
 use plan::Plan;
 pub use stored::restore_host;
@@ -62,6 +62,15 @@ impl Suite {
         let secrets = Rc::new(Collector::new(environment));
         let (mut project, plan) = secrets.repeat(|| self.load(files, scenario, environment, &secrets))?;
         let mut settings = AllOverrides::of(&project, scenario);
+        for name in ["faults", "fault_level"] {
+            if let Some(stated) = settings.project.get(name)
+                && stated.value != "timing"
+                && stated.value.as_object().is_none_or(|faults| faults.keys().any(|kind| kind != "jitter"))
+            {
+                let message = "`test` takes only `faults.jitter` from the file; choose other faults with --faults";
+                project.warnings.push(stated.key.error(&project.places, message));
+            }
+        }
         settings.project.retain(|name, _| !OF_GATE.contains(&name.as_str()));
         if let Some(mut faults) = settings.project.remove("faults").filter(|it| it.value.get("jitter").is_some()) {
             faults.value = json!({ "jitter": faults.value["jitter"] });
@@ -82,6 +91,7 @@ impl Suite {
         if translation.errors.is_empty() {
             host::add_machines(&plan, &mut translation).map_err(|error| vec![error])?;
         }
+        plan.mask_env_files(&translation.project.directory, environment, &Report::new(&secrets));
         secrets.declare(&mut translation.scenario, &translation.project.directory);
         Ok((translation, plan.job.map(|job| job.file)))
     }
@@ -132,6 +142,28 @@ impl Suite {
 /// A file by which a reproducer recognises the working directory, if there is no Compose file.
 fn identifying_file(plan: &Plan) -> Option<String> {
     let words = plan.command.as_ref().map_or(&[][..], |command| &command.words);
-    let mut names = MANIFESTS.into_iter().chain(words.iter().take(2).map(String::as_str));
-    names.find(|name| !name.starts_with('/') && !name.contains("..") && Path::new(name).is_file()).map(str::to_owned)
+    let mut names = Vec::from(MANIFESTS);
+    for word in words {
+        names.extend(word.split([' ', ';', ':']));
+    }
+    names.extend(["requirements.txt", "Makefile"]);
+    let named = names.iter().find(|name| !name.starts_with('/') && !name.contains("..") && Path::new(name).is_file());
+    named.map(|name| (*name).to_owned()).or_else(|| (0..3).find_map(|depth| source_file(Path::new("."), depth)))
+}
+
+/// The first source file that is `depth` directories below this one. seedstorm's output has none of these endings.
+fn source_file(directory: &Path, depth: u32) -> Option<String> {
+    const ENDINGS: [&str; 14] =
+        [".bats", ".c", ".cjs", ".cpp", ".exs", ".go", ".java", ".js", ".mjs", ".php", ".py", ".rb", ".sh", ".ts"];
+    entries(directory).iter().find_map(|path| {
+        let name = text(path);
+        if ["/.", "/node_modules", "/venv"].iter().any(|part| name.contains(part)) {
+            return None;
+        }
+        if depth > 0 {
+            return source_file(path, depth - 1);
+        }
+        let is_source = path.is_file() && ENDINGS.iter().any(|ending| name.ends_with(ending));
+        is_source.then(|| name.trim_start_matches("./").to_owned())
+    })
 }

@@ -50,7 +50,8 @@ fn first_match(directory: &Path, rules: &Rules) -> Option<&'static str> {
 }
 
 /// The command that probably runs the tests of the project in a directory.
-pub(crate) fn test_command(directory: &Path) -> Option<&'static str> {
+#[must_use]
+pub fn test_command(directory: &Path) -> Option<&'static str> {
     let package = read(&directory.join("package.json")).unwrap_or_default();
     let package: Value = seedstorm_base::json::parse(&package).unwrap_or_default();
     let has_script = package["scripts"]["test"].as_str().is_some_and(|script| !script.contains("no test specified"));

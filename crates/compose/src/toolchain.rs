@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use seedstorm_application::settings::{BindMount, Settings};
 use serde_json::Value;
 
-use crate::working_tree::{WorkingTree, entries, is_too_wide, path_variable, real, text};
+use crate::working_tree::{TREE, WorkingTree, entries, is_too_wide, path_variable, real, text};
 
 /// The directories that every machine has, either from the host or for itself.
 const SYSTEM: [&str; 12] =
@@ -80,6 +80,44 @@ pub(crate) fn mount(settings: &mut Settings, source: &Path, target: &str) {
     }
 }
 
+/// Lets Git work in a linked worktree or a submodule, whose `.git` is a file that names a directory outside of it.
+pub(crate) fn show_repository(tree: &WorkingTree, settings: &mut Settings) {
+    let read = |file: PathBuf| file.is_file().then(|| fs::read_to_string(file).ok()).flatten().unwrap_or_default();
+    let (pointer, in_guest) = (read(tree.root.join(".git")), format!("{TREE}/.git"));
+    settings.files.remove(&in_guest);
+    let Some(stated) = pointer.trim().strip_prefix("gitdir: ") else { return };
+    let own = real(&tree.root.join(stated));
+    let common = real(&own.join(read(own.join("commondir")).trim()));
+    for directory in [&common, &own] {
+        let is_visible =
+            directory.starts_with(&tree.root) || settings.read_only.iter().any(|it| directory.starts_with(it));
+        if !is_visible && directory.join("HEAD").is_file() && !tree.root.starts_with(directory) {
+            settings.read_only.push(text(directory));
+        }
+    }
+    // A relative path would start from the wrong directory.
+    if Path::new(stated).is_relative() {
+        settings.files.insert(in_guest, format!("gitdir: {}\n", text(&own)));
+    }
+}
+
+/// Whether the directory of a program is part of an installation. Any other may have private files.
+fn is_installed(directory: &Path) -> bool {
+    let is_marked = |it: &Path| !is_too_wide(it) && INSTALLATION_MARKS.iter().any(|name| it.join(name).exists());
+    ["bin", "sbin", "shims", "libexec"].iter().any(|name| directory.ends_with(name))
+        || directory.iter().any(|name| name == "node_modules")
+        || directory.ancestors().take(2).any(is_marked)
+}
+
+/// The names of the programs that commands with these words may start.
+pub(crate) fn program_names(words: &[String]) -> Vec<&str> {
+    let mut names = Vec::from(RUNTIMES);
+    for word in words {
+        names.extend(word.split([' ', '\n', ';', '&', '|']).filter(|it| !it.is_empty() && !it.starts_with('-')));
+    }
+    names
+}
+
 /// The absolute path in the first line of a script.
 fn interpreter_of(script: &Path) -> Option<PathBuf> {
     let mut start = [0; 256];
@@ -91,10 +129,7 @@ fn interpreter_of(script: &Path) -> Option<PathBuf> {
 impl<'a> Toolchain<'a> {
     /// Looks for what commands with these words need. `stated_path` replaces seedstorm's own `PATH`.
     pub(crate) fn find(tree: &'a WorkingTree, words: &[String], stated_path: Option<&String>) -> Self {
-        let mut names = Vec::from(RUNTIMES);
-        for word in words {
-            names.extend(word.split([' ', '\n', ';', '&', '|']).filter(|it| !it.is_empty() && !it.starts_with('-')));
-        }
+        let names = program_names(words);
         let path = stated_path.map(PathBuf::from).or(path_variable("PATH")).unwrap_or_default();
         let mut listed: Vec<PathBuf> = std::env::split_paths(&path).map(|it| tree.directory.join(it)).collect();
         for level in tree.levels() {
@@ -161,8 +196,11 @@ impl<'a> Toolchain<'a> {
     /// Adds a program, and the one that it links to or names as its interpreter.
     fn add_program(&mut self, program: &Path, hops_left: u32) {
         let Some(directory) = program.parent().filter(|_| hops_left > 0 && program.is_file()) else { return };
-        self.add_installation(directory);
-        self.add_installation(&real(directory));
+        for directory in [directory, &real(directory)] {
+            if is_installed(directory) {
+                self.add_installation(directory);
+            }
+        }
         self.show(program);
         if let Some(next) = program.read_link().ok().or_else(|| interpreter_of(program)) {
             let next = crate::paths::clean(&text(&real(directory).join(next)));
@@ -248,6 +286,7 @@ impl<'a> Toolchain<'a> {
         self.mount_named_paths(words, settings);
         let path: Vec<String> = self.search_path.iter().map(|directory| self.tree.in_guest(directory)).collect();
         set_default(settings, "PATH", &path.join(":"));
+        self.visible.retain(|path| !settings.read_only.contains(&text(path)));
         settings.read_only.extend(self.visible.iter().map(|path| text(path)));
     }
 
@@ -269,7 +308,7 @@ impl<'a> Toolchain<'a> {
     fn mount_named_paths(&self, words: &[String], settings: &mut Settings) {
         let mut lists = words.to_vec();
         lists.extend(settings.env.iter().filter(|(name, _)| name.ends_with("PATH")).map(|(_, list)| list.clone()));
-        for path in lists.join(":").split(':') {
+        for path in lists.join(":").split(':').map(path_in) {
             let target = crate::paths::clean(path.trim_end_matches('*'));
             let path = Path::new(&target);
             if self.is_hidden(path) && self.may_show(path) && (path.is_file() || path.is_dir()) {
@@ -277,6 +316,11 @@ impl<'a> Toolchain<'a> {
             }
         }
     }
+}
+
+/// The value of an argument such as `--file=/data`, or else the whole argument.
+fn path_in(word: &str) -> &str {
+    word.split_once('=').filter(|(name, _)| !name.contains(['/', ' '])).map_or(word, |(_, value)| value)
 }
 
 pub(crate) fn is_executable(file: &Path) -> bool {

@@ -178,6 +178,40 @@ fn the_machine_has_the_toolchain_but_not_the_home_directory() {
 }
 
 #[test]
+fn secrets_in_expressions_arguments_and_outer_files_are_noticed() {
+    let workflow = "jobs: {test: {strategy: {matrix: {port: [70]}}}}";
+    let lab = without_compose(&[(".git/HEAD", ""), (".env", "API_TOKEN=hush-4711"), ("api/ci.yml", workflow)]);
+    let url = "-eURL=pg://u:hush-0815@localhost:${{ matrix.port }}/d";
+    let mut command = once(&lab, &["--workflow=ci.yml", url, "--", "sh", "-c", "echo $URL $(cat ../.env); exit 1"]);
+    let said = exits(1, command.current_dir(lab.path("api"))) + &shell(&lab, "cat api/failures/*");
+    assert_has(&said, &["URL is a secret", "@localhost:70/d", "[secret:API_TOKEN]"]);
+    assert!(!said.contains("hush-"), "{said}");
+    let said = exits(0, &mut once(&lab, &["-eR=redis://:hush-42@localhost", "--", "true", "-a", "hush-42"]));
+    assert_has(&said, &["seems to have a password"]);
+}
+
+#[test]
+fn a_replay_finds_its_directory_and_keeps_the_programs_that_exist() {
+    let lab = without_compose(&[
+        (".asdf/bin/asdf", "#!/bin/sh\necho $ASDF_ROOT/installs/bin/$2"),
+        (".asdf/shims/unnamed", "#!/bin/sh\nexit 1"),
+        (".asdf/installs/bin/unnamed", "#!/bin/sh"),
+        ("dotfiles/tool", "#!/bin/sh -e\nunnamed; cat tests/a.py ${1#*=}; [ ! -e ${1#*=}.key ]; echo $PATH; exit 42"),
+        ("dotfiles/data", ""),
+        ("dotfiles/data.key", ""),
+        ("work/tests/a.py", ""),
+    ]);
+    shell(&lab, "mkdir bin unrelated; ln -s ../dotfiles/tool bin");
+    let path = ["unrelated", "bin", ".asdf/shims"].map(|name| lab.path(name).display().to_string()).join(":");
+    let file = format!("--file={}", lab.path("dotfiles/data").display());
+    let mut command = once(&lab, &["-eSECRET_KEY=test", "--", "tool", &file]);
+    assert_has(&exits(1, command.env("PATH", path).current_dir(lab.path("work"))), &["code 42"]);
+    let file = shell(&lab, "rmdir unrelated; ls work/failures/*.reproducer.json");
+    let said = exits(1, lab.command(&["replay", file.trim()]).env("PATH", "/usr/bin"));
+    assert_has(&said, &["code 42", "goes without it", "/unrelated:"]);
+}
+
+#[test]
 fn go_tests_are_compiled_outside_and_again_for_a_replay() {
     if !require("go") {
         return;
@@ -197,9 +231,11 @@ fn go_tests_are_compiled_outside_and_again_for_a_replay() {
     assert_has(&expect(&lab, 1, &format!("replay {file} --logs")).err, &["PASS: TestB"]);
 
     let mut edited = lab.json(&file);
-    edited["scenario"]["params_of"]["host"]["from_host"]["build"][2] = "-toolexec=false".into();
-    lab.write("edited.json", &edited.to_string());
-    assert_has(&expect(&lab, 2, "replay edited.json").err, &["if you trust it"]);
+    for flag in ["-toolexec=false", "-coverpkg"] {
+        edited["scenario"]["params_of"]["host"]["from_host"]["build"][2] = flag.into();
+        lab.write("edited.json", &edited.to_string());
+        assert_has(&expect(&lab, 2, "replay edited.json").err, &["if you trust it"]);
+    }
     lab.write("a/store/a_test.go", "package store\nvar x = y");
     assert_has(&expect(&lab, 2, &format!("replay {file}")).err, &["undefined: y", "do not compile"]);
 }

@@ -27,7 +27,7 @@ use seedstorm_kernel::scenario::{Document, ScenarioError};
 ///
 /// If none of the images can be pulled or built, seedstorm proposes programs that are installed on this machine
 /// instead. It writes these settings to a file next to the Compose file, such as compose.seedstorm.yaml, which only
-/// seedstorm reads. If the project has a test suite, that file also gets the settings for `seedstorm test`, even
+/// seedstorm reads. If the project has a test suite, it also proposes the settings for `seedstorm test`, even
 /// without a Compose file. It never overwrites a file.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
@@ -54,10 +54,13 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let keeps_images = !args.installed && has_usable_image(&Job { runner, document }, &translation, console);
     let suite = suite_settings(&translation);
     let mut errors = Vec::new();
-    if keeps_images {
-        write_settings(&file, &suite, "", console)?;
-    } else {
+    if !keeps_images {
         errors = propose(&file, &translation, &suite, console)?;
+    } else if !suite.is_empty() {
+        // If the file were written now, `init --installed` could not write it later.
+        let lines: String = suite.lines().map(|line| format!("    {}\n", visible(line))).collect();
+        let own = compose::own_file(&file).display().to_string();
+        console.print(&format!("You can add this to {}:\n\n    x-seedstorm:\n{lines}\n", visible(&own)));
     }
     let (mut document, translation) = load_compose_only(&file, &args.only.services)?;
     note_origin(&document, console);
@@ -71,7 +74,20 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         errors.sort_by_key(|error| (error.file.clone(), error.place));
         return Err(errors.into());
     }
-    check(&job, &with_faults, &args.only, states_suite(&translation), console)
+    check(&job, &with_faults, &args.only, suite_arguments(&translation), console)
+}
+
+/// What `test` needs after the name of the file, if the project has a suite.
+fn suite_arguments(translation: &Translation) -> Option<String> {
+    if suite_settings(translation).is_empty() {
+        return states_suite(translation).then(String::new);
+    }
+    let directory = &translation.project.directory;
+    let line = compose::test_command(directory)?;
+    if directory == Path::new(".") {
+        return Some(format!(" -- {line}"));
+    }
+    Some(format!(" -- sh -c {}", quote(&format!("cd {} && {line}", quote(&directory.to_string_lossy())))))
 }
 
 fn states_suite(translation: &Translation) -> bool {
@@ -196,7 +212,7 @@ fn check(
     job: &Job<'_>,
     with_faults: &Document,
     only: &OnlyArgs,
-    has_suite: bool,
+    suite: Option<String>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let (scenario, plan) = job.prepare(Seed(0))?;
@@ -222,7 +238,7 @@ fn check(
     let file = quote(job.document.file().unwrap_or_default()) + &only.suffix();
     let (what, words) = match outcome.violation {
         Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),
-        None if has_suite => ("Now run the tests", format!("test -f {file}")),
+        None if suite.is_some() => ("Now run the tests", format!("test -f {file}{}", suite.unwrap_or_default())),
         None if outcome.assertions.is_empty() && outcome.by_operation.is_empty() => {
             ("There is no test yet. This page shows how to add one", "guide programs/tests".to_owned())
         }

@@ -6,7 +6,7 @@ use super::console::Console;
 use super::error::CliError;
 use super::only::OnlyArgs;
 use seedstorm_campaign::formats::suite;
-use seedstorm_compose::Suite;
+use seedstorm_compose::{SETTINGS_FILE, Suite, file_in, own_file};
 use seedstorm_kernel::scenario::Document;
 
 #[derive(Debug, clap::Args)]
@@ -61,6 +61,11 @@ impl SuiteArgs {
                 console.print_note(&format!("using {}; --no-compose runs the command without it", file.display()));
             }
             files.push(file);
+        }
+        let own = file_in("".as_ref()).map_or_else(|| SETTINGS_FILE.into(), |file| own_file(&file));
+        if files.is_empty() && own.is_file() {
+            let option = if self.no_compose { "--no-compose" } else { "--workflow" };
+            console.print_note(&format!("with {option}, {} is not read; give its settings as options", own.display()));
         }
         Ok(suite::load(&suite, &files, &self.only.services)?)
     }

@@ -72,14 +72,16 @@ pub(super) fn divide(words: &[String]) -> Result<Option<Divided>, String> {
 
 /// Whether an argument of a build runs nothing but the project's own code.
 pub(super) fn is_harmless(word: &str) -> bool {
-    TARGETS.contains(&name_of(word)) || CHOICES.contains(&name_of(word))
+    !OPTIONS.contains(&word) && (TARGETS.contains(&name_of(word)) || CHOICES.contains(&name_of(word)))
 }
 
 pub(super) fn compile(build: &Build) -> Result<Script, String> {
     let words: Vec<&str> = build.stated.build.iter().map(String::as_str).collect();
     let only = |start: &str| -> Vec<&str> { words.iter().copied().filter(|word| word.starts_with(start)).collect() };
-    let output =
-        build.run(words[0], &[&words[1..], &["--no-run", "--message-format=json-render-diagnostics"]].concat())?;
+    // No option may take `--no-run` as its value.
+    let (first, rest) = words.split_at(words.iter().position(|word| *word == "test").unwrap_or(0) + 1);
+    let output = build
+        .run(words[0], &[&first[1..], &["--no-run", "--message-format=json-render-diagnostics"], rest].concat())?;
     let messages: Vec<Value> = output.lines().filter_map(|line| json::parse(line).ok()).collect();
     let request = [&only("+")[..], &["metadata", "--no-deps", "--format-version=1"], &only("--manifest-path")].concat();
     let metadata = json::parse(&build.run(words[0], &request)?).unwrap_or_default();

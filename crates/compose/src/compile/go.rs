@@ -72,8 +72,12 @@ pub(super) fn divide(words: &[String]) -> Result<Option<Divided>, String> {
 
 /// Whether an argument of a build can neither start another program nor change a file.
 pub(super) fn is_harmless(word: &str) -> bool {
-    let flags = ["-cover", "-covermode", "-coverpkg", "-p", "-race", "-tags", "-trimpath"];
-    !word.starts_with('-') || flags.contains(&word.split('=').next().unwrap_or_default())
+    match word.split_once('=') {
+        _ if !word.starts_with('-') => true,
+        Some(("-covermode" | "-coverpkg" | "-p" | "-tags", _)) => true,
+        // Without `=`, those options would take the next argument as their value.
+        other => ["-cover", "-race", "-trimpath"].contains(&other.map_or(word, |(name, _)| name)),
+    }
 }
 
 pub(super) fn compile(build: &Build) -> Result<Script, String> {
@@ -94,7 +98,9 @@ pub(super) fn compile(build: &Build) -> Result<Script, String> {
         // Go does not link again if this file is up to date.
         let linked = build.output.path.with_extension("linked").join(format!("{:x}", content_hash(&package)));
         let sources = if package == "command-line-arguments" { patterns.clone() } else { vec![package] };
-        build.run(go, &[&["test"], &flags[..], &["-c", "-o", &text(&linked)], &sources].concat())?;
+        // No flag may take `-c` as its value, but Go requires `-C` to be the first.
+        let (first, rest) = flags.split_at(flags.iter().take_while(|flag| flag.starts_with("-C=")).count());
+        build.run(go, &[&["test"], first, &["-c", "-o", &text(&linked)], rest, &sources].concat())?;
         let is_version = |part: &str| part.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok());
         let binary = build.keep(&linked, package.rsplit('/').find(|it| !is_version(it)).unwrap_or("go"), &mut taken)?;
         // Before Go 1.20, this flag has no value that marks the lines of the test framework.

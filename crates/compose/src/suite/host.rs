@@ -10,7 +10,7 @@ use super::plan::{Command, Plan};
 use crate::compile;
 use crate::place::Error;
 use crate::settings::names_in;
-use crate::toolchain::{Toolchain, is_executable, mount};
+use crate::toolchain::{Toolchain, is_executable, mount, show_repository};
 use crate::translation::Translation;
 use crate::words::{join, quote};
 use crate::working_tree::{TREE, WorkingTree, real, relative};
@@ -20,6 +20,13 @@ pub(super) fn add_machines(plan: &Plan, out: &mut Translation) -> Result<(), Err
     let mut host = Host { plan, out, words: Vec::new() };
     for command in plan.command.iter().chain(&plan.setup).chain(&plan.start) {
         host.words.extend_from_slice(&command.words);
+    }
+    if let Some(words) = host.words.windows(2).find(|it| ["poetry", "pipenv"].contains(&&*it[0]) && it[1] == "run")
+        && plan.service.is_none()
+    {
+        let tool = &words[0];
+        let remedy = format!("write `{tool} run seedstorm test -- COMMAND` instead");
+        host.out.notes.push(format!("{tool} may not find its environment in the simulation; {remedy}"));
     }
     // The application needs the files that the setup has made.
     let shared_root =
@@ -98,6 +105,7 @@ impl Host<'_> {
         }
         settings.command = self.command_line(command, &toolchain, !self.plan.setup.is_empty())?;
         toolchain.apply(&self.words, &mut settings);
+        show_repository(&tree, &mut settings);
         if ["go.mod", "go.work", "Cargo.toml"].iter().any(|manifest| tree.has(manifest)) {
             compile::add_guards(&mut settings).map_err(|why| self.error(command, why))?;
         }

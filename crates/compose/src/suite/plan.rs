@@ -14,7 +14,7 @@ use crate::secrets::Collector;
 use crate::settings::Key;
 use crate::tree::Variables;
 use crate::workflow::Job;
-use crate::working_tree::{relative, text};
+use crate::working_tree::{WorkingTree, real, relative, text};
 use crate::{paths, words};
 
 /// The value of an option or of a setting.
@@ -181,8 +181,11 @@ impl Sources<'_> {
     fn assign(&self, assignments: &[Stated], environment: &Variables, variables: &mut Variables) {
         for Stated { text, key, .. } in assignments {
             let (name, given) = text.split_once('=').map_or((&**text, None), |(name, value)| (name, Some(value)));
-            // As in the rest of a Compose file, what is written there is no secret.
-            let is_public = given.is_some_and(|value| key.path != "--env" || value.contains("${{"));
+            // As in the rest of a Compose file, what is written there is no secret. A value with expressions is
+            // concealed after they have been evaluated.
+            let is_trivial = |value| !sensitive_parts(name, value).into_iter().any(is_distinctive);
+            let is_public =
+                given.is_some_and(|value| key.path != "--env" || value.contains("${{") || is_trivial(value));
             match given.or(environment.get(name).map(String::as_str)) {
                 _ if name.is_empty() || name.contains(' ') => self.fail(key, "expected NAME or NAME=VALUE"),
                 Some(value) if is_public => _ = variables.insert(name.to_owned(), value.to_owned()),
@@ -199,16 +202,47 @@ fn of_option(name: &str, values: &[String]) -> Vec<Stated> {
 }
 
 impl Plan {
+    /// Finds the secrets of each `.env` on the way to the root of the working tree, because programs can read those.
+    pub(super) fn mask_env_files(&self, project: &Path, environment: &Variables, report: &Report) {
+        let mut trees = vec![WorkingTree::around(project, project, &[])];
+        for command in self.command.iter().chain(&self.setup).chain(&self.start) {
+            trees.push(WorkingTree::around(&command.directory, project, &command.words));
+        }
+        let outer = &|name: &str| environment.get(name).cloned();
+        for tree in &trees {
+            // The project has read its own file.
+            for level in tree.levels().into_iter().filter(|level| *level != real(project)) {
+                let path = paths::on_host(project, &format!("{}/.env", relative(project, level)));
+                if path.is_file()
+                    && let Ok(content) = paths::read(&path, report)
+                {
+                    EnvFile { file: &text(&path), outer, is_raw: false, report }.parse(&content, &mut Variables::new());
+                }
+            }
+        }
+    }
+
     /// Decides which credentials on the command line are stored. A password that the services have in plain text is
     /// stored anyway, so a replay need not ask for it. The value of a named secret is not, even as part of a command.
     pub(super) fn compare_credentials(&mut self, suite: &Suite, project: &mut Project, secrets: &Collector) {
         let services = &project.services;
         let is_public = |part: &&str| services.values().any(|it| it.environment.values().any(|value| value == part));
+        let needs_hiding = |part: &&str| is_distinctive(part) && !is_public(part) && !has_placeholder(part);
         for (name, given) in suite.env.iter().filter_map(|assignment| assignment.split_once('=')) {
-            if let Some(stored) = self.variables.get_mut(name).filter(|stored| secrets.reveal(stored) == given)
-                && sensitive_parts(name, given).iter().all(is_public)
-            {
+            let Some(stored) = self.variables.get_mut(name) else { continue };
+            let value = secrets.reveal(stored);
+            if given.contains("${{") {
+                if !sensitive_parts(name, stored).iter().any(needs_hiding) || !secrets.is_secret(name, &value) {
+                    continue;
+                }
+                *stored = secrets.conceal(name, &value);
+            } else if value == given && sensitive_parts(name, given).iter().all(is_public) {
                 given.clone_into(stored);
+            }
+            if has_placeholder(stored) {
+                let message =
+                    format!("{name} is a secret and is not stored, so `replay` will need it in the environment");
+                project.warnings.push(unplaced("--env").error(&project.places, message));
             }
         }
         for command in self.command.iter_mut().chain(&mut self.setup).chain(&mut self.start) {
@@ -219,7 +253,13 @@ impl Plan {
                 }
             }
             let is_private = |part: &&str| !is_public(part) && !has_placeholder(part) && !part.starts_with('$');
-            if command.key.is_in_scenario && credentials_in(&command.words.join(" ")).iter().any(is_private) {
+            let line = command.words.join(" ");
+            let mut has_password = credentials_in(&line).iter().any(is_private);
+            for (name, stored) in self.variables.iter().filter(|(_, stored)| has_placeholder(stored)) {
+                let value = secrets.reveal(stored);
+                has_password |= sensitive_parts(name, &value).iter().any(|it| needs_hiding(it) && line.contains(it));
+            }
+            if command.key.is_in_scenario && has_password {
                 let message = "it seems to have a password, which reproducers will store; pass that with -e as well";
                 project.warnings.push(command.key.error(&project.places, message));
             }
