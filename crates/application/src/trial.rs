@@ -193,6 +193,10 @@ fn add_boot(
     }
     let boot = scenario.boot.get_or_insert(Boot { lasts, seeds: None, seed: None, snapshot_every: None });
     boot.lasts = lasts;
+    // The runner of a suite draws random numbers while it boots. Without services, further boots are cheap.
+    if discovery.suite_starts_at.is_some() && application.services.len() == 1 {
+        boot.seeds = boot.seeds.or(NonZeroU64::new(10));
+    }
     // A service that makes its own load may draw all its random numbers while it boots.
     if discovery.has_assertions && !application.has_tests() && !discovery.waits_for_setup {
         boot.seeds.get_or_insert(NonZeroU64::MIN);

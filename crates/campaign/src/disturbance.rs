@@ -8,12 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use seedstorm_base::ddmin::ddmin;
+use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::runner::{RunOptions, Runner};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{FailureIdentity, Outcome};
-use seedstorm_model::fault::{Fault, FaultPlan};
+use seedstorm_model::fault::{Fault, FaultEntry, FaultPlan};
 use seedstorm_model::process::jitter::FixedDelay;
 
 use crate::campaign::suite::Disturbance;
@@ -40,33 +41,44 @@ impl FailingPlan {
     pub fn disturbance(&self) -> Disturbance {
         let mut total = Span(self.outcome.delays.iter().map(|delay| delay.fixed.by.0).sum());
         for entry in &self.plan.timeline {
-            total += match &entry.kind {
-                Fault::Jitter(_) | Fault::Jump { .. } => Span::ZERO,
-                Fault::Delay { by, .. } => by.upper(),
-                Fault::Pause { .. } => entry.lasts.unwrap_or_default(),
-                _ => return Disturbance::Faults,
-            };
+            let Some(length) = length_of(entry) else { return Disturbance::Faults };
+            total += length;
         }
         if self.plan.timeline.is_empty() { Disturbance::SeedOnly } else { Disturbance::Delay(total) }
     }
 }
 
-/// A part of a plan that can be removed: one delay of a `jitter` entry, or another entry.
+/// By how much an entry delays a program, without the delays of threads, unless it does more than that.
+fn length_of(entry: &FaultEntry) -> Option<Span> {
+    match &entry.kind {
+        Fault::Jitter(_) | Fault::Jump { .. } => Some(Span::ZERO),
+        Fault::Delay { by, .. } => Some(by.upper()),
+        Fault::Pause { .. } => entry.lasts,
+        _ => None,
+    }
+}
+
+/// A part of a plan that can be removed or shortened: one delay of a `jitter` entry, or another entry.
 #[derive(Clone, Copy, PartialEq)]
 struct Part {
     at: Time,
     entry: usize,
     delay: Option<FixedDelay>,
+    length: Span,
 }
 
-impl Part {
-    fn length(&self) -> Span {
-        self.delay.map_or(Span::ZERO, |delay| delay.by)
+/// An entry with only these of its parts.
+fn reduced(mut entry: FaultEntry, parts: &[&Part]) -> Option<FaultEntry> {
+    let length = parts.first()?.length;
+    match &mut entry.kind {
+        Fault::Jitter(jitter) => {
+            jitter.only = parts.iter().map(|part| Some(FixedDelay { by: part.length, ..part.delay? })).collect();
+        }
+        Fault::Delay { by, .. } if length < by.upper() => *by = Distribution::Constant(length),
+        Fault::Pause { .. } => entry.lasts = entry.lasts.min(Some(length)),
+        _ => {}
     }
-
-    fn with_length(self, by: Span) -> Self {
-        Self { delay: self.delay.map(|delay| FixedDelay { by, ..delay }), ..self }
-    }
+    Some(entry)
 }
 
 /// Round durations below `limit`, in ascending order.
@@ -98,12 +110,19 @@ pub fn least(
     stop: &AtomicBool,
 ) -> (FailingPlan, bool) {
     let others = run.plan.timeline.iter().enumerate().filter(|(_, entry)| !matches!(entry.kind, Fault::Jitter(_)));
-    let mut parts: Vec<Part> =
-        others.map(|(entry, it)| Part { at: it.at.unwrap_or(Time::ZERO), entry, delay: None }).collect();
+    let mut parts: Vec<Part> = others
+        .map(|(entry, it)| Part {
+            at: it.at.unwrap_or(Time::ZERO),
+            entry,
+            delay: None,
+            length: length_of(it).unwrap_or_default(),
+        })
+        .collect();
     parts.extend(run.outcome.delays.iter().map(|it| Part {
         at: it.at,
         entry: it.entry as usize,
         delay: Some(it.fixed),
+        length: it.fixed.by,
     }));
     parts.sort_by_key(|part| part.at);
     let mut search = Search {
@@ -142,12 +161,8 @@ impl Search<'_> {
         self.runs_left -= 1;
         let mut plan = self.original.clone();
         plan.seeds.node = order;
-        for (index, mut entry) in std::mem::take(&mut plan.timeline).into_iter().enumerate() {
-            let own = || parts.iter().filter(|part| part.entry == index);
-            if let Fault::Jitter(jitter) = &mut entry.kind {
-                jitter.only = Some(own().filter_map(|part| part.delay).collect());
-            }
-            plan.timeline.extend(own().next().map(|_| entry));
+        for (index, entry) in std::mem::take(&mut plan.timeline).into_iter().enumerate() {
+            plan.timeline.extend(reduced(entry, &Vec::from_iter(parts.iter().filter(|part| part.entry == index))));
         }
         let options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
         match self.runner.run(self.scenario, plan.clone(), options) {
@@ -186,9 +201,10 @@ impl Search<'_> {
     /// Tries the last part alone, and then the longest. Short delays may have added up, so it gets their total length.
     fn try_single_delays(&mut self) -> bool {
         let longest = self.scenario.faults.jitter.clone().unwrap_or_default().longest;
-        let total = Span(self.parts.iter().map(|part| part.length().0).sum()).min(longest);
-        let candidates = self.parts.last().into_iter().chain(self.parts.iter().max_by_key(|part| part.length()));
-        let mut candidates: Vec<Part> = candidates.map(|part| part.with_length(total)).collect();
+        let total = Span(self.parts.iter().map(|part| part.length.0).sum()).min(longest);
+        let candidates = self.parts.last().into_iter().chain(self.parts.iter().max_by_key(|part| part.length));
+        let mut candidates: Vec<Part> =
+            candidates.map(|part| Part { length: part.delay.map_or(part.length, |_| total), ..*part }).collect();
         candidates.dedup();
         let mut orders = [self.best.plan.seeds.node].into_iter().chain((0..RETRIES).map(Seed));
         let has_failed = orders.any(|order| candidates.iter().any(|&part| self.fails_under(order, &[part])));
@@ -219,14 +235,14 @@ impl Search<'_> {
         let group = if count > FEW { count } else { 1 };
         for first in (0..count).step_by(group) {
             let (parts, range) = (self.parts.clone(), first..first + group);
-            let longest = parts[range.clone()].iter().map(Part::length).max().unwrap_or_default();
+            let longest = parts[range.clone()].iter().map(|part| part.length).max().unwrap_or_default();
             let lengths = lengths_below(longest);
             self.bisect(lengths.len(), &|index| {
                 let mut shorter = parts.clone();
                 for part in &mut shorter[range.clone()] {
                     // Delays that shrink in proportion end in the same order.
-                    let length = u128::from(part.length().0) * u128::from(lengths[index].0) / u128::from(longest.0);
-                    *part = part.with_length(Span(length as u64));
+                    let length = u128::from(part.length.0) * u128::from(lengths[index].0) / u128::from(longest.0);
+                    part.length = Span(length as u64);
                 }
                 shorter
             });

@@ -1,15 +1,11 @@
 //! Decides whether a level of faults also affects the connections between processes on the machine of a test.
 
-use seedstorm_base::time::Span;
 use seedstorm_model::fault::spec::Faults;
 
 use super::discovery::Discovery;
 use crate::presets;
 use crate::settings::FaultLevel;
 use crate::spec::Application;
-
-/// How many times of requests a scenario stores.
-const SAMPLES: usize = 32;
 
 /// A suite always gets these faults. Any other application gets them only if its network faults would meet nothing.
 pub(super) fn is_added_by_level(application: &Application, discovery: &Discovery) -> bool {
@@ -28,11 +24,4 @@ pub(super) fn count_traffic(application: &Application, faults: &Faults, discover
         traffic.request_times.extend(&traffic.loopback_times);
         traffic.request_times.sort_unstable();
     }
-}
-
-/// An even sample of the times of that traffic, from the start of the tests.
-pub(super) fn sample(discovery: &Discovery) -> Vec<Span> {
-    let times = &discovery.traffic.loopback_times;
-    let sample = times.iter().step_by(times.len().div_ceil(SAMPLES).max(1));
-    sample.map(|at| Span::us(at.0.saturating_sub(discovery.faults_begin.0) / 1_000)).collect()
 }

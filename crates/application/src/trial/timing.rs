@@ -8,7 +8,6 @@ use seedstorm_model::process::jitter::ALLOWANCE_PER_TEST;
 
 use super::discovery::Discovery;
 use super::fault_period::{FaultPeriod, rounded_up};
-use super::loopback;
 use crate::settings::{FaultLevel, QuietAfter};
 use crate::spec::{Application, Service};
 
@@ -40,8 +39,6 @@ pub(super) fn profile(application: &Application, discovery: &Discovery, period: 
         cases: discovery.test_cases,
         points: discovery.delay_points.clone(),
         uses_network: discovery.is_connected,
-        uses_loopback: !discovery.traffic.loopback_times.is_empty(),
-        loopback_requests: loopback::sample(discovery),
     }
 }
 

@@ -232,7 +232,9 @@ impl Finding {
             (self.shape, self.first) = (other.shape, other.first);
         }
         let key = |run: &FailingRun| (run.delay, run.events, run.branch, run.seed);
-        let by_disturbance = disturbances.map_or(Ordering::Equal, |(others, own)| others.cmp(&own));
+        // One shard in which a test passes without faults shows that it does not always fail.
+        let rank = |it: Disturbance| (it == Disturbance::AlwaysFails, it);
+        let by_disturbance = disturbances.map_or(Ordering::Equal, |(others, own)| rank(others).cmp(&rank(own)));
         if by_disturbance.then(key(&other.cheapest).cmp(&key(&self.cheapest))).is_lt() {
             (self.cheapest, self.kept) = (other.cheapest, other.kept);
         }

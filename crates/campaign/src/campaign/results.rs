@@ -141,6 +141,11 @@ impl ScenarioResults {
         }
     }
 
+    fn is_same_campaign(&self, other: &Self) -> bool {
+        let has_same_tests = self.tally.suite.is_none() || self.tally.commands().eq(other.tally.commands());
+        (&self.file, &self.bug, &self.only) == (&other.file, &other.bug, &other.only) && has_same_tests
+    }
+
     /// Returns whether the number of seeds equals the number of runs.
     fn has_one_seed_per_run(&self) -> bool {
         let lengths = self.seeds.iter().map(|[from, to]| to.checked_sub(*from).map(u128::from));
@@ -284,10 +289,7 @@ impl Results {
             return Err(format!("it was written by seedstorm {}, the others by {}", other.version, self.version));
         }
         for scenario in other.scenarios {
-            let known = self
-                .scenarios
-                .iter_mut()
-                .find(|known| known.file == scenario.file && known.bug == scenario.bug && known.only == scenario.only);
+            let known = self.scenarios.iter_mut().find(|known| known.is_same_campaign(&scenario));
             let Some(known) = known else {
                 self.scenarios.push(scenario);
                 continue;

@@ -14,7 +14,7 @@ use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::OperationCounts;
 use seedstorm_model::fault::coverage::FaultCoverage;
-use seedstorm_model::orchestrator::Assertions;
+use seedstorm_model::orchestrator::{AssertionKind, Assertions};
 use seedstorm_model::process::PointCounts;
 
 /// The merged results of many runs. Tallies can be merged in any order.
@@ -112,6 +112,11 @@ impl Tally {
             *first = (*first).min(finding.first.seed);
         }
         names
+    }
+
+    /// Returns the names of the test commands.
+    pub fn commands(&self) -> impl Iterator<Item = &str> {
+        self.assertions.iter().filter(|(_, it)| it.kind == AssertionKind::Test).map(|(name, _)| name.as_str())
     }
 
     /// Returns the lowest seed that failed.

@@ -13,14 +13,16 @@ use crate::report::campaign::text;
 use crate::report::run::replay_diff::{CHECKER_DIFFERS, has_confined_checker};
 use crate::report::run::summary;
 use seedstorm_base::rng::{Digest, Seed};
+use seedstorm_campaign::campaign::suite::is_injected;
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_campaign::runner::{RunOptions, Runner, prepare, runner_for};
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::{Expect, Scenario};
-use seedstorm_kernel::sim::Failure;
+use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
+use seedstorm_model::orchestrator::AssertionKind;
 
 /// Runs all cases in a directory, and prints the status of each.
 pub(super) fn run(folder: &Path, runners: &[&dyn Runner], console: &mut Console) -> Result<Vec<CorpusCase>, CliError> {
@@ -72,6 +74,16 @@ const EVENTS: u64 = 20_000_000;
 /// The same for a test of a suite, because each run has all tests.
 const TRIES_OF_SUITE: u64 = 30;
 
+/// Whether a run of a suite has no result for a test. Some runners name only the tests that fail.
+fn is_left_out(test: &str, outcome: &Outcome) -> bool {
+    let names_all = outcome.assertions.values().any(|it| it.kind == AssertionKind::TestCase && it.passed > 0);
+    match outcome.assertions.get(test) {
+        _ if outcome.violation.is_some() => false,
+        Some(result) => result.passed + result.failed == 0,
+        None => names_all || !outcome.failed_tests.is_empty(),
+    }
+}
+
 /// Delays at exact places no longer fit after a change of the code, so this replaces them with random ones of their
 /// kind.
 fn redraw_delays(plan: &mut FaultPlan, seed: Seed) {
@@ -116,7 +128,8 @@ impl<'a> SavedCase<'a> {
         let was = self.was.as_ref().map(|failure| failure.property.clone());
         let (mut tries, mut events) = (0, 0);
         let cause = self.was.as_ref().map(|failure| failure.identity().cause);
-        let most = if matches!(cause, Some(FailureCause::SuiteTest { .. })) { TRIES_OF_SUITE } else { TRIES };
+        let test = was.as_deref().filter(|_| cause == Some(FailureCause::SuiteTest { is_injected: false }));
+        let most = if test.is_some() { TRIES_OF_SUITE } else { TRIES };
         while tries == 0 || (tries <= most && events < EVENTS) {
             let mut plan = self.plan.clone();
             if tries > 0 {
@@ -140,7 +153,10 @@ impl<'a> SavedCase<'a> {
                     console.print_warning(&format!("{}: {CHECKER_DIFFERS}", file.display()));
                 }
             }
-            let failure = result.outcome.failure();
+            if let Some(test) = test.filter(|test| tries == 0 && is_left_out(test, &result.outcome)) {
+                return Err(CliError::input(format!("{test} did not run; if it is gone or renamed, remove this file")));
+            }
+            let failure = result.outcome.failure().filter(|it| test.is_none() || !is_injected(&it.evidence));
             if let Some(failure) = failure.filter(|failure| self.expected.as_ref() != Some(&failure.property)) {
                 let is_same = self.was.as_ref().is_none_or(|was| was.recurs_as(&failure));
                 let Failure { property, kind, .. } = failure;

@@ -1,6 +1,6 @@
 //! Explains the failed tests of a suite: which fail without any fault, and what the others need at least.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
@@ -10,7 +10,7 @@ use seedstorm_campaign::campaign::{Artifacts, Finding, Job, Nondeterminism, Scen
 use seedstorm_campaign::disturbance::{self, FailingPlan};
 use seedstorm_kernel::runner::RunOptions;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
-use seedstorm_kernel::sim::{Failure, FailureIdentity, Outcome};
+use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::fault::FaultPlan;
 
 use super::error::CliError;
@@ -22,13 +22,15 @@ use super::reproducer_file::reproducer_of;
 use super::run_page::{Extras, ReplayCommands};
 use super::run_request::RunRequest;
 use super::saved_report::SavedReport;
-use crate::report::campaign::disturbance::sentence;
+use crate::report::campaign::disturbance::{SEED_ONLY, sentence};
 use crate::report::run::setup::RunSetup;
 
 /// A test that has failed with every seed counts as broken if it also fails in this many runs without faults.
 const RUNS_WITHOUT_FAULTS: u64 = 3;
 /// The same for a test that has passed with some seeds.
 const MORE_RUNS_WITHOUT_FAULTS: u64 = 8;
+/// The distance between the seeds of these runs, which gives each another boot.
+const BOOT_STRIDE: u64 = 100;
 /// How many tests get an HTML report. Each report takes a run of the whole suite.
 const MOST_REPORTS: usize = 5;
 
@@ -49,6 +51,7 @@ impl FailedTests<'_> {
         deadline: Option<Instant>,
     ) -> Result<(), CliError> {
         missing_variables::add_obstacles(self.job, results);
+        let saved = &mut saved.to_vec();
         let explained =
             self.mark_broken(&mut results.tally, saved).and_then(|()| self.reduce_all(results, saved, deadline));
         Finding::sort_by_disturbance(&mut results.tally.findings);
@@ -63,76 +66,75 @@ impl FailedTests<'_> {
     }
 
     /// Marks the tests that fail in every run without faults, and those that fail in some.
-    fn mark_broken(&self, tally: &mut Tally, saved: &[Saved]) -> Result<(), CliError> {
+    fn mark_broken(&self, tally: &mut Tally, saved: &mut [Saved]) -> Result<(), CliError> {
         self.progress.show_activity("; running the tests without faults");
         let (runs, has_faults) = (tally.runs, tally.ledger.used().next().is_some());
-        let mut suspects: Vec<(&mut Finding, &Saved)> = tally.findings.iter_mut().zip(saved).collect();
-        if !has_faults {
-            for (finding, _) in suspects {
-                set_cause(
-                    finding,
-                    if finding.count == runs { Disturbance::AlwaysFails } else { Disturbance::SeedOnly },
-                );
+        let mut suspects: Vec<(&mut Finding, &mut Saved)> = Vec::new();
+        for (finding, saved) in tally.findings.iter_mut().zip(saved) {
+            if !has_faults && finding.count < runs {
+                set_cause(finding, Disturbance::SeedOnly);
+            } else if finding.count * 2 > runs {
+                suspects.push((finding, saved));
             }
-            return Ok(());
         }
-        suspects.retain(|(finding, _)| finding.count * 2 > runs);
-        for number in 0.. {
-            let needed = |it: &Finding| if it.count == runs { RUNS_WITHOUT_FAULTS } else { MORE_RUNS_WITHOUT_FAULTS };
-            if suspects.iter().all(|(finding, _)| number >= needed(finding)) {
-                break;
-            }
-            let (scenario, mut plan) = self.job.prepare(Seed(number))?;
+        let mut made = 0;
+        while !suspects.is_empty() {
+            let (scenario, mut plan) = self.job.prepare(Seed(made * BOOT_STRIDE))?;
             plan.timeline.clear();
-            let outcome = self.run(&scenario, &plan)?;
-            let mut failures: BTreeMap<FailureIdentity, Failure> =
-                failures_of(&outcome).into_iter().map(|it| (it.identity(), it)).collect();
-            let run = FailingPlan { plan, outcome };
+            let run = FailingPlan { outcome: self.run(&scenario, &plan)?, plan };
+            let failures = failures_of(&run.outcome);
+            made += 1;
             for (finding, saved) in std::mem::take(&mut suspects) {
-                match failures.remove(&finding.identity()) {
-                    Some(failure) if number == 0 => {
-                        finding.kept = Some(self.replace(saved, (&scenario, &run), failure)?.artifacts());
-                        set_cause(finding, Disturbance::AlwaysFails);
-                        suspects.push((finding, saved));
+                let Some(failure) = failures.iter().find(|failure| failure.property == finding.name()) else {
+                    if made > 1 {
+                        set_cause(finding, Disturbance::SeedOnly);
                     }
-                    Some(_) => suspects.push((finding, saved)),
-                    None if number == 0 => {}
-                    None => set_cause(finding, Disturbance::SeedOnly),
+                    continue;
+                };
+                if made == 1 {
+                    self.replace((finding, saved), (&scenario, &run), failure.clone())?;
+                }
+                if made < if finding.count == runs { RUNS_WITHOUT_FAULTS } else { MORE_RUNS_WITHOUT_FAULTS } {
+                    suspects.push((finding, saved));
+                } else {
+                    set_cause(finding, Disturbance::AlwaysFails);
                 }
             }
         }
         Ok(())
     }
 
-    /// Saves the reproducer of a run in place of an earlier one.
+    /// Gives a finding the reason and the reproducer of another run.
     fn replace(
         &self,
-        earlier: &Saved,
+        (finding, saved): (&mut Finding, &mut Saved),
         (scenario, run): (&Scenario, &FailingPlan),
         failure: Failure,
-    ) -> Result<Saved, CliError> {
+    ) -> Result<(), CliError> {
         let mut scenario = scenario.clone();
         select_test(&mut scenario, &failure)?;
+        finding.cheapest.evidence = failure.evidence.clone();
         let result = (Some(failure), run.outcome.digest, run.outcome.events);
         let reproducer = reproducer_of(self.job.runner, Seed(0), (&scenario, &run.plan), result);
-        let saved = self.files.save(self.job, Reproducer { seed: None, ..reproducer })?;
+        let earlier = std::mem::replace(saved, self.files.save(self.job, Reproducer { seed: None, ..reproducer })?);
+        finding.kept = Some(saved.artifacts());
         if earlier.is_new {
             // One that stays does no harm.
             let _ = std::fs::remove_file(&earlier.path);
         }
-        Ok(saved)
+        Ok(())
     }
 
     fn reduce_all(
         &self,
         results: &mut ScenarioResults,
-        saved: &[Saved],
+        saved: &mut [Saved],
         deadline: Option<Instant>,
     ) -> Result<(), CliError> {
         let own_deadline = Instant::now() + self.files.shrink_time(self.job).unwrap_or_default();
         let deadline = deadline.map_or(own_deadline, |deadline| deadline.min(own_deadline));
-        let mut flaky: Vec<(&mut Finding, &Saved)> = results.tally.findings.iter_mut().zip(saved).collect();
-        flaky.retain(|(finding, _)| finding.disturbance().is_none());
+        let mut flaky: Vec<(&mut Finding, &mut Saved)> = results.tally.findings.iter_mut().zip(saved).collect();
+        flaky.retain(|(finding, _)| finding.disturbance() != Some(Disturbance::AlwaysFails));
         flaky.sort_by_key(|(finding, _)| std::cmp::Reverse(finding.count));
         let count = flaky.len();
         for (place, (finding, saved)) in flaky.into_iter().enumerate() {
@@ -141,7 +143,7 @@ impl FailedTests<'_> {
                 break;
             }
             self.progress.show_activity(&format!("; reducing the delays of test {} of {count}", place + 1));
-            let Reproducer { scenario, plan, digest, .. } = &saved.reproducer;
+            let Reproducer { scenario, plan, digest, .. } = &saved.reproducer.clone();
             let run = FailingPlan { plan: plan.clone(), outcome: self.run(scenario, plan)? };
             if *digest != Some(run.outcome.digest) {
                 let what = "it failed, but gave a different result when it was run again".to_owned();
@@ -152,7 +154,8 @@ impl FailedTests<'_> {
             }
             // Too small a share of the time would be of no use to any test.
             let share = deadline.saturating_duration_since(began) / (count - place).min(3) as u32;
-            let run = if self.files.no_shrink { run } else { self.reduce(finding, saved, run, began + share)? };
+            let is_final = self.files.no_shrink || finding.disturbance().is_some();
+            let run = if is_final { run } else { self.reduce(finding, saved, run, began + share)? };
             if let Some(kept) = finding.kept.as_mut().filter(|_| place < MOST_REPORTS && !self.files.no_reports) {
                 self.add_report(kept, scenario, &run)?;
             }
@@ -163,19 +166,19 @@ impl FailedTests<'_> {
     fn reduce(
         &self,
         finding: &mut Finding,
-        saved: &Saved,
+        saved: &mut Saved,
         run: FailingPlan,
         deadline: Instant,
     ) -> Result<FailingPlan, CliError> {
-        let scenario = &saved.reproducer.scenario;
+        let scenario = &saved.reproducer.scenario.clone();
         let (run, is_cut_short) = disturbance::least((self.job.runner, scenario), run, deadline, self.stop);
         let Some(failure) = run.outcome.failure() else { return Ok(run) };
         let mut why = sentence(&run, &self.job.runner.node_names(scenario));
         if is_cut_short {
             why += "; less may be enough, and --shrink-time gives the search more time";
         }
-        let artifacts = self.replace(saved, (scenario, &run), failure)?.artifacts();
-        finding.kept = Some(Artifacts { why: Some(why), disturbance: Some(run.disturbance()), ..artifacts });
+        self.replace((finding, saved), (scenario, &run), failure)?;
+        finding.kept = Some(Artifacts { why: Some(why), disturbance: Some(run.disturbance()), ..saved.artifacts() });
         Ok(run)
     }
 
@@ -197,7 +200,7 @@ impl FailedTests<'_> {
 fn set_cause(finding: &mut Finding, disturbance: Disturbance) {
     let why = match disturbance {
         Disturbance::AlwaysFails => "fails in every run without faults",
-        _ => crate::report::campaign::disturbance::SEED_ONLY,
+        _ => SEED_ONLY,
     };
     if let Some(kept) = &mut finding.kept {
         (kept.disturbance, kept.why) = (Some(disturbance), Some(why.to_owned()));

@@ -53,6 +53,7 @@ pub(super) struct FailureArgs {
 const SLOW_SHRINK_TIME: Duration = Duration::from_secs(120);
 
 /// A reproducer in its file.
+#[derive(Clone)]
 pub(super) struct Saved {
     pub(super) reproducer: Reproducer,
     pub(super) path: PathBuf,

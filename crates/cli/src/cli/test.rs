@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use seedstorm_application::settings::FaultLevel;
+use seedstorm_application::stored::set_fault_level;
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::{CampaignOptions, Job, RecheckSample, Results, Shard, UnusableFile};
 use seedstorm_campaign::runner::Runner;
@@ -104,11 +106,18 @@ impl Args {
         let mut document = self.suite.load(console)?;
         note_origin(&document, console);
         self.faults.apply(&mut document)?;
-        let job = Job::new(runners, document)?;
+        let mut job = Job::new(runners, document)?;
         if job.missing().is_some() {
             return Err(job.all_missing().into());
         }
-        note_roles(&job.document, &job.prepare(Seed(self.first()))?.0, console);
+        let (scenario, _) = job.prepare(Seed(self.first()))?;
+        note_roles(&job.document, &scenario, console);
+        if let Some(level) = self.faults.level.as_deref().filter(|level| !["none", "timing"].contains(level))
+            && scenario.faults.kinds().next().is_none()
+        {
+            console.print_note(&format!("--faults {level} finds no service to strike, so the level is timing"));
+            set_fault_level(&mut job.document, FaultLevel::Timing);
+        }
         self.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
         if self.count().is_none() && self.time.is_none() {
             console.print_note("the tests run for 5min; change that with --seeds or --for");

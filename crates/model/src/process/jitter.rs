@@ -16,8 +16,8 @@ use super::{NodeId, Span, Time};
 /// The random delays of a machine share an allowance, so that it is never much slower than a busy real one. Without
 /// it, a test with thousands of wake-ups would exceed any timeout. It holds at most this much, or one longer delay.
 pub const ALLOWANCE: Span = Span::ms(250);
-/// The allowance grows by half of the time without a delay, and by this much for each system call, since computing
-/// takes no virtual time.
+/// The allowance grows by a quarter of the time without a delay, and by this much for each system call, since
+/// computing takes no virtual time.
 pub const ALLOWANCE_PER_CALL: Span = Span::us(20);
 /// It also grows by this much between two tests.
 pub const ALLOWANCE_PER_TEST: Span = Span::ms(50);

@@ -17,7 +17,7 @@ const SHORTEST: Span = Span::us(1);
 /// Runtimes poll with many shorter sleeps, which would crowd out the timers of a test.
 const NAP: Span = Span::us(500);
 
-/// The system calls of [`DelayPoint::Effect`].
+/// The system calls of [`DelayPoint::Effect`], besides the creation of a file.
 const EFFECTS: [i64; 24] = [
     libc::SYS_write,
     libc::SYS_writev,
@@ -133,7 +133,8 @@ impl<W: World> Machine<W> {
         if self.process(index).threads.len() > 1 {
             self.pass_points(index, DelayPoint::Instruction, 1);
         }
-        if EFFECTS.contains(&self.threads[index].call_number()) {
+        let (call, arguments) = (self.threads[index].call_number(), self.threads[index].call_arguments());
+        if EFFECTS.contains(&call) || call == libc::SYS_openat && arguments[2] as i32 & libc::O_CREAT != 0 {
             self.pass_points(index, DelayPoint::Effect, 1);
         }
     }
@@ -169,7 +170,7 @@ impl<W: World> Machine<W> {
         if fault.jitter.only.is_none() {
             // Delays that overlap count once.
             let overlap = jitter.delayed_until.saturating_sub(now);
-            jitter.used = jitter.used.saturating_sub(now.saturating_sub(jitter.delayed_until) / 2);
+            jitter.used = jitter.used.saturating_sub(now.saturating_sub(jitter.delayed_until) / 4);
             let left = ALLOWANCE.max(fault.jitter.by).0.saturating_sub(jitter.used);
             fixed.by = fixed.by.min(Span(overlap + left)).max(SHORTEST);
             jitter.used += fixed.by.0.saturating_sub(overlap);

@@ -17,8 +17,34 @@ use crate::report::{TextFormat, assertions, ledger};
 /// How many failing seeds of a test are listed.
 const MOST_SEEDS: usize = 8;
 
-fn is_broken(finding: &&Finding) -> bool {
-    finding.disturbance() == Some(Disturbance::AlwaysFails)
+/// The sections for findings, each with its heading and its word in the verdict.
+const SECTIONS: [(Section, &str, &str); 3] = [
+    (Section::Broken, "These fail in every run without faults", "always failing test"),
+    (Section::NeverPassed, "These have failed with every seed", "failing test"),
+    (Section::Flaky, "These can fail; those that need the least disturbance come first", "flaky test"),
+];
+
+#[derive(Clone, Copy, PartialEq)]
+enum Section {
+    Broken,
+    /// It is not known what the failure needs, for example after an interrupt.
+    NeverPassed,
+    Flaky,
+}
+
+impl Section {
+    fn of(finding: &Finding, tally: &Tally) -> Self {
+        let has_passed_without_faults = finding.count < tally.runs && tally.ledger.used().next().is_none();
+        match finding.disturbance() {
+            Some(Disturbance::AlwaysFails) if !has_passed_without_faults => Self::Broken,
+            None if finding.count == tally.runs => Self::NeverPassed,
+            _ => Self::Flaky,
+        }
+    }
+
+    fn findings(self, tally: &Tally) -> Vec<&Finding> {
+        tally.findings.iter().filter(|finding| Self::of(finding, tally) == self).collect()
+    }
 }
 
 fn is_test(finding: &&Finding) -> bool {
@@ -49,8 +75,7 @@ pub(super) fn warnings(scenario: &ScenarioResults) -> Vec<String> {
 
 pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: TextFormat) -> String {
     let (mut out, tally) = (TextReport::new(format), &scenario.tally);
-    let commands = tally.assertions.iter().filter(|(_, it)| it.kind == AssertionKind::Test);
-    out.heading(&commands.map(|(name, _)| name.as_str()).collect::<Vec<_>>().join("; "));
+    out.heading(&tally.commands().collect::<Vec<_>>().join("; "));
     add_runs(&mut out, scenario);
     out.row("tests", &test_counts(tally));
     ledger::add_faults(&mut out, tally.ledger.used());
@@ -60,17 +85,7 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: Te
     add_determinism(&mut out, scenario);
     scenario.missing.iter().for_each(|gap| out.row_in(TextStyle::Warning, "vacuous", &gap.to_string()));
     caveats::add_notes(&mut out, from_ref(scenario));
-    let (broken, flaky): (Vec<&Finding>, Vec<&Finding>) = tally.findings.iter().partition(is_broken);
-    let violated = (TextStyle::Bad, "VIOLATED");
-    for (heading, (style, word), findings) in [
-        ("These fail in every run without faults", violated, broken),
-        ("These can fail, and the first need the least disturbance", violated, flaky),
-        (
-            "These met an injected error, which is no wrong result",
-            (TextStyle::Warning, "warning"),
-            suite.injected.iter().collect(),
-        ),
-    ] {
+    let mut add_section = |heading: &str, (style, word): (TextStyle, &str), findings: Vec<&Finding>| {
         if !findings.is_empty() {
             out.heading(heading);
         }
@@ -80,7 +95,12 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: Te
             out.raw(&format.paint(style, &format!("{word}: {}, in {often}", visible(finding.name()))));
             add_finding(&mut out, finding, scenario);
         }
+    };
+    for (section, heading, _) in SECTIONS {
+        add_section(heading, (TextStyle::Bad, "VIOLATED"), section.findings(tally));
     }
+    let injected = suite.injected.iter().collect();
+    add_section("These met an injected error, and got no wrong result", (TextStyle::Warning, "warning"), injected);
     for (place, obstacle) in obstacles(scenario).enumerate() {
         if place == 0 {
             out.heading("Likely causes of tests that always fail or are skipped");
@@ -112,7 +132,7 @@ fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResul
         Some(reason) => out.row(REASON, &clipped(reason, 600)),
         None => out.row(REASON, &clipped(&evidence.to_string(), 600)),
     }
-    if !is_broken(&finding) {
+    if finding.disturbance() != Some(Disturbance::AlwaysFails) {
         out.row("why", finding.kept.as_ref().and_then(|kept| kept.why.as_deref()).unwrap_or_default());
         let seeds: Vec<String> = finding.failing_seeds.iter().take(MOST_SEEDS).map(|it| it.seed.to_string()).collect();
         let more = if finding.count > MOST_SEEDS as u64 { ", …" } else { "" };
@@ -126,10 +146,9 @@ fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResul
 
 /// The last line of the report of a suite that has findings.
 pub(super) fn failure_verdict(tally: &Tally) -> String {
-    let tests = || tally.findings.iter().filter(is_test);
-    let (all, broken) = (tests().count(), tests().filter(is_broken).count());
-    let parts =
-        [(broken, "always failing test"), (all - broken, "flaky test"), (tally.findings.len() - all, "other finding")];
+    let mut parts =
+        SECTIONS.map(|(section, _, what)| (section.findings(tally).into_iter().filter(is_test).count(), what)).to_vec();
+    parts.push((tally.findings.iter().filter(|finding| !is_test(finding)).count(), "other finding"));
     let parts: Vec<String> = parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| plural(*n as u64, what)).collect();
     format!("FAILS: {}, in {} of {}", parts.join(" and "), count(tally.failures()), plural(tally.runs, "seed"))
 }

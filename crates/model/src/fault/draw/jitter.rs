@@ -13,7 +13,7 @@ use seedstorm_base::time::{Span, Time};
 
 use super::{PlanContext, Targets};
 use crate::fault::links::{Links, Shape};
-use crate::fault::spec::{JitterProfile, JitterSpec};
+use crate::fault::spec::JitterSpec;
 use crate::fault::{Fault, FaultEntry, FaultPlan, Target};
 use crate::process::jitter::{ALLOWANCE, ALLOWANCE_PER_CALL, ALLOWANCE_PER_TEST, DelayPoint, Jitter};
 
@@ -62,7 +62,9 @@ pub(super) fn draw(
     }
     if let Some(profile) = profile {
         generator.shift_clocks();
-        generator.delay_packets(profile, &tests);
+        if profile.uses_network {
+            generator.delay_packets(&tests);
+        }
     }
     let bind = |entry: FaultEntry| {
         let key = plan.entry_rng(&entry.id);
@@ -88,9 +90,10 @@ impl Generator<'_> {
 
     /// Draws one to four kinds of delay for a machine.
     fn delay_threads(&mut self, node: NodeId) {
-        use DelayPoint::{Effect, Handoff, Timer, WakeUp};
+        use DelayPoint::{Effect, Handoff, Start, Timer, WakeUp};
         // Most flaky tests depend on one of these, so they are drawn more often.
-        let mut kinds = [&DelayPoint::ALL[..], &[Timer, Timer, WakeUp, Effect, Handoff, Handoff]].concat();
+        let mut kinds =
+            [&DelayPoint::ALL[..], &[Start, Start, Timer, Timer, WakeUp, Effect, Handoff, Handoff]].concat();
         kinds.retain(|&point| self.points(node, point) > 0);
         let mut chosen = Vec::new();
         for _ in 0..=self.rng.below(4) {
@@ -127,7 +130,7 @@ impl Generator<'_> {
         let cases = self.spec.profile.as_ref().filter(|it| it.tests.contains(&node)).map_or(0, |it| it.cases);
         let for_work =
             ALLOWANCE_PER_CALL.times(self.points(node, DelayPoint::Call)) + ALLOWANCE_PER_TEST.times(cases.into());
-        ALLOWANCE.max(self.spec.longest) + Span(self.lasts.0 / 2) + for_work
+        ALLOWANCE.max(self.spec.longest) + Span(self.lasts.0 / 4) + for_work
     }
 
     /// Draws the frequency of delays at a kind of point that a run passes `count` times.
@@ -153,26 +156,19 @@ impl Generator<'_> {
         }
     }
 
-    /// In every third run, delays the packets of a test for a few short periods.
-    fn delay_packets(&mut self, profile: &JitterProfile, tests: &[NodeId]) {
-        let mut shapes = Vec::from_iter(profile.uses_network.then_some(Shape::Isolate));
-        shapes.extend(profile.uses_loopback.then_some(Shape::Loopback));
+    /// In every third run, delays the packets of a test for a few short periods. Even a busy machine does not delay
+    /// those on loopback.
+    fn delay_packets(&mut self, tests: &[NodeId]) {
         if self.rng.below(3) > 0 {
             return;
         }
         for _ in 0..log_uniform(1, 2 + self.lasts.0 / self.spec.longest.0, &mut self.rng).min(100) {
-            let (Some(shape), Some(test)) = (self.one_of(&shapes), self.one_of(tests)) else { return };
+            let Some(test) = self.one_of(tests) else { return };
             let by = Span::us(log_uniform(100, self.spec.longest.0 / 10_000, &mut self.rng));
-            let links = Links { shape, ..Links::default() };
-            let (mut after, mut lasts) = (Span(1 + self.rng.below(self.lasts.0.max(1))), by.times(2));
-            if shape == Shape::Loopback
-                && let Some(request) = self.one_of(&profile.loopback_requests)
-            {
-                // The delays of threads make the request later than it was in the trial run.
-                (after, lasts) = (Span(request.0.saturating_sub(by.0).max(1)), lasts + self.spec.longest);
-            }
+            let links = Links { shape: Shape::Isolate, ..Links::default() };
+            let after = Span(1 + self.rng.below(self.lasts.0.max(1)));
             let kind = Fault::Delay { links, by: Distribution::Uniform(Span::ZERO, by) };
-            self.add(after, Some(lasts), kind, Target::node(test));
+            self.add(after, Some(by.times(2)), kind, Target::node(test));
         }
     }
 }

@@ -43,9 +43,4 @@ pub struct JitterProfile {
     pub points: PointsByNode,
     /// Whether two machines connect.
     pub uses_network: bool,
-    /// Whether two processes on the machine of a test connect.
-    pub uses_loopback: bool,
-    /// Some of the times at which they send requests, from the start of the tests.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub loopback_requests: Vec<Span>,
 }
