@@ -7,7 +7,7 @@ use seedstorm_application::secrets::replace_placeholders;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_machine::files::{FileId, Tree};
 use seedstorm_model::failure::TestCase;
-use seedstorm_suite::{Reader, Reason, Report, hooks};
+use seedstorm_suite::{Invocation, Reader, Reason, Report, hooks, is_runner};
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError, World};
 
 use crate::log::{Source, last_words};
@@ -28,6 +28,7 @@ struct Running {
     helper: Helper,
     output: Vec<u8>,
     reader: Box<Reader>,
+    is_runner: bool,
     /// When it has started, and what the wall clock showed then.
     since: u64,
     since_on_wall: u64,
@@ -71,12 +72,12 @@ impl Running {
         let (printed, exit) = machine.poll_command(self.helper);
         let boundaries = self.reader.boundaries();
         let world = &mut machine.world;
+        for report in world.runners.reports.extract_if(.., |report| report.command == self.id) {
+            self.reader.read_hook(report, world.sockets.now);
+        }
         if self.task != Task::Healthcheck && !printed.is_empty() {
             world.log.add(Source::Command(self.id), &printed, (Time(world.sockets.now), world.sockets.me()));
             self.reader.read_output(&printed, world.sockets.now);
-        }
-        for report in world.runners.reports.extract_if(.., |report| report.command == self.id) {
-            self.reader.read_hook(report, world.sockets.now);
         }
         if world.runners.state == RunnerState::Ready(self.id) {
             // A script may have run the tests of another runner first.
@@ -94,24 +95,28 @@ impl Running {
     }
 
     /// The results of its tests, with those in the XML files that have been written since it started.
-    fn take_results(&mut self, world: &NodeWorld) -> Report {
+    fn take_results(&mut self, exit: Option<Exit>, world: &NodeWorld) -> Report {
+        let code = if let Some(Exit::Code(code)) = exit { Some(code) } else { None };
+        let (is_suite, has_failed) = (matches!(self.task, Task::Suite(_)), exit.is_some() && code != Some(0));
+        let invocation = Invocation { is_suite, is_runner: self.is_runner, has_failed, code };
         let (files, now) = (world.files(), world.sockets.now);
         for (path, file, modified) in written_reports(files) {
             if self.earlier_reports.get(&file) != Some(&modified)
                 && let Some(data) = files.data.get(&file).filter(|data| data.len() <= LARGEST_REPORT)
             {
                 let written = self.since.saturating_add(modified.saturating_sub(self.since_on_wall));
-                self.reader.read_file(path, &data.written(), now.min(written));
+                self.reader.read_file(path, &data.written(), now.min(written), code == Some(0));
             }
         }
-        std::mem::take(&mut *self.reader).finish(now, &|text| world.log.secrets.mask(text))
+        std::mem::take(&mut *self.reader).finish(now, invocation, &|text| world.log.secrets.mask(text))
     }
 
     fn report_end(&mut self, exit: Option<Exit>, world: &mut NodeWorld) {
         if self.task == Task::Suite(0) {
             world.runners.state = RunnerState::Running;
         }
-        let tests = Box::new(if self.task == Task::Healthcheck { Report::default() } else { self.take_results(world) });
+        let tests =
+            Box::new(if self.task == Task::Healthcheck { Report::default() } else { self.take_results(exit, world) });
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
         let end = &self.output[self.output.len().saturating_sub(QUOTED)..];
         // The output of a health check is not in the log.
@@ -142,7 +147,11 @@ impl Commands {
         let mut command = command.clone();
         if let Task::Suite(_) = task {
             machine.world.provide_hooks();
-            hooks::add_variables(&mut command.env, id);
+            hooks::add_variables(
+                &mut command.env,
+                id,
+                command.container.working_directory.as_deref().unwrap_or("/root"),
+            );
         }
         let helper = machine.start_command(&command)?;
         if task == Task::Healthcheck {
@@ -153,12 +162,14 @@ impl Commands {
         if task != Task::Healthcheck {
             earlier_reports.extend(written_reports(machine.world.files()).map(|(_, file, modified)| (file, modified)));
         }
+        let words: Vec<&str> = std::iter::once(&command.program).chain(&command.args).map(String::as_str).collect();
         self.0.push(Running {
             id,
             task,
             helper,
             output: Vec::new(),
             reader: Box::default(),
+            is_runner: is_runner(&words),
             since,
             since_on_wall,
             earlier_reports,

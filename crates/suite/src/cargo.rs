@@ -14,6 +14,11 @@ pub(crate) struct Cargo {
     /// The panics that `--nocapture` shows at once, each with the name of its thread.
     panics: Vec<(String, String)>,
     is_in_reports: bool,
+    /// The tests of this binary that seem to have failed, and its last line.
+    failed: Vec<String>,
+    last_line: String,
+    /// The binaries without a summary. They count only if the command fails, because a test may run Cargo itself.
+    crashes: Results,
 }
 
 impl Cargo {
@@ -21,17 +26,49 @@ impl Cargo {
         format!("{}{}", self.prefix, test.trim_end_matches(" - should panic"))
     }
 
+    /// Whether a test binary is running.
+    pub(crate) fn is_testing(&self) -> bool {
+        self.is_running && !self.prefix.is_empty()
+    }
+
+    fn end_binary(&mut self, now: u64) {
+        if self.is_testing() {
+            let name = self.pending.take().unwrap_or_else(|| self.prefix.trim_end_matches(':').to_owned());
+            self.crashes.now = now;
+            self.crashes.end(
+                &name,
+                Status::Failed,
+                Reason::new(&format!("the test binary ended early\n{}", self.last_line), ""),
+            );
+            self.is_running = false;
+        }
+    }
+
     pub(crate) fn read(&mut self, line: &str, results: &mut Results) {
         if let Some(target) = line.trim_start().strip_prefix("Running ").filter(|it| it.contains(".rs (")) {
             let file = target.trim_end_matches(')').rsplit(['/', '(']).next().unwrap_or_default();
             let kind = if target.contains("src/main.rs") { " (bin)" } else { "" };
-            self.prefix = format!("{}{kind}::", file.rsplit_once('-').map_or(file, |(name, _hash)| name));
+            let file = file.strip_suffix(".test").unwrap_or(file);
+            let is_hash = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            let name = file.rsplit_once('-').filter(|it| is_hash(it.1)).map_or(file, |it| it.0);
+            self.end_binary(results.now);
+            self.prefix = format!("{name}{kind}::");
         } else if line.starts_with("   Doc-tests ") {
+            self.end_binary(results.now);
             self.prefix.clear();
-        } else if line.strip_prefix("running ").and_then(number_at).is_some() && line.contains(" test") {
-            *self = Self { prefix: std::mem::take(&mut self.prefix), is_running: true, ..Self::default() };
+        } else if line.strip_prefix("running ").and_then(number_at).is_some()
+            && (line.ends_with(" test") || line.ends_with(" tests"))
+        {
+            let Self { prefix, crashes, .. } = std::mem::take(self);
+            *self = Self { prefix, crashes, is_running: true, ..Self::default() };
         } else if line.starts_with("test result: ") {
             results.end_report();
+            if line.starts_with("test result: ok") && !(self.is_running && self.is_in_reports) {
+                for name in self.failed.drain(..) {
+                    results.retry(&name);
+                    results.end(&name, Status::Passed, Reason::default());
+                }
+            }
             results.summarise(count_of(line, "passed") > 0 || line.contains("FAILED"), count_of(line, "ignored") > 0);
             self.is_running = false;
         } else if self.is_running && line == "failures:" {
@@ -66,9 +103,16 @@ impl Cargo {
         let Some(name) = self.pending.take() else { return };
         let panic = self.panics.iter().find(|(thread, _)| status == Status::Failed && *thread == name);
         results.end(&name, status, Reason::of_report(panic.map_or(why, |(_, text)| text)));
+        self.last_line.clear();
+        if status == Status::Failed && self.failed.len() < MOST_RUNNING {
+            self.failed.push(name);
+        }
     }
 
     fn read_panic(&mut self, line: &str) {
+        if !line.is_empty() {
+            line.clone_into(&mut self.last_line);
+        }
         if line.starts_with("thread '") && self.panics.len() < MOST_RUNNING {
             self.panics.push((self.name(cut(cut(line, "'").1, "'").0), String::new()));
         }
@@ -77,7 +121,11 @@ impl Cargo {
         }
     }
 
-    pub(crate) fn finish(self, results: &mut Results) {
+    pub(crate) fn finish(mut self, has_failed: bool, results: &mut Results) {
+        if has_failed {
+            self.end_binary(results.now);
+            results.absorb(self.crashes, "");
+        }
         if let Some(name) = self.pending.filter(|_| self.is_running) {
             results.end(&name, Status::Unfinished, Reason::default());
         }

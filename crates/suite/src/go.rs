@@ -29,19 +29,65 @@ struct Package {
     /// Whether nothing but messages has followed the failure of the current test.
     has_just_failed: bool,
     has_no_tests: bool,
+    /// The output since a test last began or ended.
+    output: String,
 }
 
-/// Go prints logs and errors alike. The reason is the first error of testify, or else the last message.
+/// Go prints logs and errors alike. The reason is the first error of testify, or else the first comparison,
+/// preferably one that no outage explains, or else the last message.
 fn reason_in(messages: &str) -> Reason {
     if let Some((_, trace)) = messages.split_once("Error Trace:") {
         return Reason::new(cut(cut(trace, "\tError:").1, "\tTest:").0, trace);
     }
     let lines: Vec<&str> = messages.lines().collect();
     let has_place = |line: &&str| number_at(cut(cut(line.trim_start(), " ").0, ".go:").1).is_some();
-    let Some(last) = lines.iter().rposition(has_place) else { return Reason::new(messages, "") };
-    let text = lines[last..].join("\n");
-    let (place, message) = cut(&text, ": ");
-    Reason::new(message, place)
+    let mut reasons = Vec::new();
+    for lines in lines.chunk_by(|_, next| !has_place(next)).filter(|lines| has_place(&lines[0])) {
+        let text = lines.join("\n");
+        let (place, message) = cut(&text, ": ");
+        reasons.push(Reason::new(message, place));
+    }
+    let best = reasons.iter().find(|it| it.is_wrong_result()).or(reasons.iter().find(|it| it.is_comparison()));
+    best.or(reasons.last()).cloned().unwrap_or_else(|| Reason::new(messages, ""))
+}
+
+fn parents_of(name: &str) -> Vec<String> {
+    name.match_indices('/').map(|(end, _)| name[..end].to_owned()).collect()
+}
+
+/// Go says that a test has passed if all of its subtests were skipped.
+fn skip_idle_parents(results: &mut Results) {
+    let parents: BTreeSet<String> = results.tests.iter().flat_map(|test| parents_of(&test.name)).collect();
+    let mut idle = parents.clone();
+    for test in results.tests.iter().filter(|test| test.status != Status::Skipped && !parents.contains(&test.name)) {
+        for parent in parents_of(&test.name) {
+            idle.remove(&parent);
+        }
+    }
+    for test in results.tests.iter_mut().filter(|test| test.status == Status::Passed && idle.contains(&test.name)) {
+        test.status = Status::Skipped;
+    }
+    results.has_run &= idle.is_empty() || results.tests.iter().any(|test| test.status != Status::Skipped);
+}
+
+/// A package has failed. Blames the test that was running, if there is just one. Returns the reason of the package's
+/// own failure, if no test explains it.
+fn explain_exit(results: &mut Results, output: &str) -> Option<Reason> {
+    let has_failure = results.has_failure();
+    let mut running: Vec<_> = results.tests.iter_mut().filter(|test| test.status == Status::Unfinished).collect();
+    // The last lines of goleak are a stack.
+    let reason = output.find("goleak: ").map_or_else(|| Reason::of_output(output), |at| Reason::new(&output[at..], ""));
+    match &mut running[..] {
+        [] if has_failure => None,
+        [test] => {
+            (test.status, test.reason) = (Status::Failed, reason);
+            None
+        }
+        _ => {
+            results.tests.retain(|test| test.status != Status::Unfinished);
+            Some(reason)
+        }
+    }
 }
 
 impl Go {
@@ -62,15 +108,31 @@ impl Go {
     }
 
     fn read_text(&mut self, key: &str, line: &str, results: &mut Results) {
-        if starts_with_any(line, &["ok  \t", "FAIL\t", "?   \t"]) {
+        let name = line.split_whitespace().nth(1).unwrap_or_default();
+        let is_of_test = self
+            .0
+            .get(key)
+            .is_some_and(|it| it.results.has_running() && it.name.as_ref().is_some_and(|own| own != name));
+        if !is_of_test && starts_with_any(line, &["ok  \t", "FAIL\t", "?   \t"]) {
             let mut package = self.0.remove(key).unwrap_or_default();
             let is_listed = package.results.has_started || package.has_no_tests || line.contains("[no test");
             results.summarise(!is_listed, false);
             if line.starts_with("ok") {
                 package.pass();
             }
-            let name = line.split_whitespace().nth(1).unwrap_or_default();
-            results.absorb(package.into_results(), &format!("{name}."));
+            let is_of_go = is_listed
+                || package.name.is_some()
+                || line.ends_with(" failed]")
+                || number_at(cut(cut(line, "\t").1, "\t").1).is_some();
+            let output = std::mem::take(&mut package.output);
+            let mut own = package.into_results();
+            if line.starts_with("FAIL")
+                && is_of_go
+                && let Some(reason) = explain_exit(&mut own, &output)
+            {
+                results.end(name, Status::Failed, reason);
+            }
+            results.absorb(own, &format!("{name}."));
         } else if self.0.len() < MOST_RUNNING {
             let package = self.0.entry(key.to_owned()).or_default();
             package.results.now = results.now;
@@ -94,6 +156,11 @@ impl Go {
 
 impl Package {
     fn read(&mut self, line: &str) {
+        if starts_with_any(line.trim_start(), &["=== ", "--- "]) {
+            self.output.clear();
+        } else if !["PASS", "FAIL"].contains(&line) && !line.starts_with("pkg: ") {
+            add_line(&mut self.output, line);
+        }
         // A test may have printed something without a line feed.
         let (verdict, rest) = line.rsplit_once("--- ").map_or(("", ""), |(_, result)| cut(result, ": "));
         if let Some((verb @ ("RUN" | "CONT" | "NAME" | "PAUSE"), name)) =
@@ -110,7 +177,7 @@ impl Package {
         } else if line == "testing: warning: no tests to run" {
             self.has_no_tests = true;
             self.results.summarise(false, false);
-        } else if let Some(name) = line.strip_prefix("pkg: ") {
+        } else if let Some(name) = line.strip_prefix("pkg: ").filter(|_| !self.results.has_running()) {
             self.name.get_or_insert_with(|| name.to_owned());
         } else if line == "PASS" {
             self.panic = None;
@@ -168,7 +235,7 @@ impl Package {
         }
         let mut parents = BTreeSet::new();
         for test in self.results.tests.iter_mut().filter(|test| test.status == Status::Failed) {
-            parents.extend(test.name.match_indices('/').map(|(end, _)| test.name[..end].to_owned()));
+            parents.extend(parents_of(&test.name));
             if ended.contains(&test.name) {
                 test.reason = of_panic.clone();
             } else if let Some(messages) = self.messages.get(&test.name).filter(|_| test.reason.is_empty()) {
@@ -178,6 +245,7 @@ impl Package {
         let mut all = Results::default();
         all.now = self.results.now;
         all.absorb(self.results, "");
+        skip_idle_parents(&mut all);
         // The failure of a subtest is not a further failure of its parent, and a panic interrupts all other tests.
         all.tests
             .retain(|test| !parents.contains(&test.name) && (ended.is_empty() || test.status != Status::Unfinished));

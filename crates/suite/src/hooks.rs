@@ -16,8 +16,8 @@ pub const FILES: [(&str, &str); 2] = [
 /// The start of each report.
 pub const PREFIX: &[u8] = b"seedstorm-test\t";
 
-/// Adds the variables that load the scripts to those of the command with this number.
-pub fn add_variables(env: &mut Vec<String>, command: u32) {
+/// Adds the variables that load the scripts to those of the command with this number and working directory.
+pub fn add_variables(env: &mut Vec<String>, command: u32, directory: &str) {
     let loaders =
         [("PYTHONPATH=", "/run/antithesis", ':'), ("NODE_OPTIONS=", "--require=/run/antithesis/seedstorm.cjs", ' ')];
     for (name, own, separator) in loaders {
@@ -26,7 +26,7 @@ pub fn add_variables(env: &mut Vec<String>, command: u32) {
         env.retain(|it| !it.starts_with(name));
         env.push(format!("{name}{own}{rest}"));
     }
-    env.push(format!("SEEDSTORM_SUITE={command}"));
+    env.push(format!("SEEDSTORM_SUITE={command}:{directory}"));
 }
 
 /// Whether these bytes, which a program writes to a pipe, are Surefire's event that a class of tests begins.
@@ -73,6 +73,10 @@ impl HookReport {
 
     pub(crate) fn apply(self, results: &mut Results) {
         match self.event.as_str() {
+            "open" => results.sessions += 1,
+            "close" => results.sessions = results.sessions.saturating_sub(1),
+            // In Node.js, each file reports for itself, and the printed summary ends the session.
+            "ready" if !self.is_python => results.sessions = 1,
             "start" => results.start(&self.name),
             "stop" => results.stop(&self.name),
             "retry" => results.retry(&self.name),

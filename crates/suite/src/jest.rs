@@ -20,7 +20,8 @@ impl Jest {
         } else if line.starts_with("Tests: ") && line.ends_with(" total") {
             results.summarise(contains_any(line, &["passed", "failed"]), contains_any(line, &["skipped", "todo"]));
         } else if line.starts_with("No tests found, exiting with code") {
-            results.has_found_none = true;
+            results.summarise(false, false);
+            results.has_found_none |= line.ends_with('1');
         } else if let Some((file, title)) = self.file.as_ref().zip(line.strip_prefix("  ● ")) {
             match title {
                 "Test suite failed to run" => results.begin_report(file),

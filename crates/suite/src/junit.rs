@@ -60,7 +60,7 @@ impl Case {
 }
 
 /// Reads a file up to its first mistake. Other XML is ignored.
-pub(crate) fn read(xml: &[u8], results: &mut Results) {
+pub(crate) fn read(xml: &[u8], has_succeeded: bool, results: &mut Results) {
     let mut reader = quick_xml::Reader::from_reader(xml);
     reader.config_mut().expand_empty_elements = true;
     let (mut case, mut has_root) = (None::<Case>, false);
@@ -76,6 +76,10 @@ pub(crate) fn read(xml: &[u8], results: &mut Results) {
             (Ok(Event::Start(it)), _) if it.name().as_ref() == b"testcase" => case = Some(Case::new(&it)),
             (Ok(Event::Start(it)), Some(case)) if case.status != Status::Failed => case.begin_child(&it),
             (Ok(Event::End(it)), Some(ended)) if it.name().as_ref() == b"testcase" => {
+                // Gradle lists each attempt. Only the exit code tells these from different tests of one name.
+                if has_succeeded && ended.status == Status::Passed {
+                    results.retry(&ended.name);
+                }
                 results.end(&ended.name, ended.status, ended.reason());
                 case = None;
             }
@@ -94,7 +98,11 @@ pub(crate) fn read(xml: &[u8], results: &mut Results) {
 /// Reads what Maven and Gradle print instead of writing a report.
 pub(crate) fn read_build_output(line: &str, results: &mut Results) {
     const NONE_FOUND: [&str; 3] = ["No tests were executed!", "No tests matching pattern", "No tests found for given"];
-    if starts_with_any(line, &["[INFO] No tests to run.", "[INFO] Tests are skipped."]) {
+    if line.ends_with(" T E S T S") {
+        results.sessions = 1;
+    } else if starts_with_any(line.trim_start_matches("[INFO] "), &["Results:", "Results :", "BUILD "]) {
+        results.sessions = 0;
+    } else if starts_with_any(line, &["[INFO] No tests to run.", "[INFO] Tests are skipped."]) {
         results.summarise(false, line.contains("skipped"));
     } else if line.starts_with(['[', '>']) && contains_any(line, &NONE_FOUND) {
         results.has_found_none = true;

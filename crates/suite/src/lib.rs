@@ -22,6 +22,6 @@ mod unittest;
 mod vitest;
 
 pub use outage::OutageError;
-pub use reader::{Reader, Report};
+pub use reader::{Invocation, Reader, Report, is_runner};
 pub use reason::Reason;
 pub use results::{Status, TestResult};

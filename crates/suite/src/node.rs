@@ -18,6 +18,8 @@ struct Subtest {
 #[derive(Clone, Default)]
 pub(crate) struct Node {
     is_tap: bool,
+    /// How many results TAP has had.
+    points: u64,
     open: Vec<Subtest>,
     /// The failed test whose YAML block comes next, and that block.
     failure: Option<(String, String)>,
@@ -79,10 +81,16 @@ impl Node {
             self.open.iter_mut().for_each(|parent| parent.has_subtests = true);
             self.open.push(Subtest { indent, title: title.to_owned(), has_subtests: false, has_failed_part: false });
             results.has_started = true;
-        } else if let Some(rest) =
-            text.trim_start_matches("not ").strip_prefix("ok ").filter(|it| number_at(it).is_some())
+        } else if let Some(why) = line.strip_prefix("Bail out!") {
+            results.end("Bail out!", Status::Failed, Reason::new(why, ""));
+        } else if let ("ok", rest) = cut(text.trim_start_matches("not "), " ")
+            && (rest.is_empty() || rest.starts_with("- ") || number_at(rest).is_some())
         {
-            self.read_point(indent, text.starts_with("ok"), cut(rest, " ").1.trim_start_matches("- "), results);
+            self.points += 1;
+            let title = cut(rest, " ").1.trim_start_matches("- ");
+            let is_unnamed = title.is_empty() || title.starts_with("# ");
+            let title = if is_unnamed { format!("test {} {title}", self.points) } else { title.to_owned() };
+            self.read_point(indent, text.starts_with("ok"), title.trim_end(), results);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Tells the errors that an outage causes in any client from wrong results.
 
-use crate::text::{contains_any, starts_with_any};
+use crate::text::{contains_any, cut, starts_with_any};
 
 /// A kind of error that a correct program gets while a service or a disk is not available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,8 +57,20 @@ const SIGNS: [(OutageError, &[&str], &[&str]); 3] = [
 /// Whether a message reports the status of a gateway without its server, as `assert 503 == 200` does.
 fn has_gateway_status(message: &str) -> bool {
     let has = |wanted: &[&str]| message.split(|char: char| !char.is_alphanumeric()).any(|word| wanted.contains(&word));
+    // A number before a plural, as in `502 rows`, is a count.
+    let is_count = ["502 ", "503 ", "504 "].iter().any(|number| {
+        let next = cut(message, number).1.split(|char: char| !char.is_alphabetic()).next().unwrap_or_default();
+        next.ends_with('s') && !["is", "was", "as", "vs", "does", "equals", "status", "https"].contains(&next)
+    });
     has(&["502", "503", "504"])
+        && !is_count
         && (has(&["200", "201", "202", "204"]) || contains_any(message, &["status", "http", "returned error"]))
+}
+
+/// Whether a message in lower case is that of an assertion.
+pub(crate) fn is_assertion(message: &str) -> bool {
+    starts_with_any(message, &["assert", "expect(", "error: expect("])
+        || contains_any(message, &["assertionerror", "assertionfailed", "not equal:", ", want "])
 }
 
 impl OutageError {
@@ -71,10 +83,10 @@ impl OutageError {
         if message == "eof" || has_gateway_status(&message) {
             return Some(Self::Connection);
         }
-        let is_assertion = starts_with_any(&message, &["assert", "expect(", "error: expect("])
-            || contains_any(&message, &["assertionerror", "assertionfailed", "not equal:", ", want "]);
+        let has_own_words =
+            is_assertion(&message) || starts_with_any(&message, &["keyerror", "attributeerror", "nameerror"]);
         let found = SIGNS.iter().find(|(_, names, words)| {
-            contains_any(&message, names) || (!is_assertion && contains_any(&message, words))
+            contains_any(&message, names) || (!has_own_words && contains_any(&message, words))
         });
         found.map(|&(kind, ..)| kind)
     }

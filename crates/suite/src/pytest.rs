@@ -54,17 +54,29 @@ fn title_of(name: &str) -> String {
 impl Pytest {
     pub(crate) fn read(&mut self, line: &str, results: &mut Results) {
         let heading = line.trim_matches(['=', ' ']);
+        let seconds = cut(cut(heading, " in ").1, "s").0.trim_end();
         let is_total = (number_at(heading).is_some() || heading.starts_with("no tests ran"))
-            && number_at(cut(heading, " in ").1).is_some()
+            && seconds.contains('.')
+            && seconds.parse::<f32>().is_ok()
             && starts_with_any(
                 cut(heading, " ").1,
-                &["passed", "failed", "skipped", "desel", "error", "xf", "tests ran"],
+                &[
+                    "passed",
+                    "failed",
+                    "skipped",
+                    "desel",
+                    "error",
+                    "xf",
+                    "tests ran",
+                    "test collected",
+                    "tests collected",
+                ],
             );
         if is_total {
             self.finish(results);
             let has_run = contains_any(heading, &["passed", "failed", "error"]);
             results.summarise(has_run, count_of(heading, "skipped") > 0);
-            results.has_found_none |= !has_run;
+            results.has_found_none |= !has_run && !heading.contains("skipped");
         } else if line.starts_with("==") && ["FAILURES", "ERRORS"].contains(&heading) {
             self.begin(Section::Reports);
         } else if line.starts_with("==") && ["short test summary info", "warnings summary", "PASSES"].contains(&heading)

@@ -1,5 +1,7 @@
 //! Passes the output of a command to all parsers, and chooses the best source of results at its end.
 
+use std::ops::RangeInclusive;
+
 use crate::cargo::Cargo;
 use crate::go::Go;
 use crate::hooks::HookReport;
@@ -9,24 +11,40 @@ use crate::node::Node;
 use crate::pytest::Pytest;
 use crate::reason::Reason;
 use crate::results::{Results, TestResult};
-use crate::text::{contains_any, plain};
+use crate::text::{contains_any, plain, starts_with_any};
 use crate::unittest::Unittest;
 use crate::vitest::Vitest;
 
 /// How many bytes at the start of a line are read.
 const LONGEST_LINE: usize = 8 << 10;
+/// How many of the periods in which tests ran are kept.
+const MOST_TIMES: usize = 100_000;
+/// The starts of the lines that runners print after their totals.
+const AFTER_SUMMARY: [&str; 10] =
+    ["# ", "ℹ ", "1..", "Snapshots:", "Time:", "Ran all ", "Start at ", "Duration ", "make[", "{\"Time\":"];
+
+#[derive(Clone, Copy, PartialEq)]
+enum Runner {
+    Python,
+    Node,
+    Go,
+    Cargo,
+    Maven,
+}
 
 /// What a test command has shown about its tests.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// The tests that were named. Some runners name only the failed ones.
     pub tests: Vec<TestResult>,
-    /// Whether a known runner was used, and has run no test.
+    /// Whether a known runner has run no test, and the command seems to check nothing else.
     pub is_vacuous: bool,
     /// Why the first skipped test was skipped, if there is one.
     pub skipped: Option<Reason>,
-    /// Whether a runner has said that it has found no tests, which makes it exit with an error code.
+    /// Whether a runner has said that it has found no tests, and the command has that runner's exit code for this.
     pub has_found_none: bool,
+    /// Whether a runner has died during a test, even if a script hides its exit code.
+    pub has_crashed: bool,
 }
 
 /// Follows one test command, in bounded memory.
@@ -47,6 +65,11 @@ pub struct Reader {
     /// The results in the XML files of Maven and Gradle, and in other ones.
     of_java: Results,
     of_xml: Results,
+    /// The runner whose tests are running, and since when. What looks like another runner comes from these tests.
+    active: Option<(Runner, u64)>,
+    /// When tests ran, except those that report through XML.
+    test_times: Vec<RangeInclusive<u64>>,
+    ends_with_summary: bool,
 }
 
 impl Reader {
@@ -64,23 +87,68 @@ impl Reader {
         let text = plain(&String::from_utf8_lossy(&self.line));
         let line = text.trim_end();
         self.line.clear();
-        self.printed.iter_mut().for_each(|results| results.now = now);
+        self.printed.iter_mut().for_each(|results| (results.now, results.has_read_line) = (now, false));
+        let may_print = |runner| self.active.is_none_or(|(active, _)| active == runner);
         let [pytest, unittest, jest, vitest, node, go, cargo, java] = &mut self.printed;
-        self.pytest.read(line, pytest);
-        self.unittest.read(line, unittest);
-        self.jest.read(line, jest);
-        self.vitest.read(line, vitest);
-        self.node.read(line, node);
-        self.go.read(line, go);
-        self.cargo.read(line, cargo);
-        junit::read_build_output(line, java);
+        if may_print(Runner::Python) {
+            self.pytest.read(line, pytest);
+            self.unittest.read(line, unittest);
+        }
+        if may_print(Runner::Node) {
+            self.jest.read(line, jest);
+            self.vitest.read(line, vitest);
+            self.node.read(line, node);
+        }
+        if may_print(Runner::Go) {
+            self.go.read(line, go);
+        }
+        if may_print(Runner::Cargo) {
+            self.cargo.read(line, cargo);
+        }
+        if may_print(Runner::Maven) {
+            junit::read_build_output(line, java);
+        }
+        if jest.has_read_line && line.starts_with("Tests: ")
+            || starts_with_any(line, &["      Tests  ", "# duration_ms ", "ℹ duration_ms "])
+        {
+            self.of_node.sessions = 0;
+        }
+        // Maven also mentions tests when a script only builds with it.
+        java.has_read_line = false;
+        self.ends_with_summary &= line.is_empty() || starts_with_any(line.trim_start(), &AFTER_SUMMARY);
+        self.ends_with_summary |= self.printed.iter().any(|it| it.has_read_line)
+            || (line == "PASS" && self.go.unfinished().any(|it| it.is_recognised));
+        self.update_active(now);
     }
 
-    /// A hook inside the command has sent a report.
+    fn update_active(&mut self, now: u64) {
+        let [.., java] = &self.printed;
+        let runners = [
+            (Runner::Python, self.of_python.sessions > 0),
+            (Runner::Node, self.of_node.sessions > 0),
+            (Runner::Go, self.go.unfinished().any(Results::has_running)),
+            (Runner::Cargo, self.cargo.is_testing()),
+            (Runner::Maven, java.sessions > 0),
+        ];
+        if let Some((runner, since)) = self.active.take_if(|it| runners.contains(&(it.0, false)))
+            && runner != Runner::Maven
+            && self.test_times.len() < MOST_TIMES
+        {
+            self.test_times.push(since..=now);
+        }
+        self.active = self.active.or(runners.iter().find(|it| it.1).map(|it| (it.0, now)));
+    }
+
+    /// A hook inside the command has sent a report. It must be read before the output of the same moment.
     pub fn read_hook(&mut self, report: HookReport, now: u64) {
         let results = if report.is_python { &mut self.of_python } else { &mut self.of_node };
+        // These runners pass the hooks on to the programs that their tests start.
+        if matches!(self.active, Some((Runner::Go | Runner::Cargo | Runner::Maven, _))) && !results.has_running() {
+            return;
+        }
         results.now = now;
         report.apply(results);
+        self.update_active(now);
     }
 
     /// Whether a file at this path may be a report. Builds copy the data of tests, which may look like one.
@@ -90,11 +158,19 @@ impl Reader {
     }
 
     /// The command has written this file at this time.
-    pub fn read_file(&mut self, path: &str, content: &[u8], written: u64) {
+    pub fn read_file(&mut self, path: &str, content: &[u8], written: u64, has_succeeded: bool) {
+        if self.test_times.iter().any(|time| time.contains(&written)) {
+            return;
+        }
         let is_of_java = contains_any(path, &["/surefire-reports/", "/failsafe-reports/", "/build/test-results/"]);
         let results = if is_of_java { &mut self.of_java } else { &mut self.of_xml };
-        results.now = written;
-        junit::read(content, results);
+        let mut own = Results::default();
+        own.now = written;
+        junit::read(content, has_succeeded, &mut own);
+        let is_temporary = !is_of_java && contains_any(path, &["/tmp/", "/dev/shm/"]);
+        if !(has_succeeded && is_temporary && own.has_failure()) {
+            results.absorb(own, "");
+        }
     }
 
     /// How many tests have ended while no other one was known to run.
@@ -115,13 +191,17 @@ impl Reader {
 
     /// The command has ended. `mask` removes the secrets from a text.
     #[must_use]
-    pub fn finish(mut self, now: u64, mask: &dyn Fn(&str) -> String) -> Report {
+    pub fn finish(mut self, now: u64, command: Invocation, mask: &dyn Fn(&str) -> String) -> Report {
         self.end_line(now);
         let [mut pytest, unittest, jest, vitest, mut node, mut go, mut cargo, java] = self.printed;
         self.pytest.finish(&mut pytest);
         self.node.finish(&mut node);
         self.go.finish(&mut go);
-        self.cargo.finish(&mut cargo);
+        self.cargo.finish(command.has_failed, &mut cargo);
+        // A test of Node.js may end its process with code 0, which its runner accepts.
+        let has_crashed = (self.of_python.has_running() && self.of_python.sessions > 0)
+            || (self.of_node.has_running() && [&jest, &vitest, &node].iter().any(|it| it.has_failure()));
+        let code_if_none = if [&pytest, &unittest, &self.of_python].iter().any(|it| it.has_found_none) { 5 } else { 1 };
         let mut sources = vec![go, cargo, java, self.of_java];
         for (hooked, printed) in [(self.of_python, vec![pytest, unittest]), (self.of_node, vec![jest, vitest, node])] {
             if !hooked.is_recognised && !hooked.has_started {
@@ -146,9 +226,47 @@ impl Reader {
         }
         Report {
             tests: all.tests,
-            is_vacuous: all.is_recognised && !all.has_run,
+            is_vacuous: all.is_recognised
+                && !all.has_run
+                && (command.is_runner || (command.is_suite && self.ends_with_summary)),
             skipped: all.has_skipped.then_some(all.skip_reason),
-            has_found_none: all.has_found_none,
+            has_found_none: all.has_found_none && command.code == Some(code_if_none),
+            has_crashed,
         }
+    }
+}
+
+/// How a test command has run.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Invocation {
+    /// Whether it is a suite, and not a test of a gate.
+    pub is_suite: bool,
+    /// What [`is_runner`] says about it.
+    pub is_runner: bool,
+    /// Whether it has ended by itself, and not with code 0.
+    pub has_failed: bool,
+    /// Its exit code, if it has one.
+    pub code: Option<i32>,
+}
+
+/// Whether these words start a test runner, and not a script or a shell line that may check more.
+#[must_use]
+pub fn is_runner(words: &[&str]) -> bool {
+    let [program, args @ ..] = words else { return false };
+    let name = program.rsplit('/').next().unwrap_or_default();
+    match (name.trim_end_matches(|char: char| char.is_ascii_digit() || ".-".contains(char)), args) {
+        _ if program.contains('=') => is_runner(args),
+        ("sh" | "bash" | "dash", ["-c" | "-ec", line]) => {
+            !line.trim().contains([';', '&', '|', '\n', '`', '('])
+                && is_runner(&line.split_whitespace().collect::<Vec<_>>())
+        }
+        ("pytest" | "py.test" | "unittest" | "jest" | "vitest" | "gotestsum", _) => true,
+        ("uv" | "poetry" | "pipenv" | "coverage", ["run", rest @ ..]) => is_runner(rest),
+        ("env" | "exec" | "npx" | "python" | "-m" | "-u" | "-B", _) => is_runner(args),
+        ("node", _) => args.contains(&"--test") || is_runner(args),
+        ("npm" | "pnpm" | "yarn" | "go" | "cargo" | "mvn" | "mvnw" | "gradle" | "gradlew" | "manage.py", _) => {
+            args.contains(&"test") || args.contains(&"verify") && name.starts_with("mvn")
+        }
+        _ => name.ends_with(".test"),
     }
 }

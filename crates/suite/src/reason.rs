@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::outage::OutageError;
+use crate::outage::{OutageError, is_assertion};
 use crate::text::{clipped, contains_any, cut, number_at, plain, starts_with_any};
 
 /// How many characters of a message are searched for errors and secrets, and how many are shown.
@@ -141,6 +141,17 @@ impl Reason {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.message.is_empty()
+    }
+
+    /// Whether it compares a result with the expected one.
+    pub(crate) fn is_comparison(&self) -> bool {
+        let message = format!(" {}", self.message.to_ascii_lowercase());
+        is_assertion(message.trim_start())
+            || (message.contains(" got") && contains_any(&message, &[" want", " expected"]))
+    }
+
+    pub(crate) fn is_wrong_result(&self) -> bool {
+        self.is_comparison() && self.outage_error().is_none()
     }
 
     /// The kind of its error, if an outage could have caused that in a correct program.

@@ -61,6 +61,10 @@ pub(crate) struct Results {
     pub(crate) skip_reason: Reason,
     /// Whether the runner has said that it has found no tests, which makes it exit with an error code.
     pub(crate) has_found_none: bool,
+    /// How many runners have begun and not ended.
+    pub(crate) sessions: u32,
+    /// Whether the current line of output is a result or a summary.
+    pub(crate) has_read_line: bool,
 }
 
 /// A name on one line. A long one ends with a hash (FNV-1a) instead of its rest.
@@ -109,6 +113,11 @@ impl Results {
                 *known = test;
             } else if test.status == known.status && known.reason.is_empty() {
                 known.reason = test.reason;
+            } else if test.status == known.status
+                && known.reason.outage_error().is_some()
+                && test.reason.is_wrong_result()
+            {
+                *known = test;
             }
         } else if self.tests.len() < if test.status > Status::Passed { MOST_WITH_FAILED } else { MOST_TESTS } {
             self.indices.insert(test.name.clone(), self.tests.len());
@@ -117,7 +126,7 @@ impl Results {
     }
 
     pub(crate) fn summarise(&mut self, has_run: bool, has_skipped: bool) {
-        self.is_recognised = true;
+        (self.is_recognised, self.has_read_line) = (true, true);
         self.has_run |= has_run;
         self.has_skipped |= has_skipped;
     }
@@ -141,6 +150,10 @@ impl Results {
         for name in std::mem::take(&mut self.described) {
             self.end(&name, Status::Failed, reason.clone());
         }
+    }
+
+    pub(crate) fn has_running(&self) -> bool {
+        !self.running.is_empty()
     }
 
     /// The running tests, without those that only wait for their subtests.

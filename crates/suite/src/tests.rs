@@ -1,7 +1,7 @@
 //! Reads output that was recorded from the real runners.
 
 use crate::hooks::HookReport;
-use crate::{OutageError, Reader, Reason, Report};
+use crate::{Invocation, OutageError, Reader, Reason, Report, is_runner};
 
 fn reader_of(output: &str) -> Reader {
     let mut reader = Reader::default();
@@ -10,7 +10,9 @@ fn reader_of(output: &str) -> Reader {
 }
 
 fn finish(reader: Reader) -> Report {
-    reader.finish(0, &|text| text.replace("hunter2", "***"))
+    reader.finish(0, Invocation { is_suite: true, is_runner: false, has_failed: true, code: Some(5) }, &|text| {
+        text.replace("hunter2", "***")
+    })
 }
 
 fn listed(reader: Reader) -> String {
@@ -40,8 +42,8 @@ fn xml_has_failures_errors_and_skips() {
         <testcase name="c"><error>1 &gt; 2</error></testcase>
         <testcase name="d"><skipped message="off"/></testcase><cut"#;
     let mut reader = Reader::default();
-    reader.read_file("/app/report.xml", xml.as_bytes(), 0);
-    reader.read_file("/app/pom.xml", b"<project><testcase name='e'/></project>", 0);
+    reader.read_file("/app/report.xml", xml.as_bytes(), 0, false);
+    reader.read_file("/app/pom.xml", b"<project><testcase name='e'/></project>", 0, false);
     let expected =
         "Passed shop.T.a\nFailed shop.T.b | Wrong: expected: <***> (T.java:12)\nFailed c | 1 > 2\nSkipped d | off\n";
     assert_eq!(listed(reader), expected);
@@ -61,6 +63,11 @@ fn a_runner_without_tests_is_vacuous() {
     for (output, is_vacuous) in [
         ("=== no tests ran in 0.01s ===", true),
         ("2 skipped in 0.01s", true),
+        ("2 skipped in 0.01s\nthe balance is right", false),
+        ("3 skipped in 2 queues", false),
+        ("[INFO] Tests are skipped.", false),
+        ("1 test collected in 0.01s", true),
+        ("=== RUN   TestA\n--- SKIP: TestA/x (0.00s)\n--- PASS: TestA (0.00s)\nPASS\nok  \ta", true),
         ("1 passed, 2 skipped in 0.01s", false),
         ("s\nRan 1 test in 0.000s\n\nOK (skipped=1)", true),
         ("s.\nRan 1 test in 0.000s\n\nOK (skipped=1)", false),
@@ -93,6 +100,9 @@ fn errors_of_outages_differ_from_wrong_results() {
         ("Get \"http://api\": EOF\nexit status 1", Some(Connection)),
         ("assert 503 == 200", Some(Connection)),
         ("assert 503 == 504", None),
+        ("got 502 rows, want 200", None),
+        ("got 502, want 200", Some(Connection)),
+        ("KeyError: 'timeout'", None),
         ("AssertionError: an order was lost after a connection reset", None),
         ("Failed: DID NOT RAISE ConnectionError", None),
         ("read tcp: i/o timeout", Some(Timeout)),
@@ -113,4 +123,77 @@ fn long_and_shuffled_output_is_read() {
         let shuffled: String = (0..lines.len()).flat_map(|n| [lines[n * step % lines.len()], "\n"]).collect();
         let _ = (listed(reader_of(&shuffled)), Reason::of_output(&shuffled));
     }
+}
+
+fn send(reader: &mut Reader, events: &[&str], now: u64) {
+    for event in events {
+        reader.read_hook(HookReport::parse(format!("seedstorm-test\t1\tpython\t{event}").as_bytes()).unwrap(), now);
+    }
+}
+
+#[test]
+fn failures_belong_to_the_right_test_or_binary() {
+    for (output, expected) in [
+        ("pkg: a\nPASS\ngoleak: found\nFAIL\ta", "Failed a | goleak: found\n"),
+        ("pkg: a\n=== RUN   TestA\nno database\nFAIL\ta\nok  \tb", "Failed a.TestA | no database\n"),
+        ("pkg: a\n=== RUN   T\n1..1\nnot ok 1\nFAIL\tb\t1s\n--- PASS: T (0s)\nok  \ta", "Passed a.T\n"),
+        ("--- FAIL: T (0s)\n    a.go:1: 9, want 1\n    a.go:2: broken pipe", "Failed T | 9, want 1 (a.go:1)\n"),
+        (
+            "Running a.rs (/api-v1.test)\nrunning 1 test\ntest a ...\nAborted\nRunning b.rs (b)",
+            "Failed api-v1::a | the test binary ended early; Aborted\n",
+        ),
+        ("running 1 test\ntest a ... child\nFAILED\nok\ntest result: ok. 1 passed", "Passed a\n"),
+        (
+            "1..4\nnot ok 1\nnot ok - b\nnot ok 3 # TODO\nBail out! down",
+            "Failed test 1 | test 1\nFailed b | b\nSkipped test 3\nFailed Bail out! | down\n",
+        ),
+    ] {
+        assert_eq!(listed(reader_of(output)), expected);
+    }
+}
+
+#[test]
+fn what_a_test_prints_writes_or_starts_is_no_result() {
+    let mut reader = Reader::default();
+    send(&mut reader, &["open", "start\ta"], 1);
+    reader.read_output(b"--- FAIL: TestX (0.00s)\n", 2);
+    send(&mut reader, &["passed\ta", "close"], 3);
+    reader.read_output(b"=== RUN   TestB\n", 4);
+    send(&mut reader, &["open", "failed\tinner", "close"], 5);
+    reader.read_output(b"--- PASS: TestB (0.00s)\n", 6);
+    reader.read_file("/surefire-reports/a.xml", b"<testsuite><testcase name='x'><error/></testcase>", 2, false);
+    assert_eq!(listed(reader), "Passed TestB\nPassed a\n");
+}
+
+#[test]
+fn hooks_show_crashes_and_the_wrong_result_among_subtests() {
+    let mut reader = Reader::default();
+    send(&mut reader, &["open", "failed\ta\tConnectionError", "failed\ta\tAssertionError", "start\tb"], 0);
+    assert!(finish(reader.clone()).has_crashed);
+    send(&mut reader, &["close"], 0);
+    assert!(!finish(reader.clone()).has_crashed);
+    assert_eq!(listed(reader), "Failed a | AssertionError\nUnfinished b\n");
+}
+
+#[test]
+fn success_excuses_retries_and_temporary_xml() {
+    for (has_succeeded, expected) in [(true, "Passed a\n"), (false, "Failed a\nFailed b\n")] {
+        let mut reader = Reader::default();
+        let retried = b"<testsuite><testcase name='a'><failure/></testcase><testcase name='a'/>";
+        reader.read_file("/app/a.xml", retried, 0, has_succeeded);
+        reader.read_file("/tmp/b.xml", b"<testsuite><testcase name='b'><failure/></testcase>", 0, has_succeeded);
+        assert_eq!(listed(reader), expected);
+    }
+}
+
+#[test]
+fn a_script_may_check_more_than_its_runner() {
+    for line in ["/usr/bin/python3.11 -m pytest", "CI=1 npm test", "./mvnw -q verify", "node --test"] {
+        assert!(is_runner(&["sh", "-c", line]), "{line}");
+    }
+    for line in ["mvn test && ./e2e.sh", "make test", "python3 check.py", "sh test.sh", ""] {
+        assert!(!is_runner(&["sh", "-c", line]), "{line}");
+    }
+    assert!(finish(reader_of("no tests ran in 0.01s")).has_found_none);
+    assert!(!finish(reader_of("No tests found, exiting with code 1")).has_found_none);
 }

@@ -19,7 +19,8 @@ impl Vitest {
             self.is_in_reports = false;
             results.summarise(contains_any(line, &["passed", "failed"]), contains_any(line, &["skipped", "todo"]));
         } else if line.starts_with("No test files found, exiting with code") {
-            results.has_found_none = true;
+            results.summarise(false, false);
+            results.has_found_none |= line.ends_with('1');
         } else {
             results.add_to_report(line);
         }

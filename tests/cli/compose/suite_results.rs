@@ -1,6 +1,7 @@
 //! The results of single tests, injected errors, vacuous suites, and the start of a runner during the boot.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
@@ -77,6 +78,18 @@ fn each_test_has_its_result_and_waits_for_the_faults() {
 }
 
 #[test]
+fn a_test_passes_despite_its_output_and_a_skipped_subtest() {
+    if !require(PYTHON) {
+        return;
+    }
+    let tests = "import os, unittest\nassert 'SEEDSTORM_SUITE' not in os.environ\n\
+                 class T(unittest.TestCase):\n def test_a(self):\n  \
+                 with self.subTest(): print('--- FAIL: TestX (0.00s)')\n  with self.subTest(): self.skipTest('no')\n";
+    let lab = with_test(&format!("{PYTHON} -m unittest"), &[("test_a.py", tests)]);
+    expect(&lab, 0, "test --seeds 1 --recheck-every 0 --faults none");
+}
+
+#[test]
 fn pytest_does_not_report_the_runners_that_its_tests_start() {
     if !require("/usr/bin/pytest-3") {
         return;
@@ -127,8 +140,12 @@ fn a_suite_that_tests_nothing_is_vacuous() {
     let skips = "printf '=== RUN   TestA\\n    a_test.go:3: no database\\n--- SKIP: TestA (0.00s)\\nPASS\\n'";
     let lab = with_test("sh test.sh", &[("test.sh", skips)]);
     let gate = "gate compose.yaml --seeds 1 --faults none";
+    expect(&lab, 0, gate);
+    let lab = with_test("./shop.test", &[("shop.test", &format!("#!/bin/sh\n{skips}"))]);
+    fs::set_permissions(lab.path("shop.test"), fs::Permissions::from_mode(0o755)).unwrap();
     assert_has(&expect(&lab, 5, gate).out, &["every test was skipped: no database"]);
-    lab.write("test.sh", &format!(r#"{skips}; echo '{{"seedstorm": {{"always": "a", "condition": true}}}}'"#));
+    let assertion = r#"{"seedstorm": {"always": "a", "condition": true}}"#;
+    lab.write("shop.test", &format!("#!/bin/sh\n{skips}; echo '{assertion}'"));
     expect(&lab, 0, gate);
     lab.write("test.sh", "echo no tests ran in 0.01s; exit 5");
     assert_has(&expect(&lab, 5, "test --no-compose --seeds 1 --setup true -- sh test.sh").out, &["no test was run"]);

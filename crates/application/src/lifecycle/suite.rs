@@ -50,7 +50,8 @@ impl Suite {
     pub(super) fn note_end(&mut self, command: &PlannedTest, end: &CommandEnd) -> bool {
         let report = &end.tests;
         let is_excused = command.is_suite && report.is_vacuous && report.has_found_none;
-        let has_succeeded = matches!(end.exit, Some(Exit::Code(code)) if code == 0 || is_excused);
+        let has_succeeded =
+            matches!(end.exit, Some(Exit::Code(code)) if code == 0 || is_excused) && !report.has_crashed;
         if has_succeeded && report.is_vacuous {
             let why = report.skipped.as_ref().map_or(Untested::NoTests, |why| Untested::AllSkipped(why.to_string()));
             self.untested.insert(command.name.clone(), why);
@@ -111,7 +112,8 @@ impl Suite {
             }
             Some(exit) if !has_succeeded && (failed.is_empty() || !unfinished.is_empty()) => {
                 let during = unfinished.first().map(|test| format!(" during {}", test.name)).unwrap_or_default();
-                let reason = format!("it {exit}{during}{}", error(": "));
+                let how = if exit == Exit::Code(0) { "its runner died".to_owned() } else { format!("it {exit}") };
+                let reason = format!("{how}{during}{}", error(": "));
                 self.fail(command, (&command.name, now), &reason, self.outages.explain(&end.error, ran));
             }
             _ => {}

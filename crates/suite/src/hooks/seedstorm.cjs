@@ -1,10 +1,10 @@
 // Reports the tests of Jest, Vitest and node:test to seedstorm. It must load in old versions of Node.js too.
 "use strict";
 const { openSync, writeSync, closeSync } = require("fs");
-const { relative } = require("path");
+const { join, relative } = require("path");
 const Module = require("module");
 
-const command = process.env.SEEDSTORM_SUITE;
+const [, command, root] = /^(\d+):(.*)/.exec(process.env.SEEDSTORM_SUITE) || [];
 const directory = guarded(() => process.cwd())();
 let runner;
 let hasFailed = false;
@@ -47,6 +47,11 @@ function claim(name, env = process.env) {
   return runner === name;
 }
 
+// The workspaces of a project may have files of the same name, so a name begins at the directory of the command.
+function inProject(base, file) {
+  return root && `${base}`.startsWith(`${root}/`) ? join(relative(root, base), file) : file;
+}
+
 // Returns a function that names tests by their titles. It numbers those whose titles are the same.
 function namer(titlesOf) {
   const [names, counts] = [new WeakMap(), new Map()];
@@ -65,7 +70,8 @@ function watchJest(runFile) {
     if (!claim("jest")) return runFile(...args);
     const [globalConfig, config, environment, , path] = args;
     guarded(() => claim("jest", environment.global.process.env))();
-    const file = (config.displayName ? `${config.displayName.name} ` : "") + relative(globalConfig.rootDir, path);
+    const inRoot = inProject(globalConfig.rootDir, relative(globalConfig.rootDir, path));
+    const file = (config.displayName ? `${config.displayName.name} ` : "") + inRoot;
     const titlesOf = (it) => (it.parent ? [...titlesOf(it.parent), it.name] : [file]);
     const nameOf = namer(titlesOf);
     const observe = guarded(({ name, test }) => {
@@ -102,7 +108,8 @@ function watchVitest(state) {
   if (!claim("vitest") || watchedStates.has(state)) return;
   watchedStates.add(state);
   const open = new Map();
-  const titlesOf = (it) => (it.filepath ? [it.projectName, it.name] : [...titlesOf(it.suite || it.file), it.name]);
+  const titlesOf = (it) =>
+    it.filepath ? [it.projectName, inProject(directory, it.name)] : [...titlesOf(it.suite || it.file), it.name];
   const nameOf = namer(titlesOf);
   const finish = (task) => {
     if (!task || !open.has(task.id)) return;
@@ -178,7 +185,7 @@ function watchNodeTests(prototype, file) {
 // This process runs one file for `node --test`. The class of tests is not exported, but each is an async resource.
 function watchNodeFile() {
   claim("node");
-  const file = relative(directory, process.argv[1]);
+  const file = inProject(directory, relative(directory, process.argv[1]));
   let hasTests = false;
   let uncaught;
   const hook = require("async_hooks").createHook({

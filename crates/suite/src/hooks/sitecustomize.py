@@ -1,18 +1,22 @@
 """Reports the tests of pytest and unittest to seedstorm. It must load in every version of Python."""
 import os
 import sys
+import time
 
 HERE = os.path.dirname(__file__)
-COMMAND = os.environ.get("SEEDSTORM_SUITE")
+COMMAND = os.environ.get("SEEDSTORM_SUITE", "").partition(":")[0]
 # Tests may replace these functions.
-CALLS = (os.open, os.write, os.close, os.getpid)
-# The id of the process and its original variables, while a runner reports.
+CALLS = (os.open, os.write, os.close, os.getpid, time.sleep)
+# The id of the process, while a runner reports.
 claims = []
+hidden_variables = {}
+# unittest reports no success for a test with a skipped subtest.
+with_passed_subtest = set()
 
 
 def send(*fields):
-    open_file, write, close, getpid = CALLS
-    if not claims or claims[0][0] != getpid():
+    open_file, write, close, getpid, _ = CALLS
+    if not claims or claims[0] != getpid():
         return
     fields = [str(field).replace("\t", " ").replace("\n", "\x1e") for field in fields]
     line = "\t".join(["seedstorm-test", COMMAND, "python"] + fields) + "\n"
@@ -24,20 +28,42 @@ def send(*fields):
         pass  # A test may have used up all file descriptors.
 
 
-def claim():
-    """Returns whether this is the outermost runner. If so, hides this file from the programs that its tests start."""
-    if claims:
-        return False
+def send_after_output(event):
+    """Reports and output take different ways. The sleep lets all earlier output arrive first."""
+    try:
+        sys.stdout.flush()
+    except Exception:
+        pass  # A test may have closed or replaced it.
+    sleep = CALLS[-1]
+    sleep(0.001)
+    send(event)
+
+
+def hide():
+    """Hides this file from the programs that tests start."""
+    if "SEEDSTORM_SUITE" not in os.environ:
+        return
     saved = {name: os.environ.pop(name) for name in ("SEEDSTORM_SUITE", "PYTHONPATH") if name in os.environ}
-    claims.append((os.getpid(), saved))
+    hidden_variables.update(saved)
     paths = [path for path in saved.get("PYTHONPATH", HERE).split(":") if path != HERE]
     if paths:
         os.environ["PYTHONPATH"] = ":".join(paths)
+
+
+def claim():
+    """Returns whether this is the outermost runner. If so, its session begins."""
+    if claims:
+        return False
+    hide()
+    claims.append(os.getpid())
+    send_after_output("open")
     return True
 
 
 def release():
-    os.environ.update(claims.pop()[1])
+    send_after_output("close")
+    claims.pop()
+    os.environ.update(hidden_variables)
 
 
 def send_report(report):
@@ -86,11 +112,19 @@ def watch_pytest(module):
             elif report.when == "teardown":
                 send("passed" if report.nodeid in self.called else "stop", report.nodeid)
 
-        def pytest_sessionfinish(self, exitstatus):
-            if exitstatus == 5:
+        def pytest_sessionfinish(self, session, exitstatus):
+            if exitstatus == 5 or session.config.option.collectonly:
                 send("empty")
 
     class Loader:
+        @module.hookimpl(hookwrapper=True)
+        def pytest_load_initial_conftests(self):
+            outcome = yield
+            error = outcome.excinfo and outcome.excinfo[1]
+            if type(error).__name__ == "ConftestImportFailure" and claim():
+                send("failed", os.path.relpath(str(error.path)), error)
+                release()
+
         def pytest_configure(self, config):
             if claim():
                 config.add_cleanup(release)
@@ -124,16 +158,23 @@ def send_error(test, error, detail=""):
     send("failed", name_of(test), message[:4000] + detail, "\n".join(frames))
 
 
+def end_subtest(test, part, error):
+    if error:
+        send_error(test, error, part.id()[len(test.id()):])
+    else:
+        with_passed_subtest.add(name_of(test))
+
+
 OBSERVERS = {
     "startTest": lambda test: send("start", name_of(test)),
-    "stopTest": lambda test: send("stop", name_of(test)),
+    "stopTest": lambda test: send("passed" if name_of(test) in with_passed_subtest else "stop", name_of(test)),
     "addSuccess": lambda test: send("passed", name_of(test)),
     "addExpectedFailure": lambda test, error: send("passed", name_of(test)),
     "addUnexpectedSuccess": lambda test: send("failed", name_of(test), "unexpected success"),
     "addSkip": lambda test, reason: send("skipped", name_of(test), reason),
     "addError": send_error,
     "addFailure": send_error,
-    "addSubTest": lambda test, part, error: error and send_error(test, error, part.id()[len(test.id()):]),
+    "addSubTest": end_subtest,
 }
 
 
@@ -187,6 +228,7 @@ class Finder:
 
         class WatchingLoader(SourceFileLoader):
             def exec_module(self, module):
+                hide()  # Tests may copy the variables while they are imported.
                 SourceFileLoader.exec_module(self, module)
                 watch(module)
 
