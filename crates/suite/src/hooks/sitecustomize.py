@@ -10,6 +10,8 @@ CALLS = (os.open, os.write, os.close, os.getpid, time.sleep)
 # The id of the process, while a runner reports.
 claims = []
 hidden_variables = {}
+# Holds `random.seed`, until the project seeds that module itself.
+reseeders = []
 # unittest reports no success for a test with a skipped subtest.
 with_passed_subtest = set()
 
@@ -37,6 +39,13 @@ def send_after_output(event):
     sleep = CALLS[-1]
     sleep(0.001)
     send(event)
+
+
+def send_ready():
+    """The shared boot ends here, so each run then gets random numbers of its own."""
+    send("ready")
+    while reseeders:
+        reseeders.pop()()
 
 
 def hide():
@@ -78,6 +87,8 @@ def send_report(report):
 
 
 def watch_pytest(module):
+    hide()  # Tests may copy the variables while they are imported.
+
     class Plugin:
         workers = 0
 
@@ -92,12 +103,12 @@ def watch_pytest(module):
         def pytest_xdist_node_collection_finished(self):
             self.workers -= 1
             if not self.workers:
-                send("ready")
+                send_ready()
 
         @module.hookimpl(tryfirst=True)
         def pytest_runtestloop(self):
             if not self.workers:
-                send("ready")
+                send_ready()
 
         def pytest_collectreport(self, report):
             send_report(report)
@@ -189,7 +200,15 @@ def observed(method, observer):
     return call
 
 
+def watch_random(module):
+    if hasattr(module, "seed") and hasattr(module, "setstate"):
+        reseeders.append(module.seed)
+        module.seed = observed(module.seed, lambda *args: reseeders.clear())
+        module.setstate = observed(module.setstate, lambda *args: reseeders.clear())
+
+
 def watch_unittest(module):
+    hide()
     original = module.TextTestRunner.run
 
     def run(self, test):
@@ -205,7 +224,7 @@ def watch_unittest(module):
             return result
 
         self._makeResult = make_observed_result
-        send("ready")
+        send_ready()
         try:
             return original(self, test)
         finally:
@@ -216,9 +235,9 @@ def watch_unittest(module):
 
 
 class Finder:
-    """Changes the module of a runner once it has been imported."""
+    """Changes a module once it has been imported."""
 
-    waiting = {"_pytest.config": watch_pytest, "unittest.runner": watch_unittest}
+    waiting = {"_pytest.config": watch_pytest, "unittest.runner": watch_unittest, "random": watch_random}
 
     def find_spec(self, name, path=None, target=None):
         watch = self.waiting.pop(name, None)
@@ -228,7 +247,6 @@ class Finder:
 
         class WatchingLoader(SourceFileLoader):
             def exec_module(self, module):
-                hide()  # Tests may copy the variables while they are imported.
                 SourceFileLoader.exec_module(self, module)
                 watch(module)
 
@@ -241,6 +259,8 @@ class Finder:
 
 if COMMAND and sys.version_info >= (3, 5):
     sys.meta_path.insert(0, Finder())
+    if "random" in sys.modules:
+        Finder.waiting.pop("random")(sys.modules["random"])
 
 # This file hides the one of the installation or the project, which must still run.
 sys.path[:] = [path for path in sys.path if path != HERE]
