@@ -108,7 +108,7 @@ impl Suite {
             |separator: &str| if end.error.is_empty() { String::new() } else { format!("{separator}{}", end.error) };
         match end.exit {
             None if unfinished.is_empty() => {
-                self.fail(command, (&command.name, now), &(hang + &error("; last output: ")), None)
+                self.fail(command, (&command.name, now), &(hang + &error("; last output: ")), None);
             }
             Some(exit) if !has_succeeded && (failed.is_empty() || !unfinished.is_empty()) => {
                 let during = unfinished.first().map(|test| format!(" during {}", test.name)).unwrap_or_default();

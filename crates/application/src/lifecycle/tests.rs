@@ -64,6 +64,7 @@ impl Run {
         for order in self.lifecycle.take_orders(node) {
             let what = match order {
                 Order::Start => "start",
+                Order::Resume => "resume",
                 Order::Kill(_) => "kill",
                 Order::Run(id, task) => {
                     self.commands[node.index()] = id;

@@ -163,7 +163,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Fault::Clog { links } => self.apply_to_links(entry, links, LinkEffect::Clog),
             Fault::Loss { links, odds } => self.apply_to_links(entry, links, LinkEffect::Lose(*odds)),
             Fault::Delay { .. } if P::HAS_SOCKETS && fault.is_on_loopback() => {
-                self.apply_to_machines(entry, nodes, fault)
+                self.apply_to_machines(entry, nodes, fault);
             }
             Fault::Delay { links, by } => self.apply_to_links(entry, links, LinkEffect::Slow(*by)),
             Fault::Duplicate { links, odds } => self.apply_to_links(entry, links, LinkEffect::Repeat(*odds)),
