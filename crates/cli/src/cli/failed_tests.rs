@@ -31,6 +31,8 @@ const RUNS_WITHOUT_FAULTS: u64 = 3;
 const MORE_RUNS_WITHOUT_FAULTS: u64 = 8;
 /// The distance between the seeds of these runs, which gives each another boot.
 const BOOT_STRIDE: u64 = 100;
+/// From how many further seeds the search for the least disturbance starts, as long as it is left with several delays.
+const MOST_OTHER_SEEDS: usize = 3;
 /// How many tests get an HTML report. Each report takes a run of the whole suite.
 const MOST_REPORTS: usize = 5;
 
@@ -157,7 +159,7 @@ impl FailedTests<'_> {
             let is_final = self.files.no_shrink || finding.disturbance().is_some();
             let run = if is_final { run } else { self.reduce(finding, saved, run, began + share)? };
             if let Some(kept) = finding.kept.as_mut().filter(|_| place < MOST_REPORTS && !self.files.no_reports) {
-                self.add_report(kept, scenario, &run)?;
+                self.add_report(kept, &saved.reproducer.scenario, &run)?;
             }
         }
         Ok(())
@@ -170,16 +172,40 @@ impl FailedTests<'_> {
         run: FailingPlan,
         deadline: Instant,
     ) -> Result<FailingPlan, CliError> {
-        let scenario = &saved.reproducer.scenario.clone();
-        let (run, is_cut_short) = disturbance::least((self.job.runner, scenario), run, deadline, self.stop);
+        let least =
+            |scenario: &Scenario, run| disturbance::least((self.job.runner, scenario), run, deadline, self.stop);
+        let mut scenario = saved.reproducer.scenario.clone();
+        let (mut run, mut is_cut_short) = least(&scenario, run);
+        let other_seeds = finding.failing_seeds.iter().map(|it| it.seed).filter(|&seed| seed != finding.cheapest.seed);
+        for seed in other_seeds.take(MOST_OTHER_SEEDS) {
+            if run.outcome.delays.len() <= 1 || is_cut_short || Instant::now() >= deadline {
+                break;
+            }
+            let Some((other_scenario, other)) = self.same_failure(seed, &run) else { break };
+            let (other, other_is_cut_short) = least(&other_scenario, other);
+            if other.disturbance() < run.disturbance() {
+                (scenario, run) = (other_scenario, other);
+            }
+            is_cut_short = other_is_cut_short;
+        }
         let Some(failure) = run.outcome.failure() else { return Ok(run) };
-        let mut why = sentence(&run, &self.job.runner.node_names(scenario));
+        let mut why = sentence(&run, &self.job.runner.node_names(&scenario));
         if is_cut_short {
             why += "; less may be enough, and --shrink-time gives the search more time";
         }
-        self.replace((finding, saved), (scenario, &run), failure)?;
+        self.replace((finding, saved), (&scenario, &run), failure)?;
         finding.kept = Some(Artifacts { why: Some(why), disturbance: Some(run.disturbance()), ..saved.artifacts() });
         Ok(run)
+    }
+
+    /// The run of a seed, if it ends with the same failure as `known`.
+    fn same_failure(&self, seed: Seed, known: &FailingPlan) -> Option<(Scenario, FailingPlan)> {
+        let failure = known.outcome.failure()?;
+        let (scenario, plan) = self.job.prepare(seed).ok()?;
+        let mut scenario = Scenario::clone(&scenario);
+        select_test(&mut scenario, &failure).ok()?;
+        let outcome = self.run(&scenario, &plan).ok()?;
+        (outcome.failure()?.identity() == failure.identity()).then_some((scenario, FailingPlan { plan, outcome }))
     }
 
     fn add_report(&self, kept: &mut Artifacts, scenario: &Scenario, run: &FailingPlan) -> Result<(), CliError> {
