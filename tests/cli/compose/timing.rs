@@ -44,7 +44,7 @@ fn each_test_gets_its_least_delay_and_its_own_reproducer() {
     }
     let lab = with_file("test_race.py", SUITE);
     let options = "--seeds 30 --no-reports --results r.json --junit r.xml";
-    let said = expect(&lab, 1, &format!("test {options} -- {PYTHON} -S -m unittest"));
+    let said = expect(&lab, 1, &format!("test {options} -- {PYTHON} -m unittest"));
     assert_has(&said.out, &["FAILS: 1 always failing test and 2 flaky tests", "-e DATABASE_URL=VALUE"]);
     assert_eq!(said.out.matches("VIOLATED: ").count(), 3);
     assert_eq!(lab.read("r.xml").matches("<failure").count(), 3);

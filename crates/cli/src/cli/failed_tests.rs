@@ -201,8 +201,7 @@ impl FailedTests<'_> {
     /// The run of a seed, if it ends with the same failure as `known`.
     fn same_failure(&self, seed: Seed, known: &FailingPlan) -> Option<(Scenario, FailingPlan)> {
         let failure = known.outcome.failure()?;
-        let (scenario, plan) = self.job.prepare(seed).ok()?;
-        let mut scenario = Scenario::clone(&scenario);
+        let (mut scenario, plan) = self.job.prepare(seed).ok()?;
         select_test(&mut scenario, &failure).ok()?;
         let outcome = self.run(&scenario, &plan).ok()?;
         (outcome.failure()?.identity() == failure.identity()).then_some((scenario, FailingPlan { plan, outcome }))

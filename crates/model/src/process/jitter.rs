@@ -65,8 +65,57 @@ impl DelayPoint {
 /// How often each of [`DelayPoint::ALL`] was passed.
 pub type PassedPoints = [u64; DelayPoint::ALL.len()];
 
+/// The same for all threads of a machine.
+pub type PointCounts = [PointCount; DelayPoint::ALL.len()];
+
 /// The same for each node, as scenarios store it.
-pub type PointsByNode = Vec<BTreeMap<DelayPoint, u64>>;
+pub type PointsByNode = Vec<BTreeMap<DelayPoint, PointCount>>;
+
+/// How often the threads of a machine have passed a kind of point.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PointCount {
+    /// By the main threads of its processes.
+    pub main: u64,
+    /// By the other threads.
+    pub background: u64,
+}
+
+/// The threads that a fault delays.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum DelayedThreads {
+    /// All threads.
+    #[default]
+    All,
+    /// All except the main thread of each process.
+    Background,
+    /// A random half of them. Faults with the same number delay the same half.
+    Half(u32),
+}
+
+impl DelayedThreads {
+    /// Whether a thread of a process is among them. The main thread has the id of its process.
+    #[must_use]
+    pub fn include(self, thread: u32, process: u32) -> bool {
+        match self {
+            Self::All => true,
+            Self::Background => thread != process,
+            Self::Half(seed) => RngKey::new(Seed(seed.into())).fold_in(thread.into()).stream().below(2) == 0,
+        }
+    }
+
+    /// How many of these points they are expected to pass.
+    pub(crate) fn share_of(self, count: PointCount) -> u64 {
+        let all = count.main.saturating_add(count.background);
+        match self {
+            Self::All => all,
+            Self::Background => count.background,
+            Self::Half(_) => all.div_ceil(2),
+        }
+    }
+}
 
 /// Which threads a `jitter` fault delays, where, and for how long.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,6 +124,9 @@ pub type PointsByNode = Vec<BTreeMap<DelayPoint, u64>>;
 pub struct Jitter {
     /// Where threads are delayed.
     pub point: DelayPoint,
+    /// Which threads are delayed.
+    #[serde(default)]
+    pub threads: DelayedThreads,
     /// Each thread is delayed at one in this many such points.
     pub one_in: NonZeroU32,
     /// At how many such points in a row a thread is delayed, so that it is slow for a while. Default: 1.
@@ -202,8 +254,8 @@ mod tests {
     #[test]
     fn each_block_of_points_has_one_burst() {
         let (one_in, burst) = (NonZeroU32::new(7).unwrap(), NonZeroU16::new(2));
-        let jitter =
-            Jitter { point: DelayPoint::Timer, one_in, burst, by: Span::ms(4), whole_process: false, only: None };
+        let (point, threads) = (DelayPoint::Timer, DelayedThreads::All);
+        let jitter = Jitter { point, threads, one_in, burst, by: Span::ms(4), whole_process: false, only: None };
         let active = ActiveJitter { entry: 0, seed: Seed(1), jitter };
         let at = |passed| active.next(3, passed).filter(|it| it.nth == passed + 1);
         let delays: Vec<FixedDelay> = (0..700).filter_map(at).collect();

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::jitter::{
     ALLOWANCE, ALLOWANCE_PER_CALL, ALLOWANCE_PER_TEST, ActiveJitter, Delay, DelayPoint, FixedDelay, PassedPoints,
+    PointCounts,
 };
 
 use super::{Event, Machine, State};
@@ -74,7 +75,7 @@ pub(super) struct ThreadJitter {
 #[derive(Clone, Debug, Default)]
 pub struct JitterReport {
     /// The points, with and without a delay.
-    pub passed: PassedPoints,
+    pub passed: PointCounts,
     /// The delays.
     pub delays: Vec<Delay>,
     /// The entries of the plan that have delayed a thread for the first time.
@@ -100,6 +101,7 @@ impl<W: World> Machine<W> {
     fn next_delay(&self, index: usize, point: DelayPoint) -> Option<(&ActiveJitter, FixedDelay)> {
         let thread = &self.threads[index];
         let faults = self.scheduler.jitter.faults.iter().filter(|fault| fault.jitter.point == point);
+        let faults = faults.filter(|fault| fault.jitter.threads.include(thread.id, self.process(index).id));
         let delays =
             faults.filter_map(|fault| Some((fault, fault.next(thread.id, thread.jitter.passed[point as usize])?)));
         delays.min_by_key(|(_, delay)| delay.nth)
@@ -117,7 +119,13 @@ impl<W: World> Machine<W> {
         let due = self.next_delay(index, point).filter(|(_, delay)| delay.nth == passed);
         let due = due.map(|(fault, delay)| (fault.clone(), delay));
         self.threads[index].jitter.passed[point as usize] = passed;
-        self.scheduler.jitter.report.passed[point as usize] += count;
+        let is_main = self.threads[index].id == self.process(index).id;
+        let total = &mut self.scheduler.jitter.report.passed[point as usize];
+        if is_main {
+            total.main += count;
+        } else {
+            total.background += count;
+        }
         match due {
             Some(_) if point == DelayPoint::Instruction => self.threads[index].jitter.pending = due,
             Some((fault, delay)) => self.begin_delay(index, &fault, delay),

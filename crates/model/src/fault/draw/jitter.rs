@@ -1,8 +1,8 @@
 //! Draws how busy the machines are in one run.
 //!
-//! As in rr's chaos mode, each seed picks a length of delay, a few kinds of point, and how often. As in PCT, the
-//! frequency comes from the number of points in a run without faults, so that a test with three points and a suite with
-//! a million both get runs with one delay and runs with many.
+//! As in rr's chaos mode, each seed picks the slow threads, a length of delay, a few kinds of point, and how often. As
+//! in PCT, the frequency comes from the number of points in a run without faults, so that a test with three points and
+//! a suite with a million both get runs with one delay and runs with many.
 
 use std::num::{NonZeroU16, NonZeroU32};
 
@@ -15,7 +15,7 @@ use super::{PlanContext, Targets};
 use crate::fault::links::{Links, Shape};
 use crate::fault::spec::JitterSpec;
 use crate::fault::{Fault, FaultEntry, FaultPlan, Target};
-use crate::process::jitter::{ALLOWANCE, ALLOWANCE_PER_CALL, ALLOWANCE_PER_TEST, DelayPoint, Jitter};
+use crate::process::jitter::{ALLOWANCE, ALLOWANCE_PER_CALL, ALLOWANCE_PER_TEST, DelayPoint, DelayedThreads, Jitter};
 
 /// The names of all drawn entries begin with this.
 pub(super) const PREFIX: &str = "jitter-";
@@ -53,7 +53,7 @@ pub(super) fn draw(
     let mut generator = Generator { spec, lasts, start, rng: plan.entry_rng("jitter").stream(), entries: Vec::new() };
     let (tests, mut others): (Vec<NodeId>, Vec<NodeId>) =
         targets.all_of(&spec.who).iter().partition(|node| profile.is_some_and(|it| it.tests.contains(node)));
-    others.retain(|&node| generator.points(node, DelayPoint::Call) > 0);
+    others.retain(|&node| generator.points(node, DelayPoint::Call, DelayedThreads::All) > 0);
     // The delays of several machines add up, so a run has at most one busy service.
     let service = generator.one_of(&others).filter(|_| tests.is_empty() || generator.rng.below(2) == 0);
     let test = generator.one_of(&tests).filter(|_| service.is_none() || generator.rng.below(2) == 0);
@@ -83,9 +83,20 @@ impl Generator<'_> {
         self.entries.push(FaultEntry { id, at: Some(self.start + after), after: None, lasts, kind, who });
     }
 
-    fn points(&self, node: NodeId, point: DelayPoint) -> u64 {
+    fn points(&self, node: NodeId, point: DelayPoint, threads: DelayedThreads) -> u64 {
         let Some(profile) = &self.spec.profile else { return ASSUMED_POINTS };
-        profile.points.get(node.index()).and_then(|counts| counts.get(&point)).copied().unwrap_or(0)
+        profile.points.get(node.index()).and_then(|counts| counts.get(&point)).map_or(0, |&it| threads.share_of(it))
+    }
+
+    /// If all threads are slow, their delays often cancel out: the test that waits for a late worker is late too.
+    fn slow_threads(&mut self, node: NodeId) -> DelayedThreads {
+        let has_background = self.points(node, DelayPoint::Call, DelayedThreads::Background) > 0;
+        let has_several = has_background || self.points(node, DelayPoint::Start, DelayedThreads::All) > 0;
+        match self.rng.below(3) {
+            0 if has_background => DelayedThreads::Background,
+            1 if has_several => DelayedThreads::Half(self.rng.below(1 << 32) as u32),
+            _ => DelayedThreads::All,
+        }
     }
 
     /// Draws one to four kinds of delay for a machine.
@@ -94,19 +105,20 @@ impl Generator<'_> {
         // Most flaky tests depend on one of these, so they are drawn more often.
         let mut kinds =
             [&DelayPoint::ALL[..], &[Start, Start, Timer, Timer, WakeUp, Effect, Handoff, Handoff]].concat();
-        kinds.retain(|&point| self.points(node, point) > 0);
+        let threads = self.slow_threads(node);
+        kinds.retain(|&point| self.points(node, point, threads) > 0);
         let mut chosen = Vec::new();
         for _ in 0..=self.rng.below(4) {
             chosen.extend(self.one_of(&kinds));
             kinds.retain(|point| !chosen.contains(point));
         }
         // What the rare kinds cannot use of their share goes to the frequent ones.
-        chosen.sort_by_key(|&point| self.points(node, point));
+        chosen.sort_by_key(|&point| self.points(node, point, threads));
         let (by, mut allowance) = (self.length(), self.allowance(node));
         for (place, &point) in chosen.iter().enumerate() {
-            let (count, mean) = (self.points(node, point), Span(by.0 / 4 * 3));
+            let (count, mean) = (self.points(node, point, threads), Span(by.0 / 4 * 3));
             let affordable = (allowance.0 / (chosen.len() - place) as u64).div_ceil(mean.0);
-            let jitter = self.jitter(point, by, count, affordable);
+            let jitter = self.jitter(point, threads, by, count, affordable);
             allowance = allowance - Span(mean.times(count).0 / u64::from(jitter.one_in.get()));
             self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
         }
@@ -128,24 +140,25 @@ impl Generator<'_> {
     /// For how long a machine can be delayed in all, before it shortens further delays.
     fn allowance(&self, node: NodeId) -> Span {
         let cases = self.spec.profile.as_ref().filter(|it| it.tests.contains(&node)).map_or(0, |it| it.cases);
-        let for_work =
-            ALLOWANCE_PER_CALL.times(self.points(node, DelayPoint::Call)) + ALLOWANCE_PER_TEST.times(cases.into());
+        let for_work = ALLOWANCE_PER_CALL.times(self.points(node, DelayPoint::Call, DelayedThreads::All))
+            + ALLOWANCE_PER_TEST.times(cases.into());
         ALLOWANCE.max(self.spec.longest) + Span(self.lasts.0 / 4) + for_work
     }
 
     /// Draws the frequency of delays at a kind of point that a run passes `count` times.
-    fn jitter(&mut self, point: DelayPoint, by: Span, count: u64, affordable: u64) -> Jitter {
+    fn jitter(&mut self, point: DelayPoint, threads: DelayedThreads, by: Span, count: u64, affordable: u64) -> Jitter {
         let most =
             affordable.clamp(1, if point == DelayPoint::Instruction { MOST_STEPPED_DELAYS } else { MOST_DELAYS });
         let delays = if self.rng.below(4) > 0 { most } else { log_uniform(1, most, &mut self.rng) };
         // If all threads start or wake late, their order often stays the same.
-        let odds = if matches!(point, DelayPoint::Start | DelayPoint::WakeUp | DelayPoint::Timer) { 4 } else { 2 };
+        let is_wait = matches!(point, DelayPoint::Start | DelayPoint::WakeUp | DelayPoint::Timer);
+        let odds = if is_wait && threads == DelayedThreads::All { 4 } else { 2 };
         let one_in = (count / delays).max(if self.rng.below(odds) == 0 { 1 } else { 2 });
         let one_in = u32::try_from(one_in).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MAX);
         let burst = NonZeroU16::new(delays.min(8) as u16).filter(|_| delays >= 3 && self.rng.below(2) == 0);
         // On a real machine, a long delay is often that of a CPU quota or of the hypervisor.
         let whole_process = point != DelayPoint::Start && self.rng.below(if by > Span::ms(30) { 3 } else { 8 }) == 0;
-        Jitter { point, one_in, burst, by, whole_process, only: None }
+        Jitter { point, threads, one_in, burst, by, whole_process, only: None }
     }
 
     /// The milliseconds of a real wall clock and of a monotonic one begin at different instants. Containers share both.
