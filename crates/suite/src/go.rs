@@ -67,7 +67,6 @@ fn skip_idle_parents(results: &mut Results) {
     for test in results.tests.iter_mut().filter(|test| test.status == Status::Passed && idle.contains(&test.name)) {
         test.status = Status::Skipped;
     }
-    results.has_run &= idle.is_empty() || results.tests.iter().any(|test| test.status != Status::Skipped);
 }
 
 /// A package has failed. Blames the test that was running, if there is just one. Returns the reason of the package's

@@ -10,7 +10,7 @@ use crate::junit;
 use crate::node::Node;
 use crate::pytest::Pytest;
 use crate::reason::Reason;
-use crate::results::{Results, TestResult};
+use crate::results::{Results, Status, TestResult};
 use crate::text::{contains_any, plain, starts_with_any};
 use crate::unittest::Unittest;
 use crate::vitest::Vitest;
@@ -20,8 +20,20 @@ const LONGEST_LINE: usize = 8 << 10;
 /// How many of the periods in which tests ran are kept.
 const MOST_TIMES: usize = 100_000;
 /// The starts of the lines that runners print after their totals.
-const AFTER_SUMMARY: [&str; 10] =
-    ["# ", "ℹ ", "1..", "Snapshots:", "Time:", "Ran all ", "Start at ", "Duration ", "make[", "{\"Time\":"];
+const AFTER_SUMMARY: [&str; 12] = [
+    "# ",
+    "ℹ ",
+    "1..",
+    "Snapshots:",
+    "Time:",
+    "Ran all ",
+    "Start at ",
+    "Duration ",
+    "Done in ",
+    "make[",
+    "make: ",
+    "{\"Time\":",
+];
 
 #[derive(Clone, Copy, PartialEq)]
 enum Runner {
@@ -70,6 +82,8 @@ pub struct Reader {
     /// When tests ran, except those that report through XML.
     test_times: Vec<RangeInclusive<u64>>,
     ends_with_summary: bool,
+    /// The exit code of the first recipe that has failed under `make`, which itself always exits with 2.
+    code_of_recipe: Option<i32>,
 }
 
 impl Reader {
@@ -112,6 +126,9 @@ impl Reader {
             || starts_with_any(line, &["      Tests  ", "# duration_ms ", "ℹ duration_ms "])
         {
             self.of_node.sessions = 0;
+        }
+        if starts_with_any(line, &["make[", "make: "]) && self.code_of_recipe.is_none() {
+            self.code_of_recipe = line.rsplit_once("] Error ").and_then(|(_, code)| code.parse().ok());
         }
         // Maven also mentions tests when a script only builds with it.
         java.has_read_line = false;
@@ -167,7 +184,7 @@ impl Reader {
         let mut own = Results::default();
         own.now = written;
         junit::read(content, has_succeeded, &mut own);
-        let is_temporary = !is_of_java && contains_any(path, &["/tmp/", "/dev/shm/"]);
+        let is_temporary = !is_of_java && starts_with_any(path, &["/tmp/", "/var/tmp/", "/dev/shm/"]);
         if !(has_succeeded && is_temporary && own.has_failure()) {
             results.absorb(own, "");
         }
@@ -202,6 +219,14 @@ impl Reader {
         let has_crashed = (self.of_python.has_running() && self.of_python.sessions > 0)
             || (self.of_node.has_running() && [&jest, &vitest, &node].iter().any(|it| it.has_failure()));
         let code_if_none = if [&pytest, &unittest, &self.of_python].iter().any(|it| it.has_found_none) { 5 } else { 1 };
+        // `npm test` may go on with other checks.
+        let may_go_on = !self.ends_with_summary && [&jest, &vitest, &node].iter().any(|it| it.is_recognised);
+        let is_only_check = if command.is_suite {
+            command.is_runner || self.ends_with_summary
+        } else {
+            command.is_runner && !may_go_on
+        };
+        let code = self.code_of_recipe.filter(|_| command.code == Some(2)).or(command.code);
         let mut sources = vec![go, cargo, java, self.of_java];
         for (hooked, printed) in [(self.of_python, vec![pytest, unittest]), (self.of_node, vec![jest, vitest, node])] {
             if !hooked.is_recognised && !hooked.has_started {
@@ -224,13 +249,12 @@ impl Reader {
         for test in &mut all.tests {
             (test.name, test.reason.message) = (mask(&test.name), mask(&test.reason.message));
         }
+        let skips_all = all.has_started && all.has_skipped && all.tests.iter().all(|it| it.status == Status::Skipped);
         Report {
             tests: all.tests,
-            is_vacuous: all.is_recognised
-                && !all.has_run
-                && (command.is_runner || (command.is_suite && self.ends_with_summary)),
+            is_vacuous: (all.is_recognised && !all.has_run && is_only_check) || (command.is_suite && skips_all),
             skipped: all.has_skipped.then_some(all.skip_reason),
-            has_found_none: all.has_found_none && command.code == Some(code_if_none),
+            has_found_none: all.has_found_none && code == Some(code_if_none),
             has_crashed,
         }
     }

@@ -197,3 +197,27 @@ fn a_script_may_check_more_than_its_runner() {
     assert!(finish(reader_of("no tests ran in 0.01s")).has_found_none);
     assert!(!finish(reader_of("No tests found, exiting with code 1")).has_found_none);
 }
+
+#[test]
+fn a_gate_that_may_have_checked_something_is_not_vacuous() {
+    let gate = Invocation { is_runner: true, code: Some(0), ..Invocation::default() };
+    for (output, is_vacuous) in [
+        ("No tests found, exiting with code 0", true),
+        ("No tests found, exiting with code 0\nthe balance is right", false),
+        ("=== RUN   TestA\n--- SKIP: TestA/x (0.00s)\n--- PASS: TestA (0.00s)\nPASS\nok  \ta", false),
+    ] {
+        assert_eq!(reader_of(output).finish(0, gate, &str::to_owned).is_vacuous, is_vacuous, "{output}");
+    }
+}
+
+#[test]
+fn a_suite_is_vacuous_under_make_and_before_other_output() {
+    let make = Invocation { is_suite: true, is_runner: false, has_failed: true, code: Some(2) };
+    let report =
+        reader_of("no tests ran in 0.01s\nmake: *** [Makefile:2: test] Error 5").finish(0, make, &str::to_owned);
+    assert!(report.is_vacuous && report.has_found_none);
+    let mut reader = Reader::default();
+    send(&mut reader, &["open", "start\ta", "skipped\ta", "close"], 0);
+    reader.read_output(b"done\n", 1);
+    assert!(finish(reader).is_vacuous);
+}

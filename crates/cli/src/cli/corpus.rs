@@ -154,7 +154,9 @@ impl<'a> SavedCase<'a> {
                 }
             }
             if let Some(test) = test.filter(|test| tries == 0 && is_left_out(test, &result.outcome)) {
-                return Err(CliError::input(format!("{test} did not run; if it is gone or renamed, remove this file")));
+                // This is no error, because a fixture or a file has a result only if it fails.
+                let remedy = "if it is a test that is gone or renamed, remove this file";
+                console.print_warning(&format!("{}: {test} has no result; {remedy}", file.display()));
             }
             let failure = result.outcome.failure().filter(|it| test.is_none() || !is_injected(&it.evidence));
             if let Some(failure) = failure.filter(|failure| self.expected.as_ref() != Some(&failure.property)) {

@@ -183,7 +183,8 @@ impl Sources<'_> {
             let (name, given) = text.split_once('=').map_or((&**text, None), |(name, value)| (name, Some(value)));
             // As in the rest of a Compose file, what is written there is no secret. A value with expressions is
             // concealed after they have been evaluated.
-            let is_trivial = |value| !sensitive_parts(name, value).into_iter().any(is_distinctive);
+            let is_short_word = |part: &str| !is_distinctive(part) && part.bytes().all(|it| it.is_ascii_lowercase());
+            let is_trivial = |value| sensitive_parts(name, value).into_iter().all(is_short_word);
             let is_public =
                 given.is_some_and(|value| key.path != "--env" || value.contains("${{") || is_trivial(value));
             match given.or(environment.get(name).map(String::as_str)) {

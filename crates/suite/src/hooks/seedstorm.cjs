@@ -207,6 +207,8 @@ function watchNodeFile() {
 
 function install() {
   if (process.env.NODE_TEST_CONTEXT) return watchNodeFile();
+  // Some reporters print no summary that would end the session.
+  if (process.execArgv.includes("--test")) process.on("exit", () => send("close"));
   if (process.env.VITEST) {
     Object.defineProperty = new Proxy(Object.defineProperty, {
       apply(define, self, args) {

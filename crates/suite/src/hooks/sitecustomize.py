@@ -87,8 +87,6 @@ def send_report(report):
 
 
 def watch_pytest(module):
-    hide()  # Tests may copy the variables while they are imported.
-
     class Plugin:
         workers = 0
 
@@ -144,6 +142,7 @@ def watch_pytest(module):
     original = module.get_config
 
     def get_config(*args, **kwargs):
+        hide()  # Tests may copy the variables while they are imported.
         config = original(*args, **kwargs)
         config.pluginmanager.register(Loader(), "seedstorm-loader")
         return config
@@ -203,8 +202,11 @@ def observed(method, observer):
 def watch_random(module):
     if hasattr(module, "seed") and hasattr(module, "setstate"):
         reseeders.append(module.seed)
-        module.seed = observed(module.seed, lambda *args: reseeders.clear())
-        module.setstate = observed(module.setstate, lambda *args: reseeders.clear())
+        for name in ("seed", "setstate"):
+            wrapper = observed(getattr(module, name), lambda *args: reseeders.clear())
+            # pickle finds a function by these names.
+            wrapper.__module__, wrapper.__name__, wrapper.__qualname__ = "random", name, name
+            setattr(module, name, wrapper)
 
 
 def watch_unittest(module):
