@@ -114,7 +114,9 @@ impl Generator<'_> {
         }
         // What the rare kinds cannot use of their share goes to the frequent ones.
         chosen.sort_by_key(|&point| self.points(node, point, threads));
-        let (by, mut allowance) = (self.length(), self.allowance(node));
+        let mut allowance = self.allowance(node);
+        let points = chosen.iter().map(|&point| self.points(node, point, threads)).fold(1, u64::saturating_add);
+        let by = self.length(Span(allowance.0 / points));
         for (place, &point) in chosen.iter().enumerate() {
             let (count, mean) = (self.points(node, point, threads), Span(by.0 / 4 * 3));
             let affordable = (allowance.0 / (chosen.len() - place) as u64).div_ceil(mean.0);
@@ -124,7 +126,8 @@ impl Generator<'_> {
         }
     }
 
-    fn length(&mut self) -> Span {
+    /// Draws the length of the delays. The allowance is enough for a delay of `ample` at every point.
+    fn length(&mut self, ample: Span) -> Span {
         let longest = self.spec.longest.0;
         let length = match self.rng.below(5) {
             // This is long enough for all other threads to go as far as they can.
@@ -134,6 +137,8 @@ impl Generator<'_> {
             2 | 3 => log_uniform(MILLISECOND, longest, &mut self.rng),
             _ => longest,
         };
+        // Shorter delays could not be more frequent, so they find little more.
+        let length = if self.rng.below(4) > 0 { length.max(ample.0 / 2) } else { length };
         Span::us(length.min(longest) / 1_000)
     }
 
