@@ -58,7 +58,14 @@ pub(super) fn draw(
     let service = generator.one_of(&others).filter(|_| tests.is_empty() || generator.rng.below(2) == 0);
     let test = generator.one_of(&tests).filter(|_| service.is_none() || generator.rng.below(2) == 0);
     for node in service.into_iter().chain(test) {
-        generator.delay_threads(node);
+        if generator.rng.below(6) == 0 && generator.points(node, DelayPoint::Timer, DelayedThreads::All) > 0 {
+            generator.delay_timers(node);
+        } else {
+            generator.delay_threads(node);
+            if generator.rng.below(2) == 0 {
+                generator.favour_woken_threads(node);
+            }
+        }
     }
     if let Some(profile) = profile {
         generator.shift_clocks();
@@ -123,6 +130,29 @@ impl Generator<'_> {
             let jitter = self.jitter(point, threads, by, count, affordable);
             allowance = allowance - Span(mean.times(count).0 / u64::from(jitter.one_in.get()));
             self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
+        }
+    }
+
+    /// Spends the whole allowance on late timers, which break a test that sleeps to let something happen.
+    fn delay_timers(&mut self, node: NodeId) {
+        let (point, threads) = (DelayPoint::Timer, DelayedThreads::All);
+        let by = Span(self.spec.longest.0 >> self.rng.below(4).saturating_sub(1));
+        let count = self.points(node, point, threads);
+        let jitter = self.jitter(point, threads, by, count, self.allowance(node).0.div_ceil(by.0));
+        let jitter = Jitter { whole_process: self.rng.below(2) == 0, ..jitter };
+        self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
+    }
+
+    /// Lets a woken thread run ahead of the one that has woken it, as Linux often does. Go wakes no further thread
+    /// while one is on its way, so it has few points without this. Of two entries at one point, the first counts.
+    fn favour_woken_threads(&mut self, node: NodeId) {
+        let (point, threads) = (DelayPoint::Handoff, DelayedThreads::All);
+        let count = self.points(node, point, threads);
+        for (rarity, by) in [(4, Span::ms(1)), (1, Span::us(100))] {
+            if let Some(one_in) = u32::try_from(count.div_ceil(MOST_DELAYS) * rarity).ok().and_then(NonZeroU32::new) {
+                let jitter = Jitter { point, threads, one_in, burst: None, by, whole_process: false, only: None };
+                self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
+            }
         }
     }
 
