@@ -23,6 +23,7 @@ use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
 use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_model::process::jitter::DelayedThreads;
 
 /// Runs all cases in a directory, and prints the status of each.
 pub(super) fn run(folder: &Path, runners: &[&dyn Runner], console: &mut Console) -> Result<Vec<CorpusCase>, CliError> {
@@ -89,7 +90,12 @@ fn is_left_out(test: &str, outcome: &Outcome) -> bool {
 fn redraw_delays(plan: &mut FaultPlan, seed: Seed) {
     for entry in &mut plan.timeline {
         if let Fault::Jitter(jitter) = &mut entry.kind {
-            (jitter.only, plan.seeds.plan) = (None, seed);
+            let exact = jitter.only.take().unwrap_or_default();
+            jitter.by = exact.iter().map(|delay| delay.by).fold(jitter.by, Ord::max);
+            if let DelayedThreads::Half(half) = &mut jitter.threads {
+                *half = seed.0 as u32;
+            }
+            plan.seeds.plan = seed;
         }
     }
 }
