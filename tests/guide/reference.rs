@@ -159,10 +159,11 @@ fn measures(folder: &Path) -> String {
     page
 }
 
-const COMMANDS: [&str; 18] = [
+const COMMANDS: [&str; 19] = [
     "run",
     "replay",
     "gate",
+    "test",
     "crashes",
     "explore",
     "sweep",

@@ -309,7 +309,7 @@ fn kinds() {
     "faults": {"crash": {"every": "5s", "down": "1s", "unsynced": "some"}}
         line 5, column 53: faults.crash.unsynced: unknown value "some"; did you mean "none"? (known: none, prefix, all, independent, only)
     "faults": {"partition": {"every": "5s", "lasts": "1s", "shapes": ["isolated"]}}
-        line 5, column 69: faults.partition.shapes[0]: unknown value "isolated"; did you mean "isolate"? (known: isolate, halves, minority, bridge, ring, link, one_way, flapping, all)
+        line 5, column 69: faults.partition.shapes[0]: unknown value "isolated"; did you mean "isolate"? (known: isolate, halves, minority, bridge, ring, link, one_way, flapping, all, loopback)
     "faults": {"partition": {"every": "5s", "lasts": "1s", "shapes": []}}
         line 5, column 58: faults.partition.shapes: the list is empty; omit it to use all shapes
     "faults": {"partition": {"every": "5s", "lasts": "1s", "shapes": ["ring"], "flaps": "1s"}}
@@ -407,7 +407,7 @@ fn timeline_entries() {
     "faults": {"timeline": [{"id": "a", "at": "1s", "kind": {"partition": {"links": {"cut": [{"from": [0], "to": ["1-9"]}]}}}}]}
         line 5, column 106: faults.timeline[0].kind.partition.links.cut[0].to: entry "a": there is no node 9; nodes are 0 to 4
     "faults": {"timeline": [{"id": "a", "at": "1s", "kind": {"partition": {"links": {"shape": "circle"}}}}]}
-        line 5, column 84: faults.timeline[0].kind.partition.links.shape: unknown value "circle" (known: isolate, halves, minority, bridge, ring, link, one_way, flapping, all)
+        line 5, column 84: faults.timeline[0].kind.partition.links.shape: unknown value "circle" (known: isolate, halves, minority, bridge, ring, link, one_way, flapping, all, loopback)
     "faults": {"timeline": [{"id": "a", "at": "1s", "kind": {"crash": {"strike": {"after": -1}}}}]}
         line 5, column 81: faults.timeline[0].kind.crash.strike.after: expected a whole number from 0 to 4294967295, found the number -1
     "faults": {"timeline": [{"id": "crash-1", "at": "1s", "kind": {"crash": {}}}], "crash": {"every": "5s", "down": "1s"}}
