@@ -417,7 +417,7 @@ fn the_listed_kinds_are_those_that_are_drawn() {
     let alone = all.as_object().unwrap().iter().map(|(name, spec)| serde_json::json!({ name: spec }));
     for section in alone.chain([all.clone()]).map(faults) {
         // Jitter has no rate, so it is drawn by a module of its own.
-        let with_rate = section.kinds().filter(|&kind| kind != crate::fault::FaultKind::Jitter);
+        let with_rate = section.kinds().filter(|&kind| kind != FaultKind::Jitter);
         assert!(with_rate.eq(section.kind_specs().iter().map(|spec| spec.kind)), "{section:?}");
     }
 }
