@@ -40,13 +40,16 @@ fn the_first_steps_lead_to_the_page_of_a_violation() {
     let commands = alone.err.lines().filter_map(|line| line.strip_prefix("    "));
     let commands: Vec<Vec<&str>> =
         commands.map(|line| line.split(' ').skip(1).take_while(|word| *word != ">").collect()).collect();
-    assert_eq!(commands.len(), 7);
+    assert_eq!(commands.len(), 8);
     for words in commands {
         if words.contains(&"--open") {
             let (said, page) = with_browser(&lab, &words);
             assert_eq!(said.code, 1, "{}", said.out);
             assert!(page.contains("VIOLATED") && lab.path(said.row("shrunk")).is_file(), "{}", said.out);
             assert!(with_browser(&lab, &["replay", said.row("reproducer"), "--open"]).1.contains("VIOLATED"));
+        } else if words[..] == ["test", "--", "pytest"] {
+            let code = lab.run(&words).code;
+            assert!(code == 5 || code == 2, "there is no test, and perhaps no pytest, but the exit code is {code}");
         } else if words == ["init"] {
             assert_eq!(lab.run(&words).code, 2, "there is no Compose file");
         } else {

@@ -60,5 +60,5 @@ fn a_reproducer_keeps_its_image_after_the_name_has_moved() {
     assert_has(&expect(&lab, 2, "replay bug.json").err, &[&format!("the run has used {id}, but"), "seedstorm pack"]);
     expect(&lab, 0, "run compose.yaml");
     expect(&lab, 0, "images --prune");
-    assert_eq!(shell(&lab, &format!("find {} -type f", lab.cache.path().display())), "");
+    assert_eq!(shell(&lab, &format!("find {} -type f ! -path '*/trials/*'", lab.cache.path().display())), "");
 }
