@@ -148,7 +148,10 @@ fn a_suite_that_tests_nothing_is_vacuous() {
     lab.write("shop.test", &format!("#!/bin/sh\n{skips}; echo '{assertion}'"));
     expect(&lab, 0, gate);
     lab.write("test.sh", "echo no tests ran in 0.01s; exit 5");
-    assert_has(&expect(&lab, 5, "test --no-compose --seeds 1 --setup true -- sh test.sh").out, &["no test was run"]);
+    assert_has(
+        &expect(&lab, 5, "test --no-compose --setup true -- sh test.sh").out,
+        &["in 5 seeds", "no test was run"],
+    );
 }
 
 #[test]

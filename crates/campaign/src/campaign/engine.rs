@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::coverage::lacks_tests;
 use super::determinism::{DeterminismCheck, RecheckSample};
 use super::finding::{self, Finding};
 use super::guided::{GuidedSearch, Step};
@@ -16,6 +17,9 @@ use super::run::{Job, SeedResult};
 use super::tally::Tally;
 use seedstorm_base::rng::Seed;
 use seedstorm_kernel::scenario::ScenarioError;
+
+/// After this many runs without a test, a suite does not use the rest of its time. A fault can make one run skip all.
+const MOST_RUNS_WITHOUT_TESTS: u64 = 5;
 
 /// Which seeds a campaign runs, and when it stops.
 #[derive(Clone, Debug)]
@@ -47,6 +51,8 @@ pub enum StopReason {
     TimeUp,
     /// The campaign was interrupted.
     Interrupted,
+    /// A suite has run no test with its first seeds.
+    NothingTested,
 }
 
 /// The result of a campaign.
@@ -367,6 +373,13 @@ impl Collector {
                 && options.max_failures.is_some_and(|most| failures() >= most)
             {
                 self.end = Some(StopReason::TooMany);
+            }
+            if options.deadline.is_some()
+                && self.tally.suite.is_some()
+                && self.tally.runs >= MOST_RUNS_WITHOUT_TESTS
+                && lacks_tests(&self.tally).is_some()
+            {
+                self.end.get_or_insert(StopReason::NothingTested);
             }
         }
     }
