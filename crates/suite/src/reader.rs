@@ -20,7 +20,7 @@ const LONGEST_LINE: usize = 8 << 10;
 /// How many of the periods in which tests ran are kept.
 const MOST_TIMES: usize = 100_000;
 /// The starts of the lines that runners print after their totals.
-const AFTER_SUMMARY: [&str; 12] = [
+const AFTER_SUMMARY: [&str; 13] = [
     "# ",
     "ℹ ",
     "1..",
@@ -30,6 +30,7 @@ const AFTER_SUMMARY: [&str; 12] = [
     "Start at ",
     "Duration ",
     "Done in ",
+    "Force exiting Jest",
     "make[",
     "make: ",
     "{\"Time\":",
@@ -82,7 +83,7 @@ pub struct Reader {
     /// When tests ran, except those that report through XML.
     test_times: Vec<RangeInclusive<u64>>,
     ends_with_summary: bool,
-    /// The exit code of the first recipe that has failed under `make`, which itself always exits with 2.
+    /// The exit code of the recipes that have failed under `make`. If they differ, it is 2, as that of `make` itself.
     code_of_recipe: Option<i32>,
 }
 
@@ -127,8 +128,12 @@ impl Reader {
         {
             self.of_node.sessions = 0;
         }
-        if starts_with_any(line, &["make[", "make: "]) && self.code_of_recipe.is_none() {
-            self.code_of_recipe = line.rsplit_once("] Error ").and_then(|(_, code)| code.parse().ok());
+        if starts_with_any(line, &["make[", "make: "])
+            && let Some(code) = line.rsplit_once("] Error ").and_then(|(_, code)| code.parse().ok())
+        {
+            let agrees = self.code_of_recipe.is_none_or(|first| first == code);
+            self.code_of_recipe =
+                if code == 2 { self.code_of_recipe.or(Some(2)) } else { Some(if agrees { code } else { 2 }) };
         }
         // Maven also mentions tests when a script only builds with it.
         java.has_read_line = false;
@@ -234,6 +239,7 @@ impl Reader {
             }
             sources.push(hooked);
         }
+        let has_other_results = sources.iter().chain([&self.of_xml]).any(|it| it.has_run && !it.has_started);
         let mut all = Results::default();
         all.now = now;
         for source in sources {
@@ -252,7 +258,8 @@ impl Reader {
         let skips_all = all.has_started && all.has_skipped && all.tests.iter().all(|it| it.status == Status::Skipped);
         Report {
             tests: all.tests,
-            is_vacuous: (all.is_recognised && !all.has_run && is_only_check) || (command.is_suite && skips_all),
+            is_vacuous: (all.is_recognised && !all.has_run && is_only_check)
+                || (command.is_suite && skips_all && !has_other_results),
             skipped: all.has_skipped.then_some(all.skip_reason),
             has_found_none: all.has_found_none && code == Some(code_if_none),
             has_crashed,

@@ -216,8 +216,12 @@ fn a_suite_is_vacuous_under_make_and_before_other_output() {
     let report =
         reader_of("no tests ran in 0.01s\nmake: *** [Makefile:2: test] Error 5").finish(0, make, &str::to_owned);
     assert!(report.is_vacuous && report.has_found_none);
+    let two = "no tests ran in 0.01s\nmake: *** [a] Error 5\nmake: *** [b] Error 1";
+    assert!(!reader_of(two).finish(0, make, &str::to_owned).has_found_none);
     let mut reader = Reader::default();
     send(&mut reader, &["open", "start\ta", "skipped\ta", "close"], 0);
     reader.read_output(b"done\n", 1);
-    assert!(finish(reader).is_vacuous);
+    assert!(finish(reader.clone()).is_vacuous);
+    reader.read_output(b"Tests:       4 passed, 4 total\n", 2);
+    assert!(!finish(reader).is_vacuous);
 }

@@ -1,5 +1,6 @@
 //! The regression corpus: runs saved reproducers and shrunk scenarios again, and reports whether each still fails.
 
+use std::num::NonZeroU32;
 use std::path::Path;
 
 use super::checker;
@@ -91,7 +92,10 @@ fn redraw_delays(plan: &mut FaultPlan, seed: Seed) {
     for entry in &mut plan.timeline {
         if let Fault::Jitter(jitter) = &mut entry.kind {
             let exact = jitter.only.take().unwrap_or_default();
-            jitter.by = exact.iter().map(|delay| delay.by).fold(jitter.by, Ord::max);
+            let by = exact.iter().map(|delay| delay.by).fold(jitter.by, Ord::max);
+            // Longer delays must be rarer, or the first ones would use up the allowance.
+            let factor = u32::try_from(by.0 / jitter.by.0.max(1)).ok().and_then(NonZeroU32::new);
+            (jitter.by, jitter.one_in) = (by, jitter.one_in.saturating_mul(factor.unwrap_or(NonZeroU32::MIN)));
             if let DelayedThreads::Half(half) = &mut jitter.threads {
                 *half = seed.0 as u32;
             }

@@ -181,7 +181,7 @@ impl FailedTests<'_> {
             if run.outcome.delays.len() <= 1 || is_cut_short || Instant::now() >= deadline {
                 break;
             }
-            let Some((other_scenario, other)) = self.same_failure(seed, &run) else { break };
+            let Some((other_scenario, other)) = self.same_failure(seed, &run) else { continue };
             let (other, other_is_cut_short) = least(&other_scenario, other);
             if other.disturbance() < run.disturbance() {
                 (scenario, run) = (other_scenario, other);
