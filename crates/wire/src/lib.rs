@@ -1,5 +1,6 @@
 //! Decodes the two byte streams of a TCP connection into typed requests and responses. Start with [`Connection`].
 
+mod call;
 mod connection;
 mod effect;
 mod frame;
@@ -13,6 +14,7 @@ mod redis;
 mod text;
 mod value;
 
+pub use call::{Answer, Call, CallKind, Reply, Write, WriteKind};
 pub use connection::{Connection, Protocol};
 pub use frame::{Side, Undecoded};
 pub use message::{Message, Operation, Outcome, Request, Response, Status, Transaction, Verb};

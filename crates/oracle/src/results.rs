@@ -1,0 +1,315 @@
+//! What an enumeration of calls has found, and what it has covered.
+
+use std::fmt;
+
+use seedstorm_base::time::Span;
+use serde::{Deserialize, Serialize};
+
+/// A rule that judges a run with a broken call. Reports list findings in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Rule {
+    /// A request is answered with its usual success, and a test then fails without having seen an error.
+    FalseSuccess,
+    /// A request is accepted, and none of its background writes ever happens.
+    LostWork,
+    /// A test keeps failing until the calling services are restarted.
+    NoRecovery,
+    /// One request takes effect twice.
+    DoubleWrite,
+    /// Two equal requests both succeed at the same time, although only one does in sequence.
+    RequestRace,
+    /// An assertion in a program fails, or a program crashes or loops for ever.
+    ProgramFailure,
+    /// A service exits.
+    ServiceExit,
+    /// The client is blamed for a failure of a dependency.
+    WrongStatus,
+    /// Two equal requests get their usual statuses at the same time, but insert less.
+    RaceLosesWrite,
+    /// Only some writes of a request are committed.
+    PartialWrite,
+}
+
+impl Rule {
+    /// All rules.
+    pub const ALL: [Self; 10] = [
+        Self::FalseSuccess,
+        Self::LostWork,
+        Self::NoRecovery,
+        Self::DoubleWrite,
+        Self::RequestRace,
+        Self::ProgramFailure,
+        Self::ServiceExit,
+        Self::WrongStatus,
+        Self::RaceLosesWrite,
+        Self::PartialWrite,
+    ];
+
+    /// Its name in reports and under `accept`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::FalseSuccess => "false_success",
+            Self::LostWork => "lost_work",
+            Self::NoRecovery => "no_recovery",
+            Self::DoubleWrite => "double_write",
+            Self::RequestRace => "request_race",
+            Self::ProgramFailure => "program_failure",
+            Self::ServiceExit => "service_exit",
+            Self::WrongStatus => "wrong_status",
+            Self::RaceLosesWrite => "race_loses_write",
+            Self::PartialWrite => "partial_write",
+        }
+    }
+
+    /// Whether its findings leave the exit code as it is.
+    #[must_use]
+    pub fn is_warning(self) -> bool {
+        self >= Self::ServiceExit
+    }
+}
+
+/// What is done to a call in one attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Injection {
+    /// The callee is unreachable.
+    Outage,
+    /// The call is executed, and its reply is lost.
+    LostReply,
+    /// The request of the test is sent again while the call is held.
+    Duplicate,
+    /// The call is acknowledged and dropped.
+    Silence,
+    /// The caller is killed before it reads the reply.
+    Kill,
+    /// Many outages follow each other, to find leaks.
+    RepeatedOutage,
+}
+
+/// How an attempt has ended. The worst result is last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AttemptEnd {
+    /// The time ran out, or it belongs to another shard.
+    NotTried,
+    /// It was tried, but could not be judged. A [`Gap`] says why.
+    Inconclusive,
+    /// The request got its usual answer, and the tests passed.
+    Recovered,
+    /// The request or a test failed, and no rule objects.
+    FailedCleanly,
+    /// It has given a warning.
+    Warned,
+    /// It has given a violation.
+    Violated,
+}
+
+/// One fault at one point.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AttemptResult {
+    /// The fault.
+    pub fault: Injection,
+    /// Its result.
+    pub end: AttemptEnd,
+    /// How many tests have failed with an error that the fault excuses.
+    pub excused: u32,
+}
+
+/// A call that a route makes, with the faults that are tried there.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PointResult {
+    /// The request of the test, such as `DELETE /users/#`.
+    pub route: String,
+    /// Its answer without faults.
+    pub status: String,
+    /// The service that makes the call.
+    pub caller: String,
+    /// The service that gets it.
+    pub callee: String,
+    /// The call without its values.
+    pub call: String,
+    /// Whether it finds or changes nothing without faults.
+    pub is_empty: bool,
+    /// The attempts. A fault may be tried in several tests.
+    pub attempts: Vec<AttemptResult>,
+}
+
+/// A violation or a warning. The fields from `rule` to `variant` identify it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CallFinding {
+    /// The rule.
+    pub rule: Rule,
+    /// The request of the test.
+    pub route: String,
+    /// What separates the findings of a rule and a route. It is the failed assertion of `false_success`, the property
+    /// of `program_failure`, the service of `service_exit`, the new status of `wrong_status`, and otherwise empty.
+    pub variant: String,
+    /// The position of its attempt in the enumeration. Of equal findings, the one with the lowest is kept.
+    pub rank: u32,
+    /// What has happened, in a phrase such as `401 when db is unreachable`.
+    pub summary: String,
+    /// Its lines in reports, each with a label such as `fault`, `answer`, `missing` or `test`.
+    pub details: Vec<(String, String)>,
+    /// For `partial_write`: whether the writes stay missing when the request is sent again.
+    pub is_lasting: bool,
+    /// The file that replays it, once that is written.
+    pub reproducer: Option<String>,
+}
+
+/// Something that could not be checked.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Gap {
+    /// The tests send requests, but no service calls another one for them.
+    NoCalls,
+    /// The tests send no HTTP or gRPC request to a service.
+    InProcess,
+    /// The connections of a link are encrypted or in an unknown protocol.
+    Undecoded {
+        /// The service that opens them.
+        caller: String,
+        /// The service that accepts them, with its port.
+        callee: String,
+        /// Whether they use TLS.
+        is_tls: bool,
+    },
+    /// These tests fail in the reference run.
+    FailingTests(Vec<String>),
+    /// These tests fail when the command runs a second time.
+    UnrepeatableTests(Vec<String>),
+    /// Too many tests fail if they are frozen for longer than this after a request.
+    ShortSettle(Span),
+    /// The test of this route fails after a long freeze, even without a fault.
+    FailingControl(String),
+    /// Requests to these routes overlap with others.
+    Overlapping(Vec<String>),
+    /// A snapshot could not be taken, for this reason.
+    NoSnapshot(String),
+    /// A run could not be finished, for this reason.
+    FailedRun(String),
+}
+
+/// The results of an enumeration, or of one shard of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CallResults {
+    /// Whether the reference run has ended, so that the points are known.
+    pub has_reference: bool,
+    /// All points, in the same order in every shard.
+    pub points: Vec<PointResult>,
+    /// The findings, in the order of their identities.
+    pub findings: Vec<CallFinding>,
+    /// The mutating routes after which no test reads anything.
+    pub unread_routes: Vec<String>,
+    /// What could not be checked, in order.
+    pub gaps: Vec<Gap>,
+}
+
+impl PointResult {
+    /// Whether all of its attempts have been made.
+    #[must_use]
+    pub fn is_tried(&self) -> bool {
+        self.attempts.iter().all(|attempt| attempt.end != AttemptEnd::NotTried)
+    }
+}
+
+impl CallFinding {
+    /// Its stable name, as `accept` lists it.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("{} {}", self.rule.name(), self.route)
+    }
+
+    /// What equal findings have in common.
+    #[must_use]
+    pub fn identity(&self) -> (Rule, &str, &str) {
+        (self.rule, &self.route, &self.variant)
+    }
+}
+
+impl CallResults {
+    fn place_of(&self, finding: &CallFinding) -> Result<usize, usize> {
+        self.findings.binary_search_by(|known| known.identity().cmp(&finding.identity()))
+    }
+
+    /// Whether [`add_finding`](Self::add_finding) would keep this finding.
+    #[must_use]
+    pub fn would_keep(&self, finding: &CallFinding) -> bool {
+        let order = |it: &CallFinding| (!it.is_lasting, it.rank);
+        self.place_of(finding).ok().is_none_or(|place| order(finding) < order(&self.findings[place]))
+    }
+
+    /// Adds a finding, unless an equal one is a better example. The result does not depend on the order of the calls.
+    pub fn add_finding(&mut self, finding: CallFinding) {
+        match self.place_of(&finding) {
+            Ok(place) if self.would_keep(&finding) => self.findings[place] = finding,
+            Ok(_) => {}
+            Err(place) => self.findings.insert(place, finding),
+        }
+    }
+
+    /// Adds a gap, unless it is known.
+    pub fn add_gap(&mut self, gap: Gap) {
+        if let Err(place) = self.gaps.binary_search(&gap) {
+            self.gaps.insert(place, gap);
+        }
+    }
+}
+
+/// The first few of these names, and how many more there are.
+fn some_of(names: &[String]) -> String {
+    const SHOWN: usize = 3;
+    let more = if names.len() > SHOWN { format!(" and {} more", names.len() - SHOWN) } else { String::new() };
+    names[..names.len().min(SHOWN)].join(", ") + &more
+}
+
+/// It says what was not checked, and what would change that.
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&match self {
+            Self::NoCalls => "no service calls another one while it serves the tests, so there is no call to break; \
+                run the application's dependencies as services of their own"
+                .to_owned(),
+            Self::InProcess => "the tests send no HTTP or gRPC request to a service, so they seem to call the \
+                application in-process, where only resent Redis pushes can be judged; to break other calls, run the \
+                application as a service or with --start, and test it over the network"
+                .to_owned(),
+            Self::Undecoded { caller, callee, is_tls: true } => format!(
+                "{caller} reaches {callee} over TLS, which hides its requests and writes; turn TLS off for the tests, \
+                 for example with sslmode=disable"
+            ),
+            Self::Undecoded { caller, callee, .. } => format!(
+                "the protocol from {caller} to {callee} is not decoded, so its writes are not seen; only a test that \
+                 reads them back notices their loss"
+            ),
+            Self::FailingTests(tests) => format!(
+                "tests that fail with pauses between their requests, even without a fault, are not judged: {}; make \
+                 them pass, or lengthen the time limits in the services that they depend on",
+                some_of(tests)
+            ),
+            Self::UnrepeatableTests(tests) => format!(
+                "no_recovery is not checked with tests that cannot be repeated: {}; let them use unique names, or \
+                 create their own data",
+                some_of(tests)
+            ),
+            Self::ShortSettle(span) => format!(
+                "many tests fail after a long pause, so background work is awaited for only {span}; lengthen the \
+                 lifetime of sessions and tokens for the tests"
+            ),
+            Self::FailingControl(route) => format!(
+                "a suspected violation in {route} is not confirmed, since the result varies or is the same without \
+                 the fault; look for a flaky test, or for data that expires within seconds"
+            ),
+            Self::Overlapping(routes) => format!(
+                "writes are not judged for requests that overlap with others: {}; send each alone in one test",
+                some_of(routes)
+            ),
+            Self::NoSnapshot(why) => format!(
+                "a snapshot could not be taken, so some runs start earlier and take longer; allow more time with \
+                 --for, or remove the cause: {why}"
+            ),
+            Self::FailedRun(why) => format!("a run could not be finished, so its calls are not judged: {why}"),
+        })
+    }
+}

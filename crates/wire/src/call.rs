@@ -1,0 +1,133 @@
+//! Requests and responses without their values, so that those of different runs can be compared.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::Protocol;
+
+/// What a request asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Call {
+    /// The protocol, or `None` for a burst of bytes on a connection that is not decoded.
+    pub protocol: Option<Protocol>,
+    /// The request without its values, such as `DELETE /users/#`, `DELETE FROM users WHERE id = ?`, `DEL price:#`,
+    /// `COMMIT after DELETE FROM users WHERE id = ?` or `data to port 5672`.
+    pub shape: Arc<str>,
+    /// What it does.
+    pub kind: CallKind,
+}
+
+/// What a request does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CallKind {
+    /// It only concerns its connection, such as a login, a ping, `SET`, `BEGIN` or `ROLLBACK`.
+    Setup,
+    /// It changes nothing.
+    Read,
+    /// It is an SQL statement, a Redis command or a request that may change state.
+    Write,
+    /// It ends an SQL transaction that has written something.
+    Commit,
+    /// It adds to a list or a stream in Redis.
+    Push,
+    /// It takes from a queue in Redis, and may block.
+    Pop,
+    /// It publishes a message through Redis.
+    Publish,
+    /// It makes its connection receive messages, as `SUBSCRIBE` and `LISTEN` do.
+    Subscribe,
+    /// It is not decoded.
+    Opaque,
+}
+
+/// How a request has ended.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reply {
+    /// Its status.
+    pub answer: Answer,
+    /// Whether a database has found or changed nothing.
+    pub is_empty: bool,
+    /// The writes that it has committed, including the earlier ones of its transaction.
+    pub writes: Vec<Write>,
+}
+
+/// The status of a reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Answer {
+    /// An HTTP status code.
+    Http(u16),
+    /// A gRPC status code.
+    Grpc(u32),
+    /// A reply of another protocol that is not an error.
+    Ok,
+    /// An error of another protocol, or a GraphQL response with errors.
+    Error,
+    /// The connection broke before the reply.
+    #[default]
+    Missing,
+}
+
+/// A committed SQL statement that has changed rows, or an executed push to Redis.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Write {
+    /// The statement or the command without its values.
+    pub shape: Arc<str>,
+    /// What it does.
+    pub kind: WriteKind,
+    /// A hash of it with its values.
+    pub content: u64,
+}
+
+/// What a write does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WriteKind {
+    /// It adds rows. `ON CONFLICT DO NOTHING` counts, since it is a write only if it has added one.
+    Insert,
+    /// It adds rows or replaces them.
+    Upsert,
+    /// It changes rows.
+    Update,
+    /// It removes rows.
+    Delete,
+    /// It adds to a list or a stream in Redis.
+    Push,
+}
+
+impl Answer {
+    /// Whether it tells the client that the request has worked.
+    #[must_use]
+    pub fn is_success(self) -> bool {
+        matches!(self, Self::Http(..400) | Self::Grpc(0) | Self::Ok)
+    }
+
+    /// Whether it says that the request itself is wrong. Statuses that ask for another try do not.
+    #[must_use]
+    pub fn blames_client(self) -> bool {
+        match self {
+            Self::Http(408 | 423..=425 | 429) => false,
+            _ => matches!(self, Self::Http(400..500) | Self::Grpc(3 | 5..=7 | 9 | 11 | 16)),
+        }
+    }
+
+    /// Whether it admits that the server could not do the work.
+    #[must_use]
+    pub fn is_server_error(self) -> bool {
+        !self.is_success() && !self.blames_client()
+    }
+}
+
+impl fmt::Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Http(status) => write!(f, "{status}"),
+            Self::Grpc(status) => write!(f, "gRPC status {status}"),
+            Self::Ok => f.write_str("OK"),
+            Self::Error => f.write_str("an error"),
+            Self::Missing => f.write_str("no answer"),
+        }
+    }
+}
