@@ -118,6 +118,7 @@ enum Stage {
 }
 
 /// The progress of an application in one run.
+#[derive(Clone)]
 pub struct Lifecycle {
     application: Rc<Application>,
     agenda: Agenda,

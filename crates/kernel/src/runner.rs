@@ -9,6 +9,7 @@ mod doubts;
 mod drive;
 mod find;
 pub mod inspection;
+pub mod live;
 mod lockstep;
 mod node_params;
 mod observe;
@@ -308,6 +309,20 @@ pub trait Runner: Sync {
     /// # Errors
     /// A setting is invalid.
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError>;
+
+    /// Begins a run that can be paused and copied. It is before its first event. `is_plain` has the meaning of
+    /// [`RunOptions::plain`].
+    ///
+    /// # Errors
+    /// A setting is invalid, or the protocol does not run applications.
+    fn start(
+        &self,
+        _scenario: &Scenario,
+        _plan: FaultPlan,
+        _is_plain: bool,
+    ) -> Result<Box<dyn live::LiveRun>, ScenarioError> {
+        Err(live::unsupported(self.name()))
+    }
 
     /// Whether faults can begin at the system calls of its nodes.
     fn has_anchors(&self) -> bool {

@@ -29,6 +29,7 @@ mod clients;
 mod clock;
 pub mod config;
 mod configs;
+mod copy;
 mod disk;
 mod draws;
 mod effects;
@@ -125,7 +126,7 @@ pub type ChooseCore<P> =
     fn(&<P as Process>::Config, ClusterView<'_, P>, &NodeSet, &mut dyn RandomSource) -> Option<NodeSet>;
 
 /// What the kernel must know about a protocol beyond its node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ProtocolHooks<P: Process> {
     /// Selects the nodes that must make progress after the heal.
     pub core: ChooseCore<P>,

@@ -8,7 +8,7 @@ use seedstorm_base::rng::{RngKey, Seed, Stream, content_hash};
 use seedstorm_model::process::{Io, Process};
 
 /// The latest operation of each client on a node, and how often it was asked for.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Attempts(BTreeMap<ClientId, (u64, u64)>);
 
 impl Attempts {

@@ -3,6 +3,7 @@
 //! An orchestrator stands outside of the simulated network, so no fault affects it. It sees facts and events as a
 //! property does, but it can also give nodes instructions, hold faults back, and prolong a run.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -210,4 +211,8 @@ pub trait Orchestrator<P: Process> {
     fn is_busy(&self) -> bool;
     /// Its results so far.
     fn conclusion(&self) -> Conclusion;
+    /// The orchestrator itself, if its protocol needs it back in order to steer or copy a paused run.
+    fn as_any(&mut self) -> Option<&mut dyn Any> {
+        None
+    }
 }

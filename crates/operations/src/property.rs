@@ -141,7 +141,7 @@ fn model_of(params: &Params) -> Result<Option<Judge>, ParamError> {
 }
 
 /// The model or the checker of a scenario accepts the history of its clients.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ValidHistory {
     judgement: Judgement,
     notes: Vec<String>,
@@ -201,7 +201,7 @@ impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for ValidHi
 }
 
 /// [`check::Linearizable`], as long as clients have the operations of the store.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Linearizable;
 
 impl<P: Process<Op = Op, Reply = Reply, Config: Judged>> Property<P> for Linearizable {

@@ -24,7 +24,7 @@ const RETRY_AFTER: Span = Span::secs(1);
 const FINAL_NUMBERS: u64 = 1_000_000_000;
 
 /// The operations of a scenario's table, or else those of a store that does not notice when a request is repeated.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Requests {
     store: Kv,
     table: Vec<(String, Definition)>,

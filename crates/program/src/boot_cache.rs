@@ -7,6 +7,8 @@
 //! Trial runs share snapshots among themselves. They do not know when the boot ends, so a server takes one before its
 //! first packet, whose time depends on the latency, and one when all services are ready.
 
+mod saved;
+
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -25,6 +27,7 @@ use seedstorm_model::process::{DiskError, FaultPoints, Io, Process, WriteId};
 use seedstorm_model::property::Evidence;
 use seedstorm_supervisor::{Work, World};
 
+use self::saved::SavedServer;
 use crate::boot_events;
 use crate::context::{BootEvents, RunContext};
 use crate::draws::machine_seed;
@@ -111,9 +114,9 @@ struct Turn {
 
 /// The first turns of a server, and what it was after them.
 struct Checkpoint {
-    boot_params: BootParams,
+    boot_params: Rc<BootParams>,
     turns: Vec<Rc<Turn>>,
-    snapshot: ServerSnapshot,
+    snapshot: Rc<ServerSnapshot>,
     kind: Kind,
     bytes: u64,
 }
@@ -221,9 +224,11 @@ pub(crate) type Outside<'a> = (&'a mut Alarm, &'a RefCell<Volumes>);
 
 /// A server, which runs or is played back.
 pub(crate) struct CachedServer {
-    boot_params: BootParams,
-    /// `None` while it is played back.
+    boot_params: Rc<BootParams>,
+    /// `None` while it is played back, and in a copy of a run until it is needed.
     server: Option<Server>,
+    /// Its snapshot while its run is being copied, and in the copy until it is needed.
+    saved: Option<Rc<SavedServer>>,
     /// Those that begin with its turns so far.
     checkpoints: Vec<Rc<Checkpoint>>,
     /// Its turns, up to the last fork.
@@ -240,12 +245,14 @@ impl CachedServer {
     /// If there are forks, the disk is empty.
     pub(crate) fn new(boot_params: BootParams, files: &Tree, mut forks: Vec<u64>) -> Self {
         forks.reverse();
-        let checkpoints =
-            snapshots::find(|it: &Rc<Checkpoint>| !forks.is_empty() && it.suits_run() && it.boot_params == boot_params);
+        let checkpoints = snapshots::find(|it: &Rc<Checkpoint>| {
+            !forks.is_empty() && it.suits_run() && *it.boot_params == boot_params
+        });
         let server = checkpoints.is_empty().then(|| Server::switch_on(boot_params.clone(), files.clone()));
         Self {
-            boot_params,
+            boot_params: Rc::new(boot_params),
             server,
+            saved: None,
             checkpoints,
             turns: Vec::new(),
             forks,
@@ -339,7 +346,7 @@ impl CachedServer {
                 Kind::Branch(node)
             };
             let usage = self.running().world().files().usage();
-            let kept = self.running().snapshot().and_then(|snapshot| {
+            let kept = self.running().snapshot_for_other_seeds().map(Rc::new).and_then(|snapshot| {
                 let (boot_params, turns) = (self.boot_params.clone(), self.turns.clone());
                 let written = turns.last().map_or(0, |turn| turn.writes.unshared(usage));
                 let events = turns.iter().rev().find_map(|turn| turn.event_bytes).unwrap_or(0);
@@ -357,7 +364,10 @@ impl CachedServer {
 
     /// The server, which runs from now on.
     pub(crate) fn running(&mut self) -> &mut Server {
-        self.server.get_or_insert_with(|| after(&self.boot_params, &self.turns, std::mem::take(&mut self.checkpoints)))
+        self.server.get_or_insert_with(|| match self.saved.take() {
+            Some(saved) => saved.restore(),
+            None => after(&self.boot_params, &self.turns, std::mem::take(&mut self.checkpoints)),
+        })
     }
 
     /// Applies a fault. No other run has the turns after it.
@@ -374,17 +384,20 @@ impl CachedServer {
 
     /// The evidence of its program's end, if that has ended in the last turn.
     pub(crate) fn refusal(&self) -> Option<Evidence> {
-        match &self.server {
-            Some(server) => server.refusal(),
-            None => self.turns.last()?.output.ended.as_ref().map(|exit| exit.evidence(&self.boot_params.group)),
+        match (&self.server, &self.saved) {
+            (Some(server), _) => server.refusal(),
+            (None, Some(saved)) => saved.refusal.clone(),
+            (None, None) => self.turns.last()?.output.ended.as_ref().map(|exit| exit.evidence(&self.boot_params.group)),
         }
     }
 
     /// The last error in its log.
     pub(crate) fn last_error(&self) -> Option<String> {
-        self.server
-            .as_ref()
-            .map_or_else(|| self.turns.last()?.last_error.as_deref().map(str::to_owned), Server::last_error)
+        match (&self.server, &self.saved) {
+            (Some(server), _) => server.last_error(),
+            (None, Some(saved)) => saved.last_error.clone(),
+            (None, None) => self.turns.last()?.last_error.as_deref().map(str::to_owned),
+        }
     }
 
     /// A number that differs if two runs do.

@@ -9,7 +9,7 @@ use seedstorm_machine::net::Segment;
 type Direction = (u64, u32, bool);
 
 /// When the machines of a run have done what others can see, in true time.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Causality {
     /// For each direction, the number of the newest segment with data, and when that was first sent.
     newest: BTreeMap<Direction, (u32, Time)>,

@@ -35,6 +35,7 @@ fn number_of(fact: &Fact, name: &str) -> Option<u64> {
 }
 
 /// `elected(term)`: a node has become leader.
+#[derive(Clone)]
 pub(crate) struct ElectionSafety {
     layout: ClusterLayout,
     /// By group and term.
@@ -67,6 +68,7 @@ impl Property<Node> for ElectionSafety {
 
 /// `term(term)`: a node is in a term. Programs say so before they store it, so a restart may take it back; but not one
 /// in which the node was elected, unless it has no peers to ask.
+#[derive(Clone)]
 pub(crate) struct MonotoneTerms(Vec<Terms>);
 
 #[derive(Clone, Copy, Default)]
@@ -116,6 +118,7 @@ impl Property<Node> for MonotoneTerms {
 }
 
 /// `entry(index, content…)`: a node has a committed entry.
+#[derive(Clone)]
 pub(crate) struct LogMatching {
     layout: ClusterLayout,
     /// By group and index: who has reported it first, and its content.

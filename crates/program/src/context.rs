@@ -26,13 +26,13 @@ scoped_tls::scoped_thread_local!(static CURRENT: RefCell<RunContext>);
 pub(crate) type Unsupported = BTreeMap<String, String>;
 
 /// A system call, as `strace` would print it.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 pub(crate) struct RecordedCall {
     pub(crate) at: Time,
     pub(crate) text: String,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct RunContext {
     pub(crate) purpose: Purpose,
     /// Whether programs are stopped at each system call, and no snapshots are used.
@@ -74,7 +74,7 @@ pub(crate) struct RunContext {
 }
 
 /// What happens to the events that a machine captures in its current turn.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) enum BootEvents {
     /// They are only reported.
     #[default]

@@ -3,7 +3,7 @@
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::jitter::{Delay, DelayPoint, PointCounts, PointsByNode};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Delays {
     pub(crate) injected: Vec<Delay>,
     /// Whether the tests of a trial run are running.

@@ -45,6 +45,7 @@ mod healthchecks;
 mod image;
 mod image_volumes;
 mod kernel_settings;
+mod live;
 mod loading;
 mod local;
 mod log;

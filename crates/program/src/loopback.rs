@@ -6,7 +6,7 @@ use seedstorm_base::time::{Span, Time};
 /// Segments that are closer together than this are recorded as one.
 const RESOLUTION: Span = Span::ms(1);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LoopbackTraffic {
     /// Whether any machine has had such traffic.
     pub(crate) exists: bool,

@@ -20,7 +20,7 @@ const HEADROOM: u64 = 10;
 /// The computations that have exceeded their limit in two runs of this process.
 static CONFIRMED: Mutex<BTreeSet<Computation>> = Mutex::new(BTreeSet::new());
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Loops {
     /// Whether the run has a lifecycle, which turns a loop into a finding. Otherwise a loop is an error.
     pub(crate) are_reported: bool,

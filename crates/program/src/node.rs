@@ -43,7 +43,7 @@ use crate::volumes::Volumes;
 use crate::world::NodeWorld;
 
 /// The configuration of a node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Config {
     /// The present settings of the node, which an upgrade may have changed.
     pub(crate) settings: Rc<Settings>,
@@ -80,7 +80,19 @@ enum Role {
     Waiting,
 }
 
+/// Only the role of a node that has been [saved](Node::save) can be cloned.
+impl Clone for Role {
+    fn clone(&self) -> Self {
+        match self {
+            Self::Server(server) => Self::Server(Box::new(server.copy())),
+            Self::Waiting => Self::Waiting,
+            Self::Clients(_) | Self::ClientPrograms(..) => unreachable!("clients cannot be saved"),
+        }
+    }
+}
+
 /// A node of the cluster.
+#[derive(Clone)]
 pub struct Node {
     role: Role,
     alarm: Alarm,
@@ -148,6 +160,24 @@ impl Role {
 }
 
 impl Node {
+    /// Takes a snapshot of its machine. The node can then be cloned, until the snapshot is released.
+    pub(crate) fn save(&mut self) -> Result<(), String> {
+        match &mut self.role {
+            Role::Server(server) => server.save(),
+            Role::Waiting => Ok(()),
+            Role::Clients(_) | Role::ClientPrograms(..) => {
+                Err("the machines of the group \"client\" run a workload, whose clients cannot be copied".to_owned())
+            }
+        }
+    }
+
+    /// Must follow [`save`](Self::save) before the node's next turn.
+    pub(crate) fn release_snapshot(&mut self) {
+        if let Role::Server(server) = &mut self.role {
+            server.release_snapshot();
+        }
+    }
+
     fn running_server(&mut self) -> Option<&mut Server> {
         match &mut self.role {
             Role::Server(server) => Some(server.running()),

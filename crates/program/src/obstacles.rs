@@ -18,7 +18,7 @@ const MOST_SENTENCES: usize = 10;
 const DOCKER_PORTS: [u16; 2] = [2375, 2376];
 
 /// The misses of all machines in a run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Obstacles {
     /// The application and its network, once the run has begun.
     pub(crate) setting: Option<(Rc<Application>, Hosts)>,

@@ -23,12 +23,13 @@ use crate::node::{Config, Node};
 use crate::volumes::{Volumes, first_content};
 
 /// The orchestrator of programs. It also holds their shared volumes, which outlive any machine.
+#[derive(Clone)]
 pub(crate) struct ProgramOrchestrator {
-    lifecycle: Lifecycle,
+    pub(crate) lifecycle: Lifecycle,
     kill_within: Option<Span>,
     nodes: u32,
     has_loopback_faults: bool,
-    volumes: Rc<RefCell<Volumes>>,
+    pub(crate) volumes: Rc<RefCell<Volumes>>,
 }
 
 impl ProgramOrchestrator {
@@ -160,6 +161,10 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.is_busy() || RunContext::with(|context| !context.loops.suspects.is_empty())
     }
 
+    fn as_any(&mut self) -> Option<&mut dyn std::any::Any> {
+        Some(self)
+    }
+
     fn conclusion(&self) -> Conclusion {
         self.report_trial();
         let mut conclusion = self.lifecycle.conclusion();
@@ -171,6 +176,7 @@ impl Orchestrator<Node> for ProgramOrchestrator {
 }
 
 /// The lifecycle checks that services recover. This property only counts the runs in which they did.
+#[derive(Clone)]
 pub(crate) struct Recovery;
 
 impl Property<Node> for Recovery {

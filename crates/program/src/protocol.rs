@@ -27,12 +27,13 @@ use crate::placeholders::Placement;
 use crate::program::Program;
 use crate::runner::{ProgramRunner, all_settings};
 use crate::served::AllServersServe;
-use crate::{declared_facts, programs};
+use crate::{declared_facts, live, programs};
 
 /// Unmodified binaries, for seedstorm's commands.
 ///
 /// It is a `static`, so that its scheduler is compiled in this crate and not in each program that uses it.
-pub static RUNNER: &dyn Runner = &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs).of_applications();
+pub static RUNNER: &dyn Runner =
+    &ProgramRunner::new(ProtocolRunner::<AnyProgram>::NEW, programs).of_applications(live::start::<AnyProgram>);
 
 /// Clusters of any program.
 struct AnyProgram;

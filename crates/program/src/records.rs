@@ -17,7 +17,7 @@ pub(crate) struct Record {
 }
 
 /// What the clients on one node know about all servers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Records {
     pub(crate) by_server: BTreeMap<NodeId, Record>,
     /// The latest operation of each client, and the server that it went to.

@@ -83,7 +83,7 @@ impl Schedule {
 }
 
 /// For each node of a run: its latest start, its longest jump, and the latest program that has listened.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Starts(BTreeMap<NodeId, Start>);
 
 impl Starts {

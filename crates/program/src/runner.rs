@@ -9,6 +9,7 @@ use seedstorm_application::spec::{Application, StartUp};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::rng::{Digest, Seeds};
 use seedstorm_kernel::activity;
+use seedstorm_kernel::runner::live::{self, LiveRun};
 use seedstorm_kernel::runner::setup_mistake::run_checked;
 use seedstorm_kernel::runner::{Capabilities, FirstDifference, RunOptions, RunResult, Runner, TypedScenario};
 use seedstorm_kernel::scenario::{Environment, ProtocolSchema, Scenario, ScenarioError, parse_settings};
@@ -30,23 +31,39 @@ use crate::slowdowns::take_slowdowns;
 use crate::version::version_of;
 use crate::{completion, divergence, environment, missing, run, unsupported};
 
+/// Implements [`Runner::start`], which needs the types of the protocol.
+type StartRun = fn(ProgramRunner, &Scenario, FaultPlan, bool) -> Result<Box<dyn LiveRun>, ScenarioError>;
+
+/// The result of one simulation, and what it has collected.
+pub(crate) type Simulated = (Result<RunResult, ScenarioError>, RunContext);
+
+/// What a caller already has of a run.
+pub(crate) enum Prepared<'a> {
+    /// The scenario with its types.
+    Typed(Box<dyn TypedScenario + 'a>),
+    /// The whole simulation, so that only the checks after it remain.
+    Simulated(Box<Simulated>),
+}
+
 /// A protocol, which also knows what is installed.
+#[derive(Clone, Copy)]
 pub struct ProgramRunner {
     typed: &'static dyn Runner,
     programs: fn(&Scenario) -> Vec<Program>,
     /// Whether the settings of the protocol are [`Settings`](crate::Settings).
     has_applications: bool,
+    start_run: Option<StartRun>,
 }
 
 impl ProgramRunner {
     /// `programs` returns all that a scenario runs.
     #[must_use]
     pub const fn new(typed: &'static dyn Runner, programs: fn(&Scenario) -> Vec<Program>) -> Self {
-        Self { typed, programs, has_applications: false }
+        Self { typed, programs, has_applications: false, start_run: None }
     }
 
-    pub(crate) const fn of_applications(self) -> Self {
-        Self { has_applications: true, ..self }
+    pub(crate) const fn of_applications(self, start_run: StartRun) -> Self {
+        Self { has_applications: true, start_run: Some(start_run), ..self }
     }
 
     /// The model of a scenario, if it is a valid application.
@@ -80,10 +97,10 @@ impl ProgramRunner {
         Ok(plan)
     }
 
-    /// Runs a plan. `prepared` is the scenario with its types, if it already has them.
-    fn run_prepared(
+    /// Runs a plan, and confirms the failures that one simulation cannot prove.
+    pub(crate) fn run_prepared(
         &self,
-        prepared: Option<Box<dyn TypedScenario + '_>>,
+        prepared: Option<Prepared<'_>>,
         scenario: &Scenario,
         plan: FaultPlan,
         mut options: RunOptions<'_>,
@@ -95,10 +112,12 @@ impl ProgramRunner {
         // If a program cannot start, this is called again with other plans.
         let run_once = |plan: FaultPlan, options: RunOptions<'_>| {
             let (same_plan, stop) = (plan.clone(), options.stop);
-            let (mut result, context) = run::context_for(scenario, &plan, &options).enter(|| match prepared.take() {
-                Some(prepared) => prepared.run(scenario, plan, options),
-                None => self.typed.run(scenario, plan, options),
-            });
+            let context = run::context_for(scenario, &plan, &options);
+            let (mut result, context) = match prepared.take() {
+                Some(Prepared::Simulated(simulated)) => *simulated,
+                Some(Prepared::Typed(typed)) => context.enter(|| typed.run(scenario, plan, options)),
+                None => context.enter(|| self.typed.run(scenario, plan, options)),
+            };
             if let (Some(computation), Ok(first)) = (context.loops.too_long, &mut result)
                 && !is_for_profile(&same_plan)
             {
@@ -139,7 +158,7 @@ impl TypedScenario for PreparedScenario<'_> {
         plan: FaultPlan,
         options: RunOptions<'_>,
     ) -> Result<RunResult, ScenarioError> {
-        self.runner.run_prepared(Some(self.typed), scenario, plan, options).map(|(result, _)| result)
+        self.runner.run_prepared(Some(Prepared::Typed(self.typed)), scenario, plan, options).map(|(result, _)| result)
     }
 }
 
@@ -272,6 +291,11 @@ impl Runner for ProgramRunner {
 
     fn run(&self, scenario: &Scenario, plan: FaultPlan, options: RunOptions<'_>) -> Result<RunResult, ScenarioError> {
         self.run_prepared(None, scenario, plan, options).map(|(result, _)| result)
+    }
+
+    fn start(&self, scenario: &Scenario, plan: FaultPlan, is_plain: bool) -> Result<Box<dyn LiveRun>, ScenarioError> {
+        let start_run = self.start_run.ok_or_else(|| live::unsupported(self.name()))?;
+        start_run(*self, scenario, plan, is_plain)
     }
 
     fn used_files(&self, run: Digest) -> Vec<String> {

@@ -21,7 +21,7 @@ const ENOUGH_REQUESTS: u64 = 3;
 const RECOVERY: Span = Span::secs(1);
 
 /// What all clients together know about a server.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Server {
     record: Record,
     first_served: Option<Time>,
@@ -40,6 +40,7 @@ enum Idle {
 }
 
 /// Each server answers some request successfully. Unless a scenario names this property, it only warns.
+#[derive(Clone)]
 pub(crate) struct AllServersServe {
     count: usize,
     servers: BTreeMap<NodeId, Server>,

@@ -95,19 +95,29 @@ impl ServerSnapshot {
         self.0.bytes() + self.0.world().stored_bytes()
     }
 
+    /// The name of its machine.
+    pub(crate) fn host(&self) -> &str {
+        &self.0.world().name
+    }
+
     pub(crate) fn restore(&self) -> Result<Server, String> {
         Ok(Server { machine: Box::new(self.0.restore()?), state: self.1.clone() })
     }
 }
 
 impl Server {
-    pub(crate) fn snapshot(&mut self) -> Result<ServerSnapshot, String> {
+    /// A snapshot from which runs with other seeds can go on.
+    pub(crate) fn snapshot_for_other_seeds(&mut self) -> Result<ServerSnapshot, String> {
         if self.machine.world.has_reached_point {
             return Err(
                 "a program reaches a fault point during the boot, and whether the point fires depends on the seed"
                     .to_owned(),
             );
         }
+        self.snapshot()
+    }
+
+    pub(crate) fn snapshot(&mut self) -> Result<ServerSnapshot, String> {
         Ok(ServerSnapshot(self.machine.snapshot()?, self.state.clone()))
     }
 

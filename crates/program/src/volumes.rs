@@ -58,7 +58,7 @@ impl Published {
 }
 
 /// A machine that has mounted a volume.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct User {
     /// What it has not seen yet.
     unseen: Update,
@@ -67,7 +67,7 @@ struct User {
     waits_for: [bool; 2],
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Volume {
     tree: Tree,
     users: BTreeMap<NodeId, User>,
@@ -113,7 +113,7 @@ impl Volume {
 }
 
 /// The shared volumes of a run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Volumes {
     by_name: BTreeMap<String, Volume>,
     pub(crate) sockets: SharedSockets,

@@ -51,7 +51,7 @@ pub enum Passage {
 }
 
 /// Joins the passages of all machines into the route of a run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Recorder {
     route: Route,
     /// The index of each anchor in the route.

@@ -13,7 +13,7 @@ use super::selection::PlannedTest;
 use super::{Purpose, TrialReport};
 use crate::event::{CommandId, Order, Task};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Agenda {
     purpose: Purpose,
     pub(super) now: Time,

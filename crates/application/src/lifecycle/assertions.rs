@@ -22,12 +22,13 @@ use crate::spec::Application;
 const MOST_METRICS: usize = 100;
 
 /// The values that programs have reported for one metric.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Metric {
     thousandths: u64,
     count: u64,
 }
 
+#[derive(Clone)]
 pub(super) struct Reports {
     names: NodeNames,
     seed: Seed,

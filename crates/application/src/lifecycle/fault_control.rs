@@ -13,6 +13,7 @@ use crate::settings::QuietAfter;
 /// The faults of the ordinary presets are shorter than this, and are often cut short. Losing more deserves a warning.
 const NOTABLE_CUT: Span = Span::secs(2);
 
+#[derive(Clone)]
 pub(super) struct FaultControl {
     pub(super) clock: TestClock,
     quiet_after: Option<QuietAfter>,

@@ -9,6 +9,7 @@ const LONG_PAUSE: Span = Span::secs(1);
 /// For how long after a fault a service may still be starting, or TCP may still wait to retransmit.
 const AFTERMATH: Span = Span::secs(3);
 
+#[derive(Clone)]
 struct Outage {
     kind: FaultKind,
     begins: Time,
@@ -16,7 +17,7 @@ struct Outage {
     errors: &'static [OutageError],
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Outages {
     all: Vec<Outage>,
     /// Whether there was a fault that a service may fail to recover from.

@@ -61,7 +61,7 @@ struct Probe {
 }
 
 /// What has happened to one service so far.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Progress {
     state: State,
     first_start: Option<Time>,
@@ -85,6 +85,7 @@ struct Progress {
     has_failed: bool,
 }
 
+#[derive(Clone)]
 pub(super) struct Services {
     application: Rc<Application>,
     /// The progress of each node.

@@ -19,7 +19,7 @@ use crate::settings::Settings;
 /// How many failed tests the evidence of a command names.
 const MOST_NAMED: usize = 20;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Suite {
     pub(super) outages: Outages,
     tests: Assertions,

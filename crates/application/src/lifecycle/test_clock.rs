@@ -16,7 +16,7 @@ pub(super) enum Activity {
     Pausing,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct TestClock {
     limits: QuietAfter,
     /// For how long the test was blocked before its present activity.

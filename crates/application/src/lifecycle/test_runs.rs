@@ -31,6 +31,7 @@ const STARTS_WITHIN: Span = Span::secs(900);
 const RESUMES_AFTER: Span = Span::us(1);
 
 /// Runs one command after another.
+#[derive(Clone)]
 struct Lane {
     choices: Vec<usize>,
     /// The command that it runs next, and when.
@@ -38,6 +39,7 @@ struct Lane {
     has_run: bool,
 }
 
+#[derive(Clone)]
 struct Running {
     test: usize,
     since: Time,
@@ -63,6 +65,7 @@ enum Killed {
     ForEventually,
 }
 
+#[derive(Clone)]
 pub(super) struct TestRuns {
     tests: Vec<PlannedTest>,
     fallback: Option<PlannedTest>,

@@ -51,14 +51,14 @@ pub(super) fn shows_connection(packet: &Packet) -> bool {
     !matches!(packet.content, PacketContent::Open(_) | PacketContent::Reset | PacketContent::HostUnreachable)
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct DecodedConnection {
     decoder: Connection,
     /// The number of the last segment of each side, so that retransmissions are skipped.
     last_segment: [Option<u32>; 2],
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct TrafficRecorder {
     pub(super) report: TrafficReport,
     /// What the test does, and since when.

@@ -27,6 +27,7 @@ use seedstorm_model::workload::{ClientPolicy, Load, Scripted, Workload};
 pub(super) use stats::ClientStats;
 
 /// All clients.
+#[derive(Clone)]
 pub(super) struct Clients<P: Process, W> {
     workload: W,
     policy: ClientPolicy,
@@ -48,6 +49,7 @@ pub(super) struct Clients<P: Process, W> {
     pub(super) idle: IdleTraffic,
 }
 
+#[derive(Clone)]
 struct Client<P: Process> {
     colocated_node: Option<NodeId>,
     process: u64,
@@ -92,6 +94,7 @@ impl<P: Process> Client<P> {
     }
 }
 
+#[derive(Clone)]
 enum Stage<P: Process> {
     Idle,
     Waiting(Attempt<P>),
@@ -100,6 +103,7 @@ enum Stage<P: Process> {
 }
 
 /// An operation in progress.
+#[derive(Clone)]
 struct Attempt<P: Process> {
     id: OpId,
     op: P::Op,

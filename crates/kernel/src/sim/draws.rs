@@ -5,7 +5,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Time;
 
 /// The counts. They are not in the slots of the nodes, since only turns that share an instant with a draw read them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct InstantDraws {
     /// The instant of the last draw of any node.
     last: Time,

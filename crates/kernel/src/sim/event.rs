@@ -6,7 +6,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::process::{Process, WriteId};
 
 /// One pending event.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Event<P: Process> {
     /// A message reaches a node.
     Deliver { to: NodeId, from: NodeId, hash: u64, msg: P::Msg },

@@ -5,7 +5,7 @@ use std::mem::{Discriminant, discriminant};
 use seedstorm_base::ids::NodeId;
 
 /// Counts values of one type by kind.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Kinds<T> {
     /// What identifies each kind in `counts`.
     tags: Vec<(Discriminant<T>, u32)>,
@@ -13,10 +13,10 @@ pub(crate) struct Kinds<T> {
 }
 
 /// The count of each kind, in the order in which the kinds first occurred.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct KindCounts(Vec<Kind>);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Kind {
     name: String,
     count: u64,

@@ -142,6 +142,7 @@ fn merge_link_settings(list: &[LinkConfig]) -> Vec<LinkConfig> {
     links.into_values().collect()
 }
 
+#[derive(Clone)]
 pub(crate) struct Network {
     config: NetworkConfig,
     rng_key: RngKey,

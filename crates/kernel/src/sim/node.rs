@@ -28,6 +28,7 @@ pub(crate) enum Status {
 /// One node. With a million nodes, a node's slot is rarely in the cache when its turn comes. The fields that every turn
 /// needs therefore come first, followed by the node's state. The slot of a small node takes two cache lines, and
 /// [`touch_cache_lines`](Slot::touch_cache_lines) reads from both.
+#[derive(Clone)]
 #[repr(C, align(64))]
 pub(crate) struct Slot<P: Process> {
     /// The node is up, idle and not affected by a fault, so that it handles an input at once.
@@ -46,6 +47,7 @@ pub(crate) struct Slot<P: Process> {
 }
 
 /// State that most nodes do not need most of the time.
+#[derive(Clone)]
 pub(crate) struct ColdState<P: Process> {
     pub(crate) clock: Clock,
     /// Base drift plus the drift of all active entries, in millionths.
@@ -129,6 +131,7 @@ pub(crate) enum Work {
 }
 
 /// An input that waits until the node is free.
+#[derive(Clone)]
 pub(crate) enum Waiting<P: Process> {
     Input(Input<P>),
     /// A timer that fired while the node was busy, by the sequence number of its event. It is handled only if it was
@@ -137,6 +140,7 @@ pub(crate) enum Waiting<P: Process> {
 }
 
 /// A record that is not synced yet.
+#[derive(Clone)]
 pub(crate) struct Unsynced<W> {
     pub(crate) write: W,
     pub(crate) kind: Sync,
@@ -319,6 +323,7 @@ impl<P: Process> Slot<P> {
 }
 
 /// All nodes by number.
+#[derive(Clone)]
 pub(crate) struct Table<P: Process>(pub(crate) Vec<Slot<P>>);
 
 impl<P: Process> NodeSource<P> for Table<P> {

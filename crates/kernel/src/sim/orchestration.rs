@@ -25,6 +25,17 @@ pub(super) struct Orchestration<P: Process> {
     blocked_entries: Vec<(u32, Time)>,
 }
 
+impl<P: Process> Orchestration<P> {
+    /// A copy that has this copy of the orchestrator.
+    pub(super) fn copy_with(&self, orchestrator: Box<dyn Orchestrator<P>>) -> Self {
+        Self { orchestrator, blocked_entries: self.blocked_entries.clone(), ..*self }
+    }
+
+    pub(super) fn as_any(&mut self) -> Option<&mut dyn std::any::Any> {
+        self.orchestrator.as_any()
+    }
+}
+
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Gives the run an orchestrator, before its first event.
     pub(crate) fn orchestrate(&mut self, orchestrator: Option<Box<dyn Orchestrator<P>>>) {

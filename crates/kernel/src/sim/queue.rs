@@ -81,6 +81,7 @@ const MIN_WINDOW: u64 = 1024;
 ///
 /// Times are nanoseconds below 2^56 (833 days), and sequence numbers are below 2^40. Both limits are asserted, and also
 /// that time never runs backwards.
+#[derive(Clone)]
 pub(crate) struct Queue<E> {
     slab: Slab<E>,
     /// The open bucket, the earliest event last.
@@ -104,7 +105,7 @@ pub(crate) struct Queue<E> {
 }
 
 /// Observations since the bucket width was last checked.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Window {
     start: u64,
     pops: u64,

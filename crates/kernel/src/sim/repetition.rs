@@ -28,7 +28,7 @@ const PICKED: u64 = 64;
 const PATIENCE: u64 = 4_096;
 
 /// The exchange that is followed.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Exchange {
     /// The hashes of the message under way, and of the one that it answers.
     hashes: [u64; 2],

@@ -5,6 +5,7 @@ use seedstorm_base::time::{MonotonicTime, Time};
 /// The timers of one node. Restarting a timer for a later instant costs no work in the queue; every heartbeat does this
 /// to the election timeout. When the queued event comes up early, it is queued again, with the sequence number that the
 /// timer took when it was last started.
+#[derive(Clone)]
 pub(crate) struct Timers<T>(Vec<TimerEntry<T>>);
 
 #[derive(Clone, Copy)]

@@ -275,7 +275,7 @@ pub type Tracer = Box<dyn FnMut(&Record)>;
 /// hash of its content from when it was sent. If it is still in transit or held by a clogged link when the run ends,
 /// the digest does not cover its content. This hides no difference: the digest covers the turn that sent it, and it has
 /// not reached any node.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct EventLog {
     pub(crate) digest: Digest,
     pub(crate) events: u64,

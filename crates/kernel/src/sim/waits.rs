@@ -9,7 +9,7 @@ use seedstorm_model::fault::{Wait, WaitOverride};
 type Series = (Endpoint, u32, Wait);
 
 /// The fixed waits that have not begun.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Waits {
     fixed: BTreeMap<(Series, u64), WaitOverride>,
     begun: BTreeMap<Series, u64>,

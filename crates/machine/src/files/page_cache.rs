@@ -52,18 +52,19 @@ pub(super) struct DirtyFile {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct PageCache {
-    files: BTreeMap<FileId, DirtyFile>,
+    /// Copies of a disk share each entry until they change it.
+    files: BTreeMap<FileId, Rc<DirtyFile>>,
     by_due: BTreeSet<(u64, FileId)>,
     size: u64,
 }
 
 impl PageCache {
     pub(super) fn files(&self) -> impl Iterator<Item = (FileId, &DirtyFile)> {
-        self.files.iter().map(|(&file, dirty)| (file, dirty))
+        self.files.iter().map(|(&file, dirty)| (file, &**dirty))
     }
 
     pub(super) fn get(&self, file: FileId) -> Option<&DirtyFile> {
-        self.files.get(&file)
+        self.files.get(&file).map(Rc::as_ref)
     }
 
     /// Adds a write with its number. If the file was clean, it is written back at `due`.
@@ -71,7 +72,8 @@ impl PageCache {
         if data.is_empty() {
             return;
         }
-        let dirty = self.files.entry(file).or_insert_with(|| DirtyFile { pages: BTreeMap::new(), modified: None, due });
+        let clean = || Rc::new(DirtyFile { pages: BTreeMap::new(), modified: None, due });
+        let dirty = Rc::make_mut(self.files.entry(file).or_insert_with(clean));
         self.by_due.insert((dirty.due, file));
         dirty.modified = Some(time);
         let mut from = 0;
@@ -86,7 +88,7 @@ impl PageCache {
     }
 
     pub(super) fn forget_time(&mut self, file: FileId) {
-        self.files.entry(file).and_modify(|dirty| dirty.modified = None);
+        self.files.entry(file).and_modify(|dirty| Rc::make_mut(dirty).modified = None);
     }
 
     /// A file whose write-back is due.
@@ -101,7 +103,7 @@ impl PageCache {
 
     /// Removes the pieces before the change `sequence` from the pages that overlap a range, and returns them.
     pub(super) fn take(&mut self, file: FileId, [from, to]: [u64; 2], sequence: u64) -> Vec<Piece> {
-        let Some(dirty) = self.files.get_mut(&file).filter(|_| from < to) else { return Vec::new() };
+        let Some(dirty) = self.files.get_mut(&file).filter(|_| from < to).map(Rc::make_mut) else { return Vec::new() };
         let (mut taken, mut clean) = (Vec::new(), Vec::new());
         for (&start, pieces) in dirty.pages.range_mut(from / BLOCK * BLOCK..to) {
             taken.extend(pieces.drain(..pieces.partition_point(|piece| piece.sequence < sequence)));
@@ -119,7 +121,8 @@ impl PageCache {
     /// Cuts the writes before the change `sequence` off at a length.
     pub(super) fn truncate(&mut self, file: FileId, length: u64, sequence: u64) {
         self.take(file, [length.next_multiple_of(BLOCK), u64::MAX], sequence);
-        let last = self.files.get_mut(&file).and_then(|dirty| dirty.pages.get_mut(&(length / BLOCK * BLOCK)));
+        let last =
+            self.files.get_mut(&file).and_then(|dirty| Rc::make_mut(dirty).pages.get_mut(&(length / BLOCK * BLOCK)));
         for piece in last.into_iter().flatten().filter(|piece| piece.sequence < sequence) {
             let left = piece.before(length).len();
             self.size -= (piece.part.len() - left) as u64;

@@ -66,7 +66,7 @@ pub enum Effect<P: Process> {
 }
 
 /// Collects the effects of a turn, and provides its random draws. One outbox is reused for all turns.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Outbox<P: Process> {
     /// The requested effects, in order.
     pub effects: VecDeque<Effect<P>>,

@@ -21,7 +21,7 @@ pub(crate) struct SocketNews {
 }
 
 /// The shared sockets of a run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct SharedSockets {
     ports: BoundPorts,
     unix: BoundSockets,

@@ -9,7 +9,7 @@ use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Watch};
 
 /// These entries, by their indices in the plan.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Awaiting {
     /// Those that wait now.
     open: Vec<u32>,

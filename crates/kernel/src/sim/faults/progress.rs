@@ -12,6 +12,7 @@ use seedstorm_model::fault::links::Cut;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 
 /// The progress of the fault plan. It does not depend on the protocol, so all protocols share its code.
+#[derive(Clone)]
 pub(in crate::sim) struct Faults {
     pub(in crate::sim) entries: Vec<EntryState>,
     /// Entries that still wait for a fact.

@@ -6,7 +6,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_model::property::measure::{Measure, Reading, Waits};
 
 /// Leadership in the safety phase.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct LeadershipStats {
     /// The node that was elected last.
     leader: Option<NodeId>,

@@ -6,7 +6,7 @@ use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
 /// Tracks the nodes of which a majority is needed: those of the first group, unless the protocol says otherwise.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::sim) struct MajorityUptime {
     members: NodeSet,
     /// Number of members.

@@ -37,7 +37,7 @@ pub struct MessageKindStats {
 }
 
 /// Counts messages.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::sim) struct MessageCounter<M> {
     kinds: Kinds<M>,
     /// Messages sent by each node.

@@ -5,6 +5,7 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Span;
 
 /// Bit `to` of row `from` is set if a fault touches that link. Only the first 64 nodes are listed.
+#[derive(Clone)]
 pub(super) struct TouchedLinks([u64; 64]);
 
 impl TouchedLinks {
@@ -26,6 +27,7 @@ impl TouchedLinks {
 }
 
 /// The healed core. No message between its nodes is lost.
+#[derive(Clone)]
 pub(super) struct Core {
     /// A bit for each node. A large core has many gaps, among which a set of ranges would have to search.
     nodes: Vec<u64>,

@@ -6,7 +6,7 @@ use super::{Envelope, Fate};
 use seedstorm_model::fault::{FixedFate, LinkEnd, MessageOverride};
 
 /// Records the fate of every message.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Fates {
     list: Vec<MessageOverride>,
     /// How many messages of each kind each link has carried.

@@ -4,7 +4,7 @@
 const LISTED: usize = 8;
 
 /// Numbers the equal messages of one turn. Clearing the table costs nothing: cells with an older turn number are empty.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Ordinals {
     turn: u64,
     /// Number of messages sent in this turn.

@@ -8,7 +8,7 @@ use seedstorm_base::time::Time;
 use seedstorm_model::fault::{FixedFate, MessageOverride};
 
 /// Messages whose fate the plan fixes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Overrides {
     list: Vec<(MessageOverride, bool)>,
     /// By the ends of a link, and by kind.
@@ -16,7 +16,7 @@ pub(super) struct Overrides {
 }
 
 /// The overrides for one kind of message on one link, as places in the list, ascending.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct OfKind {
     /// How many such messages the link has carried.
     seen: u64,

@@ -20,7 +20,7 @@ pub(super) struct LinkState {
 /// Up to this number, link states are stored without checking whether they are still needed.
 pub(super) const MIN_PRUNE_SIZE: usize = 1024;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct LinkQueues {
     pub(super) link_states: BTreeMap<(u32, u32), LinkState>,
     /// If there are more link states than this, those of idle links are removed.

@@ -5,6 +5,7 @@ use super::slab::Key;
 const ARITY: usize = 4;
 
 /// Keys outside the ring's buckets, the earliest at the root.
+#[derive(Clone)]
 pub(super) struct Heap {
     keys: Vec<Key>,
 }

@@ -33,6 +33,7 @@ struct Bucket {
 const EMPTY: Bucket = Bucket { chunk: NONE, room: 0 };
 
 /// The buckets of one turn of the ring.
+#[derive(Clone)]
 pub(super) struct Ring {
     buckets: Vec<Bucket>,
     /// One bit per bucket, set if the bucket is not empty.

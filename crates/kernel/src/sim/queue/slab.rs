@@ -48,6 +48,7 @@ impl Key {
 }
 
 /// A vacant slot has no event.
+#[derive(Clone)]
 #[repr(align(64))]
 struct Slot<E> {
     key: Key,
@@ -55,6 +56,7 @@ struct Slot<E> {
 }
 
 /// Payloads by slot number.
+#[derive(Clone)]
 pub(super) struct Slab<E> {
     slots: Vec<Slot<E>>,
     vacant: Vacancies,

@@ -4,7 +4,7 @@
 //! a million messages would wait for memory a million times. So neighbours are reused together.
 
 /// A set of slot numbers, with a word for each 64 of them.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Vacancies {
     /// The slot vacated last. It is still in the cache, and most events cause another at once.
     last: Option<u32>,
