@@ -1,1 +1,1 @@
-CREATE TABLE orders (id integer PRIMARY KEY, shipped boolean NOT NULL DEFAULT false);
+CREATE TABLE orders (id bigint PRIMARY KEY, item text NOT NULL);

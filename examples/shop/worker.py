@@ -1,10 +1,20 @@
-"""Ships the orders in the queue. After an error it exits, and Compose restarts it."""
-from store import queue, sql
+"""Takes orders from the queue, and stores them in the database."""
+import json
+import time
+
+from store import STORE_ERRORS, queue, sql
+
+
+def store_order(job: bytes) -> None:
+    order, item = json.loads(job)
+    sql("INSERT INTO orders VALUES (%s, %s) ON CONFLICT DO NOTHING", order, item)
+
 
 while True:
-    # An order stays in the list `working` until it is shipped, so that a crash cannot lose it.
-    job = queue.lindex("working", 0) or queue.brpoplpush("orders", "working", timeout=1)
-    if job:
-        sql("UPDATE orders SET shipped = true WHERE id = %s", int(job))
-        queue.lrem("working", 1, job)
-        print("shipped order", int(job), flush=True)
+    try:
+        _, job = queue.brpop("orders", timeout=20) or (None, None)
+        if job:
+            store_order(job)
+    except STORE_ERRORS as error:
+        print("trying again after", type(error).__name__, flush=True)
+        time.sleep(1)

@@ -210,7 +210,12 @@ fn run_pages(slow: bool) {
         })
     };
     let is_slow = |page: &Page| page.blocks().iter().any(|block| block.info.contains("slow"));
-    let pages: Vec<Page> = Page::all().into_iter().filter(|page| is_slow(page) == slow && !is_missing(page)).collect();
+    let mut pages = Page::all();
+    if let Some(name) = std::env::var_os("GUIDE_PAGE") {
+        pages.retain(|page| page.name.ends_with(&name));
+        assert!(!pages.is_empty(), "GUIDE_PAGE must name a page, such as tutorials/application.md");
+    }
+    pages.retain(|page| is_slow(page) == slow && !is_missing(page));
     let wrong: Vec<String> = thread::scope(|scope| {
         let running: Vec<_> = pages.into_iter().map(|page| scope.spawn(move || run_page(page, slow))).collect();
         running.into_iter().flat_map(|page| page.join().expect("a page can be run")).collect()

@@ -16,15 +16,9 @@ pub(crate) const ALL: [(&str, &str); 5] = [
     ("etcd", "scenarios/program/etcd.json"),
     ("postgres", "scenarios/program/postgres.json"),
     ("zookeeper", "scenarios/program/zookeeper.json"),
-    ("shop", "examples/shop"),
+    ("shop", "crates/program/benches/seeds/shop"),
     ("elixir", "crates/program/benches/seeds/elixir.json"),
 ];
-
-/// The fix from the tutorial. With it, no seed of the shop fails.
-const SHOP_FIX: &str = r#"    else:
-        for order in sql("SELECT id FROM orders WHERE NOT shipped"):
-            queue.lpush("orders", order)
-"#;
 
 /// Writes a scenario into a directory, and returns the name of its file and the length of its boot. All of its seeds
 /// share one boot.
@@ -39,7 +33,6 @@ pub(crate) fn write(path: &str, directory: &Path, program: &Path) -> io::Result<
     for file in fs::read_dir(&source)?.flatten().filter(|entry| entry.path().is_file()) {
         fs::copy(file.path(), directory.join(file.file_name()))?;
     }
-    fs::write(directory.join("worker.py"), fs::read_to_string(source.join("worker.py"))? + SHOP_FIX)?;
     let said = Command::new(program).args(["init", "--installed"]).current_dir(directory).output()?.stdout;
     let said = String::from_utf8_lossy(&said);
     let boot = said.split_once("ready after ").and_then(|(_, rest)| rest.split(';').next());

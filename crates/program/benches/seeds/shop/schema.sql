@@ -1,0 +1,1 @@
+CREATE TABLE orders (id integer PRIMARY KEY, shipped boolean NOT NULL DEFAULT false);
