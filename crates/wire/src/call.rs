@@ -97,6 +97,14 @@ pub enum WriteKind {
     Push,
 }
 
+impl Call {
+    /// A burst of bytes on a connection to this port that is not decoded.
+    #[must_use]
+    pub fn opaque(port: u16) -> Self {
+        Self { protocol: None, shape: format!("data to port {port}").into(), kind: CallKind::Opaque }
+    }
+}
+
 impl Answer {
     /// Whether it tells the client that the request has worked.
     #[must_use]

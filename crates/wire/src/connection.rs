@@ -1,9 +1,10 @@
 //! Detects the protocol of a connection, and buffers its streams until the decoder can read a frame.
 
+use crate::digest::Digest;
 use crate::frame::{Input, MAX_FRAME_BYTES, Result, Side, Undecoded};
 use crate::http1::Http1;
 use crate::http2::Http2;
-use crate::message::Message;
+use crate::message::{Message, Request};
 use crate::mysql::Mysql;
 use crate::postgres::Postgres;
 use crate::redis::Redis;
@@ -85,6 +86,8 @@ struct Stream {
     buffer: Vec<u8>,
     /// The messages of the frame that is being skipped. They are reported at its end.
     held: Vec<Message>,
+    /// The hash of a database client's frames since its last complete request.
+    digest: Option<Digest>,
 }
 
 /// Decodes one connection. The first bytes decide the protocol, so any port will do.
@@ -147,18 +150,27 @@ impl Connection {
         let skipped = stream.next_frame.saturating_sub(stream.length) as usize;
         stream.buffer.extend(bytes.get(skipped..).unwrap_or_default());
         stream.length += bytes.len() as u64;
+        stream.digest = stream.digest.map(|digest| digest.with(&bytes[..skipped.min(bytes.len())]));
         if self.decoder.is_none() {
             self.decoder = Decoder::detect(side, &stream.buffer)?;
+            // A Redis client need not begin with a login.
+            stream.digest = matches!(self.decoder, Some(Decoder::Redis(_))).then(Digest::default);
         }
         let Some(decoder) = &mut self.decoder else { return Ok(()) };
         let mut rest = &stream.buffer[..];
         while stream.next_frame <= stream.length {
+            if let Some(Message::Request(request @ Request { is_complete: true, .. })) = stream.held.last_mut()
+                && !matches!(decoder, Decoder::Http1(_) | Decoder::Http2(_))
+            {
+                request.digest = stream.digest.replace(Digest::default()).map_or(0, |digest| digest.0);
+            }
             found.append(&mut stream.held);
             if rest.is_empty() {
                 break;
             }
             let input = Input { side, offset: stream.next_frame, bytes: &rest[..rest.len().min(MAX_FRAME_BYTES)] };
             let length = decoder.decode(input, &mut stream.held).inspect_err(|_| found.append(&mut stream.held))?;
+            stream.digest = stream.digest.map(|digest| digest.with(&rest[..length.min(rest.len())]));
             match length {
                 0 if rest.len() >= MAX_FRAME_BYTES => return Err(Undecoded::TooLarge),
                 0 => break,

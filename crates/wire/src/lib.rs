@@ -1,21 +1,33 @@
 //! Decodes the two byte streams of a TCP connection into typed requests and responses. Start with [`Connection`].
+//! A [`CallTracker`] then removes their values, and finds the writes that they commit.
 
+mod body;
 mod call;
 mod connection;
+mod digest;
 mod effect;
 mod frame;
+mod graphql;
 mod hpack;
 mod http1;
 mod http2;
 mod message;
 mod mysql;
+mod pattern;
 mod postgres;
 mod redis;
+mod routes;
+mod shape;
+mod sql;
 mod text;
+mod tracker;
 mod value;
 
 pub use call::{Answer, Call, CallKind, Reply, Write, WriteKind};
 pub use connection::{Connection, Protocol};
 pub use frame::{Side, Undecoded};
 pub use message::{Message, Operation, Outcome, Request, Response, Status, Transaction, Verb};
+pub use pattern::Pattern;
+pub use routes::Routes;
+pub use tracker::CallTracker;
 pub use value::Value;

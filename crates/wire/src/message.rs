@@ -32,6 +32,9 @@ pub struct Request {
     pub operations: Vec<Operation>,
     /// How many more operations it has.
     pub omitted: u64,
+    /// In a complete SQL or Redis request, a hash of all that the client has sent since the request before it. It also
+    /// covers the values that are not kept. It is 0 for an SQL login.
+    pub digest: u64,
 }
 
 /// An HTTP request, a gRPC call, an SQL query or a Redis command.
@@ -103,6 +106,8 @@ pub struct Outcome {
     pub rows: Vec<Vec<Value>>,
     /// The start of the HTTP body, of the gRPC messages, or of a notification.
     pub body: Vec<u8>,
+    /// The state after this statement. Only MySQL reports it.
+    pub transaction: Option<Transaction>,
 }
 
 /// The status of an outcome.

@@ -201,7 +201,7 @@ impl Mysql {
                 range,
                 is_complete: true,
                 operations,
-                omitted: 0,
+                ..Request::default()
             }));
             self.next_id += 1;
         }
@@ -405,7 +405,7 @@ impl Mysql {
         let flags = little_endian(&mut packet, 2)?;
         self.response.transaction =
             Some(if flags & IN_TRANSACTION == 0 { Transaction::Idle } else { Transaction::Open });
-        self.response.add(outcome);
+        self.response.add(Outcome { transaction: self.response.transaction, ..outcome });
         self.next = Part::Start;
         Ok(flags & MORE_RESULTS == 0)
     }

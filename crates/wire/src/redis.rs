@@ -57,8 +57,8 @@ impl Item {
     /// The first key or channel of the command with this name.
     fn key(&self, name: &str) -> &str {
         match name {
-            "EVAL" | "EVALSHA" | "FCALL" if self.word(2) == "0" => "",
-            "EVAL" | "EVALSHA" | "FCALL" => self.word(3),
+            "EVAL" | "EVALSHA" | "FCALL" | "EVAL_RO" | "EVALSHA_RO" | "FCALL_RO" if self.word(2) == "0" => "",
+            "EVAL" | "EVALSHA" | "FCALL" | "EVAL_RO" | "EVALSHA_RO" | "FCALL_RO" | "BLMPOP" | "BZMPOP" => self.word(3),
             "BITOP" | "LMPOP" | "OBJECT" | "XGROUP" | "XINFO" | "ZMPOP" => self.word(2),
             "XREAD" | "XREADGROUP" => self.position("STREAMS").map_or("", |index| self.word(index + 1)),
             _ if WITHOUT_KEY.contains(&name) => "",
@@ -130,7 +130,7 @@ impl Redis {
         if self.pending.len() > MAX_PENDING {
             return Err(TooLarge);
         }
-        Ok(Request { id, range: item.range, is_complete: true, operations: vec![operation], omitted: 0 })
+        Ok(Request { id, range: item.range, is_complete: true, operations: vec![operation], ..Request::default() })
     }
 
     /// Removes and returns the command that this reply answers, unless the server has sent it on its own.
