@@ -6,6 +6,8 @@
 //! check determinism ([`DeterminismCheck`]). The [`Results`] are plain data and do not depend on the number of cores.
 //! The results of all shards merge into those of the whole campaign.
 
+mod accepted;
+pub mod call_summary;
 mod corpus;
 mod coverage;
 mod determinism;

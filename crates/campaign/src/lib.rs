@@ -1,6 +1,7 @@
 //! The parts of the commands whose speed matters. Release builds optimise this crate, but not the command line that
 //! calls it.
 
+pub mod accept;
 pub mod campaign;
 pub mod chances;
 pub mod crash_points;

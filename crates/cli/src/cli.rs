@@ -4,6 +4,7 @@
 //! Each command has its own file. Only this layer prints: reports go to standard output, notes and errors to standard
 //! error. The text of reports comes from [`report`](crate::report).
 
+mod accept_args;
 mod browser;
 mod bugs;
 mod captures;
@@ -16,6 +17,7 @@ mod corpus;
 mod crashes;
 mod digests;
 mod early_findings;
+mod enumeration;
 mod error;
 mod exit;
 mod explore;

@@ -116,6 +116,13 @@ pub enum CoverageGap {
         /// Which of the two.
         why: Untested,
     },
+    /// Only calls were to be broken, and there is none.
+    AnyCall,
+    /// Some calls were not broken by any shard.
+    Calls {
+        /// The number of points with an attempt that was not made.
+        points: u64,
+    },
 }
 
 /// Something that usually happens and did not, in too few runs to tell whether that means anything.
@@ -157,6 +164,8 @@ pub struct Coverage {
 
 const NO_CHECK: &str = "no invariant was evaluated in any run; add clients or faults, or name what to check under \
     \"never\", \"sometimes\" or \"checks\"";
+
+const NO_SHARD: &str = "a shard's results are missing, or it stopped early";
 
 const NO_CONNECTION: &str = "no two services ever connected, so network faults did nothing; check that the tests \
     are not skipped, or list the other kinds under \"faults\"; for a server that a test starts as another process, \
@@ -201,11 +210,7 @@ impl fmt::Display for CoverageGap {
                  list the facts to expect in the scenario: \"sometimes\": […]"
             ),
             Self::Violation { property } => write!(f, "{property} should be violated in some run, but never was"),
-            Self::Seeds { from, to } => write!(
-                f,
-                "seeds {from} to {} were requested but not run: a shard's results are missing, or it stopped early",
-                to - 1
-            ),
+            Self::Seeds { from, to } => write!(f, "seeds {from} to {} were requested but not run: {NO_SHARD}", to - 1),
             Self::Runs { runs: 0, .. } => write!(f, "no seed was run"),
             Self::Runs { runs, empty, excused } => {
                 let advice = if empty == runs {
@@ -235,6 +240,8 @@ impl fmt::Display for CoverageGap {
             Self::Connection => f.write_str(NO_CONNECTION),
             Self::Tests { command, why } => f.write_str(&why_untested(command, why)),
             Self::AnyCheck => f.write_str(NO_CHECK),
+            Self::AnyCall => f.write_str("there is no call to break; --faults timing needs none"),
+            Self::Calls { points } => write!(f, "{points} of the points were not tried: {NO_SHARD}"),
         }
     }
 }
@@ -286,7 +293,8 @@ impl CoverageGap {
         if let Some(gap) = lacks_tests(tally) {
             return vec![gap];
         }
-        let mut missing: Vec<Self> = missing_assertions(tally).filter(|_| tally.findings.is_empty()).collect();
+        let has_passed = tally.findings.is_empty() && tally.suite.iter().all(|suite| suite.accepted.is_empty());
+        let mut missing: Vec<Self> = missing_assertions(tally).filter(|_| has_passed).collect();
         if tally.runs >= ENOUGH_RUNS && tally.ledger.used().all(|line| line.took_effect == 0) {
             missing.extend(idle_faults(tally));
         }
@@ -305,6 +313,7 @@ impl CoverageGap {
                 None
             }
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => None,
+            Self::AnyCall | Self::Calls { .. } => None,
         }
     }
 
@@ -312,6 +321,7 @@ impl CoverageGap {
     fn is_certain(&self, job: &Job<'_>) -> bool {
         match self {
             Self::Operation { .. } | Self::Verdict { .. } | Self::AnyCheck | Self::Assertion { .. } => true,
+            Self::AnyCall | Self::Calls { .. } => true,
             Self::Connection | Self::Tests { .. } => true,
             Self::Fault { .. } => job.document.value()["faults"]["at_least_once"] == true,
             _ => false,

@@ -13,6 +13,7 @@ use super::coverage::lacks_tests;
 use super::determinism::{DeterminismCheck, RecheckSample};
 use super::finding::{self, Finding};
 use super::guided::{GuidedSearch, Step};
+use super::results::join_ranges;
 use super::run::{Job, SeedResult};
 use super::tally::Tally;
 use seedstorm_base::rng::Seed;
@@ -71,7 +72,17 @@ pub struct CampaignOutcome {
     pub failed: Option<ScenarioError>,
 }
 
-/// Receives progress. It has no access to the campaign, so no result can depend on it.
+impl CampaignOutcome {
+    /// Adds the outcome of later seeds.
+    pub fn extend(&mut self, later: Self) {
+        self.tally.merge(later.tally);
+        self.recheck.merge(later.recheck);
+        self.seeds = join_ranges([std::mem::take(&mut self.seeds), later.seeds].concat());
+        (self.end, self.failed) = (later.end, self.failed.take().or(later.failed));
+    }
+}
+
+/// Receives progress. It has no access to the campaign, so the result of a seed cannot depend on it.
 pub trait ProgressListener: Sync {
     /// Called when a run has finished. `failed` tells whether it failed.
     fn run_finished(&self, failed: bool);
@@ -81,6 +92,11 @@ pub trait ProgressListener: Sync {
 
     /// Called when a branch of the guided search is the first to fail in its way.
     fn branch_failed(&self, _finding: &Finding) {}
+
+    /// Whether all failures of a run are known, so that `fail_fast` does not stop at it.
+    fn accepts(&self, _run: &SeedResult) -> bool {
+        false
+    }
 }
 
 /// Runs a campaign.
@@ -283,9 +299,10 @@ impl Shared<'_> {
             shares.of_seeds += began.map_or(Duration::ZERO, |began| began.elapsed());
             match run {
                 Ok(Some(run)) => {
-                    self.listener.run_finished(run.has_failed());
+                    let has_failed = run.has_failed() && !self.listener.accepts(&run);
+                    self.listener.run_finished(has_failed);
                     batch.tally.add(&run);
-                    if run.has_failed() && self.options.fail_fast {
+                    if has_failed && self.options.fail_fast {
                         batch.stop_reason = Some(StopReason::FailFast);
                         return batch;
                     }

@@ -136,6 +136,9 @@ impl ScenarioResults {
             patterns: Vec::new(),
             node_names: Vec::new(),
             guided: None,
+            calls: None,
+            call_shards: None,
+            accept: Vec::new(),
             explored: Some(Explored::of(exploration, model)),
         }
     }

@@ -9,6 +9,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::call_summary::{self, CallCounts};
 use super::corpus::CorpusCase;
 use super::coverage::{Coverage, CoverageGap, TooFewRuns};
 use super::determinism::DeterminismCheck;
@@ -20,10 +21,12 @@ use super::pairs::MissingPair;
 use super::run::Job;
 use super::tally::Tally;
 use super::verdict::{CampaignVerdict, UnusableFile};
+use crate::accept::AcceptEntry;
 use crate::revision::revision;
 use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_base::json;
 use seedstorm_kernel::scenario::FORMAT;
+use seedstorm_oracle::results::CallResults;
 
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,6 +113,15 @@ pub struct ScenarioResults {
     /// What the guided search has done, if there was one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guided: Option<GuidedResults>,
+    /// What breaking each call has shown, if `test` has done that. Its findings include the accepted ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calls: Option<CallResults>,
+    /// The number of shards among which the calls were divided, if they were.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call_shards: Option<u64>,
+    /// The known findings of a suite, which do not change the verdict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accept: Vec<AcceptEntry>,
 }
 
 impl ScenarioResults {
@@ -121,7 +133,11 @@ impl ScenarioResults {
         let vacuous = (!self.missing.is_empty()).then_some(CampaignVerdict::Vacuous);
         let findings = self.tally.findings.iter().map(of_finding);
         let explored = self.explored.as_ref().map(Explored::verdict);
-        findings.chain(differed).chain(vacuous).chain(explored).min().unwrap_or(CampaignVerdict::Holds)
+        let calls = self.new_call_findings().iter().any(|it| !it.rule.is_warning()).then_some(CampaignVerdict::Safety);
+        findings
+            .chain([differed, vacuous, explored, calls].into_iter().flatten())
+            .min()
+            .unwrap_or(CampaignVerdict::Holds)
     }
 
     /// Fills [`missing`](Self::missing) and [`too_few`](Self::too_few), given what is usual for the scenario.
@@ -141,6 +157,15 @@ impl ScenarioResults {
         }
     }
 
+    /// Fills [`missing`](Self::missing) for the merged shards of a suite.
+    pub fn find_gaps_of_shards(&mut self) {
+        self.missing.retain(|gap| *gap == CoverageGap::AnyCall);
+        self.missing.extend(CoverageGap::of_suite(&self.tally));
+        let points = self.call_shards.and(self.calls.as_ref()).map_or(0, |calls| CallCounts::of(calls).remaining);
+        self.missing.extend((points > 0).then_some(CoverageGap::Calls { points }));
+        self.find_missing_seeds();
+    }
+
     fn is_same_campaign(&self, other: &Self) -> bool {
         let has_same_tests = self.tally.suite.is_none() || self.tally.commands().eq(other.tally.commands());
         (&self.file, &self.bug, &self.only) == (&other.file, &other.bug, &other.only) && has_same_tests
@@ -155,6 +180,8 @@ impl ScenarioResults {
     /// Adds the results of another part of the same campaign.
     fn merge(&mut self, other: Self) {
         self.tally.merge(other.tally);
+        self.add_accepted(other.accept);
+        self.call_shards = self.call_shards.max(other.call_shards);
         self.recheck.merge(other.recheck);
         self.seeds.extend(other.seeds);
         if let Some(more) = other.guided {
@@ -187,7 +214,7 @@ fn find_excessive_count(value: &Value) -> Option<u64> {
 }
 
 /// Sorts ranges and joins adjacent ones.
-fn join_ranges(mut ranges: Vec<[u64; 2]>) -> Vec<[u64; 2]> {
+pub(super) fn join_ranges(mut ranges: Vec<[u64; 2]>) -> Vec<[u64; 2]> {
     ranges.sort_unstable();
     let mut joined: Vec<[u64; 2]> = Vec::new();
     for range in ranges {
@@ -288,7 +315,7 @@ impl Results {
         if (&self.version, &self.revision) != (&other.version, &other.revision) {
             return Err(format!("it was written by seedstorm {}, the others by {}", other.version, self.version));
         }
-        for scenario in other.scenarios {
+        for mut scenario in other.scenarios {
             let known = self.scenarios.iter_mut().find(|known| known.is_same_campaign(&scenario));
             let Some(known) = known else {
                 self.scenarios.push(scenario);
@@ -302,6 +329,10 @@ impl Results {
                 scenario.seeds.iter().find(|seeds| known.seeds.iter().any(|other| overlap(seeds, other)))
             {
                 return Err(format!("seeds {} to {} of {} were already merged", twice[0], twice[1] - 1, scenario.file));
+            }
+            if !call_summary::merge(&mut known.calls, scenario.calls.take()) {
+                let remedy = "run all shards with the same code, programs and options, on one type of processor";
+                return Err(format!("{} makes other calls than in the other results; {remedy}", scenario.file));
             }
             known.merge(scenario);
         }

@@ -37,6 +37,9 @@ pub struct SuiteTally {
     /// The tests that failed with an error that a fault had injected. They do not change the verdict.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub injected: Vec<Finding>,
+    /// The failed tests that are accepted as known. They do not change the verdict either.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<Finding>,
     /// What the tests needed and the simulation did not have, each with a remedy.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub obstacles: BTreeSet<String>,
@@ -110,6 +113,7 @@ impl SuiteTally {
         let injected = suite.failures.iter().filter(|failure| is_injected(&failure.evidence));
         Some(Self {
             failed_runs: run.has_failed().into(),
+            accepted: Vec::new(),
             injected: injected.map(|failure| Finding::new(failure, run)).collect(),
             obstacles: suite.obstacles.iter().cloned().collect(),
         })
@@ -120,6 +124,7 @@ impl SuiteTally {
         let sum = into.get_or_insert_default();
         sum.failed_runs += other.failed_runs;
         finding::merge(&mut sum.injected, other.injected);
+        finding::merge(&mut sum.accepted, other.accepted);
         sum.obstacles = sum.obstacles.union(&other.obstacles).take(MOST_OBSTACLES).cloned().collect();
     }
 }

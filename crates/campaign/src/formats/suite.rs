@@ -8,7 +8,10 @@ use seedstorm_compose::{self as compose, SETTINGS_FILE, Suite};
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 use serde_json::{Map, Value};
 
-use super::{all_placed, document_of, environment, is_yaml, named_project, read_scenario, selecting, without_errors};
+use super::{
+    all_placed, document_of, environment, is_yaml, named_project, placed, read_scenario, selecting, without_errors,
+};
+use crate::accept::{self, AcceptEntry};
 
 /// The file that a suite uses if none is named. A workflow takes the place of the Compose file.
 #[must_use]
@@ -20,11 +23,15 @@ pub fn default_file(suite: &Suite) -> Option<PathBuf> {
 }
 
 /// Makes the scenario of a suite. `named` are any number of Compose files, or one scenario that names some. Unless
-/// `only` is empty, it selects services.
+/// `only` is empty, it selects services. Also returns the entries of the setting `accept`.
 ///
 /// # Errors
 /// An argument or a file is invalid, a program is missing, or the tests do not compile.
-pub fn load(suite: &Suite, named: &[PathBuf], only: &[String]) -> Result<Document, Vec<ScenarioError>> {
+pub fn load(
+    suite: &Suite,
+    named: &[PathBuf],
+    only: &[String],
+) -> Result<(Document, Vec<AcceptEntry>), Vec<ScenarioError>> {
     let named: Vec<PathBuf> = named.iter().map(|path| compose::file_in(path).unwrap_or_else(|| path.clone())).collect();
     if let Some(file) = named.iter().find(|file| parent_directory(file).ends_with(".github/workflows"))
         && super::read(file).is_ok_and(|text| text.lines().any(|line| line.starts_with("jobs:")))
@@ -51,7 +58,14 @@ pub fn load(suite: &Suite, named: &[PathBuf], only: &[String]) -> Result<Documen
     let path = named.first().cloned().or(workflow).unwrap_or_else(|| "test".into());
     let (document, translation) = document_of(&path, &files, translation, own.as_ref())?;
     let document = without_errors(document, &translation, own.as_ref())?;
-    include_files(document, parent_directory(&path)).map_err(|error| vec![error])
+    let project = &translation.project;
+    let accepted = match own.as_ref().zip(settings.get("accept")) {
+        Some((own, value)) => accept::from_setting(value, &|path, why| own.add_place(ScenarioError::new(path, why))),
+        None => accept::from_setting(&project.settings["accept"], &|path, why| {
+            placed(project.places.error(&format!("x-seedstorm.{path}"), why), None)
+        }),
+    };
+    include_files(document, parent_directory(&path)).and_then(|it| Ok((it, accepted?))).map_err(|error| vec![error])
 }
 
 /// Compiles the tests of a stored scenario again, and finds its toolchain on this host. Returns notes for the user.

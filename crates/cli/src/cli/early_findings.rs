@@ -10,6 +10,7 @@ use super::progress::Progress;
 use super::scenario_campaign::scenario_path;
 use super::time_limit::TimeLimit;
 use crate::report::terminal::clipped;
+use seedstorm_campaign::accept::{AcceptEntry, lists_test};
 use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
 use seedstorm_kernel::sim::FailureIdentity;
 
@@ -23,6 +24,7 @@ pub(super) struct EarlyFindings<'a> {
     failures: &'a FailureArgs,
     progress: &'a Progress,
     limit: Option<&'a TimeLimit>,
+    accepted: &'a [AcceptEntry],
     reported: Mutex<BTreeSet<FailureIdentity>>,
     /// The reproducers that it has written and that were not there before.
     written: Mutex<Vec<PathBuf>>,
@@ -34,8 +36,9 @@ impl<'a> EarlyFindings<'a> {
         failures: &'a FailureArgs,
         progress: &'a Progress,
         limit: Option<&'a TimeLimit>,
+        accepted: &'a [AcceptEntry],
     ) -> Self {
-        Self { job, guided, failures, progress, limit, reported: Mutex::default(), written: Mutex::default() }
+        Self { job, guided, failures, progress, limit, accepted, reported: Mutex::default(), written: Mutex::default() }
     }
 
     pub(super) fn has_written(&self, path: &PathBuf) -> bool {
@@ -65,7 +68,13 @@ impl ProgressListener for EarlyFindings<'_> {
     }
 
     fn run_failed(&self, run: &SeedResult) {
-        run.findings().iter().take(MOST_OF_ONE_RUN).for_each(|finding| self.report(finding));
+        let findings = run.findings();
+        let new = findings.iter().filter(|finding| !lists_test(self.accepted, finding.name()));
+        new.take(MOST_OF_ONE_RUN).for_each(|finding| self.report(finding));
+    }
+
+    fn accepts(&self, run: &SeedResult) -> bool {
+        !self.accepted.is_empty() && run.findings().iter().all(|finding| lists_test(self.accepted, finding.name()))
     }
 
     fn branch_failed(&self, finding: &Finding) {

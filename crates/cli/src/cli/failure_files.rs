@@ -131,9 +131,13 @@ impl FailureArgs {
 
     pub(super) fn save(&self, job: &Job<'_>, reproducer: Reproducer) -> Result<Saved, CliError> {
         let stem = scenario_name(job.document.file().unwrap_or_default());
-        let name = format!("{stem}-{}", file_name(&reproducer));
-        let place = self.out.join(&name);
-        if !self.out.exists() && create_directory_with(&self.out, &name, &reproducer).is_ok() {
+        self.save_as(&format!("{stem}-{}", file_name(&reproducer)), reproducer)
+    }
+
+    /// Writes a reproducer under this name, to which a number is added if another one has it.
+    pub(super) fn save_as(&self, name: &str, reproducer: Reproducer) -> Result<Saved, CliError> {
+        let place = self.out.join(name);
+        if !self.out.exists() && create_directory_with(&self.out, name, &reproducer).is_ok() {
             return Ok(Saved { reproducer, path: place, is_new: true });
         }
         std::fs::create_dir_all(&self.out).map_err(|error| CliError::unwritable(&self.out, &error))?;

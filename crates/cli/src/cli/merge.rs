@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::accept_args::AcceptArgs;
 use super::ci_output::CiOutput;
 use super::console::Console;
 use super::error::CliError;
@@ -14,22 +15,24 @@ use crate::report::campaign::text;
 use crate::report::terminal::plural;
 use crate::sweep;
 use crate::sweep::journal::Journal;
-use seedstorm_campaign::campaign::{CoverageGap, Finding, Frequencies, Job, Results};
+use seedstorm_campaign::campaign::{Finding, Frequencies, Job, Results};
 use seedstorm_campaign::runner::Runner;
 
-/// Combine the results of all shards of a gate or a sweep
+/// Combine the results of all shards of `test`, a gate or a sweep
 ///
 /// For a gate, only the combined results can show that a pass is vacuous. The scenario files must still be at the same
 /// paths. For a sweep, pass the cells.json of each shard, and name a directory for the combined results with --out.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Files that the shards of a gate wrote with --results, the cells.json of each shard of a sweep, or directories
-    /// that contain these files
+    /// Files that the shards of `test` or a gate wrote with --results, the cells.json of each shard of a sweep, or
+    /// directories that contain these files
     #[arg(value_name = "RESULTS", required = true)]
     files: Vec<PathBuf>,
     /// Directory for the combined results of a sweep
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    #[command(flatten)]
+    accept: AcceptArgs,
     #[command(flatten)]
     pub(super) outputs: CiOutput,
 }
@@ -54,10 +57,15 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         }
     }
     let mut results = all.ok_or_else(|| CliError::input("there is nothing to merge"))?;
+    if args.accept.is_given() && results.scenarios.iter().all(|scenario| scenario.tally.suite.is_none()) {
+        return Err(CliError::input("--accept-all and --accept-file are only for the results of `test`"));
+    }
     for scenario in results.scenarios.iter_mut().filter(|scenario| scenario.explored.is_none()) {
         if scenario.tally.suite.is_some() {
-            scenario.missing = CoverageGap::of_suite(&scenario.tally);
-            scenario.find_missing_seeds();
+            scenario.add_accepted(args.accept.read(&scenario.file)?);
+            scenario.apply_accepted();
+            args.accept.write(scenario, console)?;
+            scenario.find_gaps_of_shards();
             Finding::sort_by_disturbance(&mut scenario.tally.findings);
             continue;
         }
@@ -74,7 +82,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let is_single = results.scenarios.len() == 1;
     for scenario in &results.scenarios {
         let format = console.format();
-        console.print(&if is_single {
+        console.print(&if is_single || scenario.tally.suite.is_some() {
             text::scenario_details(scenario, format)
         } else {
             text::scenario_summary(scenario, format)

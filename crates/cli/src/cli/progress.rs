@@ -100,6 +100,27 @@ impl Progress {
         self.bar.set_message(text.unwrap_or_default());
     }
 
+    /// Lends the bar to an enumeration of calls while `work` runs.
+    pub(super) fn with_attempts<T>(&self, work: impl FnOnce() -> T) -> T {
+        let (runs, all) = (self.bar.position(), self.bar.length());
+        self.show_text(Some("recording the calls in a run without faults".to_owned()));
+        let result = work();
+        all.map_or_else(|| self.bar.unset_length(), |all| self.bar.set_length(all));
+        self.bar.set_position(runs);
+        self.bar.reset_eta();
+        self.show_text(None);
+        self.show_activity("");
+        result
+    }
+
+    /// Shows how many attempts of that enumeration have been made.
+    pub(super) fn show_attempts(&self, done: u64, all: u64) {
+        self.bar.set_style(style("{bar:30} {msg}, {eta} left"));
+        self.bar.set_length(all);
+        self.bar.set_position(done);
+        self.bar.set_message(format!("breaking calls: {} of {}", count(done), plural(all, "run")));
+    }
+
     /// Hides the bar while `print` runs.
     pub(super) fn with_bar_hidden<T>(&self, print: impl FnOnce() -> T) -> T {
         self.bar.suspend(print)

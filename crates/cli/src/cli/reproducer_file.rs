@@ -102,11 +102,15 @@ impl ReproducerArgs {
     }
 }
 
+/// Makes any text, such as the message of an assertion, fit into the name of a file.
+pub(super) fn name_part(text: &str) -> String {
+    let words = text.split(|char: char| !char.is_ascii_alphanumeric() && char != '_').filter(|it| !it.is_empty());
+    words.collect::<Vec<_>>().join("-").chars().take(60).collect()
+}
+
 pub(super) fn file_name(reproducer: &Reproducer) -> String {
     let property = reproducer.verdict.as_ref().map_or("run", |failure| failure.property.as_str());
-    // The message of an assertion is any text.
-    let words = property.split(|char: char| !char.is_ascii_alphanumeric() && char != '_').filter(|it| !it.is_empty());
-    let property: String = words.collect::<Vec<_>>().join("-").chars().take(60).collect();
+    let property = name_part(property);
     let seed = reproducer.seed.map_or_else(String::new, |seed| format!("-{seed}"));
     format!("{}-{property}{seed}{REPRODUCER_SUFFIX}", reproducer.scenario.protocol)
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::check;
 use super::digests;
 use super::early_findings::EarlyFindings;
+use super::enumeration::Enumeration;
 use super::error::CliError;
 use super::failed_tests::FailedTests;
 use super::failure_files::{FailureArgs, Saved};
@@ -18,6 +19,7 @@ use super::progress::Progress;
 use super::time_limit::TimeLimit;
 use crate::report::terminal::plural;
 use seedstorm_base::rng::Seed;
+use seedstorm_campaign::accept::AcceptEntry;
 use seedstorm_campaign::campaign::{
     self, CampaignOptions, CampaignOutcome, CampaignVerdict, Frequencies, GuidedSearch, Job, Recheck, ScenarioResults,
     StopReason,
@@ -51,23 +53,66 @@ pub(super) struct Ended {
 impl ScenarioCampaign<'_> {
     /// `found` gets the results before failures are repeated and shrunk, which takes time.
     pub(super) fn run(&self, job: &Job<'_>, progress: &Progress, found: impl FnOnce(&ScenarioResults)) -> Ended {
+        self.run_suite(job, progress, (&[], None), found)
+    }
+
+    /// As [`run`](Self::run), with the known findings of a suite and the enumeration of its calls.
+    pub(super) fn run_suite(
+        &self,
+        job: &Job<'_>,
+        progress: &Progress,
+        (accepted, enumeration): (&[AcceptEntry], Option<&Enumeration<'_>>),
+        found: impl FnOnce(&ScenarioResults),
+    ) -> Ended {
         let interrupt = interrupt::stop_flag();
         let limit = self.time_limit.map(|time| TimeLimit::start(self.failures.allowance(time)));
         let limit = limit.as_ref();
         let stop = limit.map_or(interrupt, TimeLimit::search_flag);
         let guided = self.is_guided.then(|| GuidedSearch::of(job, Seed(self.options.seeds.start))).flatten();
-        let early = EarlyFindings::new((job, guided.as_ref()), self.failures, progress, limit);
+        let early = EarlyFindings::new((job, guided.as_ref()), self.failures, progress, limit, accepted);
         // A test harness may be unable to start another process.
         let place = if job.is_expensive() && !check::is_test() { Recheck::InSubprocess } else { Recheck::Here };
-        let CampaignOutcome { tally, seeds, recheck, end, failed } =
-            campaign::run_rechecking((job, guided.as_ref()), &self.options, place, (stop, &early));
-        let mut errors: Vec<CliError> = failed.into_iter().map(CliError::from).collect();
-        let mut interrupted = end == StopReason::Interrupted && interrupt.load(Ordering::Relaxed);
+        let run = |options: &CampaignOptions| {
+            campaign::run_rechecking((job, guided.as_ref()), options, place, (stop, &early))
+        };
+        let mut errors = Vec::new();
+        let (mut outcome, calls) = match enumeration {
+            Some(enumeration) => enumeration.between_seeds((&self.options, limit), &run, &mut errors),
+            None => (run(&self.options), None),
+        };
+        errors.extend(outcome.failed.take().map(CliError::from));
+        let mut interrupted = outcome.end == StopReason::Interrupted && interrupt.load(Ordering::Relaxed);
         if self.options.deadline.is_none() {
             let all = &self.options.seeds;
-            progress.skip((all.end - all.start).saturating_sub(tally.runs));
+            progress.skip((all.end - all.start).saturating_sub(outcome.tally.runs));
         }
-        let mut results = ScenarioResults {
+        let mut results = self.results_of(job, outcome, guided.as_ref());
+        results.call_shards = calls.as_ref().and(enumeration).and_then(|it| Some(it.shard?.of));
+        results.calls = calls;
+        results.add_accepted(accepted.to_vec());
+        results.set_accepted_tests_aside(false);
+        // What is missing in one shard may be present in another.
+        if !self.is_shard && !interrupted {
+            errors.extend(self.compare_with_usual(job, &mut results).err());
+        }
+        let mut saved =
+            self.failures.save_reproducers((job, guided.as_ref()), &mut results).map_err(|error| errors.push(error));
+        saved.iter_mut().flatten().for_each(|it| it.is_new |= early.has_written(&it.path));
+        early.remove_replaced(&results);
+        found(&results);
+        if !interrupted {
+            errors.extend(self.follow_up(job, &mut results, &saved.unwrap_or_default(), limit, progress));
+        }
+        results.apply_accepted();
+        // Those of shrinking say nothing about the next scenario.
+        job.runner.take_slowdowns();
+        interrupted |= interrupt.load(Ordering::Relaxed);
+        Ended { results, errors, interrupted }
+    }
+
+    fn results_of(&self, job: &Job<'_>, outcome: CampaignOutcome, guided: Option<&GuidedSearch>) -> ScenarioResults {
+        let CampaignOutcome { tally, seeds, recheck, .. } = outcome;
+        ScenarioResults {
             file: scenario_path(job),
             protocol: job.runner.name().to_owned(),
             bug: self.bug.map(str::to_owned),
@@ -84,24 +129,11 @@ impl ScenarioCampaign<'_> {
             patterns: job.patterns(),
             node_names: job.node_names().0,
             explored: None,
-            guided: guided.as_ref().map(GuidedSearch::results),
-        };
-        // What is missing in one shard may be present in another.
-        if !self.is_shard && !interrupted {
-            errors.extend(self.compare_with_usual(job, &mut results).err());
+            guided: guided.map(GuidedSearch::results),
+            calls: None,
+            call_shards: None,
+            accept: Vec::new(),
         }
-        let mut saved =
-            self.failures.save_reproducers((job, guided.as_ref()), &mut results).map_err(|error| errors.push(error));
-        saved.iter_mut().flatten().for_each(|it| it.is_new |= early.has_written(&it.path));
-        early.remove_replaced(&results);
-        found(&results);
-        if !interrupted {
-            errors.extend(self.follow_up(job, &mut results, &saved.unwrap_or_default(), limit, progress));
-        }
-        // Those of shrinking say nothing about the next scenario.
-        job.runner.take_slowdowns();
-        interrupted |= interrupt.load(Ordering::Relaxed);
-        Ended { results, errors, interrupted }
     }
 
     /// Checks the determinism of the runs, and explains and shrinks the findings. Returns the errors.

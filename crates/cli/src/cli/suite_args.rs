@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use super::console::Console;
 use super::error::CliError;
 use super::only::OnlyArgs;
+use seedstorm_campaign::accept::AcceptEntry;
 use seedstorm_campaign::formats::suite;
 use seedstorm_compose::{SETTINGS_FILE, Suite, file_in, own_file};
 use seedstorm_kernel::scenario::Document;
@@ -44,8 +45,8 @@ pub(super) struct SuiteArgs {
 }
 
 impl SuiteArgs {
-    /// Makes the scenario. Tests in Go and Rust are compiled.
-    pub(super) fn load(&self, console: &Console) -> Result<Document, CliError> {
+    /// Makes the scenario, and reads the setting `accept`. Tests in Go and Rust are compiled.
+    pub(super) fn load(&self, console: &Console) -> Result<(Document, Vec<AcceptEntry>), CliError> {
         let suite = Suite {
             command: self.command.clone(),
             service: self.service.clone(),

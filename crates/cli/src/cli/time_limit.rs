@@ -47,6 +47,7 @@ impl Allowance {
 struct State {
     first_run: OnceLock<Duration>,
     has_finding: AtomicBool,
+    breaks_calls: AtomicBool,
     ends_search: AtomicBool,
     ends_all: AtomicBool,
     abandoned: OnceLock<Option<String>>,
@@ -71,7 +72,8 @@ impl TimeLimit {
                 None => return POLL_INTERVAL,
             };
             if started.elapsed() >= search_ends {
-                shared.abandoned.get_or_init(heartbeat::slow_run);
+                let runs_seeds = !shared.breaks_calls.load(Ordering::Relaxed);
+                shared.abandoned.get_or_init(|| heartbeat::slow_run().filter(|_| runs_seeds));
                 shared.ends_search.store(true, Ordering::Relaxed);
             }
             shared.ends_all.fetch_or(started.elapsed() >= all_ends, Ordering::Relaxed);
@@ -83,6 +85,18 @@ impl TimeLimit {
     pub(super) fn note_run(&self, has_failed: bool) {
         self.state.has_finding.fetch_or(has_failed, Ordering::Relaxed);
         self.state.first_run.get_or_init(|| self.started.elapsed());
+    }
+
+    /// How long an enumeration of calls may take from now. It leaves at most a fifth of the time to what follows it.
+    pub(super) fn time_for_calls(&self) -> Duration {
+        let (total, first_run) = (self.allowance.total, self.state.first_run.get().copied().unwrap_or_default());
+        let [search_ends, _] = self.allowance.ends(first_run, self.state.has_finding.load(Ordering::Relaxed));
+        search_ends.clamp(total / 5 * 4, total).saturating_sub(self.started.elapsed())
+    }
+
+    /// Says whether the current runs belong to that enumeration, which the end of the search does not cancel.
+    pub(super) fn set_breaks_calls(&self, breaks_calls: bool) {
+        self.state.breaks_calls.store(breaks_calls, Ordering::Relaxed);
     }
 
     /// The flag that cancels seeds and branches.

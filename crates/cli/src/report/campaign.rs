@@ -1,5 +1,7 @@
 //! Reports of campaigns: findings and coverage for a terminal, GitHub and JUnit; the kill matrix; shrunk scenarios.
 
+mod calls;
+mod calls_page;
 mod caveats;
 pub(crate) mod crashes;
 pub(crate) mod disturbance;

@@ -1,8 +1,8 @@
 //! The report of a campaign for GitHub Actions: annotations of the scenario files, and a step summary.
 
 use super::caveats::warning_text;
-use super::suite;
 use super::text::{how_often, proven};
+use super::{calls, suite};
 use seedstorm_campaign::campaign::CorpusCase;
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -22,6 +22,9 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
     let command = |level: &str, file: &str, title: &str, text: &str| command(level, &in_repository(file), title, text);
     let (mut lines, mut gaps) = (Vec::new(), Vec::new());
     for scenario in &results.scenarios {
+        for group in &calls::violations(scenario) {
+            lines.push(command("error", &scenario.file, &group.title(), &group.text()));
+        }
         lines.extend(scenario.tally.findings.iter().map(|finding| {
             let artifacts = finding.kept.as_ref();
             let page = artifacts.and_then(|artifacts| artifacts.report.as_ref());
@@ -65,6 +68,21 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
         let rest = lines.drain(MAX_ANNOTATIONS - 1..).count();
         lines.push(format!("::error title=seedstorm::{rest} more are in the summary of this job\n"));
     }
+    lines.concat() + &lesser_annotations(results, in_repository)
+}
+
+/// The annotations for the warnings of broken calls, and for accepted findings that no longer occur.
+fn lesser_annotations(results: &Results, in_repository: &dyn Fn(&str) -> String) -> String {
+    let mut lines = Vec::new();
+    for scenario in &results.scenarios {
+        for group in &calls::warnings(scenario) {
+            lines.push(command("warning", &in_repository(&scenario.file), &group.title(), &calls::warning_line(group)));
+        }
+        for text in &scenario.outdated_entries() {
+            lines.push(command("notice", &in_repository(&scenario.file), "accept", text));
+        }
+    }
+    lines.truncate(MAX_ANNOTATIONS);
     lines.concat()
 }
 
@@ -112,6 +130,9 @@ pub fn summary(results: &Results) -> String {
     for scenario in results.scenarios.iter().filter(|scenario| scenario.verdict() != CampaignVerdict::Holds) {
         text += &problems(scenario);
     }
+    for scenario in &results.scenarios {
+        text += &call_section(scenario);
+    }
     text += &warnings(results);
     let failing: Vec<&CorpusCase> = results.corpus.iter().filter(|case| case.is_bad()).collect();
     if !results.corpus.is_empty() {
@@ -124,6 +145,15 @@ pub fn summary(results: &Results) -> String {
         text += &format!("\n- {}\n", escape(&unusable.error));
     }
     text
+}
+
+/// The section with the coverage of calls, their warnings and the accepted findings; empty if there is none of them.
+fn call_section(scenario: &ScenarioResults) -> String {
+    let mut text = String::new();
+    for line in &calls::remarks(scenario) {
+        text += &format!("- {}\n", escape(line));
+    }
+    if text.is_empty() { text } else { format!("\n### Coverage of {}\n\n{text}", escape(&scenario_name(scenario))) }
 }
 
 /// The section with the warnings of runs; empty if there are none.
@@ -142,6 +172,10 @@ fn warnings(results: &Results) -> String {
 /// The section about a scenario that does not hold.
 fn problems(scenario: &ScenarioResults) -> String {
     let mut text = format!("\n### {}\n\n{}\n", escape(&scenario_name(scenario)), escape(&proven(scenario)));
+    for group in &calls::violations(scenario) {
+        text += &format!("\n- **{}**: {}\n", escape(&group.title()), escape(&group.0[0].summary));
+        text += &code_block(&group.text());
+    }
     for finding in &scenario.tally.findings {
         text += &format!(
             "\n- **{}**: {}, first {}\n",

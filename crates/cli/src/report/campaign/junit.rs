@@ -1,13 +1,14 @@
 //! The report of a campaign in the XML format of JUnit, which most CI systems can show. Each scenario is a suite. It
-//! has a case for each property, test and assertion, for panics, for endless runs, for determinism, and for coverage.
+//! has a case for each property, test, assertion and route, and for panics, endless runs, determinism and coverage.
 
 use std::collections::BTreeSet;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::caveats::warning_text;
-use super::suite;
 use super::text::{how_often, proven};
+use super::{calls, suite};
+use seedstorm_campaign::campaign::call_summary::routes;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_campaign::campaign::{CoverageGap, Finding};
@@ -87,10 +88,12 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
     for name in names {
         cases.push(TestCase::new(name, property_status(scenario, name).unwrap_or_else(TestCaseStatus::success)));
     }
+    cases.append(&mut route_cases(scenario));
     cases.push(TestCase::new("determinism", determinism_status(scenario)));
     let mut seen = TestCase::new("seen", coverage_status(scenario));
     let warnings = scenario.tally.warnings.iter().map(|it| warning_text(it, scenario));
-    let warnings: Vec<String> = warnings.chain(suite::warnings(scenario)).collect();
+    let mut warnings: Vec<String> = warnings.chain(suite::warnings(scenario)).collect();
+    warnings.append(&mut calls::remarks(scenario));
     if !warnings.is_empty() {
         seen.set_system_out(warnings.join("\n"));
     }
@@ -101,6 +104,29 @@ fn scenario_suite(scenario: &ScenarioResults) -> TestSuite {
         suite.add_test_case(case);
     }
     suite
+}
+
+/// A case for each route whose calls are broken.
+fn route_cases(scenario: &ScenarioResults) -> Vec<TestCase> {
+    let (violations, mut cases) = (calls::violations(scenario), Vec::new());
+    for (route, points) in &scenario.calls.as_ref().map(routes).unwrap_or_default() {
+        let (mut headlines, mut texts) = (Vec::new(), Vec::new());
+        for group in violations.iter().filter(|group| group.0[0].route == *route) {
+            headlines.push(group.headline());
+            texts.push(format!("{}\n{}", group.headline(), group.text()));
+        }
+        let status = match headlines.first() {
+            Some(message) => failure_status(NonSuccessKind::Failure, "safety", message, &texts.join("\n\n")),
+            None if points.iter().all(|point| point.is_tried()) => TestCaseStatus::success(),
+            None => {
+                let mut status = TestCaseStatus::skipped();
+                status.set_message("some of its calls were not tried");
+                status
+            }
+        };
+        cases.push(TestCase::new(format!("calls of {route}"), status));
+    }
+    cases
 }
 
 fn property_case(scenario: &ScenarioResults, name: &str, evaluated: u64) -> TestCase {

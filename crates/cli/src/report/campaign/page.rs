@@ -1,5 +1,6 @@
 //! The HTML report of a gate: its findings with links to their files, and what its runs have reached. It has no script.
 
+use super::calls_page;
 use super::text::{campaign_verdict, how_often, scenario_title, scenario_verdict};
 use crate::report::html::{Escaped, THEME};
 use crate::report::run::explanation;
@@ -150,7 +151,9 @@ fn section(number: usize, scenario: &ScenarioResults, locate: Locate<'_>) -> Str
             .chain(super::suite::warnings(scenario).into_iter().map(|text| ("warning", text)))
             .map(|(class, text)| format!("<p class=\"{class}\">{}</p>\n", Escaped(text))),
     );
+    html += &calls_page::findings(scenario, locate);
     html.extend(tally.findings.iter().map(|it| finding(it, scenario, locate)));
+    html += &scenario.calls.as_ref().map(calls_page::coverage).unwrap_or_default();
     html + &format!("<div class=\"tables\">\n{}{}</div>\n", checks(tally), activity(tally))
 }
 

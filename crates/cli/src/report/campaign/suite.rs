@@ -8,8 +8,8 @@ use seedstorm_campaign::campaign::{Finding, ScenarioResults, Tally};
 use seedstorm_model::failure::{FailureCause, REASON};
 use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions};
 
-use super::caveats;
 use super::text::{add_determinism, add_runs, scenario_verdict};
+use super::{calls, caveats};
 use crate::report::run::verdict::with_names;
 use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible};
 use crate::report::{TextFormat, assertions, ledger};
@@ -107,9 +107,11 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: Te
         }
         out.paragraph(TextStyle::Warning, obstacle);
     }
+    calls::add_findings(&mut out, scenario, format);
     let (style, line) = scenario_verdict(scenario);
     out.raw("");
     out.line(style, &line);
+    calls::coverage(scenario).inspect(|line| out.raw(line));
     out.into_text()
 }
 
@@ -144,11 +146,21 @@ fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResul
     }
 }
 
-/// The last line of the report of a suite that has findings.
-pub(super) fn failure_verdict(tally: &Tally) -> String {
+/// What the findings of a suite are, in the words of its verdict.
+pub(super) fn failures(scenario: &ScenarioResults) -> String {
+    let violations = calls::violations(scenario).len() as u64;
+    let of_calls = format!("{} with a broken call", plural(violations, "violation"));
+    match violations {
+        0 => failed_tests(&scenario.tally),
+        _ if scenario.tally.findings.is_empty() => of_calls,
+        _ => format!("{of_calls}; {}", failed_tests(&scenario.tally)),
+    }
+}
+
+fn failed_tests(tally: &Tally) -> String {
     let mut parts =
         SECTIONS.map(|(section, _, what)| (section.findings(tally).into_iter().filter(is_test).count(), what)).to_vec();
     parts.push((tally.findings.iter().filter(|finding| !is_test(finding)).count(), "other finding"));
     let parts: Vec<String> = parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| plural(*n as u64, what)).collect();
-    format!("FAILS: {}, in {} of {}", parts.join(" and "), count(tally.failures()), plural(tally.runs, "seed"))
+    format!("{}, in {} of {}", parts.join(" and "), count(tally.failures()), plural(tally.runs, "seed"))
 }

@@ -3,7 +3,7 @@
 use std::slice::from_ref;
 
 use super::findings::add_findings;
-use super::{caveats, explored, suite};
+use super::{calls, caveats, explored, suite};
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
 use seedstorm_campaign::campaign::CoverageGap;
@@ -101,7 +101,7 @@ pub fn campaign_table(results: &Results, format: TextFormat) -> String {
     }
     let findings = results.scenarios.iter().flat_map(|scenario| &scenario.tally.findings);
     let saved = findings.filter_map(|finding| finding.kept.as_ref()?.reproducer.rsplit_once('/'));
-    if let Some((folder, _)) = saved.min() {
+    if let Some((folder, _)) = saved.min().filter(|_| !results.scenarios.iter().any(calls::has_attempts)) {
         out.row_to_copy("saved in", &format!("{folder}/"));
     }
     out.into_text()
@@ -286,6 +286,7 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
     let tally = &scenario.tally;
     let (style, word) = verdict_word(scenario.verdict());
     let style = if style == TextStyle::Plain { TextStyle::Good } else { style };
+    let new = if calls::accepted(scenario).is_empty() { "" } else { "new " };
     let line = match (scenario.verdict(), &tally.expected) {
         (CampaignVerdict::Holds | CampaignVerdict::Vacuous, _) if tally.runs == 0 => {
             return (TextStyle::Warning, format!("NO RESULT: {}", confidence_text(0, 0)));
@@ -308,17 +309,22 @@ pub(super) fn scenario_verdict(scenario: &ScenarioResults) -> (TextStyle, String
             let gaps: Vec<String> = first.chain(more).collect();
             return (style, format!("{word}: no failure in {}, but {}", plural(tally.runs, "seed"), gaps.join(", ")));
         }
-        (CampaignVerdict::Safety, _) if tally.suite.is_some() => suite::failure_verdict(tally),
+        (CampaignVerdict::Safety, _) if tally.suite.is_some() => format!("FAILS: {}", suite::failures(scenario)),
+        (CampaignVerdict::Holds, None) if calls::has_attempts(scenario) || !new.is_empty() => {
+            let of_calls = if calls::has_attempts(scenario) { " or with a broken call" } else { "" };
+            format!("HOLDS: no {new}failure in {}{of_calls}", plural(tally.runs, "seed"))
+        }
         (CampaignVerdict::Holds, None) => format!("HOLDS: {}", confidence_text(tally.failures(), tally.runs)),
         _ => format!("{word}: {}", proven(scenario)),
     };
-    caveats::with_undecided((style, line), from_ref(scenario))
+    caveats::with_undecided((style, line + &calls::other_findings(scenario)), from_ref(scenario))
 }
 
 /// What the results of a scenario prove, in one sentence.
 pub(super) fn proven(scenario: &ScenarioResults) -> String {
     match &scenario.explored {
         Some(model) => explored::verdict(scenario, model),
+        None if !calls::violations(scenario).is_empty() => suite::failures(scenario),
         None => {
             let of_seeds = confidence_text(scenario.tally.failures(), scenario.tally.runs);
             match scenario.tally.failed_branches() {
@@ -391,6 +397,11 @@ pub(super) fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     if failures > 0 {
         parts.push(plural(failures, "failure"));
         parts.push(plural(sum(|scenario| scenario.tally.findings.len() as u64), "finding"));
+    }
+    let points = sum(|scenario| scenario.calls.as_ref().map_or(0, |calls| calls.points.len() as u64));
+    if points > 0 {
+        let violations = plural(sum(|scenario| calls::violations(scenario).len() as u64), "violation");
+        parts.push(format!("{violations} at {}", plural(points, "point")));
     }
     if !results.corpus.is_empty() {
         parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));

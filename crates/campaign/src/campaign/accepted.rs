@@ -1,0 +1,141 @@
+//! Compares the findings of a suite with the known ones: which are new, and which no longer occur.
+
+use std::collections::BTreeSet;
+
+use seedstorm_kernel::sim::FailureKind;
+use seedstorm_model::orchestrator::AssertionKind;
+use seedstorm_oracle::results::{CallFinding, Gap, PointResult};
+
+use super::finding::{self, Finding};
+use super::results::ScenarioResults;
+use super::suite::Disturbance;
+use crate::accept::{AcceptEntry, AcceptState, FAILING_TEST, FLAKY_TEST, lists, lists_test, normalised};
+
+/// A panic or an endless run leaves the suite without a result, so it cannot be accepted.
+fn is_acceptable(finding: &Finding) -> bool {
+    matches!(finding.shape.fault, FailureKind::Safety | FailureKind::Liveness)
+}
+
+impl ScenarioResults {
+    /// The violations and warnings of broken calls that are not accepted.
+    #[must_use]
+    pub fn new_call_findings(&self) -> Vec<&CallFinding> {
+        let all = self.calls.iter().flat_map(|calls| &calls.findings);
+        all.filter(|finding| !lists(&self.accept, &finding.name())).collect()
+    }
+
+    /// The names that would accept all remaining findings, in order.
+    #[must_use]
+    pub fn new_names(&self) -> Vec<String> {
+        let mut names = BTreeSet::new();
+        for finding in self.new_call_findings() {
+            names.insert(normalised(&finding.name()));
+        }
+        for finding in self.tally.findings.iter().filter(|finding| is_acceptable(finding)) {
+            let is_broken = finding.count == self.tally.runs
+                && finding.disturbance().is_none_or(|least| least == Disturbance::AlwaysFails);
+            let kind = if is_broken { FAILING_TEST } else { FLAKY_TEST };
+            names.insert(normalised(&format!("{kind} {}", finding.name())));
+        }
+        names.into_iter().collect()
+    }
+
+    /// Adds those entries to [`accept`](Self::accept) whose names it does not have.
+    pub fn add_accepted(&mut self, entries: Vec<AcceptEntry>) {
+        for entry in entries {
+            if !lists(&self.accept, &entry.name) {
+                self.accept.push(entry);
+            }
+        }
+    }
+
+    /// Moves the accepted tests out of the findings. A flaky test that now always fails is not accepted, so one that
+    /// has failed with every seed stays until `is_explained` says that it has also run without faults.
+    pub fn set_accepted_tests_aside(&mut self, is_explained: bool) {
+        let (entries, tally) = (&self.accept, &mut self.tally);
+        let Some(suite) = tally.suite.as_mut().filter(|_| !entries.is_empty()) else { return };
+        for finding in std::mem::take(&mut tally.findings) {
+            let can_pass =
+                finding.count < tally.runs || is_explained && finding.disturbance() != Some(Disturbance::AlwaysFails);
+            let is_listed = can_pass && lists_test(entries, finding.name())
+                || lists(entries, &format!("{FAILING_TEST} {}", finding.name()));
+            if is_listed && is_acceptable(&finding) {
+                finding::merge(&mut suite.accepted, vec![finding]);
+            } else {
+                tally.findings.push(finding);
+            }
+        }
+        // A finding lists only its first seeds, so this is exact for up to a hundred failures of each.
+        let (mut listed, mut unlisted) = (BTreeSet::new(), 0_u64);
+        for finding in &tally.findings {
+            listed.extend(finding.failing_seeds.iter().map(|failing| failing.seed.0));
+            unlisted = unlisted.saturating_add(finding.count.saturating_sub(finding.failing_seeds.len() as u64));
+        }
+        suite.failed_runs = suite.failed_runs.min(unlisted.saturating_add(listed.len() as u64));
+    }
+
+    /// Applies [`accept`](Self::accept) to the final findings, and sets the state of each entry.
+    pub fn apply_accepted(&mut self) {
+        self.set_accepted_tests_aside(true);
+        for index in 0..self.accept.len() {
+            let name = &self.accept[index].name;
+            self.accept[index].state = match name.split_once(' ').unwrap_or_default() {
+                (kind @ (FLAKY_TEST | FAILING_TEST), test) => self.state_of_test(test, kind == FLAKY_TEST),
+                (_, route) => self.state_of_route(name, route),
+            };
+        }
+    }
+
+    fn state_of_test(&self, test: &str, is_flaky: bool) -> AcceptState {
+        let tally = &self.tally;
+        let has_test = |findings: &[Finding]| findings.iter().any(|finding| normalised(finding.name()) == test);
+        // Some runners name only the tests that fail.
+        let has_passed = |kind| tally.assertions.values().any(|it| it.kind == kind && it.passed > 0);
+        match tally.assertions.iter().find(|(name, _)| normalised(name) == test) {
+            _ if tally.suite.as_ref().is_some_and(|suite| has_test(&suite.accepted)) => AcceptState::Occurs,
+            _ if has_test(&tally.findings) => AcceptState::Unchecked,
+            None if has_passed(AssertionKind::TestCase) && !tally.evaluated.contains_key(test) => AcceptState::Gone,
+            // No number of passing seeds shows that a test cannot fail.
+            _ if is_flaky => AcceptState::Unchecked,
+            Some((_, result)) if result.passed > 0 => AcceptState::Fixed,
+            None if has_passed(AssertionKind::Test) => AcceptState::Fixed,
+            _ => AcceptState::Unchecked,
+        }
+    }
+
+    fn state_of_route(&self, name: &str, route: &str) -> AcceptState {
+        let Some(calls) = &self.calls else { return AcceptState::Unchecked };
+        let points: Vec<&PointResult> = calls.points.iter().filter(|it| normalised(&it.route) == route).collect();
+        let is_in_doubt = calls.gaps.iter().any(|gap| match gap {
+            Gap::FailingControl(suspect) => normalised(suspect) == route,
+            Gap::FailingTests(_) => !self.tally.findings.is_empty(),
+            _ => matches!(gap, Gap::FailedRun(_)),
+        });
+        if calls.findings.iter().any(|finding| normalised(&finding.name()) == name) {
+            AcceptState::Occurs
+        } else if !calls.has_reference || is_in_doubt || !points.iter().all(|point| point.is_tried()) {
+            AcceptState::Unchecked
+        } else if points.is_empty() {
+            AcceptState::Gone
+        } else {
+            AcceptState::Fixed
+        }
+    }
+
+    /// A sentence for each entry of [`accept`](Self::accept) that no longer occurs.
+    #[must_use]
+    pub fn outdated_entries(&self) -> Vec<String> {
+        let new_names = self.new_names();
+        let sentence = |AcceptEntry { name, place, state }: &AcceptEntry| {
+            let is_cut_off = || new_names.iter().any(|new| new.starts_with(&format!("{name} #")));
+            let advice = match state {
+                AcceptState::Unchecked | AcceptState::Occurs => return None,
+                AcceptState::Fixed => "remove the entry",
+                AcceptState::Gone if is_cut_off() => "put it in quotes, because \" #\" begins a comment in YAML",
+                AcceptState::Gone => "the suite has nothing of this name to check, so correct or remove the entry",
+            };
+            Some(format!("{place}: the accepted finding \"{name}\" no longer occurs; {advice}"))
+        };
+        self.accept.iter().filter_map(sentence).collect()
+    }
+}

@@ -1,0 +1,227 @@
+//! Merges the results of an enumeration of calls, and arranges them as all reports show them.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::json;
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap, Injection, PointResult, Rule};
+
+use crate::accept::normalised;
+
+/// The label of the detail that has the command which replays a finding.
+pub const REPLAY: &str = "replay it";
+/// The label of the row that has the setting which accepts a finding.
+pub const INTENDED: &str = "intended?";
+
+/// Findings that are reported together: the violations of one route and failed assertion, or similar warnings. There
+/// is at least one, and the best example is first.
+#[derive(Clone, Debug)]
+pub struct FindingGroup<'a>(pub Vec<&'a CallFinding>);
+
+impl<'a> FindingGroup<'a> {
+    /// Groups the violations among findings that are in the order of their identities.
+    #[must_use]
+    pub fn of_violations(findings: &[&'a CallFinding]) -> Vec<Self> {
+        let violations = || findings.iter().copied().filter(|finding| !finding.rule.is_warning());
+        let mut groups: Vec<Self> = violations().filter(|it| !it.variant.is_empty()).map(|it| Self(vec![it])).collect();
+        for finding in violations().filter(|it| it.variant.is_empty()) {
+            let of_route = groups.iter_mut().filter(|group| group.0[0].route == finding.route);
+            match of_route.min_by_key(|group| group.0[0].rank != finding.rank) {
+                Some(group) => group.0.push(finding),
+                None => groups.push(Self(vec![finding])),
+            }
+        }
+        groups
+    }
+
+    /// Groups the warnings among such findings by their rule, and by their service or status.
+    #[must_use]
+    pub fn of_warnings(findings: &[&'a CallFinding]) -> Vec<Self> {
+        let mut groups: Vec<Self> = Vec::new();
+        for &finding in findings.iter().filter(|finding| finding.rule.is_warning()) {
+            match groups.iter_mut().find(|it| (it.0[0].rule, &it.0[0].variant) == (finding.rule, &finding.variant)) {
+                Some(Self(all)) => all.insert(all.partition_point(|it| it.is_lasting >= finding.is_lasting), finding),
+                None => groups.push(Self(vec![finding])),
+            }
+        }
+        groups
+    }
+
+    /// Such as `false_success, lost_work in DELETE /users/#`.
+    #[must_use]
+    pub fn title(&self) -> String {
+        let rules = Rule::ALL.into_iter().filter(|&rule| self.0.iter().any(|finding| finding.rule == rule));
+        format!("{} in {}", rules.map(Rule::name).collect::<Vec<_>>().join(", "), self.0[0].route)
+    }
+
+    /// The title with the summary of the first finding.
+    #[must_use]
+    pub fn headline(&self) -> String {
+        format!("{}: {}", self.title(), self.0[0].summary)
+    }
+
+    /// The labelled details. Findings of the same run share their rows and one command to replay it.
+    #[must_use]
+    pub fn rows(&self) -> Vec<(String, String)> {
+        let mut rows = Vec::new();
+        for (place, first) in self.0.iter().enumerate() {
+            if self.0[..place].iter().any(|earlier| earlier.rank == first.rank) {
+                continue;
+            }
+            if place > 0 {
+                rows.push(("also".to_owned(), format!("{}, in another run:", first.rule.name())));
+            }
+            let start = rows.len();
+            for row in self.0.iter().filter(|finding| finding.rank == first.rank).flat_map(|finding| &finding.details) {
+                if row.0 != REPLAY && !rows[start..].contains(row) {
+                    rows.push(row.clone());
+                }
+            }
+            rows.extend(first.details.iter().find(|(label, _)| label == REPLAY).cloned());
+        }
+        // Compose would take a single `$` for the start of a variable.
+        let quoted = |finding: &&CallFinding| json::to_string(&normalised(&finding.name())).replace('$', "$$");
+        let names: Vec<String> = self.0.iter().map(quoted).collect();
+        rows.push((INTENDED.to_owned(), format!("x-seedstorm: {{accept: [{}]}}", names.join(", "))));
+        rows
+    }
+
+    /// The rows as plain text.
+    #[must_use]
+    pub fn text(&self) -> String {
+        self.rows().iter().map(|(label, text)| format!("{label:<10} {text}")).collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// How much of an enumeration has been done.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CallCounts {
+    /// The number of points.
+    pub points: u64,
+    /// The number of points with an attempt that has not been made.
+    pub remaining: u64,
+    /// The number of attempts that have been made.
+    pub attempts: u64,
+    /// The number of those that could not be judged.
+    pub inconclusive: u64,
+    /// The number of test failures that a fault excuses.
+    pub excused: u64,
+}
+
+impl CallCounts {
+    /// Counts these results.
+    #[must_use]
+    pub fn of(calls: &CallResults) -> Self {
+        let mut counts = Self { points: calls.points.len() as u64, ..Self::default() };
+        for point in &calls.points {
+            counts.remaining += u64::from(!point.is_tried());
+            for attempt in &point.attempts {
+                counts.attempts += u64::from(attempt.end != AttemptEnd::NotTried);
+                counts.inconclusive += u64::from(attempt.end == AttemptEnd::Inconclusive);
+                counts.excused += u64::from(attempt.excused);
+            }
+        }
+        counts
+    }
+}
+
+/// Whether there is no call to break, however much time the enumeration gets.
+#[must_use]
+pub fn has_no_point(calls: &CallResults) -> bool {
+    let is_final = |gap: &Gap| matches!(gap, Gap::NoCalls | Gap::InProcess | Gap::FailedRun(_));
+    calls.points.is_empty() && (calls.has_reference || calls.gaps.iter().any(is_final))
+}
+
+/// The worst result of these points with one fault or with any, or `None` if they have no such attempt. A good result
+/// needs all attempts.
+#[must_use]
+pub fn worst_end(points: &[&PointResult], fault: Option<Injection>) -> Option<AttemptEnd> {
+    let attempts = points.iter().flat_map(|point| &point.attempts);
+    let ends = attempts.filter(|attempt| fault.is_none_or(|fault| fault == attempt.fault)).map(|attempt| attempt.end);
+    ends.max_by_key(|&end| severity(end))
+}
+
+fn severity(end: AttemptEnd) -> (bool, bool, AttemptEnd) {
+    (end >= AttemptEnd::Warned, end == AttemptEnd::NotTried, end)
+}
+
+/// Each route with its points. Those with the worst results come first.
+#[must_use]
+pub fn routes(calls: &CallResults) -> Vec<(&str, Vec<&PointResult>)> {
+    let mut routes: BTreeMap<&str, Vec<&PointResult>> = BTreeMap::new();
+    for point in &calls.points {
+        routes.entry(&point.route).or_default().push(point);
+    }
+    for finding in &calls.findings {
+        routes.entry(&finding.route).or_default();
+    }
+    let mut sorted: Vec<(&str, Vec<&PointResult>)> = Vec::new();
+    let key = |points: &[&PointResult]| worst_end(points, None).map(severity);
+    for route in routes {
+        sorted.insert(sorted.partition_point(|earlier| key(&earlier.1) >= key(&route.1)), route);
+    }
+    sorted
+}
+
+fn is_same_point((one, other): (&PointResult, &PointResult)) -> bool {
+    let bare = |point: &PointResult| PointResult { attempts: Vec::new(), ..point.clone() };
+    bare(one) == bare(other) && one.attempts.iter().map(|it| it.fault).eq(other.attempts.iter().map(|it| it.fault))
+}
+
+/// Adds the results of another shard. Returns false, and changes nothing, if it has other points.
+pub(super) fn merge(into: &mut Option<CallResults>, other: Option<CallResults>) -> bool {
+    let Some(mut other) = other else { return true };
+    let sum = into.get_or_insert_default();
+    let is_same = sum.points.len() == other.points.len() && sum.points.iter().zip(&other.points).all(is_same_point);
+    if !sum.has_reference {
+        std::mem::swap(sum, &mut other);
+    } else if other.has_reference && !is_same {
+        return false;
+    }
+    for (point, more) in sum.points.iter_mut().zip(other.points) {
+        for (attempt, more) in point.attempts.iter_mut().zip(more.attempts) {
+            if (more.end, more.excused) > (attempt.end, attempt.excused) {
+                *attempt = more;
+            }
+        }
+    }
+    other.findings.into_iter().for_each(|finding| sum.add_finding(finding));
+    other.gaps.into_iter().for_each(|gap| sum.add_gap(gap));
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn finding(rule: Rule, route: &str, variant: &str, rank: u32) -> CallFinding {
+        let [route, variant, summary] = [route, variant, ""].map(str::to_owned);
+        let details = vec![("fault".to_owned(), rank.to_string()), (REPLAY.to_owned(), rule.name().to_owned())];
+        CallFinding { rule, route, variant, rank, summary, details, is_lasting: rank == 9, reproducer: None }
+    }
+
+    #[test]
+    fn findings_are_grouped_by_route_and_assertion_or_by_status() {
+        let all = [
+            finding(Rule::FalseSuccess, "PUT /a", "x", 1),
+            finding(Rule::FalseSuccess, "PUT /a", "y", 2),
+            finding(Rule::LostWork, "PUT /a", "", 2),
+            finding(Rule::NoRecovery, "PUT /a", "", 3),
+            finding(Rule::NoRecovery, "PUT /b", "", 4),
+            finding(Rule::WrongStatus, "PUT /a", "401", 5),
+            finding(Rule::WrongStatus, "PUT /b", "401", 6),
+            finding(Rule::PartialWrite, "PUT /a", "", 7),
+            finding(Rule::PartialWrite, "PUT /b", "", 9),
+        ];
+        let all = Vec::from_iter(&all);
+        let groups = [FindingGroup::of_violations(&all), FindingGroup::of_warnings(&all)].concat();
+        let titles = [
+            "false_success, no_recovery in PUT /a",
+            "false_success, lost_work in PUT /a",
+            "no_recovery in PUT /b",
+            "wrong_status in PUT /a",
+            "partial_write in PUT /b",
+        ];
+        assert_eq!(Vec::from_iter(groups.iter().map(FindingGroup::title)), titles);
+        assert_eq!([groups[0].rows().len(), groups[1].rows().len()], [6, 3]);
+    }
+}

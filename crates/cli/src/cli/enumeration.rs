@@ -1,0 +1,166 @@
+//! The stages of `test`: a few seeds, then each call is broken once, and then the other seeds run.
+//!
+//! Flaky tests are explained after all three, so that the search for their least delays does not hold up the calls.
+
+use std::ops::Range;
+use std::path::PathBuf;
+use std::sync::atomic::Ordering;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use seedstorm_base::rng::{RngKey, Seed};
+use seedstorm_campaign::accept::{self, AcceptEntry};
+use seedstorm_campaign::campaign::call_summary::{FindingGroup, REPLAY};
+use seedstorm_campaign::campaign::{CampaignOptions, CampaignOutcome, CoverageGap, Job, Shard, StopReason};
+use seedstorm_kernel::scenario::Reproducer;
+use seedstorm_oracle::results::{CallFinding, CallResults, Gap};
+
+use super::error::CliError;
+use super::failure_files::FailureArgs;
+use super::interrupt;
+use super::progress::Progress;
+use super::reproducer_file::{INSTALLED, name_part};
+use super::stop_timer::StopTimer;
+use super::time_limit::TimeLimit;
+use crate::report::files::REPRODUCER_SUFFIX;
+use crate::report::terminal::clipped;
+
+/// How many seeds run before the calls are broken.
+pub(super) const FIRST_SEEDS: u64 = 4;
+
+/// None of these seeds starts after this fraction of the time.
+const FIRST_SEEDS_DIVISOR: u32 = 10;
+
+/// What an enumeration needs besides the options of its campaign.
+pub(super) struct Enumeration<'a> {
+    pub(super) job: &'a Job<'a>,
+    /// The seed of its runs, which is the same in all shards.
+    pub(super) seed: Seed,
+    pub(super) shard: Option<Shard>,
+    /// Whether an option asks for all seeds of the campaign, and not only for the first few.
+    pub(super) runs_all_seeds: bool,
+    pub(super) accepted: &'a [AcceptEntry],
+    pub(super) files: &'a FailureArgs,
+    pub(super) progress: &'a Progress,
+}
+
+/// What has been printed and written for the findings so far.
+#[derive(Default)]
+struct Reported {
+    findings: CallResults,
+    /// The reproducers that were not there before.
+    written: Vec<PathBuf>,
+    has_violation: bool,
+    error: Option<CliError>,
+}
+
+impl Enumeration<'_> {
+    /// Runs the seeds of a campaign with `run`, and the enumeration after the first few of them.
+    pub(super) fn between_seeds(
+        &self,
+        (options, limit): (&CampaignOptions, Option<&TimeLimit>),
+        run: &dyn Fn(&CampaignOptions) -> CampaignOutcome,
+        errors: &mut Vec<CliError>,
+    ) -> (CampaignOutcome, Option<CallResults>) {
+        // One machine has no calls, which is known at once. Its seeds share more boots if they run together.
+        if self.job.node_names().0.len() == 1 {
+            let (calls, _) = self.enumerate(options, limit.map(TimeLimit::time_for_calls), errors);
+            return (run(options), calls);
+        }
+        let (Range { start, end }, now) = (options.seeds.clone(), Instant::now());
+        let few = end.min(start.saturating_add(FIRST_SEEDS));
+        let deadline = options.deadline.map(|at| now + at.saturating_duration_since(now) / FIRST_SEEDS_DIVISOR);
+        let mut outcome = run(&CampaignOptions { seeds: start..few, deadline, ..options.clone() });
+        let is_interrupted = || interrupt::stop_flag().load(Ordering::Relaxed);
+        if outcome.end == StopReason::FailFast || outcome.failed.is_some() || is_interrupted() {
+            return (outcome, None);
+        }
+        let (mut calls, mut has_violation) = (None, false);
+        if !matches!(CoverageGap::of_suite(&outcome.tally)[..], [CoverageGap::Tests { .. }]) {
+            limit.inspect(|limit| limit.set_breaks_calls(true));
+            (calls, has_violation) = self.enumerate(options, limit.map(TimeLimit::time_for_calls), errors);
+            limit.inspect(|limit| limit.set_breaks_calls(false));
+        }
+        let needs_timing = calls.as_ref().is_some_and(|it| it.points.is_empty() || it.gaps.contains(&Gap::InProcess));
+        let next = outcome.seeds.last().map_or(start, |[_, end]| *end);
+        let seeds = next..if self.runs_all_seeds || needs_timing { end } else { few };
+        if is_interrupted() {
+            outcome.end = StopReason::Interrupted;
+        } else if has_violation && options.fail_fast {
+            outcome.end = StopReason::FailFast;
+        } else if !seeds.is_empty() && options.deadline.is_none_or(|deadline| Instant::now() < deadline) {
+            outcome.extend(run(&CampaignOptions { seeds, ..options.clone() }));
+        }
+        (outcome, calls)
+    }
+
+    /// Breaks each call, for at most this time. Also returns whether there is a new violation.
+    fn enumerate(
+        &self,
+        options: &CampaignOptions,
+        time: Option<Duration>,
+        errors: &mut Vec<CliError>,
+    ) -> (Option<CallResults>, bool) {
+        let (timer, reported) = (StopTimer::new(time), Mutex::new(Reported::default()));
+        let on_finding = |finding: &mut CallFinding, reproducer: &Reproducer| {
+            let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
+            self.report(finding, reproducer, &mut reported);
+            timer.flag().fetch_or(options.fail_fast && reported.has_violation, Ordering::Relaxed);
+        };
+        let results = self.progress.with_attempts(|| {
+            let (scenario, mut plan) = self.job.prepare(self.seed)?;
+            plan.timeline.clear();
+            let _ = (&on_finding, scenario, self.shard);
+            Ok::<_, seedstorm_kernel::scenario::ScenarioError>(CallResults::default())
+        });
+        let Reported { written, has_violation, error, .. } =
+            reported.into_inner().unwrap_or_else(PoisonError::into_inner);
+        errors.extend(error);
+        let results = results.map_err(|error| errors.push(self.job.document.add_place(error).into())).ok();
+        // Which example of a finding comes first depends on the speed of the threads, and the files must not.
+        for path in written {
+            let name = Some(path.display().to_string());
+            if results.as_ref().is_some_and(|it| it.findings.iter().all(|finding| finding.reproducer != name)) {
+                // One that stays does no harm.
+                let _ = std::fs::remove_file(path);
+            }
+        }
+        (results, has_violation)
+    }
+
+    /// Writes the reproducer of a finding that is not accepted, and prints a line unless an equal one has had it.
+    fn report(&self, finding: &mut CallFinding, reproducer: &Reproducer, reported: &mut Reported) {
+        if accept::lists(self.accepted, &finding.name()) {
+            return;
+        }
+        reported.has_violation |= !finding.rule.is_warning();
+        let mut line = format!("found: {}", clipped(&FindingGroup(vec![finding]).headline(), 300));
+        let mut reproducer = reproducer.clone();
+        if let Some(version) = self.job.runner.installed(&reproducer.scenario) {
+            reproducer.scenario.params.insert(INSTALLED.to_owned(), version.into());
+        }
+        match self.files.save_as(&file_name(finding), reproducer) {
+            Ok(saved) => {
+                let artifacts = saved.artifacts();
+                line += &format!("; the reproducer so far is {}", artifacts.reproducer);
+                finding.details.push((REPLAY.to_owned(), artifacts.replay));
+                finding.reproducer = Some(artifacts.reproducer);
+                reported.written.extend(saved.is_new.then_some(saved.path));
+            }
+            // A warning must not fail the command in a read-only directory.
+            Err(_) if finding.rule.is_warning() => {}
+            Err(error) => reported.error = Some(error),
+        }
+        let known = reported.findings.findings.len();
+        reported.findings.add_finding(finding.clone());
+        if reported.findings.findings.len() > known {
+            self.progress.print_line(&line);
+        }
+    }
+}
+
+/// The name has a hash of the attempt, so that shards which find different examples write different files.
+fn file_name(finding: &CallFinding) -> String {
+    let hash = RngKey::new(Seed(finding.rank.into())).fold_in_str(&finding.route).fold_in_str(&finding.variant).bits();
+    format!("{}-{:06x}{REPRODUCER_SUFFIX}", name_part(&finding.name()), hash >> 40)
+}

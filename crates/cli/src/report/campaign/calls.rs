@@ -1,0 +1,148 @@
+//! The findings of broken calls as text, and the sentences about them that all reports share.
+
+use seedstorm_campaign::accept::AcceptState;
+use seedstorm_campaign::campaign::call_summary::{CallCounts, FindingGroup, INTENDED, REPLAY, has_no_point};
+use seedstorm_campaign::campaign::{CoverageGap, ScenarioResults};
+use seedstorm_oracle::results::{CallResults, Gap, Rule};
+
+use crate::report::TextFormat;
+use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible};
+
+const MORE_TIME: &str = "allow more time with --for, or divide the work with --shard";
+
+pub(super) fn violations(scenario: &ScenarioResults) -> Vec<FindingGroup<'_>> {
+    FindingGroup::of_violations(&scenario.new_call_findings())
+}
+
+pub(super) fn warnings(scenario: &ScenarioResults) -> Vec<FindingGroup<'_>> {
+    FindingGroup::of_warnings(&scenario.new_call_findings())
+}
+
+/// A group of warnings in one line.
+pub(super) fn warning_line(group: &FindingGroup<'_>) -> String {
+    const SHOWN: usize = 3;
+    let mut line = group.headline();
+    for place in 1..group.0.len().min(1 + SHOWN) {
+        line += if place == 1 { "; also in " } else { ", " };
+        line += &group.0[place].route;
+    }
+    match group.0.len().saturating_sub(1 + SHOWN) {
+        0 => line,
+        more => format!("{line} and {}", plural(more as u64, "more route")),
+    }
+}
+
+/// What could not be checked, and the accepted findings that no longer occur.
+pub(super) fn notes(scenario: &ScenarioResults) -> Vec<String> {
+    let mut notes = scenario.outdated_entries();
+    for gap in scenario.calls.as_ref().map_or(&[][..], |calls| &calls.gaps) {
+        notes.push(gap.to_string());
+    }
+    notes
+}
+
+/// Everything except the violations, for the reports that have only a list for it.
+pub(super) fn remarks(scenario: &ScenarioResults) -> Vec<String> {
+    let mut lines = Vec::from_iter(coverage(scenario));
+    for group in &warnings(scenario) {
+        lines.push(format!("warning: {}", warning_line(group)));
+    }
+    lines.append(&mut notes(scenario));
+    for name in &accepted(scenario) {
+        lines.push(format!("accepted: {name}"));
+    }
+    lines
+}
+
+fn add_rows(out: &mut TextReport, rows: &[(String, String)]) {
+    for (label, text) in rows {
+        if label == REPLAY || label == INTENDED {
+            out.row_to_copy(label, text);
+            continue;
+        }
+        let mut label = &*visible(label);
+        for line in text.trim().lines() {
+            out.row(std::mem::take(&mut label), &clipped(line, 600));
+        }
+    }
+}
+
+/// Adds the violations, the warnings and the notes. Their first lines are not wrapped, so that `grep` finds them.
+pub(super) fn add_findings(out: &mut TextReport, scenario: &ScenarioResults, format: TextFormat) {
+    for group in &violations(scenario) {
+        out.raw("");
+        out.raw(&format.paint(TextStyle::Bad, &format!("VIOLATED: {}", visible(&group.title()))));
+        add_rows(out, &group.rows());
+    }
+    let (warnings, mut notes) = (warnings(scenario), notes(scenario));
+    if !warnings.is_empty() {
+        notes.insert(0, "the page that --report FILE.html writes has the details of each finding".to_owned());
+    }
+    if !notes.is_empty() {
+        out.raw("");
+    }
+    for group in &warnings {
+        out.raw(&format.paint(TextStyle::Warning, &format!("warning: {}", visible(&warning_line(group)))));
+        if group.0[0].rule == Rule::ServiceExit {
+            add_rows(out, &group.0[0].details);
+        }
+    }
+    for note in &notes {
+        out.raw(&format!("{} {}", format.paint(TextStyle::Aside, "note:"), visible(note)));
+    }
+}
+
+/// Whether any call has been broken.
+pub(super) fn has_attempts(scenario: &ScenarioResults) -> bool {
+    scenario.calls.as_ref().is_some_and(|calls| CallCounts::of(calls).attempts > 0)
+}
+
+/// The names of the accepted findings that have occurred.
+pub(super) fn accepted(scenario: &ScenarioResults) -> Vec<&str> {
+    let mut names = Vec::new();
+    for entry in &scenario.accept {
+        if entry.state == AcceptState::Occurs {
+            names.push(entry.name.as_str());
+        }
+    }
+    names
+}
+
+/// What follows a verdict if there are findings that do not change it.
+pub(super) fn other_findings(scenario: &ScenarioResults) -> String {
+    let part = |n: usize, what| if n == 0 { String::new() } else { format!("; {}", plural(n as u64, what)) };
+    part(warnings(scenario).len(), "warning") + &part(accepted(scenario).len(), "accepted finding")
+}
+
+fn why_no_point(calls: &CallResults) -> &'static str {
+    match () {
+        () if calls.gaps.contains(&Gap::InProcess) => "the tests send no request to a service",
+        () if calls.gaps.contains(&Gap::NoCalls) => "no service calls another one",
+        () => "see the notes",
+    }
+}
+
+/// The last line of a report, which says how many calls were broken.
+pub(super) fn coverage(scenario: &ScenarioResults) -> Option<String> {
+    let calls = scenario.calls.as_ref()?;
+    let CallCounts { points, remaining, attempts, inconclusive, excused } = CallCounts::of(calls);
+    if has_no_point(calls) {
+        let rest = if scenario.missing.contains(&CoverageGap::AnyCall) { "" } else { ", so only timing was tested" };
+        return Some(format!("no call to break{rest}: {}", why_no_point(calls)));
+    }
+    if points == 0 {
+        return Some(format!("0 points tried; all remain, because the calls were still being recorded: {MORE_TIME}"));
+    }
+    let mut line = format!("{} of {} tried; ", count(points - remaining), plural(points, "point"));
+    line += &plural(excused, "test failure");
+    line += if excused == 1 { " was an expected error" } else { " were expected errors" };
+    if inconclusive > 0 {
+        line += &format!("; {} of {} could not be judged", count(inconclusive), plural(attempts, "run"));
+    }
+    if remaining > 0 {
+        let remedy = scenario.call_shards.map_or(MORE_TIME, |_| "`merge` combines the results of all shards");
+        let verb = if remaining == 1 { "remains" } else { "remain" };
+        line += &format!("; {} {verb} after {}: {remedy}", plural(remaining, "point"), plural(attempts, "run"));
+    }
+    Some(line)
+}
