@@ -5,7 +5,7 @@ use std::fmt;
 use seedstorm_base::time::Span;
 use seedstorm_model::failure::{Exit, LoopingProgram, TestCase};
 use seedstorm_model::orchestrator::AssertionKind;
-use seedstorm_suite::{Reason, Report};
+use seedstorm_suite::{Reason, Report, TestProgress};
 
 /// Identifies a command that the lifecycle has started.
 pub type CommandId = u32;
@@ -32,6 +32,8 @@ pub enum Order {
     Kill(CommandId),
     /// Lets a machine go on after [`Event::SuiteReady`].
     Resume,
+    /// Makes a machine report [`Event::TestProgress`] from now on, for its running suites and for later ones.
+    ReportTests,
 }
 
 /// The program of a service has exited.
@@ -118,4 +120,6 @@ pub enum Event {
     EndlessLoop(LoopingProgram),
     /// The runner of this command is about to run its first test. Its machine waits for [`Order::Resume`].
     SuiteReady(CommandId),
+    /// Tests of a suite have begun or ended in this turn. It is reported only after [`Order::ReportTests`].
+    TestProgress(Vec<TestProgress>),
 }

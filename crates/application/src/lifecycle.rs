@@ -185,6 +185,7 @@ impl Lifecycle {
                 self.agenda.report.is_set_up = true;
             }
             Event::SuiteReady(id) => self.on_suite_ready(*id),
+            Event::TestProgress(_) => return,
             Event::StopFaults(span) => self.faults.stop_for(*span, &mut self.agenda),
             Event::PauseFaults(true) => self.faults.pause(node, &mut self.agenda),
             Event::PauseFaults(false) => self.faults.unpause(node),

@@ -72,12 +72,19 @@ impl Running {
         let (printed, exit) = machine.poll_command(self.helper);
         let boundaries = self.reader.boundaries();
         let world = &mut machine.world;
+        if world.runners.reports_progress && matches!(self.task, Task::Suite(_)) {
+            self.reader.follow_progress();
+        }
         for report in world.runners.reports.extract_if(.., |report| report.command == self.id) {
             self.reader.read_hook(report, world.sockets.now);
         }
         if self.task != Task::Healthcheck && !printed.is_empty() {
             world.log.add(Source::Command(self.id), &printed, (Time(world.sockets.now), world.sockets.me()));
             self.reader.read_output(&printed, world.sockets.now);
+        }
+        let progress = self.reader.take_progress(&|text| world.log.secrets.mask(text));
+        if !progress.is_empty() {
+            world.log.facts.push(Event::TestProgress(progress).into());
         }
         if world.runners.state == RunnerState::Ready(self.id) {
             // A script may have run the tests of another runner first.

@@ -9,6 +9,7 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_kernel::capture;
 use seedstorm_model::process::capture::{LifecycleEvent, NodeEvent};
 use seedstorm_model::process::{Io, Process};
+use seedstorm_suite::TestProgress;
 use seedstorm_supervisor::Exit;
 
 /// The fact of a program that was started again on the same machine. If a script does that, a pattern can say so.
@@ -83,6 +84,13 @@ impl NodeFact {
                 ("Assertion", vec![message, kind.name().replace(' ', "_"), condition, location, details])
             }
             Event::SuiteReady(id) => ("SuiteReady", vec![id.to_string()]),
+            Event::TestProgress(events) => {
+                let text = |event| match event {
+                    TestProgress::Began(name) => format!("Began {name}"),
+                    TestProgress::Ended(test) => format!("{:?} {}", test.status, test.name),
+                };
+                ("TestProgress", events.into_iter().map(text).collect())
+            }
             Event::UsesSdk => ("UsesSdk", Vec::new()),
             Event::SetupComplete => ("SetupComplete", Vec::new()),
             Event::StopFaults(span) => ("StopFaults", vec![span.to_string()]),

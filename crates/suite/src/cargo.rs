@@ -1,7 +1,7 @@
 //! Reads the output of `cargo test` and of its test binaries.
 
 use crate::reason::Reason;
-use crate::results::{MOST_RUNNING, Results, Status};
+use crate::results::{MOST_RUNNING, Results, Status, short_name};
 use crate::text::{add_line, count_of, cut, number_at};
 
 #[derive(Clone, Default)]
@@ -31,6 +31,16 @@ impl Cargo {
         self.is_running && !self.prefix.is_empty()
     }
 
+    /// The running test. With one thread, its name is printed before it runs, on a line that its result completes.
+    pub(crate) fn current(&self, unfinished_line: &[u8]) -> Option<String> {
+        if !self.is_running || self.is_in_reports {
+            return None;
+        }
+        let line = String::from_utf8_lossy(unfinished_line);
+        let announced = line.strip_prefix("test ").and_then(|rest| rest.split_once(" ..."));
+        self.pending.clone().or(announced.map(|(test, _)| self.name(test))).map(|name| short_name(&name))
+    }
+
     fn end_binary(&mut self, now: u64) {
         if self.is_testing() {
             let name = self.pending.take().unwrap_or_else(|| self.prefix.trim_end_matches(':').to_owned());
@@ -52,9 +62,11 @@ impl Cargo {
             let is_hash = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
             let name = file.rsplit_once('-').filter(|it| is_hash(it.1)).map_or(file, |it| it.0);
             self.end_binary(results.now);
+            results.changes.append(&mut self.crashes.changes);
             self.prefix = format!("{name}{kind}::");
         } else if line.starts_with("   Doc-tests ") {
             self.end_binary(results.now);
+            results.changes.append(&mut self.crashes.changes);
             self.prefix.clear();
         } else if line.strip_prefix("running ").and_then(number_at).is_some()
             && (line.ends_with(" test") || line.ends_with(" tests"))

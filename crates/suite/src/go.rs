@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::reason::Reason;
-use crate::results::{MOST_RUNNING, Results, Status};
+use crate::results::{Change, MOST_RUNNING, Results, Status};
 use crate::text::{add_line, cut, number_at, plain, starts_with_any, without_duration};
 
 /// The packages that have not ended. Only `-json` mixes several, and names them in advance.
@@ -114,6 +114,7 @@ impl Go {
             .is_some_and(|it| it.results.has_running() && it.name.as_ref().is_some_and(|own| own != name));
         if !is_of_test && starts_with_any(line, &["ok  \t", "FAIL\t", "?   \t"]) {
             let mut package = self.0.remove(key).unwrap_or_default();
+            let (prefix, running) = (package.prefix(key), package.results.running());
             let is_listed = package.results.has_started || package.has_no_tests || line.contains("[no test");
             results.summarise(!is_listed, false);
             if line.starts_with("ok") {
@@ -131,13 +132,32 @@ impl Go {
             {
                 results.end(name, Status::Failed, reason);
             }
+            // A panic or an exit ends tests without a line of their own.
+            let failed = own.tests.iter().filter(|test| test.status == Status::Failed).cloned();
+            for change in failed.map(Change::End).chain(running.into_iter().map(Change::Stop)) {
+                results.note(change, &prefix);
+            }
             results.absorb(own, &format!("{name}."));
         } else if self.0.len() < MOST_RUNNING {
             let package = self.0.entry(key.to_owned()).or_default();
             package.results.now = results.now;
             package.read(line);
+            for change in std::mem::take(&mut package.results.changes) {
+                results.note(change, &package.prefix(key));
+            }
             results.has_started |= package.results.has_started;
         }
+    }
+
+    /// The reason that has been printed after the failure of a test, in a package that has not ended.
+    pub(crate) fn late_reason(&self, test: &str) -> Option<Reason> {
+        self.0.iter().find_map(|(key, package)| {
+            let name = test.strip_prefix(&package.prefix(key))?;
+            match package.panic.as_ref().filter(|(_, ended)| ended.iter().any(|it| it == name)) {
+                Some((panic, _)) => Some(Reason::new(cut(panic, "\n").0, panic)),
+                None => package.messages.get(name).map(|messages| reason_in(messages)),
+            }
+        })
     }
 
     /// The results so far of the packages that have not ended.
@@ -146,14 +166,20 @@ impl Go {
     }
 
     pub(crate) fn finish(self, results: &mut Results) {
-        for (key, mut package) in self.0 {
-            let name = package.name.take().unwrap_or(key);
-            results.absorb(package.into_results(), &if name.is_empty() { name } else { name + "." });
+        for (key, package) in self.0 {
+            let prefix = package.prefix(&key);
+            results.absorb(package.into_results(), &prefix);
         }
     }
 }
 
 impl Package {
+    /// What stands before the names of its tests, as far as that is known before its last line.
+    fn prefix(&self, key: &str) -> String {
+        let name = self.name.as_deref().unwrap_or(key);
+        if name.is_empty() { String::new() } else { format!("{name}.") }
+    }
+
     fn read(&mut self, line: &str) {
         if starts_with_any(line.trim_start(), &["=== ", "--- "]) {
             self.output.clear();

@@ -11,6 +11,7 @@ mod jest;
 mod junit;
 mod node;
 mod outage;
+mod progress;
 mod pytest;
 mod reader;
 mod reason;
@@ -22,6 +23,7 @@ mod unittest;
 mod vitest;
 
 pub use outage::OutageError;
+pub use progress::TestProgress;
 pub use reader::{Invocation, Reader, Report, is_runner};
 pub use reason::Reason;
 pub use results::{Status, TestResult};

@@ -8,9 +8,10 @@ use crate::hooks::HookReport;
 use crate::jest::Jest;
 use crate::junit;
 use crate::node::Node;
+use crate::progress::{Progress, TestProgress};
 use crate::pytest::Pytest;
 use crate::reason::Reason;
-use crate::results::{Results, Status, TestResult};
+use crate::results::{Change, Results, Status, TestResult};
 use crate::text::{contains_any, plain, starts_with_any};
 use crate::unittest::Unittest;
 use crate::vitest::Vitest;
@@ -85,6 +86,7 @@ pub struct Reader {
     ends_with_summary: bool,
     /// The exit code of the recipes that have failed under `make`. If they differ, it is 2, as that of `make` itself.
     code_of_recipe: Option<i32>,
+    progress: Progress,
 }
 
 impl Reader {
@@ -94,6 +96,48 @@ impl Reader {
             self.line.extend(&part[..part.len().min(LONGEST_LINE - self.line.len())]);
             if part.ends_with(b"\n") {
                 self.end_line(now);
+            }
+        }
+        if let Some(name) = self.cargo.current(&self.line) {
+            self.progress.add(Change::Start(name), now);
+        }
+    }
+
+    /// From now on, it keeps events for [`take_progress`](Self::take_progress). The first name the running tests.
+    pub fn follow_progress(&mut self) {
+        self.progress.enable();
+    }
+
+    /// The tests that have begun and ended since the last call. `mask` removes the secrets from a text.
+    pub fn take_progress(&mut self, mask: &dyn Fn(&str) -> String) -> Vec<TestProgress> {
+        let [.., go, _, _] = &self.printed;
+        let mut events = self.progress.take();
+        for event in &mut events {
+            match event {
+                TestProgress::Began(name) => *name = mask(name),
+                TestProgress::Ended(test) => {
+                    if test.status == Status::Failed && self.go.unfinished().chain([go]).any(|it| it.is_recognised) {
+                        if self.progress.has_failed_subtest(&test.name) {
+                            test.status = Status::Skipped;
+                        } else if test.reason.is_empty() {
+                            test.reason = self.go.late_reason(&test.name).unwrap_or_default();
+                        }
+                    }
+                    (test.name, test.reason.message) = (mask(&test.name), mask(&test.reason.message));
+                }
+            }
+        }
+        events
+    }
+
+    /// Passes on the changes of the sources that the final report will use.
+    fn collect_progress(&mut self, now: u64) {
+        let is_unused = |hooks: &Results| hooks.sessions == 0 && !hooks.has_started && !hooks.is_recognised;
+        let (python, node) = (is_unused(&self.of_python), is_unused(&self.of_node));
+        let printed = self.printed.iter_mut().zip([python, python, node, node, node, true, true, true]);
+        for (results, counts) in printed.chain([(&mut self.of_python, true), (&mut self.of_node, true)]) {
+            for change in results.changes.drain(..).filter(|_| counts) {
+                self.progress.add(change, now);
             }
         }
     }
@@ -140,6 +184,7 @@ impl Reader {
         self.ends_with_summary &= line.is_empty() || starts_with_any(line.trim_start(), &AFTER_SUMMARY);
         self.ends_with_summary |= self.printed.iter().any(|it| it.has_read_line)
             || (line == "PASS" && self.go.unfinished().any(|it| it.is_recognised));
+        self.collect_progress(now);
         self.update_active(now);
     }
 
@@ -170,6 +215,7 @@ impl Reader {
         }
         results.now = now;
         report.apply(results);
+        self.collect_progress(now);
         self.update_active(now);
     }
 

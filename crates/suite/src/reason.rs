@@ -137,6 +137,12 @@ impl Reason {
         Self::new(lines.iter().rfind(|line| says_something(line)).or(lines.last()).unwrap_or(&""), "")
     }
 
+    /// The innermost place in the user's code, such as `test_orders.py:7`, or an empty string.
+    #[must_use]
+    pub fn place(&self) -> &str {
+        &self.place
+    }
+
     /// Whether nothing is known.
     #[must_use]
     pub fn is_empty(&self) -> bool {

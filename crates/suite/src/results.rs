@@ -7,7 +7,7 @@ use crate::text::{add_line, clipped, plain};
 
 /// How many tests are kept by name. Beyond that, only failed ones are, up to the second number.
 const MOST_TESTS: usize = 100_000;
-const MOST_WITH_FAILED: usize = 110_000;
+pub(crate) const MOST_WITH_FAILED: usize = 110_000;
 /// How many tests are known to run at once.
 pub(crate) const MOST_RUNNING: usize = 1_000;
 const LONGEST_NAME: usize = 400;
@@ -40,8 +40,18 @@ pub struct TestResult {
     pub ended: u64,
 }
 
+/// What a source has just reported about a test.
+#[derive(Clone)]
+pub(crate) enum Change {
+    Start(String),
+    Stop(String),
+    End(TestResult),
+}
+
 #[derive(Clone, Default)]
 pub(crate) struct Results {
+    /// The changes since the reader last took them, which it does after each line.
+    pub(crate) changes: Vec<Change>,
     pub(crate) now: u64,
     pub(crate) tests: Vec<TestResult>,
     indices: BTreeMap<String, usize>,
@@ -68,7 +78,7 @@ pub(crate) struct Results {
 }
 
 /// A name on one line. A long one ends with a hash (FNV-1a) instead of its rest.
-fn short_name(name: &str) -> String {
+pub(crate) fn short_name(name: &str) -> String {
     let line = plain(name).replace(['\n', '\t'], " ");
     let start = clipped(&line, LONGEST_NAME);
     let hash = || name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
@@ -76,8 +86,22 @@ fn short_name(name: &str) -> String {
 }
 
 impl Results {
+    /// Notes a change, with a prefix before the name of its test.
+    pub(crate) fn note(&mut self, mut change: Change, prefix: &str) {
+        let (Change::Start(name) | Change::Stop(name) | Change::End(TestResult { name, .. })) = &mut change;
+        name.insert_str(0, prefix);
+        if self.changes.len() < 2 * MOST_RUNNING {
+            self.changes.push(change);
+        }
+    }
+
+    pub(crate) fn running(&self) -> Vec<String> {
+        self.running.keys().cloned().collect()
+    }
+
     pub(crate) fn start(&mut self, name: &str) {
         self.has_started = true;
+        self.note(Change::Start(short_name(name)), "");
         if self.running.len() < MOST_RUNNING {
             self.running.insert(short_name(name), self.now);
         }
@@ -86,6 +110,7 @@ impl Results {
     /// A test stops running without a result of its own.
     pub(crate) fn stop(&mut self, name: &str) {
         self.running.remove(&short_name(name));
+        self.note(Change::Stop(short_name(name)), "");
     }
 
     /// The runner tries a test again, so that its failure does not count.
@@ -99,7 +124,9 @@ impl Results {
         let name = short_name(name);
         let began = self.running.remove(&name);
         self.boundaries += u64::from(self.running.is_empty() && status != Status::Skipped);
-        self.add(TestResult { began, ended: self.now, name, status, reason });
+        let test = TestResult { began, ended: self.now, name, status, reason };
+        self.note(Change::End(test.clone()), "");
+        self.add(test);
     }
 
     pub(crate) fn add(&mut self, test: TestResult) {

@@ -1,7 +1,7 @@
 //! Reads output that was recorded from the real runners.
 
 use crate::hooks::HookReport;
-use crate::{Invocation, OutageError, Reader, Reason, Report, is_runner};
+use crate::{Invocation, OutageError, Reader, Reason, Report, Status, TestProgress, is_runner};
 
 fn reader_of(output: &str) -> Reader {
     let mut reader = Reader::default();
@@ -224,4 +224,67 @@ fn a_suite_is_vacuous_under_make_and_before_other_output() {
     assert!(finish(reader.clone()).is_vacuous);
     reader.read_output(b"Tests:       4 passed, 4 total\n", 2);
     assert!(!finish(reader).is_vacuous);
+}
+
+fn progress_after(reader: &mut Reader, output: &str) -> String {
+    reader.read_output(output.as_bytes(), 0);
+    let describe = |event| match event {
+        TestProgress::Began(name) => format!("Began {name}"),
+        TestProgress::Ended(test) => format!("{:?} {} {}", test.status, test.name, test.reason).trim_end().to_owned(),
+    };
+    let events = reader.take_progress(&|text| text.replace("hunter2", "***"));
+    events.into_iter().map(describe).collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn live_failures_are_those_of_the_final_report() {
+    for name in include_str!("output/expected.txt").lines().filter_map(|line| line.strip_prefix("# ")) {
+        let output = std::fs::read(format!("{}/src/output/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        let mut reader = reader_of("pkg: shop\n");
+        reader.follow_progress();
+        reader.read_output(&output, 0);
+        let (mut running, mut live) = (Vec::new(), Vec::new());
+        for event in reader.take_progress(&str::to_owned) {
+            match event {
+                TestProgress::Began(name) => running.push(name),
+                TestProgress::Ended(test) => {
+                    running.retain(|name| *name != test.name);
+                    live.push(test);
+                }
+            }
+        }
+        let mut last = finish(reader).tests;
+        for tests in [&mut live, &mut last] {
+            tests.retain(|test| test.status == Status::Failed);
+        }
+        // The last report of `spec` ends only with the output.
+        assert!(running.is_empty() && (live == last || name == "node-spec.txt"), "{name}: {live:#?} {last:#?}");
+    }
+}
+
+#[test]
+fn hooks_report_each_test_once_and_only_when_asked() {
+    let mut reader = Reader::default();
+    send(&mut reader, &["open", "start\ta", "passed\ta", "start\tb"], 0);
+    assert_eq!(progress_after(&mut reader, ""), "");
+    reader.follow_progress();
+    send(&mut reader, &["failed\tb\thunter2", "failed\tb\tteardown", "stop\tb", "start\tc", "stop\tc"], 0);
+    let events = progress_after(&mut reader, include_str!("output/unittest.txt"));
+    assert_eq!(events, "Began b, Failed b ***, Began c, Skipped c");
+}
+
+#[test]
+fn go_and_cargo_report_tests_as_they_print_them() {
+    let mut reader = Reader::default();
+    reader.follow_progress();
+    for (output, expected) in [
+        ("pkg: a\n=== RUN   T\n=== PAUSE T\n", "Began a.T, Skipped a.T"),
+        ("=== CONT  T\n=== RUN   T/x\n    a.go:1: no\n", "Began a.T, Began a.T/x"),
+        ("--- FAIL: T/x (0s)\n", "Failed a.T/x no (a.go:1)"),
+        ("--- FAIL: T (0s)\n--- FAIL: U (0s)\n    a.go:2: late\n", "Skipped a.T, Failed a.U late (a.go:2)"),
+        ("FAIL\ta\nRunning b.rs (b)\nrunning 1 test\ntest c ... ", "Began b::c"),
+        ("ok\n", "Passed b::c"),
+    ] {
+        assert_eq!(progress_after(&mut reader, output), expected);
+    }
 }

@@ -65,6 +65,7 @@ impl Run {
             let what = match order {
                 Order::Start => "start",
                 Order::Resume => "resume",
+                Order::ReportTests => "report tests",
                 Order::Kill(_) => "kill",
                 Order::Run(id, task) => {
                     self.commands[node.index()] = id;

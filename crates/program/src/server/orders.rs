@@ -28,6 +28,7 @@ impl Server {
                 }
                 Order::Run(id, task) => self.run_command(id, task, wall),
                 Order::Resume => self.resume(now),
+                Order::ReportTests => self.machine.world.runners.reports_progress = true,
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
             }
         }
