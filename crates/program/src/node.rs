@@ -450,7 +450,7 @@ impl Process for Node {
                 }
             }
             (Role::Waiting, orders, _) if orders.contains(&Order::ReportTests) => {
-                self.orders = vec![Order::ReportTests]
+                self.orders = vec![Order::ReportTests];
             }
             (_, orders, _) if orders.is_empty() => self.on_timer(Timer::Next, io),
             (_, orders, _) => self.turn(Cause::Orders(orders), io),

@@ -101,6 +101,10 @@ fn redis_shape(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().collect();
     let is_exec = words.first().is_some_and(|word| word.eq_ignore_ascii_case("EXEC"));
     let (command, rest) = words.split_at(words.len().min(if is_exec { 3 } else { 1 }));
+    // The route `GET /users/7` must not become the command `GET #`.
+    if rest.first().is_some_and(|key| key.starts_with('/')) {
+        return String::new();
+    }
     let key = Routes::default().key(rest.first().map_or("", |key| key.trim_matches(['"', '\''])));
     format!("{} {key}", command.join(" ")).trim_end().to_owned()
 }

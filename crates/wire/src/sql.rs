@@ -50,7 +50,7 @@ pub(crate) fn statements(mut text: &str, dialect: Dialect) -> Vec<Statement<'_>>
         let tokens = tokens::take_statement(&mut text, dialect);
         if !tokens.is_empty() {
             let source = start[..start.len() - text.len()].trim_end_matches(';').trim();
-            all.push(Statement { source, effect: effect(&tokens), shape: normalise::normalise(tokens) });
+            all.push(Statement { source, effect: effect(&tokens, dialect), shape: normalise::normalise(tokens) });
         }
     }
     all
@@ -64,10 +64,11 @@ fn has_word(tokens: &[Token], word: &str) -> bool {
     tokens.iter().any(|token| token.text.eq_ignore_ascii_case(word))
 }
 
-fn effect(tokens: &[Token]) -> Effect {
+fn effect(tokens: &[Token], dialect: Dialect) -> Effect {
     let name = || Digest::of(&tokens[tokens.len() - 1].text.to_ascii_lowercase()).0;
     match tokens.iter().map(Token::syntax).find(|&syntax| syntax != "(").unwrap_or_default() {
         "BEGIN" | "START" => Effect::Begin,
+        "END" if dialect == Dialect::Mysql => Effect::Setup,
         "COMMIT" | "END" => Effect::Commit,
         "ROLLBACK" if has_keyword(tokens, "TO") => Effect::RollbackTo(name()),
         "ROLLBACK" | "ABORT" => Effect::Rollback,

@@ -1,8 +1,10 @@
 //! Tests of the decoders, with recorded traffic of real clients and with conversations that are written out here.
 
+mod calls;
 mod examples;
 mod properties;
 mod recordings;
+mod shapes;
 
 use std::collections::BTreeMap;
 

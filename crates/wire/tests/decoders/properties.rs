@@ -5,13 +5,17 @@ use std::sync::LazyLock;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
+use proptest::string::string_regex;
 use proptest::test_runner::RngSeed;
-use seedstorm_wire::Connection;
+use seedstorm_wire::{Connection, Pattern, Protocol, Routes};
 
-use crate::{Decoded, Turns, examples, recordings};
+use crate::{Decoded, Turns, calls, examples, recordings, shapes};
 
 static CONVERSATIONS: LazyLock<Vec<Turns>> =
     LazyLock::new(|| recordings::all().into_values().chain(examples::all()).collect());
+
+/// Texts with many quotes, brackets and keywords.
+const TEXTS: &str = r"(A /graphql query=)?(SELECT | FROM |VALUES\(|IN\(|ARRAY\[|SET |[ -/:-@\[-`{}(),eé1\n]){0,60}";
 
 /// A change at one place of a conversation.
 #[derive(Clone, Debug)]
@@ -68,9 +72,21 @@ proptest! {
         turns in damaged_conversation(),
         sizes in vec(prop_oneof![1..10_usize, 1..3_000_usize], 1..8),
     ) {
+        calls::follow(&turns);
         let whole = Decoded::whole(&turns);
         prop_assert!(whole.lines().iter().all(|line| line.len() < 20_000));
         prop_assert_eq!(Decoded::in_pieces(&turns, &sizes), whole);
+    }
+
+    #[test]
+    fn any_text_is_a_request_and_a_pattern(
+        text in string_regex(TEXTS).unwrap(),
+    ) {
+        for protocol in [Protocol::Http1, Protocol::Http2, Protocol::Postgres, Protocol::Mysql, Protocol::Redis] {
+            let call = shapes::call(protocol, &text, &mut Routes::default());
+            let _ = Pattern::new(&text).matches(&call);
+            prop_assert!(Pattern::new(&call.shape).matches(&call) && !call.shape.contains('\n'));
+        }
     }
 
     /// Repeated random bytes follow the start of a conversation, so that they reach a decoder.

@@ -1,0 +1,159 @@
+//! Follows whole conversations, and checks which writes they commit.
+
+use std::collections::BTreeMap;
+
+use seedstorm_wire::Side::{Client, Server};
+use seedstorm_wire::{Answer, Call, CallTracker, Connection, Message, Pattern, Reply, Routes};
+
+use crate::{Turns, recordings};
+
+/// The answered calls of a conversation. It also checks what holds for every shape.
+pub(crate) fn follow(turns: &Turns) -> Vec<(Call, Reply)> {
+    let (mut connection, mut tracker, mut routes) = (Connection::default(), CallTracker::default(), Routes::default());
+    let (mut open, mut answered) = (BTreeMap::new(), Vec::new());
+    for (side, bytes) in turns {
+        for message in connection.push(*side, bytes) {
+            match message {
+                Message::Request(request) => {
+                    let call = tracker.request(&request, connection.protocol().unwrap(), &mut routes);
+                    assert!(call.shape.len() < 1100 && !call.shape.contains(char::is_control), "{call:?}");
+                    assert!(Pattern::new(&call.shape).matches(&call), "{call:?}");
+                    open.insert(Some(request.id), call);
+                }
+                Message::Response(response) if response.is_complete => {
+                    answered.extend(open.remove(&response.request).zip(tracker.reply(&response)));
+                }
+                Message::Response(_) => {}
+            }
+        }
+    }
+    answered
+}
+
+fn line((call, reply): &(Call, Reply)) -> String {
+    let writes: String = reply.writes.iter().map(|write| format!(", {:?}", write.kind)).collect();
+    format!("{:?} {} => {}{}{writes}", call.kind, call.shape, reply.answer, if reply.is_empty { ", empty" } else { "" })
+}
+
+#[test]
+fn recordings_give_the_expected_calls() {
+    let mut found = String::new();
+    for (name, turns) in recordings::all() {
+        found += &format!("# {name}\n");
+        found.extend(follow(&turns).iter().map(|exchange| line(exchange) + "\n"));
+    }
+    assert!(found == include_str!("../recordings/calls.txt"), "\n{found}");
+}
+
+fn frame(kind: u8, body: &str) -> Vec<u8> {
+    [&[kind][..], &(body.len() as u32 + 4).to_be_bytes(), body.as_bytes()].concat()
+}
+
+/// Each query has its command tags, where `!` is an error and `row` is a row, followed by the transaction state.
+fn postgres(script: &[(&str, &str)]) -> Turns {
+    let mut turns = vec![(Client, vec![0, 0, 0, 9, 0, 3, 0, 0, 0]), (Server, frame(b'Z', "I"))];
+    for (query, tags) in script {
+        let reply = tags.split(',').flat_map(|tag| match tag {
+            "I" | "T" | "E" => frame(b'Z', tag),
+            "!" => frame(b'E', "SERROR\0"),
+            "row" => frame(b'D', "\0\x01\0\0\0\x017"),
+            _ => frame(b'C', tag),
+        });
+        turns.extend([(Client, frame(b'Q', query)), (Server, reply.collect())]);
+    }
+    turns
+}
+
+fn committed(turns: &Turns) -> String {
+    let writes = follow(turns).into_iter().flat_map(|(_, reply)| reply.writes);
+    writes.map(|write| format!("{:?}", write.kind)).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn postgres_commits_only_what_has_not_been_rolled_back() {
+    let begin = ("BEGIN; DELETE FROM a", "BEGIN,DELETE 1,T");
+    let nested = "WITH gone AS (DELETE FROM a RETURNING id) SELECT id FROM gone";
+    let failure = ("SAVEPOINT s; UPDATE a SET b = 1; SELECT 1/0", "SAVEPOINT,UPDATE 1,!,E");
+    for (script, expected) in [
+        (&[begin][..], ""),
+        (&[begin, ("COMMIT AND CHAIN", "COMMIT,T")], "Delete"),
+        (&[begin, ("COMMIT", "!,I"), ("SELECT 1", "row,SELECT 1,I")], ""),
+        (&[begin, failure, ("COMMIT", "ROLLBACK,I")], ""),
+        (&[begin, failure, ("ROLLBACK TO SAVEPOINT s; END", "ROLLBACK,COMMIT,I")], "Delete"),
+        (&[("DELETE FROM a; SELECT 1/0", "DELETE 1,!,I")], ""),
+        (&[(nested, "row,SELECT 1,I"), (nested, "SELECT 0,I")], "Delete"),
+        (&[("INSERT INTO a VALUES (1) ON CONFLICT DO NOTHING", "INSERT 0 0,I")], ""),
+        (&[("INSERT INTO a VALUES (1) ON CONFLICT (b) DO UPDATE SET b = 1", "INSERT 0 1,I")], "Upsert"),
+    ] {
+        assert_eq!(committed(&postgres(script)), expected, "{script:?}");
+    }
+    let mut pipelined = postgres(&[begin, ("COMMIT", "COMMIT,I")]);
+    pipelined.swap(3, 4);
+    assert_eq!(line(&follow(&pipelined)[2]), "Commit COMMIT after DELETE FROM a => OK, Delete");
+    let long = (begin.0.repeat(150).replace("aBEGIN", "a") + "; ROLLBACK", "DELETE 1,".repeat(151) + "ROLLBACK,I");
+    assert_eq!(committed(&postgres(&[(&long.0, &long.1)])), "");
+}
+
+#[test]
+fn mysql_commits_and_rolls_back_implicitly() {
+    let packet = |body: &[u8]| [&(body.len() as u32).to_le_bytes(), body].concat();
+    let (open, idle) = (&[0, 1, 0, 1, 0][..], &[0, 1, 0, 0, 0][..]);
+    let (duplicate, deadlock) = (&[0xff, 0x26, 4][..], &[0xff, 0xbd, 4][..]);
+    for (script, expected) in [
+        (&[("REPLACE a VALUES (1)", open), ("COMMIT", idle)][..], "Delete Upsert"),
+        (&[("INSERT a VALUES (1)", duplicate), ("COMMIT", idle)], "Delete"),
+        (&[("INSERT a VALUES (1)", deadlock), ("COMMIT", idle)], ""),
+        (&[("DROP TABLE b", idle), ("INSERT a VALUES (1) ON DUPLICATE KEY UPDATE b = 1", idle)], "Delete Upsert"),
+        (&[("BEGIN", open), ("ROLLBACK", idle)], "Delete"),
+        (&[("ROLLBACK", idle)], ""),
+    ] {
+        let greeting = packet(&[&b"\n8"[..], &[0; 32]].concat());
+        let mut turns = vec![(Server, greeting), (Client, packet(&[0; 33])), (Server, packet(idle))];
+        for (query, reply) in [("DELETE FROM a", open)].iter().chain(script) {
+            turns.extend([(Client, packet(format!("\x03{query}").as_bytes())), (Server, packet(reply))]);
+        }
+        assert_eq!(committed(&turns), expected, "{script:?}");
+    }
+}
+
+/// Sends all commands before the first reply.
+fn redis(commands: &[&str], replies: &str) -> Vec<(Call, Reply)> {
+    let encode = |command: &&str| {
+        let words: Vec<String> = command.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+        (Client, format!("*{}\r\n{}", words.len(), words.concat()).into_bytes())
+    };
+    follow(&commands.iter().map(encode).chain([(Server, (replies.replace(' ', "\r\n") + "\r\n").into())]).collect())
+}
+
+#[test]
+fn exec_carries_the_pushes_that_have_worked() {
+    for (result, expected) in
+        [("*2 :0 :1", "OK, Push"), ("*-1", "OK, empty"), ("*2 :1 -WRONGTYPE", "OK"), ("-EXECABORT", "an error")]
+    {
+        let calls = redis(&["MULTI", "DEL a:1", "RPUSH jobs x", "EXEC"], &format!("+OK +QUEUED +QUEUED {result}"));
+        assert_eq!(line(&calls[2]), "Setup RPUSH jobs => OK");
+        assert_eq!(line(&calls[3]), format!("Push EXEC after RPUSH jobs => {expected}"));
+    }
+    let lines: Vec<String> = redis(&["DEL price:item-1f"; 2], ":0 :1").iter().map(line).collect();
+    assert_eq!(lines, ["Write DEL price:# => OK, empty", "Write DEL price:# => OK"]);
+}
+
+#[test]
+fn the_content_of_a_push_covers_its_last_byte() {
+    let [one, other] = ["a", "b"].map(|end| format!("RPUSH jobs {}{end}", "x".repeat(200_000)));
+    let contents: Vec<u64> = redis(&[&one, &other, &one], ":1 :2 :3").iter().map(|it| it.1.writes[0].content).collect();
+    assert!(contents[0] == contents[2] && contents[0] != contents[1]);
+}
+
+#[test]
+fn only_top_level_errors_of_graphql_are_failures() {
+    for (path, body, expected) in [
+        ("/graphql", r#"{"data": {"pay": null}, "errors": [{"message": "no"#, Answer::Error),
+        ("/graphql", r#"{"errors": [], "data": {"errors": [{}]}}"#, Answer::Http(200)),
+        ("/imports", r#"{"errors": [{}]}"#, Answer::Http(200)),
+    ] {
+        let response = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        let turns = vec![(Client, format!("POST {path} HTTP/1.1\r\n\r\n").into()), (Server, response.into())];
+        assert_eq!(follow(&turns)[0].1.answer, expected, "{body}");
+    }
+}
