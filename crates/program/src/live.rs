@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 
+use seedstorm_base::time::Time;
 use seedstorm_kernel::runner::live::{LiveRun, PausedSim, RunSnapshot};
 use seedstorm_kernel::runner::{RunOptions, RunResult, Runner};
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
@@ -91,6 +92,10 @@ impl<P: Copyable> ProgramRun<P> {
 impl<P: Copyable> LiveRun for ProgramRun<P> {
     fn run_until(&mut self, is_there: &dyn Fn(&dyn Any) -> bool, stop: &AtomicBool) -> Result<bool, ScenarioError> {
         self.advance(is_there, Some(stop))
+    }
+
+    fn now(&self) -> Time {
+        self.sim.now()
     }
 
     fn driver(&mut self) -> &mut dyn Any {

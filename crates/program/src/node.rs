@@ -91,7 +91,7 @@ impl Clone for Role {
     }
 }
 
-/// A node of the cluster.
+/// A node of the cluster. Only the simulator may clone it, because its machine must have taken a snapshot first.
 #[derive(Clone)]
 pub struct Node {
     role: Role,

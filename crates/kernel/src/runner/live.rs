@@ -13,6 +13,7 @@ use crate::capture::Session;
 use crate::panics::{CaughtPanic, catch_panic};
 use crate::scenario::{Scenario, ScenarioError};
 use crate::sim::Outcome;
+use seedstorm_base::time::Time;
 use seedstorm_model::fault::{FaultEntry, FaultPlan};
 use seedstorm_model::orchestrator::Orchestrator;
 use seedstorm_model::protocol::{ConfigOf, Protocol};
@@ -27,6 +28,9 @@ pub trait LiveRun {
     /// # Errors
     /// The run cannot go on, as in [`Runner::run`](super::Runner::run).
     fn run_until(&mut self, is_there: &dyn Fn(&dyn Any) -> bool, stop: &AtomicBool) -> Result<bool, ScenarioError>;
+
+    /// The virtual time of its latest event.
+    fn now(&self) -> Time;
 
     /// The part of the run that starts its services and tests. For an application, this is its `Lifecycle`.
     fn driver(&mut self) -> &mut dyn Any;
@@ -133,6 +137,12 @@ impl<P: Protocol> PausedSim<P> {
     /// As [`LiveRun::add_fault`].
     pub fn add_fault(&mut self, entry: FaultEntry) {
         self.error = Some(ScenarioError::new(entry.id, "this fault cannot be added to a run that has begun"));
+    }
+
+    /// As [`LiveRun::now`].
+    #[must_use]
+    pub fn now(&self) -> Time {
+        self.sim.now()
     }
 
     /// The outcome so far.

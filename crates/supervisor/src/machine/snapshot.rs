@@ -7,8 +7,8 @@
 mod compressed;
 mod descriptors;
 mod memory;
+mod passing;
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use libc::pid_t;
@@ -59,13 +59,13 @@ impl<W: World + Clone> Machine<W> {
         let shared =
             self.segments.values().map(|piece| memories.keep_whole(&piece.content)).collect::<Result<_, _>>()?;
         for index in (0..self.processes.len()).filter(|&index| self.processes[index].ended.is_none()) {
-            let image = self.image(index, &mut memories);
+            let image = self.image(index, &processes, &mut memories);
             processes.push(image.map_err(|why| format!("{} {why}", self.processes[index].name()))?);
         }
         Ok(Snapshot { machine: self.clone_state()?, processes, memories, shared })
     }
 
-    fn image(&self, index: usize, memories: &mut Memories) -> Result<ProcessImage, String> {
+    fn image(&self, index: usize, earlier: &[ProcessImage], memories: &mut Memories) -> Result<ProcessImage, String> {
         let process = &self.processes[index];
         let others = || self.processes.iter().filter(|other| other.ended.is_none() && other.id != process.id);
         let stop = |&thread: &usize| {
@@ -81,8 +81,7 @@ impl<W: World + Clone> Machine<W> {
         if let Some((_, why)) = obstacles.iter().find(|(is_there, _)| *is_there) {
             return Err((*why).to_owned());
         }
-        let elsewhere = others().flat_map(|other| other.descriptors.values()).map(|file| file.object);
-        let files = self.files_of(index, &elsewhere.collect::<BTreeSet<usize>>())?;
+        let mut files = self.files_of(index)?;
         let regions = self.regions_of(process.real, memories)?;
         stops.iter().for_each(|&(thread, _)| _ = self.buffering.patches.settle(thread));
         let threads: Vec<ThreadImage> = stops.iter().map(|&(thread, at)| ThreadImage::take(thread, at)).collect();
@@ -92,6 +91,7 @@ impl<W: World + Clone> Machine<W> {
         withheld.pass_on(first, false);
         threads.iter().zip(&stops).for_each(|(image, &(thread, _))| image.give_back(RemoteSyscalls(thread)));
         let fork = fork.map_err(|why| format!("can't be copied: {why}"))?;
+        files.iter_mut().for_each(|file| file.holder = self.holder_of(file, fork.first(), earlier));
         // Otherwise the fork would keep the locks that the original gives back.
         files.iter().for_each(|file| file.leave(fork.first()));
         regions.iter().for_each(|region| region.leave(fork.first()));
@@ -174,7 +174,7 @@ impl<W: World + Clone> Snapshot<W> {
             image.compressed.iter().try_for_each(|memory| memory.give_to(first))?;
             image.regions.iter().try_for_each(|region| region.map(first, &mut machine, &memories))?;
             image.withheld.pass_on(first, false);
-            descriptors::open_again(&image.files, first, &mut machine)?;
+            descriptors::open_again(&image.files, first, &forks, &mut machine)?;
             (1..image.threads.len()).try_for_each(|_| fork.add_thread())?;
             forks.push(fork);
         }

@@ -113,16 +113,12 @@ fn an_original_and_its_copies_do_not_disturb_each_other() {
 #[test]
 fn what_cannot_be_copied_is_named_and_the_machine_goes_on() {
     with_each(&["keeps"], |_, command| {
-        for (argument, why) in [
-            ("private", "keeps has a private mapping of the file /tmp/keeps-"),
-            ("position", "keeps shares its position in /"),
-        ] {
-            let (command, mut refusal) = (Command { args: vec![argument.to_owned()], ..command.clone() }, None);
-            let ran = finish(&mut start(&command, 1).unwrap(), |machine| {
-                refusal = refusal.take().or(machine.snapshot().err());
-            });
-            assert!(refusal.as_ref().is_some_and(|refusal| refusal.starts_with(why)), "{refusal:?}");
-            assert_eq!(ran.unwrap(), plain(&command, 1));
-        }
+        let why = "keeps has a private mapping of the file /tmp/keeps-";
+        let (command, mut refusal) = (Command { args: vec!["private".to_owned()], ..command.clone() }, None);
+        let ran = finish(&mut start(&command, 1).unwrap(), |machine| {
+            refusal = refusal.take().or(machine.snapshot().err());
+        });
+        assert!(refusal.as_ref().is_some_and(|refusal| refusal.starts_with(why)), "{refusal:?}");
+        assert_eq!(ran.unwrap(), plain(&command, 1));
     });
 }

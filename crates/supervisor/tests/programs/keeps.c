@@ -87,18 +87,19 @@ int main(int count, char **arguments) {
     struct flock part = {.l_type = F_WRLCK, .l_start = 10, .l_len = 5};
     SHOW(flock(locked, LOCK_EX));
     SHOW(fcntl(file, F_SETLK, &part));
+    SHOW(fcntl(file, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK, .l_len = 1}));
     fflush(stdout);
     if (fork() == 0) {
         close(locked);
-        if (strcmp(also, "position")) {
-            close(installed);
-        }
         for (int round = 0; round < 3; round++) {
             rest();
             shared[round * 5000] += 7;
             mapped[0] += 1;
             unnamed[5000] += 2;
+            lseek(installed, 1, SEEK_CUR);
         }
+        // The parent has the same open file, and loses the lock too.
+        SHOW(fcntl(file, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_len = 1}));
         SHOW(fcntl(file, F_GETLK, &part));
         SHOW(part.l_type == F_WRLCK && part.l_pid == getppid() && part.l_start == 10 && part.l_len == 5);
         SHOW(flock(open(path, O_RDWR), LOCK_EX | LOCK_NB));
@@ -109,6 +110,7 @@ int main(int count, char **arguments) {
     SHOW(read(installed, bytes, 2));
     wait(&status);
     SHOW(how_child_ended);
+    SHOW(fcntl(locked, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK, .l_len = 1}));
     SHOW(shared[0] + shared[5000] + shared[10000] + mapped[0]);
     SHOW(unnamed[5000] + pread(nameless, bytes, 1, 20000) + bytes[0]);
     pthread_t follower;

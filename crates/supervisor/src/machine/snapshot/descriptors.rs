@@ -1,12 +1,14 @@
 //! Open files of a copy. A fork shares their positions and locks with the original, so they are opened again.
+//!
+//! If several processes share an open file description, the first of them opens it and passes it to the others.
 
-use std::collections::BTreeSet;
 use std::fs;
 
 use seedstorm_machine::files::FileId;
 
+use super::{ProcessImage, passing};
 use crate::abi::Fd;
-use crate::fork::RemoteSyscalls;
+use crate::fork::{Forked, RemoteSyscalls};
 use crate::machine::Machine;
 use crate::object::Kind;
 use crate::world::World;
@@ -57,6 +59,8 @@ pub(super) struct OpenAgain {
     flags: u64,
     position: u64,
     locks: Vec<Lock>,
+    /// An earlier process of the snapshot that has the same open file description: its index, and its descriptor.
+    pub(super) holder: Option<(usize, u64)>,
 }
 
 impl OpenAgain {
@@ -69,8 +73,34 @@ impl OpenAgain {
 }
 
 impl<W: World> Machine<W> {
-    /// The open files of a process. Other processes have descriptors of the objects `elsewhere`.
-    pub(super) fn files_of(&self, process: usize, elsewhere: &BTreeSet<usize>) -> Result<Vec<OpenAgain>, String> {
+    /// Finds the holder of a file that `fork` has open.
+    ///
+    /// Two stand-ins of one object may have been opened separately, and containers forbid `kcmp`. So this moves the
+    /// position for a moment, and looks where else it has moved.
+    pub(super) fn holder_of(
+        &self,
+        file: &OpenAgain,
+        fork: RemoteSyscalls,
+        earlier: &[ProcessImage],
+    ) -> Option<(usize, u64)> {
+        let is_candidate = |it: &&OpenAgain| it.object == file.object && it.position == file.position;
+        for (index, image) in earlier.iter().enumerate() {
+            for other in image.files.iter().filter(is_candidate) {
+                let moved = file.position ^ 1;
+                fork.call(libc::SYS_lseek, &[file.fd, moved]);
+                let info =
+                    fs::read_to_string(format!("/proc/{}/fdinfo/{}", self.processes[image.index].real, other.fd));
+                fork.call(libc::SYS_lseek, &[file.fd, file.position]);
+                if info.is_ok_and(|info| info.starts_with(&format!("pos:\t{moved}\n"))) {
+                    return Some((index, other.fd));
+                }
+            }
+        }
+        None
+    }
+
+    /// The open files of a process.
+    pub(super) fn files_of(&self, process: usize) -> Result<Vec<OpenAgain>, String> {
         let (process, mut files) = (&self.processes[process], Vec::new());
         for (&Fd(fd), descriptor) in process.descriptors.iter().filter(|(_, descriptor)| descriptor.has_stand_in) {
             let (file, path) = match &self.objects[descriptor.object].kind {
@@ -85,29 +115,37 @@ impl<W: World> Machine<W> {
                 return Err(format!("has opened {path}, about which the kernel gives no information"));
             };
             let locks: Vec<Lock> = all("lock:").filter_map(Lock::parse).collect();
-            let has_state = file.is_none() || locks.iter().any(|lock| lock.command != Some(libc::F_SETLK));
-            if has_state && elsewhere.contains(&descriptor.object) {
-                return Err(format!("shares its position in {path}, or its lock, with another process"));
-            }
             let flags = flags & !libc::O_NOFOLLOW as u64;
-            files.push(OpenAgain { fd: fd as u64, object: descriptor.object, file, flags, position, locks });
+            files.push(OpenAgain {
+                fd: fd as u64,
+                object: descriptor.object,
+                file,
+                flags,
+                position,
+                locks,
+                holder: None,
+            });
         }
         Ok(files)
     }
 }
 
-/// Gives a new process of a machine its files.
+/// Gives a new process of a machine its files. `others` are the processes that already have theirs.
 pub(super) fn open_again<W: World>(
     files: &[OpenAgain],
     process: RemoteSyscalls,
+    others: &[Forked],
     machine: &mut Machine<W>,
 ) -> Result<(), String> {
     for (index, it) in files.iter().enumerate() {
         let earlier = files[..index].iter().find(|earlier| earlier.object == it.object);
-        let opened = match (earlier, it.file) {
-            (Some(earlier), _) => earlier.fd,
-            (None, Some(file)) => process.open(&machine.real_path(file)?, it.flags)?,
-            (None, None) => process.open(&format!("/proc/self/fd/{}", it.fd), it.flags)?,
+        let opened = match (earlier, it.holder, it.file) {
+            (Some(earlier), ..) => earlier.fd,
+            (None, Some((holder, fd)), _) => {
+                passing::pass(fd, others[holder].first(), process, it.flags & libc::O_CLOEXEC as u64 != 0)?
+            }
+            (None, None, Some(file)) => process.open(&machine.real_path(file)?, it.flags)?,
+            (None, None, None) => process.open(&format!("/proc/self/fd/{}", it.fd), it.flags)?,
         };
         if opened != it.fd {
             process.must("copy a descriptor", libc::SYS_dup3, &[opened, it.fd, it.flags & libc::O_CLOEXEC as u64])?;

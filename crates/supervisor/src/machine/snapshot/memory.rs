@@ -40,10 +40,13 @@ fn inode(content: &File) -> u64 {
 
 pub(super) fn copy_of(old: &File) -> Result<File, String> {
     let content = guest::in_memory(&[], length(old))?;
+    let mut buffer = vec![0; PIECE];
     for part in guest::touched(old) {
-        let mut bytes = vec![0; (part.end - part.start) as usize];
-        let copied = old.read_exact_at(&mut bytes, part.start).and_then(|()| content.write_all_at(&bytes, part.start));
-        copied.map_err(|_| host::limit_reached(libc::ENOMEM))?;
+        for at in part.clone().step_by(PIECE) {
+            let bytes = &mut buffer[..PIECE.min((part.end - at) as usize)];
+            let copied = old.read_exact_at(bytes, at).and_then(|()| content.write_all_at(bytes, at));
+            copied.map_err(|_| host::limit_reached(libc::ENOMEM))?;
+        }
     }
     Ok(content)
 }
