@@ -11,6 +11,7 @@ mod init;
 mod input;
 mod keys;
 mod linux;
+mod live;
 mod loopback;
 mod loops;
 mod networks;

@@ -27,14 +27,29 @@ pub(crate) struct Usage {
     pub(crate) mebibytes: f64,
 }
 
+fn read(path: String) -> String {
+    fs::read_to_string(path).unwrap_or_default()
+}
+
+/// The ids of the children of a process, separated by spaces.
+fn children(process: &str) -> String {
+    let threads = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
+    threads.map(|thread| read(format!("{}/children", thread.path().display()))).collect()
+}
+
 /// The proportional set size of a process and its descendants, in KiB.
-fn memory(process: &str) -> u64 {
-    let read = |path: String| fs::read_to_string(path).unwrap_or_default();
+pub(crate) fn memory(process: &str) -> u64 {
     let own = read(format!("/proc/{process}/smaps_rollup"));
     let own = own.lines().find_map(|line| line.strip_prefix("Pss:")?.split_whitespace().next()?.parse().ok());
-    let threads = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
-    let children: String = threads.map(|thread| read(format!("{}/children", thread.path().display()))).collect();
-    own.unwrap_or(0) + children.split_whitespace().map(memory).sum::<u64>()
+    own.unwrap_or(0) + children(process).split_whitespace().map(memory).sum::<u64>()
+}
+
+/// The processor seconds that a process and its descendants have used so far.
+pub(crate) fn processor_time(process: &str) -> f64 {
+    let status = read(format!("/proc/{process}/stat"));
+    let times = status.rsplit_once(") ").map_or("", |(_, rest)| rest).split(' ').skip(11).take(4);
+    let ticks: f64 = times.filter_map(|ticks| ticks.parse::<f64>().ok()).sum();
+    ticks * TICK + children(process).split_whitespace().map(processor_time).sum::<f64>()
 }
 
 /// The user and the system time of a process, and those of its children, if it has exited.
