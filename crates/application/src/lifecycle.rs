@@ -14,6 +14,7 @@ mod assertions;
 mod fault_control;
 mod outages;
 mod ports;
+mod requests;
 mod selection;
 mod services;
 mod suite;
@@ -43,6 +44,7 @@ use agenda::Agenda;
 use assertions::Reports;
 use fault_control::FaultControl;
 pub use ports::Ports;
+use requests::Requests;
 pub(crate) use selection::DEFAULT_TIMEOUT;
 pub use services::RECOVERY;
 use services::Services;
@@ -128,6 +130,7 @@ pub struct Lifecycle {
     stage: Stage,
     services_ready: Option<Time>,
     faults: FaultControl,
+    requests: Requests,
     traffic: TrafficRecorder,
     /// Whether the last packet of any test or driver was a request.
     is_test_waiting: bool,
@@ -150,6 +153,7 @@ impl Lifecycle {
             },
             services_ready: None,
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
+            requests: Requests::new(&application, plan),
             traffic: TrafficRecorder::default(),
             is_test_waiting: false,
             has_connection: false,
@@ -170,6 +174,7 @@ impl Lifecycle {
                 let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
                 let may_be_job = is_early && !self.agenda.is_trial();
                 self.services.on_exit(node, end, may_be_job, &mut self.agenda);
+                self.requests.on_down(node);
                 self.services.ports.on_change(now, node, &[]);
                 self.faults.forget_pauses(node);
             }
@@ -286,6 +291,7 @@ impl Lifecycle {
 
     /// A machine has booted or gone down, or the phase of the run has changed.
     pub fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
+        self.requests.on_world_event(event);
         if !self.is_orchestrated() {
             return;
         }
@@ -362,6 +368,7 @@ impl Lifecycle {
             self.tests.resume_suites(faults_begin, &mut self.agenda);
         }
         self.faults.work(&mut self.agenda);
+        self.work_on_requests();
         match self.agenda.mistake.take() {
             Some(mistake) => Err(mistake),
             None => Ok(std::mem::take(&mut self.agenda.actions)),
@@ -502,6 +509,7 @@ impl Lifecycle {
         conclusion.notes.extend(self.tests.notes());
         conclusion.notes.extend(self.services.ports.notes(&self.application, self.agenda.has_failed));
         conclusion.notes.extend(self.faults.note.clone());
+        conclusion.notes.extend(self.requests.notes(&self.application, self.agenda.has_failed));
         conclusion.is_unconnected =
             self.is_orchestrated() && self.application.services.len() > 1 && !self.has_connection;
         let TrialReport { ready, test_time, .. } = self.agenda.report;

@@ -20,6 +20,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::logs;
 use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError, parse_settings};
 use seedstorm_kernel::sim::config::NetworkConfig;
+use seedstorm_model::fault::FaultKind;
 use serde_json::Value;
 
 use crate::lifecycle::DEFAULT_TIMEOUT;
@@ -120,7 +121,10 @@ fn fault_period(
 ) -> FaultPeriod {
     let by_length = FaultPeriod::by_length(application, discovery.test_time);
     if !scenario.faults.timeline.is_empty() || scenario.workload.contains_key("script") {
-        return FaultPeriod::fixed(by_length.longest.max(scenario.run_for));
+        // A fault at a request waits for its call, which may come at the end of a test that other faults have delayed.
+        let test_time = discovery.test_time.filter(|_| scenario.faults.includes(FaultKind::Request));
+        let for_requests = rounded_up(test_time.unwrap_or_default().times(2));
+        return FaultPeriod::fixed(by_length.longest.max(scenario.run_for).max(for_requests));
     }
     // The operations of clients are spread over a period of a fixed length.
     if application.services.iter().any(|service| service.role == Role::Clients) {

@@ -18,6 +18,7 @@
 //! | retries and redirects of clients | `clients` |
 //! | healing, and the liveness check | `phases` |
 //! | the order of services and tests | `orchestration` |
+//! | faults at a request | `interception`, `faults/requests` |
 //! | why a core did not converge | `standstill` |
 //! | nodes that repeat themselves | `repetition` |
 //! | order of events | `queue` |
@@ -37,6 +38,7 @@ mod event;
 
 mod faults;
 mod inspect;
+mod interception;
 mod kinds;
 mod machine;
 mod measures;
@@ -396,7 +398,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     #[inline(always)]
     fn process_event(&mut self, event: Event<P>, order: u64) {
         match event {
-            Event::Deliver { to, from, hash, msg } => self.deliver(to, from, hash, msg, order),
+            Event::Deliver { to, from, hash, msg } => {
+                self.deliver(to, from, hash, msg, order);
+                self.intervene();
+            }
             Event::Timer { node } => self.handle_timer_event(node, order),
             Event::Request { to, id, op } => self.request(to, id, op, order),
             Event::Reply { from, id, reply, echo } => self.answer(from, id, reply, echo, order),
@@ -414,7 +419,10 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             Event::Reseed { seed } => self.reseed(seed),
             Event::Booted => self.draw_from(self.plan.seeds),
             Event::KillIsOverdue { entry } => self.kill_idle_nodes(entry),
-            Event::Orchestrate => self.run_orchestrator(),
+            Event::Orchestrate => {
+                self.run_orchestrator();
+                self.intervene();
+            }
         }
         self.check_event_budget();
     }

@@ -45,8 +45,7 @@ use loopback::Loopback;
 pub use loopback::{LocalConnection, Passage};
 pub use misses::{Miss, Misses};
 pub use routing::{BoundPort, BoundPorts};
-pub use segment::Segment;
-use segment::{Link, Progress};
+pub use segment::{Bytes, Link, Progress, Segment};
 use socket::{Datagrams, Kind, Socket};
 pub use topology::{Forward, HOST, Topology, Transport};
 

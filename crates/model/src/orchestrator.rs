@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fault::FaultKind;
+use crate::fault::{FaultEntry, FaultKind};
 use crate::process::Process;
 use crate::process::capture::Packet;
 use crate::property::measure::Measure;
@@ -34,6 +34,31 @@ pub enum Action {
     Violate(Violation),
     /// Ends the run, because a liveness property is violated.
     GiveUp(Violation),
+    /// Ends the run at once as completed, without a check of liveness.
+    Finish,
+}
+
+/// What an orchestrator does to the traffic that it [intercepts](Orchestrator::intercept).
+#[derive(Clone)]
+pub enum Intervention<M> {
+    /// Gives a node a message at once. No fault affects it, and it is neither intercepted nor captured.
+    Deliver {
+        /// The node that it seems to come from.
+        from: NodeId,
+        /// The receiver.
+        to: NodeId,
+        /// The message.
+        msg: M,
+    },
+    /// Adds a packet to the capture of the run.
+    Capture(Transit),
+    /// A fault at a request takes effect.
+    Strike {
+        /// The index of its entry in the plan.
+        entry: u32,
+        /// The node that has made the call.
+        caller: NodeId,
+    },
 }
 
 /// What an assertion in a program claims.
@@ -168,6 +193,7 @@ pub struct Conclusion {
 }
 
 /// A packet between two nodes, when it is sent or when it arrives.
+#[derive(Clone)]
 pub struct Transit {
     /// The sender.
     pub from: NodeId,
@@ -211,6 +237,20 @@ pub trait Orchestrator<P: Process> {
     fn is_busy(&self) -> bool;
     /// Its results so far.
     fn conclusion(&self) -> Conclusion;
+    /// A message from the first node is about to reach the second. Returns whether the orchestrator withholds it.
+    fn intercept(&mut self, _now: Time, _nodes: [NodeId; 2], _msg: &P::Msg) -> bool {
+        false
+    }
+    /// Whether a capture leaves out that this message is sent, because the orchestrator reports it in another form.
+    fn hides(&self, _msg: &P::Msg) -> bool {
+        false
+    }
+    /// What has to happen to the traffic now. This is asked after each message and after each [`act`](Self::act).
+    fn take_interventions(&mut self) -> Vec<Intervention<P::Msg>> {
+        Vec::new()
+    }
+    /// A fault at a request has been added to the plan, with this index.
+    fn add_fault(&mut self, _index: u32, _entry: &FaultEntry) {}
     /// The orchestrator itself, if its protocol needs it back in order to steer or copy a paused run.
     fn as_any(&mut self) -> Option<&mut dyn Any> {
         None

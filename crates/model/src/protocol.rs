@@ -136,6 +136,8 @@ pub trait Protocol: 'static {
     const CLIENTS_ARE_NODES: bool = false;
     /// Whether faults spare the nodes of the last group, and their links.
     const SPARES_LAST_GROUP: bool = false;
+    /// Whether its orchestrator follows the calls between nodes, so that faults can strike one of them.
+    const HAS_REQUEST_FAULTS: bool = false;
     /// The properties that hold only as long as nodes keep what they have synced. A scenario that wipes disks gives
     /// them up, from the first wipe on.
     const NEED_DISKS: &'static [&'static str] = &[];

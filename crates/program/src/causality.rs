@@ -36,6 +36,13 @@ impl Causality {
         }
     }
 
+    /// Stops checking the direction of a segment from the proxy, whose numbers may differ from those of the sender.
+    pub(crate) fn exempt(&mut self, segment: &Segment) {
+        if let Some((direction, _)) = position(segment) {
+            self.newest.insert(direction, (u32::MAX, Time::ZERO));
+        }
+    }
+
     /// # Panics
     /// The segment has arrived too early, which is a bug in seedstorm.
     pub(crate) fn check_arrival(&self, segment: &Segment, now: Time) {

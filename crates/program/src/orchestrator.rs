@@ -11,8 +11,9 @@ use seedstorm_history::operations::History;
 use seedstorm_kernel::runner::give_up;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
-use seedstorm_model::fault::{FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
+use seedstorm_machine::net::Segment;
+use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
+use seedstorm_model::orchestrator::{Action, Conclusion, Intervention, Orchestrator, Transit};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
 
@@ -100,6 +101,28 @@ impl Orchestrator<Node> for ProgramOrchestrator {
 
     fn on_packet(&mut self, now: Time, transit: &Transit) {
         self.lifecycle.on_packet(now, transit);
+    }
+
+    fn intercept(&mut self, now: Time, nodes: [NodeId; 2], segment: &Segment) -> bool {
+        self.lifecycle.intercept(now, nodes, segment)
+    }
+
+    fn hides(&self, segment: &Segment) -> bool {
+        self.lifecycle.hides(segment)
+    }
+
+    fn take_interventions(&mut self) -> Vec<Intervention<Segment>> {
+        let interventions = self.lifecycle.take_interventions();
+        for intervention in &interventions {
+            if let Intervention::Deliver { msg, .. } = intervention {
+                RunContext::with(|context| context.causality.exempt(msg));
+            }
+        }
+        interventions
+    }
+
+    fn add_fault(&mut self, index: u32, entry: &FaultEntry) {
+        self.lifecycle.add_fault(index, entry);
     }
 
     fn test_reaches(&self, mark: Time, now: Time) -> Option<Time> {

@@ -49,6 +49,7 @@ impl Protocol for AnyProgram {
     const GROUPS: &'static [&'static str] = GROUPS;
     const MESSAGES: &'static [&'static str] = Segment::KINDS;
     const CLIENTS_ARE_NODES: bool = true;
+    const HAS_REQUEST_FAULTS: bool = true;
     /// Clients go by their own, and the others concern the whole application.
     const SHARED_PARAMS: &'static [&'static str] = &[
         "client",

@@ -29,7 +29,7 @@ fn errors_of(kind: FaultKind, lasts: Option<Span>) -> &'static [OutageError] {
     use OutageError::{Connection, Disk, Timeout};
     match kind {
         Crash | Kill | Power | Wipe | Damage | Retire | Upgrade | Terminate | KillChild | NewAddress | Partition
-        | Reset | Dns => &[Connection, Timeout],
+        | Reset | Dns | Request => &[Connection, Timeout],
         SyncFail | DiskFull | ReadError | ReadOnly | TooManyFiles => &[Connection, Timeout, Disk],
         Loss => &[Timeout],
         // A proxy turns its timeout into an error.

@@ -101,6 +101,10 @@ pub(super) fn kind_details(entries: &[&FaultEntry]) -> String {
         Some(Fault::Loss { .. } | Fault::Duplicate { .. }) => parts.insert(0, odds(entries)),
         Some(Fault::Delay { .. }) => parts.insert(0, delays(entries)),
         Some(Fault::Drift { .. }) => parts.push(drifts(entries)),
+        Some(Fault::Request(first)) => {
+            parts.push(first.describe(None));
+            parts.extend((entries.len() > 1).then(|| format!("and {} more", entries.len() - 1)));
+        }
         _ => {}
     }
     parts.join(", ")

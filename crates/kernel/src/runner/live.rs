@@ -136,7 +136,7 @@ impl<P: Protocol> PausedSim<P> {
 
     /// As [`LiveRun::add_fault`].
     pub fn add_fault(&mut self, entry: FaultEntry) {
-        self.error = Some(ScenarioError::new(entry.id, "this fault cannot be added to a run that has begun"));
+        self.sim.add_fault(entry);
     }
 
     /// As [`LiveRun::now`].

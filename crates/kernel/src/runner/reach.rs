@@ -20,7 +20,11 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Resu
             && (has_supervisor || !kind.needs_supervisor())
     };
     let refuse = |path: &str, what: &str| {
-        let choices: Vec<&str> = FaultKind::ALL.iter().filter(|&&kind| reaches(kind)).map(|kind| kind.name()).collect();
+        let choices: Vec<&str> = FaultKind::ALL
+            .iter()
+            .filter(|&&kind| reaches(kind) && kind != FaultKind::Request)
+            .map(|kind| kind.name())
+            .collect();
         let message = format!(
             "{what} applies only to unmodified binaries and tokio services, not to the nodes of {protocol}; their \
              faults are {}",
@@ -54,6 +58,14 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Resu
         return refuse(&format!("faults.timeline[{n}].kind"), what);
     }
     Ok(())
+}
+
+pub(super) fn refuse_request_faults(scenario: &Scenario, protocol: &str) -> Result<(), ScenarioError> {
+    let Some(n) = scenario.faults.timeline.iter().position(|entry| entry.kind.request().is_some()) else {
+        return Ok(());
+    };
+    let message = format!("request applies only to unmodified binaries, not to the nodes of {protocol}; remove it");
+    Err(ScenarioError::new(format!("faults.timeline[{n}].kind"), message))
 }
 
 fn check_without_supervisor(Scenario { faults, .. }: &Scenario) -> Result<(), ScenarioError> {

@@ -124,6 +124,9 @@ impl<P: Protocol> ProtocolSetup<P> {
             <P::Node as Process>::HAS_SOCKETS,
             <P::Node as Process>::HAS_ANCHORS,
         ];
+        if !P::HAS_REQUEST_FAULTS {
+            super::reach::refuse_request_faults(scenario, self.settings.info.name)?;
+        }
         super::reach::check(scenario, self.settings.info.name, has)?;
         let damages = scenario.faults.includes(FaultKind::Damage);
         let mut rng = RngKey::new(Seed(0)).stream();

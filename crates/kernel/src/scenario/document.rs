@@ -276,12 +276,16 @@ impl Document {
     }
 }
 
-/// Explains two likely spellings of faults that are not accepted.
+/// Explains likely spellings of faults that are not accepted.
 fn check_spellings(scenario: &Value) -> Result<(), ScenarioError> {
     let mut timeline = scenario["faults"]["timeline"].as_array().into_iter().flatten();
     if let Some(n) = timeline.position(|entry| !entry["kind"]["upgrade"]["grace"].is_null()) {
         let message = r#"in a timeline, an upgrade with "grace" is written "graceful_upgrade""#;
         return Err(ScenarioError::new(format!("faults.timeline[{n}].kind.upgrade"), message));
+    }
+    if !scenario["faults"]["request"].is_null() {
+        let message = r#"this fault is not random; write "timeline": [{"id": "…", "kind": {"request": {…}}}]"#;
+        return Err(ScenarioError::new("faults.request", message));
     }
     let is_list = |kind: &&FaultKind| scenario["faults"][kind.name()][0].is_object();
     let Some(kind) = FaultKind::ALL.iter().find(is_list) else { return Ok(()) };

@@ -6,6 +6,7 @@ mod machines;
 mod nodes;
 mod onset;
 mod progress;
+mod requests;
 
 use serde_json::Value;
 
@@ -28,7 +29,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     /// Entries begin after all other events of their instant, in the order of the plan. An entry that waited for a fact
     /// therefore begins at the same point when it is replayed as a resolved entry.
     pub(super) fn schedule_plan(&mut self) {
-        for (place, entry) in (0..).zip(&self.plan.timeline) {
+        for (place, entry) in (0..).zip(&self.plan.timeline).filter(|(_, entry)| entry.kind.request().is_none()) {
             if let Some(at) = entry.at.filter(|_| entry.after.is_none() || entry.follows_test()) {
                 self.queue.push_last(at.min(Time::MAX).0, place, Event::FaultBegins { entry: place });
             }
@@ -167,6 +168,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             }
             Fault::Delay { links, by } => self.apply_to_links(entry, links, LinkEffect::Slow(*by)),
             Fault::Duplicate { links, odds } => self.apply_to_links(entry, links, LinkEffect::Repeat(*odds)),
+            // The orchestrator applies it.
+            Fault::Request(_) => {}
         }
     }
 
@@ -256,8 +259,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     pub(super) fn took_effect(&mut self, entry: u32, node: Option<NodeId>) {
         let kind = self.entry(entry).kind.kind();
-        // A fault on loopback takes effect only on a connection that is in use.
-        let meets_traffic = P::HAS_SOCKETS && self.entry(entry).kind.is_on_loopback();
+        // A fault on loopback or at a request takes effect only on a connection that is in use.
+        let meets_traffic = P::HAS_SOCKETS && (self.entry(entry).kind.is_on_loopback() || kind == FaultKind::Request);
         self.faults.record_effect(entry, kind, meets_traffic || self.clients.are_waiting() || self.is_test_waiting());
         self.clients.stats.service.fault(self.now);
         let (now, lasts) = (self.now, self.entry(entry).lasts);
@@ -330,6 +333,7 @@ fn describe(entry: &FaultEntry) -> String {
         }
         Fault::Slow { by } => format!("each event takes {by} longer"),
         Fault::Drift { ppm } => format!("{ppm} ppm"),
+        Fault::Request(fault) => fault.describe(None),
         Fault::Jump { by, back } => format!("{}{by}", if *back { "-" } else { "+" }),
         Fault::Upgrade { params } | Fault::GracefulUpgrade { params, .. } if !params.is_empty() => {
             format!("to {}", Value::Object(params.clone()))

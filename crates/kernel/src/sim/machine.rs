@@ -44,11 +44,16 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         left.into_iter().for_each(|(_, to, msg)| self.send(node, to, msg));
     }
 
-    /// A message has reached a machine, whose process may be dead.
-    pub(super) fn reach_machine(&mut self, [from, to]: [NodeId; 2], hash: u64, msg: &P::Msg) {
+    /// A message has arrived, which a killed process may have left.
+    pub(super) fn stop_resending(&mut self, [from, to]: [NodeId; 2], hash: u64) {
         if let Some(cold) = &mut self.nodes.0[from.index()].cold {
             cold.last_messages.retain(|(_, receiver, left)| (*receiver, content_hash(left)) != (to, hash));
         }
+    }
+
+    /// A message has reached a machine, whose process may be dead.
+    pub(super) fn reach_machine(&mut self, [from, to]: [NodeId; 2], hash: u64, msg: &P::Msg) {
+        self.stop_resending([from, to], hash);
         if let Some(place) = P::message_place(msg).filter(|place| place.has_data) {
             self.nodes.0[to.index()].cold().writes_since = (place.key, [0; 2]);
         }

@@ -54,6 +54,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         self.orchestration.as_ref().filter(|_| P::HAS_SOCKETS).map(|it| &*it.orchestrator)
     }
 
+    /// The same, mutable. Unlike [`tell_orchestrator`](Self::tell_orchestrator), it schedules nothing.
+    #[inline(always)]
+    pub(super) fn orchestrator_mut(&mut self) -> Option<&mut dyn Orchestrator<P>> {
+        Some(&mut *self.orchestration.as_mut().filter(|_| P::HAS_SOCKETS)?.orchestrator)
+    }
+
     /// Passes a fact to the orchestrator. Returns whether it was meant only for the orchestrator.
     #[inline(always)]
     pub(super) fn report_to_orchestrator(&mut self, at: EventContext, fact: &P::Fact) -> bool {
@@ -140,6 +146,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                     self.shorten_safety_phase(last_end.map_or(now, |ends| ends.max(now)));
                 }
                 Action::EndFaults => self.end_all_faults(),
+                Action::Finish => self.finish_now(),
                 Action::Violate(Violation { property, evidence, .. }) => {
                     self.end_early(Ending::Safety, &property, evidence);
                 }

@@ -185,6 +185,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    /// Ends the run as completed, as if it had no liveness phase.
+    pub(super) fn finish_now(&mut self) {
+        self.shorten_safety_phase(self.now);
+        self.phase_state.end = self.phase_state.horizon;
+        self.finish_run(Ending::Completed);
+    }
+
     fn heal(&mut self) {
         self.outbox.points.end();
         self.checkpoint();

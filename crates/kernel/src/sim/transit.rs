@@ -59,7 +59,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             |queue| fate.arrives().then(|| queue.peek_seq()),
             || message_text::<P>(&msg),
         );
-        self.capture_message([from, to], true, &msg);
+        if !self.orchestrator().is_some_and(|it| it.hides(&msg)) {
+            self.capture_message([from, to], true, &msg);
+        }
         self.show_to_orchestrator([from, to], true, &msg);
         if let Some(counter) = &mut self.message_counter {
             counter.count(from, &msg, P::message_kind(&msg));

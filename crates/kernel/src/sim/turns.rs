@@ -35,6 +35,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
                 return self.hold_message((entry, order), ends[0], ends[1], Event::Deliver { to, from, hash, msg });
             }
         }
+        if P::HAS_SOCKETS && self.intercept([from, to], hash, &msg, order) {
+            return;
+        }
         self.log.record_event(self.now, RecordKind::Deliver, to.0.into(), from.0.into(), hash);
         self.counters.delivered += 1;
         let ends = [Endpoint::Node(to), Endpoint::Node(from)];

@@ -23,6 +23,8 @@ impl Outcome {
         if self.ending == Ending::Completed {
             let idle = self.ledger.used().filter(|line| line.planned > 0 && line.took_effect == 0);
             let idle = idle.filter(|line| !has_jitter || !matches!(line.kind, FaultKind::Jitter | FaultKind::Delay));
+            // The orchestrator says why a fault at a request has not struck.
+            let idle = idle.filter(|line| line.kind != FaultKind::Request);
             warnings.extend(idle.map(|line| format!("{} was planned but never took effect", line.kind)));
         }
         let unused = [

@@ -14,6 +14,7 @@ use super::echo;
 /// One direction of a connection. Both have the number that the side that opened it has drawn.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Link {
+    /// The number of the connection.
     pub connection: u64,
     /// Drawn by the side that accepted it; 0 until the other one knows it. Late segments of a connection that has ended
     /// can therefore not open it again, as TCP's handshake ensures.

@@ -107,6 +107,9 @@ fault_kinds! {
     /// Threads wake up late, start late and are preempted, as on a busy machine. Only for unmodified binaries and for
     /// tokio services with their own processes.
     Jitter = "jitter",
+    /// One HTTP request, SQL statement or Redis command meets an outage, a lost reply, a duplicate, silence or a kill.
+    /// Only in a `timeline`, and only for unmodified binaries.
+    Request = "request",
 }
 
 impl FaultKind {

@@ -42,6 +42,7 @@ fn of_fault(entry: &FaultEntry, names: &NodeNames) -> Option<String> {
         }
         Fault::Pause { .. } => format!("{who} is paused{lasts}"),
         Fault::Kill { .. } => format!("{who} is killed"),
+        Fault::Request(fault) => fault.describe(None),
         other => format!("the fault `{}` strikes {who}{lasts}", other.kind()),
     })
 }

@@ -148,9 +148,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         let original = self.entry(entry);
         let key = self.plan.entry_rng(&original.id).fold_in_str("unsynced").fold_in(node.0.into());
         let machine = match original.kind {
-            Fault::Kill { .. } | Fault::Upgrade { .. } | Fault::GracefulUpgrade { .. } | Fault::Terminate { .. } => {
-                None
-            }
+            Fault::Kill { .. }
+            | Fault::Request(_)
+            | Fault::Upgrade { .. }
+            | Fault::GracefulUpgrade { .. }
+            | Fault::Terminate { .. } => None,
             Fault::NewAddress {} => Some((Unsynced::All, key)),
             Fault::Crash { unsynced, .. } | Fault::Power { unsynced } | Fault::Damage { unsynced, .. } => {
                 Some((unsynced, key))

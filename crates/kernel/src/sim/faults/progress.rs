@@ -93,6 +93,13 @@ impl Faults {
         self.active.insert((place, entry));
     }
 
+    /// Makes an entry active that has begun before. Returns `false` if it has not.
+    pub(super) fn begin_again(&mut self, entry: u32) -> bool {
+        let Some(place) = self.entries[entry as usize].resolved else { return false };
+        self.active.insert((place, entry));
+        true
+    }
+
     /// Removes an entry from the active ones.
     pub(super) fn remove_active(&mut self, entry: u32) {
         if let Some(place) = self.entries[entry as usize].resolved {
@@ -117,7 +124,7 @@ impl Faults {
     /// The last fault that has begun, for the evidence of a fact that is forbidden.
     pub(in crate::sim) fn describe_last(&self) -> String {
         let last = self.resolved.last().and_then(|entry| Some(format!("{} at {}", entry.id, entry.at?)));
-        last.unwrap_or_else(|| "none".to_owned())
+        last.or_else(|| Some(self.resolved.last()?.id.clone())).unwrap_or_else(|| "none".to_owned())
     }
 
     /// Counts an effect of an entry of this kind. `is_awaited` says whether a client is waiting for an answer.

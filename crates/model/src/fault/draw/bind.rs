@@ -65,7 +65,7 @@ impl<'a> Targets<'a> {
                     entry.who = Target::Nodes(around);
                 }
             }
-            None if late => {}
+            None if late || kind == FaultKind::Request => {}
             None => entry.who = Target::Nodes(self.resolve(&entry.who, kind, key)),
         }
         entry

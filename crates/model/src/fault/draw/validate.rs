@@ -5,6 +5,7 @@ use std::fmt;
 
 use super::bind::RING_MAX;
 use crate::fault::links::{Cut, Links, Shape};
+use crate::fault::request::RequestFault;
 use crate::fault::{Fault, FaultEntry, FaultKind, FaultPlan, LinkEnd, Target, Wait};
 use crate::process::ClusterLayout;
 use seedstorm_base::ids::{ClientId, NodeId, NodeSet};
@@ -107,6 +108,9 @@ impl PlanChecker<'_> {
     }
 
     fn check_entry(&self, entry: &FaultEntry, path: &str) -> Result<(), PlanError> {
+        if let Some(fault) = entry.kind.request() {
+            return self.check_request(entry, fault, path);
+        }
         match (entry.at, &entry.after) {
             (None, None) => {
                 let message = "it has no start; give \"at\": \"2s\" or \"after\": {\"fact\": …}";
@@ -123,6 +127,28 @@ impl PlanChecker<'_> {
             self.check_spares_only(&entry.who, &format!("{path}.who"))?;
         }
         self.check_fault(&entry.kind, &format!("{path}.kind.{}", entry.kind.kind()))
+    }
+
+    fn check_request(&self, entry: &FaultEntry, fault: &RequestFault, path: &str) -> Result<(), PlanError> {
+        let mistakes = [
+            (entry.after.is_some(), "after", "a fault at a request waits only for its call; remove this"),
+            (!entry.who.is_any(), "who", r#"name the services with "caller" and "callee" under "request" instead"#),
+            (fault.call.trim().is_empty(), "kind.request.call", r#"expected a call, such as "POST /orders""#),
+            (fault.nth == 0, "kind.request.nth", "calls are counted from 1"),
+            (fault.times == 0, "kind.request.times", "expected at least 1"),
+        ];
+        if let Some((_, field, message)) = mistakes.into_iter().find(|&(applies, ..)| applies) {
+            return Err(PlanError::new(format!("{path}.{field}"), message));
+        }
+        for (field, name) in [("caller", &fault.caller), ("callee", &fault.callee)] {
+            if let Some(name) = name
+                && self.layout.nodes_named(name).is_none_or(|nodes| nodes.is_empty())
+            {
+                let known = self.layout.groups().iter().filter(|it| it.is_named).map(|it| it.name.as_str());
+                check_name(name, "service", known.collect(), &format!("{path}.kind.request.{field}"))?;
+            }
+        }
+        entry.at.map_or(Ok(()), |at| self.check_instant(at, &format!("{path}.at")))
     }
 
     fn check_instant(&self, at: Time, path: &str) -> Result<(), PlanError> {

@@ -1,0 +1,177 @@
+//! Owns the proxy of a run: gives it the segments and the faults at requests, and reports faults that never struck.
+
+use std::cmp::Reverse;
+
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::time::Time;
+use seedstorm_model::fault::request::RequestAction;
+use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
+use seedstorm_model::orchestrator::Intervention;
+use seedstorm_model::property::{Phase, WorldEvent};
+use seedstorm_proxy::{AimedFault, Proxy, Segment};
+
+use super::Lifecycle;
+use crate::presets::is_exposed;
+use crate::secrets::Secrets;
+use crate::spec::{Application, Role, Service};
+
+/// How many similar calls a warning names.
+const MOST_SUGGESTED: usize = 3;
+
+#[derive(Clone)]
+pub(super) struct Requests {
+    /// Only runs that hold or break calls have one.
+    pub(super) proxy: Option<Proxy>,
+    have_faults_stopped: bool,
+}
+
+fn nodes_where(application: &Application, is_meant: &dyn Fn(&Service) -> bool) -> NodeSet {
+    application.services.iter().filter(|service| is_meant(service)).map(|service| service.node).collect()
+}
+
+fn new_proxy(application: &Application) -> Proxy {
+    Proxy::new(nodes_where(application, &|it| {
+        matches!(it.role, Role::Test | Role::Clients) || it.settings.driver.is_some()
+    }))
+}
+
+impl Requests {
+    pub(super) fn new(application: &Application, plan: &FaultPlan) -> Self {
+        // Whether the run needs a proxy from its start, even without a fault at a request.
+        let is_forced = false;
+        let mut requests = Self { proxy: is_forced.then(|| new_proxy(application)), have_faults_stopped: false };
+        for (index, entry) in (0..).zip(&plan.timeline) {
+            requests.add_fault(application, index, entry);
+        }
+        requests
+    }
+
+    fn add_fault(&mut self, application: &Application, index: u32, entry: &FaultEntry) {
+        let Some(fault) = entry.kind.request() else { return };
+        let named = |name: &String| NodeSet::range(application.layout.nodes_named(name).unwrap_or_default());
+        let may_strike = |service: &Service| {
+            is_exposed(service, FaultKind::Request.name())
+                && (fault.action != RequestAction::Kill || is_exposed(service, FaultKind::Kill.name()))
+        };
+        let callers = fault.caller.as_ref().map_or_else(|| nodes_where(application, &may_strike), named);
+        let callees = fault.callee.as_ref().map_or_else(|| NodeSet::range(0..application.layout.len()), named);
+        let proxy = self.proxy.get_or_insert_with(|| new_proxy(application));
+        proxy.add_fault(AimedFault::new(index, entry, fault, [callers, callees]));
+    }
+
+    pub(super) fn on_world_event(&mut self, event: &WorldEvent) {
+        match *event {
+            WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
+                self.on_down(node)
+            }
+            WorldEvent::Phase(Phase::Liveness) => self.have_faults_stopped = true,
+            _ => {}
+        }
+    }
+
+    /// The program of a machine has ended.
+    pub(super) fn on_down(&mut self, node: NodeId) {
+        if let Some(proxy) = &mut self.proxy {
+            proxy.on_down(node);
+        }
+    }
+
+    /// The warnings about faults that have struck no call. A run that has failed may have ended before their calls.
+    pub(super) fn notes(&self, application: &Application, has_failed: bool) -> Vec<String> {
+        let mut notes = Vec::new();
+        for aimed in self.proxy.iter().flat_map(Proxy::faults).filter(|aimed| aimed.strikes == 0 && !has_failed) {
+            let note = format!("the fault {:?} never struck: {}", aimed.id, why_unstruck(aimed, application));
+            notes.push(Secrets::of(application.shared_settings()).mask(&note));
+        }
+        notes
+    }
+}
+
+fn why_unstruck(AimedFault { fault, matches, others, .. }: &AimedFault, application: &Application) -> String {
+    let call = &fault.call;
+    if *matches >= fault.nth {
+        return match fault.action {
+            RequestAction::Duplicate => format!("no test had an open HTTP/1 request to duplicate at `{call}`"),
+            _ => format!("another fault had already broken each call that matched `{call}`"),
+        };
+    }
+    if *matches > 0 {
+        return format!("its `nth` is {}, but `{call}` matched only {matches} of the calls", fault.nth);
+    }
+    let mut rest: Vec<_> = others.iter().map(|other| (similarity(call, &other.2), other)).collect();
+    let mut similar = Vec::new();
+    while similar.len() < MOST_SUGGESTED
+        && let Some(best) = (0..rest.len()).min_by_key(|&index| Reverse(rest[index].0))
+    {
+        let (_, (caller, callee, shape)) = rest.remove(best);
+        let [caller, callee] = [caller, callee].map(|&node| &application.service(node).name);
+        similar.push(format!("`{shape}` from {caller} to {callee}"));
+    }
+    let caller = fault.caller.as_deref().unwrap_or("a service");
+    let callee = fault.callee.as_ref().map_or_else(String::new, |callee| format!(" to {callee}"));
+    let seen = if similar.is_empty() {
+        "no machine has called another while faults were allowed".to_owned()
+    } else {
+        format!("the most similar calls were {}", similar.join(", "))
+    };
+    format!("no call from {caller}{callee} matched `{call}`; {seen}")
+}
+
+/// How many trigrams of a pattern occur in a shape.
+fn similarity(pattern: &str, shape: &str) -> usize {
+    let occurs = |trigram: &&[u8]| shape.as_bytes().windows(3).any(|other| other.eq_ignore_ascii_case(trigram));
+    pattern.as_bytes().windows(3).filter(occurs).count()
+}
+
+impl Lifecycle {
+    /// Adds the entry with this index in the plan, if it is a fault at a request.
+    pub fn add_fault(&mut self, index: u32, entry: &FaultEntry) {
+        self.requests.add_fault(&self.application, index, entry);
+    }
+
+    /// A segment from the first machine is about to reach the second. Returns whether it is withheld.
+    pub fn intercept(&mut self, now: Time, nodes: [NodeId; 2], segment: &Segment) -> bool {
+        let Some(proxy) = self.proxy_at(now) else { return false };
+        let is_withheld = proxy.intercept(now, nodes, segment);
+        self.drain_notices();
+        is_withheld
+    }
+
+    /// Whether a capture leaves out that this segment is sent.
+    #[must_use]
+    pub fn hides(&self, segment: &Segment) -> bool {
+        self.requests.proxy.as_ref().is_some_and(|proxy| proxy.hides(segment))
+    }
+
+    /// Takes what the proxy wants to happen to the traffic.
+    pub fn take_interventions(&mut self) -> Vec<Intervention<Segment>> {
+        self.requests.proxy.as_mut().map(Proxy::take_interventions).unwrap_or_default()
+    }
+
+    pub(super) fn work_on_requests(&mut self) {
+        let now = self.agenda.now;
+        if let Some(proxy) = self.proxy_at(now) {
+            proxy.work(now);
+            self.drain_notices();
+        }
+    }
+
+    /// The proxy, after it was told whether faults may strike now.
+    fn proxy_at(&mut self, now: Time) -> Option<&mut Proxy> {
+        let is_booting = now <= self.agenda.boot_ends;
+        let are_paused = is_booting || self.requests.have_faults_stopped || self.holds_faults_back(now).is_some();
+        let proxy = self.requests.proxy.as_mut()?;
+        self.agenda.now = now;
+        proxy.pause_faults(are_paused);
+        Some(proxy)
+    }
+
+    /// Takes the notices of the proxy, and schedules its next work. This follows each use of the proxy.
+    fn drain_notices(&mut self) {
+        let Some(proxy) = &mut self.requests.proxy else { return };
+        proxy.take_notices();
+        if let Some(due) = proxy.due() {
+            self.agenda.wake(due);
+        }
+    }
+}

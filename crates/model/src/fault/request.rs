@@ -1,0 +1,99 @@
+//! Faults that strike one call between two services, such as an HTTP request, an SQL statement or a Redis command.
+
+use serde::{Deserialize, Serialize};
+
+use super::is_false;
+use seedstorm_base::time::Span;
+
+/// A fault at a call between two services.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+pub struct RequestFault {
+    /// What happens to the call.
+    pub action: RequestAction,
+    /// The call, such as `POST /charges`, `INSERT INTO orders` or `DEL price:*`.
+    pub call: String,
+    /// The service or machine that makes the call. Default: any service, but not a test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller: Option<String>,
+    /// The service or machine that gets the call. Default: any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub callee: Option<String>,
+    /// Strikes the n-th matching call, counted from 1, from `at` or else from when faults may begin.
+    #[serde(default = "one", skip_serializing_if = "is_one")]
+    pub nth: u32,
+    /// How many matching calls it strikes, from the n-th on.
+    #[serde(default = "one", skip_serializing_if = "is_one")]
+    pub times: u32,
+    /// Whether an outage resets an idle connection only if that is used before the outage ends.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub spares_idle: bool,
+}
+
+/// What a fault does to a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum RequestAction {
+    /// The call never arrives. The caller's connections to the callee are reset, and new ones are refused for `lasts`
+    /// (default: 2s).
+    Outage,
+    /// The callee executes the call, but the connection is reset before the reply arrives.
+    LostReply,
+    /// An HTTP/1 request is sent twice. Any other call is held while the test's open HTTP/1 request is sent again.
+    Duplicate,
+    /// The call is acknowledged but never arrives, and its connection drops all further segments.
+    Silence,
+    /// The callee executes the call, but the caller is killed before the reply arrives. It stays down for `lasts`
+    /// (default: 1s).
+    Kill,
+}
+
+const fn one() -> u32 {
+    1
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde requires a reference")]
+const fn is_one(count: &u32) -> bool {
+    *count == 1
+}
+
+impl RequestAction {
+    /// Whether it strikes when the reply arrives, and not when the request does.
+    #[must_use]
+    pub const fn strikes_reply(self) -> bool {
+        matches!(self, Self::LostReply | Self::Kill)
+    }
+
+    /// How long it lasts unless its entry says otherwise, if it has a length.
+    #[must_use]
+    pub const fn default_length(self) -> Option<Span> {
+        match self {
+            Self::Outage => Some(Span::secs(2)),
+            Self::Kill => Some(Span::secs(1)),
+            Self::LostReply | Self::Duplicate | Self::Silence => None,
+        }
+    }
+}
+
+impl RequestFault {
+    /// Says what it does, as a clause. `caller` names the machine that it has struck, if that is known.
+    #[must_use]
+    pub fn describe(&self, caller: Option<&str>) -> String {
+        let caller = caller.or(self.caller.as_deref()).unwrap_or("the caller");
+        let callee = self.callee.as_deref().unwrap_or("the callee");
+        let call = match (self.nth, self.times) {
+            (1, 1) => format!("`{}`", self.call),
+            (nth, 1) => format!("`{}` (call {nth})", self.call),
+            (nth, times) => format!("`{}` (up to {times} times from call {nth})", self.call),
+        };
+        match self.action {
+            RequestAction::Outage => format!("at {call}, {callee} becomes unreachable from {caller}"),
+            RequestAction::LostReply => format!("{caller} loses the reply to {call}"),
+            RequestAction::Duplicate => format!("a request is duplicated when {caller} sends {call}"),
+            RequestAction::Silence => format!("the connection goes silent when {caller} sends {call}"),
+            RequestAction::Kill => format!("{caller} is killed before it reads the reply to {call}"),
+        }
+    }
+}

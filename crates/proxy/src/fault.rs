@@ -1,0 +1,74 @@
+//! Counts the calls that match a fault, and decides which of them it strikes.
+
+use std::sync::Arc;
+
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::FaultEntry;
+use seedstorm_model::fault::request::RequestFault;
+use seedstorm_wire::{CallKind, Pattern};
+
+use crate::notice::SeenCall;
+
+/// How many different calls are remembered for the warning about a fault that has matched none.
+const MOST_OTHERS: usize = 200;
+
+/// A fault at a request, with the machines that its names stand for.
+#[derive(Clone)]
+pub struct AimedFault {
+    /// The name of its entry in the plan.
+    pub id: String,
+    /// The fault as the plan states it.
+    pub fault: RequestFault,
+    /// How many calls have matched.
+    pub matches: u32,
+    /// How many calls it has struck.
+    pub strikes: u32,
+    /// The callers, callees and shapes of the calls that were seen before the first match.
+    pub others: Vec<(NodeId, NodeId, Arc<str>)>,
+    pub(crate) entry: u32,
+    pub(crate) lasts: Span,
+    from: Time,
+    pattern: Pattern,
+    callers: NodeSet,
+    callees: NodeSet,
+}
+
+impl AimedFault {
+    /// The fault of the entry with this index, for calls from the first set of machines to the second.
+    #[must_use]
+    pub fn new(index: u32, entry: &FaultEntry, fault: &RequestFault, [callers, callees]: [NodeSet; 2]) -> Self {
+        Self {
+            id: entry.id.clone(),
+            fault: fault.clone(),
+            matches: 0,
+            strikes: 0,
+            others: Vec::new(),
+            entry: index,
+            lasts: entry.length().unwrap_or_default(),
+            from: entry.at.unwrap_or_default(),
+            pattern: Pattern::new(&fault.call),
+            callers,
+            callees,
+        }
+    }
+
+    /// Counts a call if it matches. Returns whether the fault is due at it.
+    pub(crate) fn count(&mut self, seen: &SeenCall, now: Time) -> bool {
+        if now < self.from || self.strikes >= self.fault.times {
+            return false;
+        }
+        if self.callers.contains(seen.caller) && self.callees.contains(seen.callee) && self.pattern.matches(&seen.call)
+        {
+            self.matches = self.matches.saturating_add(1);
+            return self.matches >= self.fault.nth;
+        }
+        if self.matches == 0 && self.others.len() < MOST_OTHERS && seen.call.kind != CallKind::Setup {
+            let other = (seen.caller, seen.callee, Arc::clone(&seen.call.shape));
+            if !self.others.contains(&other) {
+                self.others.push(other);
+            }
+        }
+        false
+    }
+}
