@@ -11,7 +11,8 @@ use crate::shape::is_among;
 
 /// The functions with which drivers and pools inspect or configure their connections.
 const SETUP_FUNCTIONS: &str = "cast connection_id convert_tz current_database current_schema current_schemas \
-    current_setting database now pg_advisory_unlock_all pg_backend_pid pg_is_in_recovery schema set_config user version";
+    current_setting database now pg_advisory_unlock_all pg_backend_pid pg_is_in_recovery schema set_config user \
+    version";
 
 /// What a statement does.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -11,8 +11,8 @@ use crate::shape::{bounded, is_among, is_version};
 use crate::value::lossy;
 use crate::{body, graphql};
 
-const HEALTH_CHECKS: &str = "health health-check health_check healthcheck healthy healthz heartbeat lbheartbeat liveness \
-    livez metrics ping readiness ready readyz";
+const HEALTH_CHECKS: &str = "health health-check health_check healthcheck healthy healthz heartbeat lbheartbeat \
+    liveness livez metrics ping readiness ready readyz";
 /// The first words of the names of gRPC methods that only read.
 const GRPC_READS: &str =
     "BatchGet Check Count Describe Fetch Find Get List Lookup Query Range Read Search Status Watch";
