@@ -200,7 +200,7 @@ pub enum Fault {
 }
 
 /// That of Docker.
-const fn default_grace() -> Span {
+pub(super) const fn default_grace() -> Span {
     Span::secs(10)
 }
 

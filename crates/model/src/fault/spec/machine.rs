@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::{AfterSpec, Per, always, is_always, spec};
+use crate::fault::explicit::default_grace;
 use crate::fault::links::Shape;
-use crate::fault::{Target, default_grace, is_false};
+use crate::fault::{Target, is_false};
 use crate::process::os::LookupFault;
 use seedstorm_base::distribution::Distribution;
 use seedstorm_base::rng::Ratio;
