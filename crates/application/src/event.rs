@@ -34,6 +34,12 @@ pub enum Order {
     Resume,
     /// Makes a machine report [`Event::TestProgress`] from now on, for its running suites and for later ones.
     ReportTests,
+    /// Kills the program, and starts it again.
+    Restart,
+    /// Stops all programs and their monotonic clock. The sockets go on.
+    Freeze,
+    /// Ends that.
+    Thaw,
 }
 
 /// The program of a service has exited.

@@ -17,6 +17,7 @@ mod ports;
 mod requests;
 mod selection;
 mod services;
+mod stepping;
 mod suite;
 mod test_clock;
 mod test_runs;
@@ -48,6 +49,7 @@ use requests::Requests;
 pub(crate) use selection::DEFAULT_TIMEOUT;
 pub use services::RECOVERY;
 use services::Services;
+use stepping::Stepped;
 use test_clock::Activity;
 use test_runs::TestRuns;
 use traffic::TrafficRecorder;
@@ -131,6 +133,7 @@ pub struct Lifecycle {
     services_ready: Option<Time>,
     faults: FaultControl,
     requests: Requests,
+    stepped: Option<Stepped>,
     traffic: TrafficRecorder,
     /// Whether the last packet of any test or driver was a request.
     is_test_waiting: bool,
@@ -154,6 +157,7 @@ impl Lifecycle {
             services_ready: None,
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
             requests: Requests::new(&application, plan),
+            stepped: Stepped::of(&application),
             traffic: TrafficRecorder::default(),
             is_test_waiting: false,
             has_connection: false,
@@ -173,6 +177,7 @@ impl Lifecycle {
             Event::Exited(end) => {
                 let is_early = if self.is_orchestrated() { self.stage <= Stage::Booted } else { !self.has_had_faults };
                 let may_be_job = is_early && !self.agenda.is_trial();
+                self.show_exit_to_stepper(node, end);
                 self.services.on_exit(node, end, may_be_job, &mut self.agenda);
                 self.requests.on_down(node);
                 self.services.ports.on_change(now, node, &[]);
@@ -180,6 +185,7 @@ impl Lifecycle {
             }
             Event::CommandEnded(end) => {
                 self.services.on_command_end(node, end, now);
+                self.show_end_to_stepper(node, end);
                 if self.tests.on_end(end, &mut self.reports, &mut self.agenda) {
                     self.services.complete(node);
                 }
@@ -190,7 +196,7 @@ impl Lifecycle {
                 self.agenda.report.is_set_up = true;
             }
             Event::SuiteReady(id) => self.on_suite_ready(*id),
-            Event::TestProgress(_) => return,
+            Event::TestProgress(progress) => self.show_progress_to_stepper(node, progress),
             Event::StopFaults(span) => self.faults.stop_for(*span, &mut self.agenda),
             Event::PauseFaults(true) => self.faults.pause(node, &mut self.agenda),
             Event::PauseFaults(false) => self.faults.unpause(node),
@@ -243,7 +249,7 @@ impl Lifecycle {
 
     /// A test that has ended is not blocked.
     fn check_end_of_tests(&mut self) {
-        if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() {
+        if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() && self.stepped.is_none() {
             self.begin_activity(None);
             let ends_with_tests = self.application.shared_settings().quiet_after.is_some_and(|it| it.at_end_of_tests);
             let has_suite_ended = self.application.shared_settings().suite && self.tests.have_ended();
@@ -361,6 +367,8 @@ impl Lifecycle {
                 self.faults.clock.begin(now, None);
                 // A machine takes its snapshot in its first turn after the boot, which an idle one would never have.
                 self.agenda.actions.extend(self.services.completed().map(Action::Instruct));
+            } else if next == Stage::Faults {
+                self.begin_steps();
             }
             self.stage = next;
         }
@@ -498,7 +506,10 @@ impl Lifecycle {
     #[must_use]
     pub fn conclusion(&self) -> Conclusion {
         let mut conclusion = self.reports.conclusion();
-        self.tests.suite.conclude(self.application.shared_settings(), &mut conclusion);
+        match self.stepper() {
+            Some(stepper) => conclusion.violation = stepper.violation().or(conclusion.violation),
+            None => self.tests.suite.conclude(self.application.shared_settings(), &mut conclusion),
+        }
         if self.agenda.is_trial() {
             // A failed assertion would hide how the run has ended.
             conclusion.violation = None;

@@ -17,6 +17,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use seedstorm_base::time::Span;
+use seedstorm_oracle::experiment::Stepping;
 use serde::{Deserialize, Serialize};
 
 pub use clients::{ClientKind, HttpRequests, Sql, Status};
@@ -210,6 +211,11 @@ pub struct Settings {
     /// The one test of such a suite whose failure makes the run fail. The other tests still run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_test: Option<String>,
+    /// Makes the tests of such a suite send one request at a time, and compares one of these with a run without faults.
+    /// seedstorm sets this in the reproducer of a broken call.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<serde_json::Map<String, serde_json::Value>>"))]
+    pub stepping: Option<Box<Stepping>>,
     /// When the command of such a suite starts, if that is during the boot. It then waits before its first test until
     /// the faults begin. seedstorm sets this automatically if the runner allows it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -429,6 +435,7 @@ impl Default for Settings {
             test_timeout: None,
             suite: false,
             only_test: None,
+            stepping: None,
             suite_starts_at: None,
             wait_for_setup: false,
             fault_level: None,

@@ -2,6 +2,7 @@
 //! calls it.
 
 pub mod accept;
+pub mod calls;
 pub mod campaign;
 pub mod chances;
 pub mod crash_points;

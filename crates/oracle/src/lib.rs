@@ -1,3 +1,11 @@
 //! Judges ordinary tests when one call between services is broken. An error is allowed; a false success is not.
 
+pub mod attempts;
+pub mod comparison;
+pub mod experiment;
+mod points;
+pub mod record;
+pub mod reference;
 pub mod results;
+pub mod rules;
+pub mod stepper;

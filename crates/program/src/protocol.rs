@@ -65,6 +65,7 @@ impl Protocol for AnyProgram {
         "start_date",
         "suite",
         "only_test",
+        "stepping",
     ];
 
     #[cfg(feature = "schema")]

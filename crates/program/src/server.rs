@@ -239,6 +239,7 @@ impl Server {
         self.state.restarts_at.is_none()
             && !self.state.is_stopped
             && self.machine.world.runners.state != RunnerState::Suspended
+            && !self.machine.world.runners.is_frozen
     }
 
     /// The delays of this turn, with the times of the run.

@@ -98,6 +98,11 @@ impl Ports {
         }
     }
 
+    /// Whether a node has an open port, or has never had one.
+    pub(super) fn listens_again(&self, node: NodeId) -> bool {
+        self.0.get(&node).is_none_or(|ports| ports.ever_open.is_empty() || !ports.open.is_empty())
+    }
+
     /// The nodes that have ever listened.
     pub(crate) fn listeners(&self) -> BTreeSet<NodeId> {
         self.0.iter().filter(|(_, ports)| !ports.ever_open.is_empty()).map(|(&node, _)| node).collect()

@@ -37,9 +37,8 @@ fn new_proxy(application: &Application) -> Proxy {
 
 impl Requests {
     pub(super) fn new(application: &Application, plan: &FaultPlan) -> Self {
-        // Whether the run needs a proxy from its start, even without a fault at a request.
-        let is_forced = false;
-        let mut requests = Self { proxy: is_forced.then(|| new_proxy(application)), have_faults_stopped: false };
+        let has_steps = application.shared_settings().stepping.is_some();
+        let mut requests = Self { proxy: has_steps.then(|| new_proxy(application)), have_faults_stopped: false };
         for (index, entry) in (0..).zip(&plan.timeline) {
             requests.add_fault(application, index, entry);
         }
@@ -153,6 +152,8 @@ impl Lifecycle {
         if let Some(proxy) = self.proxy_at(now) {
             proxy.work(now);
             self.drain_notices();
+            self.work_on_steps();
+            self.drain_notices();
         }
     }
 
@@ -169,7 +170,12 @@ impl Lifecycle {
     /// Takes the notices of the proxy, and schedules its next work. This follows each use of the proxy.
     fn drain_notices(&mut self) {
         let Some(proxy) = &mut self.requests.proxy else { return };
-        proxy.take_notices();
+        let now = self.agenda.now;
+        for notice in proxy.take_notices() {
+            if self.stepped.as_mut().is_some_and(|stepped| stepped.stepper.on_notice(now, notice, proxy)) {
+                self.agenda.wake(now);
+            }
+        }
         if let Some(due) = proxy.due() {
             self.agenda.wake(due);
         }

@@ -96,6 +96,8 @@ pub(super) struct Services {
     awaited_since: Option<Time>,
     /// The greatest `start_order` with which a program may start.
     released: Option<u32>,
+    /// Whether a server that exits is restarted, whatever its policy.
+    pub(super) restarts_all: bool,
 }
 
 impl Progress {
@@ -207,7 +209,15 @@ impl Services {
             Progress { state, ..Progress::default() }
         };
         let all = application.services.iter().map(at_start).collect();
-        Self { application, all, ports: Ports::default(), healed: Time::ZERO, awaited_since: None, released: None }
+        Self {
+            application,
+            all,
+            ports: Ports::default(),
+            healed: Time::ZERO,
+            awaited_since: None,
+            released: None,
+            restarts_all: false,
+        }
     }
 
     /// Whether a service runs, and has passed its health check at some time.
@@ -327,6 +337,29 @@ impl Services {
         have_recovered
     }
 
+    /// Whether all servers that have restarted are running, and listen again.
+    pub(super) fn are_up(&self, agenda: &mut Agenda) -> bool {
+        self.application.services.iter().zip(&self.all).all(|(service, progress)| match progress.state {
+            _ if service.role != Role::Server || progress.first_start.is_none() => true,
+            State::Running { since } if progress.first_start != Some(since) => {
+                let is_listening = self.ports.listens_again(service.node) || agenda.has_come(since + LISTENS_WITHIN);
+                agenda.has_come(since + GRACE_AFTER_RESTART)
+                    && is_listening
+                    && self.ports.have_reopened(service, since, agenda)
+            }
+            State::Running { .. } | State::Finished => true,
+            State::Down | State::Waiting | State::Restarting { .. } => false,
+        })
+    }
+
+    /// Kills the program of a running service, and starts it again.
+    pub(super) fn restart(&mut self, node: NodeId, agenda: &mut Agenda) {
+        if let State::Running { since } = &mut self.all[node.index()].state {
+            *since = agenda.now;
+            agenda.order(node, Order::Restart);
+        }
+    }
+
     /// How long after the faults the last health check has passed.
     pub(super) fn recovery(&self) -> Option<Span> {
         self.all.iter().filter_map(|progress| progress.healthy_since).max().map(|at| at.since(self.healed))
@@ -387,6 +420,7 @@ impl Services {
         let progress = &mut self.all[node.index()];
         let has_failed = end.exit != Exit::Code(0);
         let restarts = match service.settings.restart.unwrap_or_default() {
+            _ if self.restarts_all && service.role == Role::Server && service.settings.driver.is_none() => true,
             RestartPolicy::Never => false,
             RestartPolicy::Always => has_failed || service.role != Role::Job,
             RestartPolicy::OnFailure(limit) => has_failed && limit.is_none_or(|limit| progress.restarts < limit),

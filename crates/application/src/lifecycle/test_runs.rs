@@ -191,6 +191,32 @@ impl TestRuns {
         self.running.is_empty() && self.lanes.is_empty() && !is_pending && self.tests.iter().any(is_once)
     }
 
+    /// Whether no test that runs once is running or waiting.
+    pub(super) fn have_ordinary_ended(&self) -> bool {
+        let mut unfinished = self.running.values().map(|it| &it.test).chain(&self.pending);
+        unfinished.all(|&test| self.tests[test].when != When::Once)
+    }
+
+    /// The name of a running command, if it is a test that runs once.
+    pub(super) fn ordinary_name(&self, id: CommandId) -> Option<String> {
+        let test = &self.tests[self.running.get(&id)?.test];
+        (test.when == When::Once).then(|| test.name.clone())
+    }
+
+    /// Starts the tests again that run once.
+    pub(super) fn rerun(&mut self, agenda: &mut Agenda) {
+        self.pending.extend((0..self.tests.len()).filter(|&test| self.tests[test].when == When::Once));
+        agenda.wake(agenda.now);
+    }
+
+    /// Kills all running tests, because they take too long.
+    pub(super) fn time_out(&mut self, agenda: &mut Agenda) {
+        for (&id, it) in &mut self.running {
+            agenda.order(self.tests[it.test].node, Order::Kill(id));
+            it.killed = Some(Killed::ForTimeout);
+        }
+    }
+
     /// Runs these pending tests one after another. Returns whether all have ended.
     fn run_in_order(
         &mut self,

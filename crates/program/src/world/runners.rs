@@ -21,6 +21,8 @@ pub(crate) enum RunnerState {
 #[derive(Clone, Default)]
 pub(crate) struct Runners {
     pub(crate) state: RunnerState,
+    /// Whether the machine waits until the services have finished the work for a request.
+    pub(crate) is_frozen: bool,
     /// Whether the lifecycle wants to know when each test begins and ends.
     pub(crate) reports_progress: bool,
     /// The reports of this turn.

@@ -1,0 +1,151 @@
+//! Connects the [`Stepper`] of a run to the tests, the services and the proxy.
+
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_model::failure::Exit;
+use seedstorm_model::orchestrator::Action;
+use seedstorm_oracle::experiment::Experiment;
+use seedstorm_oracle::record::{ServiceEnd, ServiceNames, TestFailure};
+use seedstorm_oracle::stepper::{Command, Stepper};
+use seedstorm_suite::{Reason, Status, TestProgress, TestResult};
+
+use super::{DEFAULT_TIMEOUT, Lifecycle, Stage};
+use crate::event::{CommandEnd, Order, ProgramEnd};
+use crate::settings::RestartPolicy;
+use crate::spec::{Application, Role};
+
+#[derive(Clone)]
+pub(super) struct Stepped {
+    pub(super) stepper: Stepper,
+    test_nodes: NodeSet,
+    /// The nodes whose command has reported results before its end.
+    reporting: NodeSet,
+}
+
+fn failure(reason: &Reason) -> TestFailure {
+    let names_outage = reason.outage_error().is_some();
+    TestFailure { message: reason.to_string(), place: reason.place().to_owned(), names_outage }
+}
+
+/// Any error may be the reason why a test has hung, or why its runner has died.
+fn unfinished() -> TestFailure {
+    TestFailure { message: "it did not end".to_owned(), place: String::new(), names_outage: true }
+}
+
+impl Stepped {
+    /// Returns `None` unless the scenario asks for steps.
+    pub(super) fn of(application: &Application) -> Option<Self> {
+        let settings = application.shared_settings().stepping.as_ref()?;
+        let tests = application.services.iter().filter(|it| it.role == Role::Test && it.has_ordinary_test());
+        let timeout = tests.clone().filter_map(|it| it.settings.test_timeout).max().unwrap_or(DEFAULT_TIMEOUT);
+        let test_nodes: NodeSet = tests.map(|service| service.node).collect();
+        let names = ServiceNames(application.services.iter().map(|service| service.group.as_str().into()).collect());
+        let stepper = Stepper::new(settings, names, test_nodes.clone(), timeout);
+        Some(Self { stepper, test_nodes, reporting: NodeSet::new() })
+    }
+}
+
+impl Lifecycle {
+    /// The stepper, if the tests of this run send one request at a time.
+    #[must_use]
+    pub fn stepper(&self) -> Option<&Stepper> {
+        self.stepped.as_ref().map(|stepped| &stepped.stepper)
+    }
+
+    /// Makes such a run [the reference run](Stepper::record_reference).
+    pub fn record_reference(&mut self) {
+        self.stepped.iter_mut().for_each(|stepped| stepped.stepper.record_reference());
+    }
+
+    /// Gives such a run [an experiment](Stepper::set_experiment).
+    pub fn set_experiment(&mut self, experiment: Experiment) {
+        if let Some((stepped, proxy)) = self.stepped.as_mut().zip(self.requests.proxy.as_mut()) {
+            stepped.stepper.set_experiment(experiment, proxy);
+        }
+    }
+
+    pub(super) fn begin_steps(&mut self) {
+        if let Some((stepped, proxy)) = self.stepped.as_mut().zip(self.requests.proxy.as_mut()) {
+            stepped.stepper.begin(self.agenda.now, proxy);
+            stepped.test_nodes.iter().for_each(|node| self.agenda.order(node, Order::ReportTests));
+            self.services.restarts_all = true;
+        }
+    }
+
+    pub(super) fn work_on_steps(&mut self) {
+        let stepped = self.stepped.as_mut().filter(|_| self.stage == Stage::Faults);
+        let Some((stepped, proxy)) = stepped.zip(self.requests.proxy.as_mut()) else { return };
+        let agenda = &mut self.agenda;
+        if self.tests.have_ordinary_ended() {
+            stepped.stepper.on_suite_end();
+        }
+        let (commands, due) = stepped.stepper.act(agenda.now, self.services.are_up(agenda), proxy);
+        due.into_iter().for_each(|due| agenda.wake(due));
+        for command in commands {
+            match command {
+                Command::Freeze => stepped.test_nodes.iter().for_each(|node| agenda.order(node, Order::Freeze)),
+                Command::Thaw => stepped.test_nodes.iter().for_each(|node| agenda.order(node, Order::Thaw)),
+                Command::Rerun => self.tests.rerun(agenda),
+                Command::KillTests => self.tests.time_out(agenda),
+                Command::Restart(node) => {
+                    proxy.on_down(node);
+                    self.services.restart(node, agenda);
+                }
+                Command::Finish => agenda.actions.push(Action::Finish),
+            }
+        }
+    }
+
+    pub(super) fn show_progress_to_stepper(&mut self, node: NodeId, progress: &[TestProgress]) {
+        for change in progress {
+            let Some(stepped) = &mut self.stepped else { return };
+            stepped.reporting.insert(node);
+            match change {
+                TestProgress::Began(name) => stepped.stepper.on_test_begin(self.agenda.now, name),
+                TestProgress::Ended(test) => self.show_result_to_stepper(test),
+            }
+        }
+    }
+
+    fn show_result_to_stepper(&mut self, test: &TestResult) {
+        let Some(Stepped { stepper, .. }) = &mut self.stepped else { return };
+        let failure = match test.status {
+            Status::Skipped => return stepper.on_test_stop(&test.name),
+            Status::Passed => None,
+            Status::Unfinished => Some(unfinished()),
+            Status::Failed => Some(failure(&test.reason)),
+        };
+        stepper.on_test_end(self.agenda.now, &test.name, false, failure);
+    }
+
+    /// The command counts as a test of its own, unless a named test explains its failure.
+    pub(super) fn show_end_to_stepper(&mut self, node: NodeId, end: &CommandEnd) {
+        let Some((stepped, name)) = self.stepped.as_ref().zip(self.tests.ordinary_name(end.id)) else { return };
+        let (has_reported, tests) = (stepped.reporting.contains(node), &end.tests.tests);
+        for test in tests.iter().filter(|test| !has_reported || test.status == Status::Unfinished) {
+            self.show_result_to_stepper(test);
+        }
+        if let Some(stepped) = self.stepped.as_mut().filter(|_| tests.iter().all(|it| it.status <= Status::Passed)) {
+            let failure = match end.exit {
+                Some(Exit::Code(0)) => None,
+                Some(_) => Some(failure(&end.error)),
+                None => Some(unfinished()),
+            };
+            stepped.stepper.on_test_end(self.agenda.now, &name, true, failure);
+        }
+    }
+
+    pub(super) fn show_exit_to_stepper(&mut self, node: NodeId, end: &ProgramEnd) {
+        let service = self.application.service(node);
+        let is_unplanned = self.stage == Stage::Faults && service.role == Role::Server;
+        if let Some(stepped) = self.stepped.as_mut().filter(|_| is_unplanned) {
+            let has_policy = match service.settings.restart.unwrap_or_default() {
+                RestartPolicy::Never => false,
+                RestartPolicy::Always => true,
+                RestartPolicy::OnFailure(_) => end.exit != Exit::Code(0),
+            };
+            let is_restarted_worker = has_policy && !self.services.ports.listeners().contains(&node);
+            let (how, last_output) = (end.exit.to_string(), end.last_output.clone());
+            stepped.stepper.on_exit(ServiceEnd { node, how, last_output, is_restarted_worker });
+        }
+    }
+}

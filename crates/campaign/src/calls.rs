@@ -1,0 +1,146 @@
+//! Breaks each call between the services of an application once, and judges what its ordinary tests then show.
+//!
+//! One reference run lists the attempts. Each thread then walks its own run without faults, and branches from it for
+//! the attempts that it takes. An attempt's result depends on nothing but the attempt, so the findings are the same for
+//! any number of threads and shards.
+
+mod investigation;
+mod trunk;
+
+use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
+
+use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::Runner;
+use seedstorm_kernel::scenario::{Reproducer, Scenario, ScenarioError};
+use seedstorm_model::fault::FaultPlan;
+use seedstorm_oracle::attempts::{Attempt, attempts};
+use seedstorm_oracle::reference::Reference;
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap};
+
+use investigation::Investigation;
+use trunk::{Halt, Runs, Trunk};
+
+/// How long a step waits for background work, which allows for pollers with a period of half a minute.
+const SETTLE: Span = Span::secs(35);
+/// The same, if the longer time breaks more than one in `TOLERATED` tests.
+const SHORT_SETTLE: Span = Span::secs(1);
+const TOLERATED: usize = 5;
+
+/// How an enumeration runs.
+pub struct EnumerationOptions<'a> {
+    /// The number of threads.
+    pub jobs: NonZeroUsize,
+    /// The index of this shard, counted from 0, and the number of shards.
+    pub shard: (u64, u64),
+    /// Ends the enumeration when it is set.
+    pub stop: &'a AtomicBool,
+    /// Gets each finding that is new or replaces an equal one, one at a time.
+    pub on_finding: &'a (dyn Fn(&mut CallFinding, &Reproducer) + Sync),
+    /// Gets the number of finished attempts, and of all attempts of this shard.
+    pub on_progress: &'a (dyn Fn(u64, u64) + Sync),
+}
+
+/// What the threads share.
+struct Enumeration<'a> {
+    runs: Runs<'a>,
+    options: &'a EnumerationOptions<'a>,
+    reference: Reference,
+    /// The attempts of this shard, with their ranks.
+    attempts: Vec<(u32, Attempt)>,
+    started: AtomicUsize,
+    finished: AtomicUsize,
+    results: Mutex<CallResults>,
+}
+
+/// Enumerates the calls of a completed scenario. Of the plan, it takes only the seeds.
+///
+/// # Errors
+/// The scenario is not a valid application.
+pub fn enumerate(
+    runner: &dyn Runner,
+    scenario: &Scenario,
+    plan: &FaultPlan,
+    options: &EnumerationOptions<'_>,
+) -> Result<CallResults, ScenarioError> {
+    let without_points = |gap: Gap| Ok(CallResults { has_reference: true, gaps: vec![gap], ..CallResults::default() });
+    if scenario.nodes.total() < 2 {
+        return without_points(Gap::InProcess);
+    }
+    let mut runs = Runs::new(runner, scenario, plan, SETTLE, options.stop)?;
+    let reference = match best_reference(&mut runs) {
+        Ok(reference) => reference,
+        Err(Halt::Stopped) => return Ok(CallResults::default()),
+        Err(Halt::Failed(why)) => return without_points(Gap::FailedRun(why)),
+    };
+    let (all, mut results) = attempts(&reference);
+    if runs.settle != SETTLE {
+        results.add_gap(Gap::ShortSettle(runs.settle));
+    }
+    let (index, count) = options.shard;
+    let attempts: Vec<_> = (0_u32..).zip(all).filter(|(rank, _)| u64::from(*rank) % count == index).collect();
+    (options.on_progress)(0, attempts.len() as u64);
+    let threads = options.jobs.get().min(attempts.len());
+    let (started, finished, results) = (AtomicUsize::new(0), AtomicUsize::new(0), Mutex::new(results));
+    let shared = Enumeration { runs, options, reference, attempts, started, finished, results };
+    thread::scope(|scope| {
+        for _ in 1..threads {
+            scope.spawn(|| shared.work());
+        }
+        shared.work();
+    });
+    Ok(shared.results.into_inner().unwrap_or_else(PoisonError::into_inner))
+}
+
+/// Long freezes expire sessions and leases. This shortens them if that saves many tests.
+fn best_reference(runs: &mut Runs<'_>) -> Result<Reference, Halt> {
+    let patient = runs.reference()?;
+    let (failed, all) = patient.failures();
+    if failed * TOLERATED > all {
+        runs.settle = SHORT_SETTLE;
+        let quick = runs.reference()?;
+        if failed.saturating_sub(quick.failures().0) * TOLERATED > all {
+            return Ok(quick);
+        }
+        runs.settle = SETTLE;
+    }
+    Ok(patient)
+}
+
+impl Enumeration<'_> {
+    fn results(&self) -> MutexGuard<'_, CallResults> {
+        self.results.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn work(&self) {
+        let mut trunk = Trunk::new(&self.runs);
+        while let Some((rank, attempt)) = self.attempts.get(self.started.fetch_add(1, Ordering::Relaxed)) {
+            let result =
+                trunk.go_to(attempt.step).and_then(|()| Investigation::new(self, &trunk, *rank, attempt).run());
+            let mut results = self.results();
+            trunk.refusal.take().into_iter().for_each(|why| results.add_gap(Gap::NoSnapshot(why)));
+            let (end, excused) = match result {
+                Ok(result) => result,
+                Err(Halt::Stopped) => return,
+                Err(Halt::Failed(why)) => {
+                    results.add_gap(Gap::FailedRun(why));
+                    (AttemptEnd::Inconclusive, 0)
+                }
+            };
+            let known = &mut results.points[attempt.place.0].attempts[attempt.place.1];
+            (known.end, known.excused) = (end, excused);
+            let finished = self.finished.fetch_add(1, Ordering::Relaxed) + 1;
+            (self.options.on_progress)(finished as u64, self.attempts.len() as u64);
+        }
+    }
+
+    fn report(&self, mut finding: CallFinding, reproducer: &Reproducer) {
+        let mut results = self.results();
+        if results.would_keep(&finding) {
+            (self.options.on_finding)(&mut finding, reproducer);
+            results.add_finding(finding);
+        }
+    }
+}

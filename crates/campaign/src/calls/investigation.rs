@@ -1,0 +1,181 @@
+//! Makes one attempt: a cheap screening run, and further runs that confirm or dismiss what it has shown.
+
+use std::sync::Arc;
+
+use seedstorm_base::time::Span;
+use seedstorm_kernel::sim::{Failure, FailureKind};
+use seedstorm_model::fault::FaultEntry;
+use seedstorm_oracle::attempts::Attempt;
+use seedstorm_oracle::comparison::Comparison;
+use seedstorm_oracle::experiment::{Experiment, Procedure};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule};
+use seedstorm_oracle::rules::{Objection, judge, suspect};
+
+use super::Enumeration;
+use super::trunk::{Finished, Halt, Trunk};
+
+/// The freezes that are tried if a test does not survive the full one, even without a fault.
+const SHORTER_FREEZES: [Span; 2] = [Span::secs(50), Span::secs(8)];
+/// How many pairs of runs with and without the fault must agree that it makes a test fail. Each pair has a slightly
+/// longer freeze, and with it other random numbers, so that a flaky test is not taken for a false success.
+const AGREEING_PAIRS: u64 = 4;
+
+pub(super) struct Investigation<'a> {
+    shared: &'a Enumeration<'a>,
+    trunk: &'a Trunk<'a>,
+    rank: u32,
+    first: Experiment,
+    fault: FaultEntry,
+    /// The last run without shortcuts, which may confirm several rules.
+    plain: Option<Finished>,
+}
+
+fn objections(run: &Finished) -> Vec<Objection> {
+    let Some(comparison) = run.comparison() else { return Vec::new() };
+    let mut all = if run.finished_at.is_some() { judge(comparison) } else { Vec::new() };
+    // The test does not know of the copies of its request, so assertions about its data may fail because of them.
+    let has_copies = matches!(run.experiment.fault, Injection::Duplicate | Injection::RepeatedOutage);
+    let is_judged = run.experiment.procedure != Procedure::InProcess && (!has_copies || run.finished_at.is_none());
+    all.extend(run.outcome.violation.iter().filter(|_| is_judged).map(|it| Objection::of_program(comparison, it)));
+    all
+}
+
+fn objection(run: &Finished, rule: Rule) -> Option<Objection> {
+    objections(run).into_iter().find(|it| it.finding.rule == rule)
+}
+
+impl<'a> Investigation<'a> {
+    pub(super) fn new(shared: &'a Enumeration<'a>, trunk: &'a Trunk<'a>, rank: u32, attempt: &Attempt) -> Self {
+        let (first, fault) = (attempt.experiment(&shared.reference), attempt.entry(&shared.reference));
+        Self { shared, trunk, rank, first, fault, plain: None }
+    }
+
+    /// Reports the findings. Returns the result, and how many tests have failed with an excuse.
+    pub(super) fn run(mut self) -> Result<(AttemptEnd, u32), Halt> {
+        if self.first.procedure == Procedure::SendTwice {
+            self.first.usual.in_sequence = self.control(&self.first)?.comparison().and_then(Comparison::pair);
+        }
+        let screen = self.branch(&self.first)?;
+        let Some(comparison) = screen.comparison() else {
+            return Err(Halt::Failed(format!("a fault in {} has not met its call", self.first.route)));
+        };
+        let mut ends = Vec::new();
+        let found = objections(&screen);
+        for suspected in &found {
+            if suspected.finding.rule.is_warning() {
+                self.report(&screen, suspected)?;
+                ends.push(AttemptEnd::Warned);
+            } else {
+                ends.extend(self.confirm(suspected)?);
+            }
+        }
+        if let Some(test) = suspect(comparison) {
+            ends.extend(self.check_recovery(comparison, test)?);
+        }
+        let failed = comparison.failed_tests();
+        let has_recovered = failed == 0 && comparison.has_usual_answer();
+        let otherwise = if has_recovered { AttemptEnd::Recovered } else { AttemptEnd::FailedCleanly };
+        let end = ends.into_iter().max().unwrap_or(otherwise);
+        Ok((end, if end == AttemptEnd::Violated { 0 } else { failed }))
+    }
+
+    fn branch(&self, experiment: &Experiment) -> Result<Finished, Halt> {
+        self.trunk.branch(experiment.clone(), &self.fault)
+    }
+
+    fn control(&self, experiment: &Experiment) -> Result<Finished, Halt> {
+        self.trunk.branch(Experiment { is_control: true, ..experiment.clone() }, &self.fault)
+    }
+
+    fn finding(&self, objection: &Objection) -> CallFinding {
+        CallFinding { rank: self.rank, ..objection.finding.clone() }
+    }
+
+    fn is_known(&self, objection: &Objection) -> bool {
+        !self.shared.results().would_keep(&self.finding(objection))
+    }
+
+    fn unconfirmed(&self) -> Option<AttemptEnd> {
+        self.shared.results().add_gap(Gap::FailingControl(self.first.route.to_string()));
+        Some(AttemptEnd::Inconclusive)
+    }
+
+    /// Returns `None` if the suspicion was due to the shortcuts of the screening run.
+    fn confirm(&mut self, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
+        let (rule, mut experiment) = (suspected.finding.rule, self.first.clone());
+        if let Procedure::Screen { .. } = experiment.procedure {
+            experiment.procedure = if rule == Rule::ProgramFailure {
+                Procedure::RunToEnd
+            } else {
+                Procedure::Confirm(suspected.test.clone())
+            };
+        }
+        let mut shorter =
+            SHORTER_FREEZES.into_iter().filter(|_| matches!(rule, Rule::FalseSuccess | Rule::ProgramFailure));
+        while self.fails_without_fault(&experiment, suspected)? {
+            let Some(freeze) = shorter.next() else { return Ok(self.unconfirmed()) };
+            experiment.freeze = freeze;
+        }
+        let Some(found) = objection(&self.branch(&experiment)?, rule) else { return Ok(None) };
+        for pair in (1..AGREEING_PAIRS).filter(|_| rule == Rule::FalseSuccess) {
+            let varied = Experiment { freeze: experiment.freeze + Span::ms(pair), ..experiment.clone() };
+            let agrees = self.is_known(&found)
+                || objection(&self.branch(&varied)?, rule).is_some() && !self.fails_without_fault(&varied, &found)?;
+            if !agrees {
+                return Ok(self.unconfirmed());
+            }
+        }
+        self.report_violation(experiment, &found)
+    }
+
+    fn fails_without_fault(&self, experiment: &Experiment, suspected: &Objection) -> Result<bool, Halt> {
+        let control = self.control(experiment)?;
+        let has_failed = |run: Comparison<'_>| suspected.test.as_ref().is_some_and(|test| run.has_failed(test));
+        Ok(control.comparison().is_none_or(has_failed) || objection(&control, suspected.finding.rule).is_some())
+    }
+
+    fn check_recovery(&mut self, screen: Comparison<'_>, test: Arc<str>) -> Result<Option<AttemptEnd>, Halt> {
+        // This check runs the whole suite many times, so it is not repeated for a route that has failed it.
+        if self.is_known(&Objection::new(Rule::NoRecovery, screen, "")) {
+            return Ok(Some(AttemptEnd::Violated));
+        }
+        let experiment = Experiment { procedure: Procedure::Recover(test), ..self.first.clone() };
+        let Some(found) = objection(&self.branch(&experiment)?, Rule::NoRecovery) else { return Ok(None) };
+        if self.control(&experiment)?.comparison().is_none_or(|control| control.failed_repetitions() > 0) {
+            return Ok(self.unconfirmed());
+        }
+        self.report_violation(experiment, &found)
+    }
+
+    /// Repeats the experiment without shortcuts, and reports what that run shows.
+    fn report_violation(&mut self, experiment: Experiment, found: &Objection) -> Result<Option<AttemptEnd>, Halt> {
+        if !self.is_known(found) {
+            let rule = found.finding.rule;
+            let plain = match self.plain.take().filter(|earlier| objection(earlier, rule).is_some()) {
+                Some(earlier) => earlier,
+                None => self.shared.runs.plain(experiment, &self.fault)?,
+            };
+            let Some(confirmed) = objection(&plain, rule) else { return Ok(self.unconfirmed()) };
+            self.report(&plain, &confirmed)?;
+            self.plain = Some(plain);
+        }
+        Ok(Some(AttemptEnd::Violated))
+    }
+
+    fn report(&self, run: &Finished, found: &Objection) -> Result<(), Halt> {
+        if self.is_known(found) {
+            return Ok(());
+        }
+        let rule = Some(found.finding.rule).filter(|&rule| rule != Rule::ProgramFailure);
+        let of_rule = rule.zip(run.finished_at).map(|(rule, at)| Failure {
+            property: rule.name().to_owned(),
+            kind: FailureKind::Safety,
+            at,
+            evidence: found.evidence(),
+        });
+        let (experiment, verdict) = (Experiment { rule, ..run.experiment.clone() }, of_rule.or(run.outcome.failure()));
+        let reproducer = self.shared.runs.reproducer((&experiment, &self.fault), &run.outcome, verdict)?;
+        self.shared.report(self.finding(found), &reproducer);
+        Ok(())
+    }
+}

@@ -1,0 +1,194 @@
+//! Chooses the faults for each point, and the order in which they are tried.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedstorm_base::time::Span;
+use seedstorm_model::fault::request::{RequestAction, RequestFault};
+use seedstorm_model::fault::{Fault, FaultEntry, Target};
+use seedstorm_proxy::SeenCall;
+use seedstorm_wire::{Answer, CallKind, Pattern, WriteKind};
+
+use crate::experiment::{Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
+use crate::points::{Occurrence, Point, points};
+use crate::record::{StepCall, is_http, is_mutating};
+use crate::reference::{Reference, is_sql};
+use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointResult};
+
+/// At one in this many points, all later tests run if the application hides the fault.
+const TO_END_EVERY: usize = 8;
+
+/// One fault at one call of the reference run.
+#[derive(Clone, Debug)]
+pub struct Attempt {
+    /// The position of its point in the results, and its own among the attempts of that point.
+    pub place: (usize, usize),
+    /// The position of its step in the run.
+    pub step: usize,
+    fault: Injection,
+    call: SeenCall,
+    /// Which of the step's matching calls it is, counted from 1.
+    nth: u32,
+}
+
+/// Each pass walks through the suite once. Most bugs show in the first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Pass {
+    OutagesOfWrites,
+    CheapFaults,
+    Rest,
+}
+
+#[derive(Default)]
+struct Schedule {
+    attempts: BTreeMap<(Pass, usize, usize), Attempt>,
+    points: Vec<PointResult>,
+}
+
+impl Schedule {
+    fn add(&mut self, pass: Pass, point: usize, fault: Injection, (step, call, nth): (usize, &SeenCall, u32)) {
+        let results = &mut self.points[point].attempts;
+        let attempt = Attempt { place: (point, results.len()), step, fault, call: call.clone(), nth };
+        results.push(AttemptResult { fault, end: AttemptEnd::NotTried, excused: 0 });
+        self.attempts.insert((pass, step, self.attempts.len()), attempt);
+    }
+
+    /// The pushes of tests that call the application in-process.
+    fn add_own_pushes(&mut self, reference: &Reference) {
+        let (names, mut known) = (&reference.record.names, BTreeSet::new());
+        for (index, step) in reference.record.steps.iter().enumerate() {
+            let is_new =
+                step.request.call.kind == CallKind::Push && step.has_succeeded() && !known.contains(step.route());
+            if is_new && !reference.usual(index).repeats_push {
+                known.insert(step.route());
+                self.points.push(PointResult {
+                    route: step.route().to_string(),
+                    status: Answer::Ok.to_string(),
+                    caller: names.of(step.request.caller).to_string(),
+                    callee: names.of(step.request.callee).to_string(),
+                    call: step.route().to_string(),
+                    is_empty: false,
+                    attempts: Vec::new(),
+                });
+                self.add(Pass::CheapFaults, self.points.len() - 1, Injection::LostReply, (index, &step.request, 1));
+            }
+        }
+    }
+}
+
+/// The step, the call, and its number among the calls that the fault counts.
+fn locate<'a>(reference: &Reference, at: Occurrence<'a>, fault: Injection) -> (usize, &'a SeenCall, u32) {
+    let (seen, names) = (&at.call.seen, &reference.record.names);
+    let pattern = Pattern::new(&seen.call.shape);
+    let link = |call: &SeenCall| (names.of(call.caller), names.of(call.callee));
+    let same =
+        at.step.activity.calls.iter().filter(|it| link(&it.seen) == link(seen) && pattern.matches(&it.seen.call));
+    let earlier = if matches!(fault, Injection::LostReply | Injection::Kill) {
+        same.take_while(|it| it.seen.id != seen.id).filter(|it| it.answer != Answer::Missing).count()
+    } else {
+        same.filter(|it| (at.step.request.id..seen.id).contains(&it.seen.id)).count()
+    };
+    (at.index, seen, earlier as u32 + 1)
+}
+
+/// Whether the callee has done something that stays done if its reply is lost.
+fn takes_effect(call: &StepCall) -> bool {
+    match call.seen.call.kind {
+        _ if is_sql(call) => call.has_committed,
+        CallKind::Pop => !call.is_empty,
+        kind => is_mutating(kind) || is_http(&call.seen),
+    }
+}
+
+/// The faults for the best occurrence of a point.
+fn faults_at(reference: &Reference, point: &Point<'_>) -> Vec<(Pass, Injection)> {
+    let Occurrence { step, call, .. } = point.occurrences[0];
+    let is_sent_in_step = call.seen.id > step.request.id;
+    let is_awaited_write = point.does_work && is_mutating(call.seen.call.kind) && !call.is_background;
+    let inserts = reference.writes_of(step).iter().any(|write| write.kind == WriteKind::Insert);
+    let all = [
+        (is_sent_in_step, if point.does_work { Pass::OutagesOfWrites } else { Pass::CheapFaults }, Injection::Outage),
+        (takes_effect(call), Pass::CheapFaults, Injection::LostReply),
+        (is_awaited_write && inserts && step.is_http1(), Pass::CheapFaults, Injection::Duplicate),
+        (is_http(&call.seen), Pass::Rest, Injection::Silence),
+        (takes_effect(call) && point.does_work, Pass::Rest, Injection::Kill),
+    ];
+    all.into_iter().filter(|(applies, ..)| *applies).map(|(_, pass, fault)| (pass, fault)).collect()
+}
+
+/// All attempts in their order, and the results in which none has been made.
+#[must_use]
+pub fn attempts(reference: &Reference) -> (Vec<Attempt>, CallResults) {
+    let points = points(reference);
+    let mut schedule = Schedule { points: points.iter().map(Point::result).collect(), ..Schedule::default() };
+    // For each route and link, the point that is likeliest to hold a resource when it fails.
+    let mut leaks = BTreeMap::new();
+    for (place, point) in points.iter().enumerate() {
+        let is_sent_in_step = |at: &Occurrence<'_>| at.call.seen.id > at.step.request.id;
+        let best = point.occurrences[0];
+        for (pass, fault) in faults_at(reference, point) {
+            schedule.add(pass, place, fault, locate(reference, best, fault));
+        }
+        // Another test may check what the first does not.
+        for &other in point.occurrences[1..].iter().filter(|it| it.read_after.is_some() && is_sent_in_step(it)) {
+            if point.does_work {
+                schedule.add(Pass::Rest, place, Injection::Outage, locate(reference, other, Injection::Outage));
+            }
+        }
+        if is_sent_in_step(&best) && best.step.has_succeeded() {
+            let order = (!point.does_work, !best.call.is_background, place);
+            let known = leaks.entry((best.step.route(), &point.key.caller, &point.key.callee)).or_insert(order);
+            *known = order.min(*known);
+        }
+    }
+    for (.., place) in leaks.into_values() {
+        let fault = Injection::RepeatedOutage;
+        schedule.add(Pass::Rest, place, fault, locate(reference, points[place].occurrences[0], fault));
+    }
+    if reference.is_in_process() {
+        schedule.add_own_pushes(reference);
+    }
+    let Schedule { attempts, points } = schedule;
+    let unread_routes = reference.unread_routes();
+    let mut results = CallResults { has_reference: true, points, unread_routes, ..CallResults::default() };
+    reference.gaps(!attempts.is_empty()).into_iter().for_each(|gap| results.add_gap(gap));
+    (attempts.into_values().collect(), results)
+}
+
+impl Attempt {
+    /// Its first experiment.
+    #[must_use]
+    pub fn experiment(&self, reference: &Reference) -> Experiment {
+        let step = &reference.record.steps[self.step];
+        let (procedure, freeze) = match self.fault {
+            Injection::Duplicate => (Procedure::SendTwice, Span::ZERO),
+            _ if self.call.id == step.request.id => (Procedure::InProcess, Span::ZERO),
+            _ => (Procedure::Screen { runs_to_end: self.place.0.is_multiple_of(TO_END_EVERY) }, FULL_FREEZE),
+        };
+        let (route, usual) = (step.route().clone(), reference.usual(self.step));
+        Experiment { route, nth: step.nth, fault: self.fault, is_control: false, freeze, procedure, rule: None, usual }
+    }
+
+    /// Its fault. A single outage spares idle connections, because each dead one in a pool could fail a later request,
+    /// and that error would excuse the test.
+    #[must_use]
+    pub fn entry(&self, reference: &Reference) -> FaultEntry {
+        let name = |node| Some(reference.record.names.of(node).to_string());
+        let fault = RequestFault {
+            action: match self.fault {
+                Injection::Outage | Injection::RepeatedOutage => RequestAction::Outage,
+                Injection::LostReply => RequestAction::LostReply,
+                Injection::Duplicate => RequestAction::Duplicate,
+                Injection::Silence => RequestAction::Silence,
+                Injection::Kill => RequestAction::Kill,
+            },
+            call: self.call.call.shape.to_string(),
+            caller: name(self.call.caller),
+            callee: name(self.call.callee),
+            nth: self.nth,
+            times: if self.fault == Injection::RepeatedOutage { REPEATED_OUTAGES } else { 1 },
+            spares_idle: self.fault == Injection::Outage,
+        };
+        let (id, kind) = ("request-1".to_owned(), Fault::Request(fault));
+        FaultEntry { id, at: None, after: None, lasts: None, kind, who: Target::default() }
+    }
+}

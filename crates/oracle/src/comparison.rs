@@ -1,0 +1,147 @@
+//! Compares what an experiment has shown with what its step does without faults. The rules ask their questions here.
+
+use std::sync::Arc;
+
+use seedstorm_proxy::Origin;
+use seedstorm_wire::{Answer, CallKind, WriteKind};
+
+use crate::experiment::{Experiment, Pair, Usual, UsualWrite};
+use crate::record::{Record, SeenError, Step, StepCall, TestRun, is_part_of};
+use crate::results::Injection;
+
+/// An experiment whose fault has struck, with its record.
+#[derive(Clone, Copy)]
+pub struct Comparison<'a> {
+    pub(crate) experiment: &'a Experiment,
+    pub(crate) usual: &'a Usual,
+    pub(crate) record: &'a Record,
+    /// The step in which it has struck.
+    pub(crate) step: &'a Step,
+}
+
+impl<'a> Comparison<'a> {
+    /// Returns `None` if the fault has not struck.
+    #[must_use]
+    pub fn new(experiment: &'a Experiment, record: &'a Record) -> Option<Self> {
+        let step = record.steps.first().filter(|_| record.strikes.count > 0)?;
+        Some(Self { experiment, usual: &experiment.usual, record, step })
+    }
+
+    pub(crate) fn answer(self) -> Answer {
+        self.step.answer.unwrap_or_default()
+    }
+
+    /// Whether the step has got the same answer as without the fault.
+    #[must_use]
+    pub fn has_usual_answer(self) -> bool {
+        self.answer() == self.usual.answer
+    }
+
+    /// Whether the step has told the test that its change was made.
+    pub(crate) fn claims_success(self) -> bool {
+        self.step.is_mutating() && self.step.has_succeeded() && self.has_usual_answer()
+    }
+
+    /// The writes that the step should commit. There are none if they cannot be told from those of another request.
+    pub(crate) fn expected_writes(self) -> &'a [UsualWrite] {
+        if self.step.is_overlapped { &[] } else { &self.usual.writes }
+    }
+
+    /// How often a step has committed a write.
+    pub(crate) fn count_in(self, step: &Step, usual: &UsualWrite) -> usize {
+        let same = step.activity.commits.iter().filter(|it| it.write.shape == usual.statement);
+        same.filter(|it| *self.record.names.of(it.writer) == usual.service).count()
+    }
+
+    pub(crate) fn missing_writes(self) -> Vec<&'a UsualWrite> {
+        self.expected_writes().iter().filter(|usual| self.count_in(self.step, usual) < usual.count).collect()
+    }
+
+    pub(crate) fn has_written(self) -> bool {
+        self.step.activity.writes(&self.usual.bookkeeping).next().is_some()
+    }
+
+    /// The copies of the request that were sent after its answer.
+    pub(crate) fn copies(self) -> impl Iterator<Item = &'a Step> {
+        self.record.steps.iter().filter(|step| step.request.origin != Origin::Program)
+    }
+
+    /// The result of the request and its copy, whether they were sent together or in sequence.
+    #[must_use]
+    pub fn pair(self) -> Option<Pair> {
+        let second = self.step.duplicate.map(|(_, answer)| answer).or_else(|| Some(self.copies().next()?.answer))?;
+        let (first, second) = (self.answer(), second.unwrap_or_default());
+        let writes = self.copies().chain([self.step]).flat_map(|step| step.activity.writes(&self.usual.bookkeeping));
+        let inserts = writes.filter(|it| it.write.kind == WriteKind::Insert).count();
+        Some(Pair { answers: [first.min(second), first.max(second)], inserts })
+    }
+
+    /// Whether a call was made after the fault on the link that it has broken, and has succeeded.
+    pub(crate) fn shows_working_link(self, call: &StepCall) -> bool {
+        self.record.strikes.first.as_ref().is_some_and(|broken| {
+            (call.seen.caller, call.seen.callee) == (broken.caller, broken.callee)
+                && call.seen.id > broken.id
+                && call.seen.call.kind != CallKind::Setup
+                && call.answer.is_success()
+        })
+    }
+
+    /// Whether the step claims success, although the broken call was not repeated or its writes differ.
+    pub(crate) fn hides_fault(self) -> bool {
+        let broken = self.record.strikes.first.as_ref().map(|it| &it.call).filter(|it| it.kind != CallKind::Opaque);
+        let mut later = self.step.activity.calls.iter().filter(|call| self.shows_working_link(call));
+        let has_usual_writes = self.expected_writes().iter().all(|it| self.count_in(self.step, it) == it.count);
+        self.claims_success() && !(has_usual_writes && later.any(|call| Some(&call.seen.call) == broken))
+    }
+
+    /// The tests that have failed, and do not without the fault. A test is left out if one of its subtests has failed.
+    pub(crate) fn new_failures(self) -> Vec<&'a TestRun> {
+        let failed: Vec<&TestRun> = self.record.tests.iter().filter(|test| test.failure.is_some()).collect();
+        let is_new = |test: &&TestRun| {
+            !self.usual.failing_tests.contains(&test.name)
+                && (test.round == 0 || !self.usual.unrepeatable_tests.contains(&test.name))
+                && !failed.iter().any(|other| other.round == test.round && is_part_of(&other.name, &test.name))
+        };
+        failed.iter().copied().filter(is_new).collect()
+    }
+
+    /// How many tests of the first run of the command have failed.
+    #[must_use]
+    pub fn failed_tests(self) -> u32 {
+        self.new_failures().iter().filter(|test| test.round == 0).count() as u32
+    }
+
+    /// Whether this test has failed.
+    #[must_use]
+    pub fn has_failed(self, test: &str) -> bool {
+        self.record.tests.iter().any(|run| *run.name == *test && run.failure.is_some())
+    }
+
+    /// How often the command was repeated in vain.
+    #[must_use]
+    pub fn failed_repetitions(self) -> u32 {
+        self.record.failed_repetitions
+    }
+
+    /// The errors that the tests have seen, and do not expect.
+    pub(crate) fn new_errors(self) -> impl Iterator<Item = &'a SeenError> {
+        let is_expected = move |route: &Arc<str>| self.usual.failing_routes.contains(route);
+        self.record.errors.iter().filter(move |error| !error.route.as_ref().is_some_and(is_expected))
+    }
+
+    /// The fault in a few words, such as `db is unreachable from api`.
+    pub(crate) fn cause(self) -> String {
+        let Some(broken) = &self.record.strikes.first else { return "no call is broken".to_owned() };
+        let [caller, callee] = [broken.caller, broken.callee].map(|node| self.record.names.of(node));
+        match self.experiment.fault {
+            Injection::RepeatedOutage if self.record.strikes.count > 1 => {
+                format!("{callee} is unreachable from {caller} {} times", self.record.strikes.count)
+            }
+            Injection::Outage | Injection::RepeatedOutage => format!("{callee} is unreachable from {caller}"),
+            Injection::LostReply => format!("a reply from {callee} to {caller} is lost"),
+            Injection::Duplicate => format!("the same request arrives again while {caller} waits for {callee}"),
+            Injection::Silence => format!("{callee} never answers {caller}"),
+            Injection::Kill => format!("{caller} is killed before it reads a reply from {callee}"),
+        }
+    }
+}

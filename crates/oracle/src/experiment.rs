@@ -1,0 +1,134 @@
+//! The settings of a run in which the tests send one request at a time. A reproducer stores them, so that its run can
+//! be judged without the reference run.
+
+use std::sync::Arc;
+
+use seedstorm_base::time::Span;
+use seedstorm_wire::{Answer, WriteKind};
+use serde::{Deserialize, Serialize};
+
+use crate::results::{Injection, Rule};
+
+/// How long the application gets to recover from a fault.
+pub const FULL_FREEZE: Span = Span::secs(300);
+/// How many outages follow each other to find a leak.
+pub const REPEATED_OUTAGES: u32 = 20;
+
+/// How the requests of the tests are paced, and what is done at one of them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Stepping {
+    /// How long the tests are frozen after a request that may start background work.
+    pub settle: Span,
+    /// What is done at one step.
+    pub experiment: Option<Experiment>,
+}
+
+/// What is done at one step, and what its result is compared with. The fault itself is an entry of the plan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Experiment {
+    /// The route of the step.
+    pub route: Arc<str>,
+    /// Which request to that route it is, counted from 1.
+    pub nth: u32,
+    /// The kind of fault.
+    pub fault: Injection,
+    /// Whether the run has no fault, and otherwise goes on as if it had.
+    pub is_control: bool,
+    /// How long the tests are frozen after the fault.
+    pub freeze: Span,
+    /// What follows the fault.
+    pub procedure: Procedure,
+    /// The rule whose finding makes the run fail.
+    pub rule: Option<Rule>,
+    /// What the reference run has shown.
+    pub usual: Usual,
+}
+
+/// What follows a fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Procedure {
+    /// Looks cheaply for anything suspicious: the freeze ends early if nothing is missing, a failed request is sent
+    /// again, and a few later tests run.
+    Screen {
+        /// Whether all later tests run if the application has hidden the fault.
+        runs_to_end: bool,
+    },
+    /// Keeps the whole freeze, and runs until this test has ended, or else the tests that were running.
+    Confirm(Option<Arc<str>>),
+    /// Keeps the whole freeze, and runs until the command has ended.
+    RunToEnd,
+    /// Repeats the command while this test fails, and then once more after a restart of the calling services.
+    Recover(Arc<str>),
+    /// Sends the request twice, and ends. A control run sends the copy after the answer.
+    SendTwice,
+    /// Lets the test go on at once, because the broken call is its own.
+    InProcess,
+}
+
+/// What a step and the suite do without faults.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Usual {
+    /// The answer of the step.
+    pub answer: Answer,
+    /// Its SQL writes, without bookkeeping. There are none if it overlaps with another request.
+    pub writes: Vec<UsualWrite>,
+    /// Whether services go on working for it after its answer.
+    pub has_background_work: bool,
+    /// Whether it pushes the same value to Redis more than once.
+    pub repeats_push: bool,
+    /// The routes at which its tests expect a server error.
+    pub failing_routes: Vec<Arc<str>>,
+    /// What happens if it is sent twice in sequence.
+    pub in_sequence: Option<Pair>,
+    /// The statements that reads or timers commit too.
+    pub bookkeeping: Vec<Arc<str>>,
+    /// The services that exit.
+    pub exiting_services: Vec<Arc<str>>,
+    /// The tests that fail.
+    pub failing_tests: Vec<Arc<str>>,
+    /// The tests that fail when the command runs again.
+    pub unrepeatable_tests: Vec<Arc<str>>,
+    /// Whether the suite is short and repeatable, so that the command may run again without a suspicion.
+    pub may_rerun: bool,
+}
+
+/// A statement that a step commits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UsualWrite {
+    /// The service that commits it.
+    pub service: Arc<str>,
+    /// The statement without its values.
+    pub statement: Arc<str>,
+    /// What it does.
+    pub kind: WriteKind,
+    /// How often it is committed.
+    pub count: usize,
+    /// Whether the answer never waits for it.
+    pub is_background: bool,
+}
+
+/// The result of two equal requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Pair {
+    /// Their answers, in ascending order.
+    pub answers: [Answer; 2],
+    /// How many INSERTs they have committed together.
+    pub inserts: usize,
+}
+
+impl Pair {
+    pub(crate) fn successes(self) -> usize {
+        self.answers.iter().filter(|answer| answer.is_success()).count()
+    }
+
+    pub(crate) fn describe(self) -> String {
+        let Self { answers: [first, second], inserts } = self;
+        format!("{first} and {second}, with {inserts} INSERT{}", if inserts == 1 { "" } else { "s" })
+    }
+}

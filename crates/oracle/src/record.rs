@@ -1,0 +1,204 @@
+//! What a run has shown: the requests of the tests, the calls and writes that belong to each, and the test results.
+
+use std::sync::Arc;
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::time::Time;
+use seedstorm_proxy::{CallId, SeenCall};
+use seedstorm_wire::{Answer, CallKind, Protocol, Reply, Write, WriteKind};
+
+/// How many calls of one step are kept.
+const MOST_CALLS: usize = 10_000;
+
+/// The name of the service on each node. Replicas have the same name.
+#[derive(Clone, Debug, Default)]
+pub struct ServiceNames(pub Vec<Arc<str>>);
+
+impl ServiceNames {
+    pub(crate) fn of(&self, node: NodeId) -> &Arc<str> {
+        &self.0[node.index()]
+    }
+}
+
+/// A call between two services.
+#[derive(Clone, Debug)]
+pub(crate) struct StepCall {
+    pub(crate) seen: SeenCall,
+    pub(crate) answer: Answer,
+    pub(crate) is_empty: bool,
+    pub(crate) has_committed: bool,
+    /// Whether it has ended after the answer of its step.
+    pub(crate) is_background: bool,
+}
+
+/// A write that has taken effect.
+#[derive(Clone, Debug)]
+pub(crate) struct Commit {
+    pub(crate) writer: NodeId,
+    pub(crate) write: Write,
+    pub(crate) is_background: bool,
+}
+
+/// The calls that have ended in some period, in that order, and their writes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Activity {
+    pub(crate) calls: Vec<StepCall>,
+    pub(crate) commits: Vec<Commit>,
+}
+
+/// One request of a test, with everything until the next one.
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub(crate) request: SeenCall,
+    /// Which request to its route it is in this run of the command, counted from 1.
+    pub(crate) nth: u32,
+    /// How often the command has run before.
+    pub(crate) round: u32,
+    pub(crate) began: Time,
+    /// The tests that were running then, if the runner reports that.
+    pub(crate) tests: Vec<Arc<str>>,
+    pub(crate) answer: Option<Answer>,
+    /// The copy that a `duplicate` fault has sent meanwhile, and its answer.
+    pub(crate) duplicate: Option<(CallId, Option<Answer>)>,
+    pub(crate) is_overlapped: bool,
+    /// Whether the test has then queried a database itself.
+    pub(crate) is_read_directly: bool,
+    pub(crate) activity: Activity,
+}
+
+/// Why a test has failed.
+#[derive(Clone, Debug, Default)]
+pub struct TestFailure {
+    /// Its message.
+    pub message: String,
+    /// The place of the assertion, such as `test_orders.py:7`, or an empty string.
+    pub place: String,
+    /// Whether the message speaks of a server error, a broken connection or a timeout.
+    pub names_outage: bool,
+}
+
+/// A test that has passed or failed.
+#[derive(Clone, Debug)]
+pub(crate) struct TestRun {
+    pub(crate) name: Arc<str>,
+    /// Whether it stands for the whole command.
+    pub(crate) is_command: bool,
+    pub(crate) round: u32,
+    /// When it began, or else when its command did.
+    pub(crate) began: Time,
+    pub(crate) ended: Time,
+    pub(crate) failure: Option<TestFailure>,
+}
+
+/// A service has exited.
+#[derive(Clone, Debug)]
+pub struct ServiceEnd {
+    /// Its node.
+    pub node: NodeId,
+    /// How it has ended, such as `exited with code 1`.
+    pub how: String,
+    /// The last lines of its log.
+    pub last_output: String,
+    /// Whether it has a restart policy and no open port, so that no client notices its exit.
+    pub is_restarted_worker: bool,
+}
+
+/// A server error or a broken connection that a test has seen.
+#[derive(Clone, Debug)]
+pub(crate) struct SeenError {
+    pub(crate) at: Time,
+    pub(crate) route: Option<Arc<str>>,
+    pub(crate) answer: Answer,
+}
+
+/// What the fault of an experiment has done.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Strikes {
+    pub(crate) first: Option<SeenCall>,
+    pub(crate) count: u32,
+    /// The greatest number of idle connections that one of them has reset.
+    pub(crate) idle_resets: u32,
+    /// The pushes that the first has let the callee execute, and one of them that was executed again.
+    pub(crate) unacknowledged: Vec<Write>,
+    pub(crate) resent: Option<Write>,
+}
+
+/// What a reference run has shown, or an experiment from its step on.
+#[derive(Clone, Debug, Default)]
+pub struct Record {
+    pub(crate) names: ServiceNames,
+    pub(crate) steps: Vec<Step>,
+    /// What services have done while no test was running.
+    pub(crate) idle: Activity,
+    pub(crate) tests: Vec<TestRun>,
+    pub(crate) errors: Vec<SeenError>,
+    pub(crate) exits: Vec<ServiceEnd>,
+    /// The caller, the callee and the port of each link that is not decoded, and whether it uses TLS.
+    pub(crate) undecoded: Vec<(NodeId, NodeId, u16, bool)>,
+    pub(crate) strikes: Strikes,
+    /// The services that the experiment has restarted, and how many repetitions had failed by then.
+    pub(crate) restarted: Vec<NodeId>,
+    pub(crate) failed_repetitions: u32,
+    pub(crate) has_passed_after_restart: bool,
+}
+
+pub(crate) fn is_http(seen: &SeenCall) -> bool {
+    matches!(seen.call.protocol, Some(Protocol::Http1 | Protocol::Http2))
+}
+
+pub(crate) fn is_mutating(kind: CallKind) -> bool {
+    matches!(kind, CallKind::Write | CallKind::Commit | CallKind::Push | CallKind::Publish)
+}
+
+/// Whether a test is a subtest of another.
+pub(crate) fn is_part_of(test: &str, parent: &str) -> bool {
+    test.strip_prefix(parent).is_some_and(|rest| rest.starts_with('/') || rest.starts_with(" > "))
+}
+
+impl Activity {
+    pub(crate) fn add(&mut self, seen: SeenCall, reply: Reply, is_background: bool) {
+        let Reply { answer, is_empty, writes } = reply;
+        let has_committed = !writes.is_empty();
+        self.add_writes(seen.caller, writes, is_background);
+        if self.calls.len() < MOST_CALLS {
+            self.calls.push(StepCall { seen, answer, is_empty, has_committed, is_background });
+        }
+    }
+
+    pub(crate) fn add_writes(&mut self, writer: NodeId, writes: Vec<Write>, is_background: bool) {
+        self.commits.extend(writes.into_iter().map(|write| Commit { writer, write, is_background }));
+    }
+
+    /// The SQL writes, without these statements.
+    pub(crate) fn writes<'a>(&'a self, bookkeeping: &'a [Arc<str>]) -> impl Iterator<Item = &'a Commit> {
+        self.commits.iter().filter(|it| it.write.kind != WriteKind::Push && !bookkeeping.contains(&it.write.shape))
+    }
+}
+
+impl Step {
+    pub(crate) fn route(&self) -> &Arc<str> {
+        &self.request.call.shape
+    }
+
+    pub(crate) fn is_mutating(&self) -> bool {
+        is_mutating(self.request.call.kind)
+    }
+
+    pub(crate) fn has_succeeded(&self) -> bool {
+        self.answer.is_some_and(Answer::is_success)
+    }
+
+    /// Whether the proxy can hold it and send it again.
+    pub(crate) fn is_http1(&self) -> bool {
+        self.request.call.protocol == Some(Protocol::Http1)
+    }
+
+    pub(crate) fn is_answered(&self) -> bool {
+        self.answer.is_some() && self.duplicate.is_none_or(|(_, answer)| answer.is_some())
+    }
+
+    /// Whether the same test may have sent both.
+    pub(crate) fn shares_test_with(&self, other: &Self) -> bool {
+        self.tests == other.tests || self.tests.iter().any(|test| other.tests.contains(test))
+    }
+}

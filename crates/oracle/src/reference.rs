@@ -1,0 +1,178 @@
+//! What the run without faults says about each step: its usual answer and writes, and whether a test reads them back.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use seedstorm_wire::{Answer, CallKind, Protocol, WriteKind};
+
+use crate::experiment::{Usual, UsualWrite};
+use crate::record::{Record, Step, StepCall, is_http};
+use crate::results::Gap;
+
+/// A suite with at most this many steps is run again after each fault.
+const SHORT_SUITE: usize = 25;
+/// How many steps after a change are searched for a read of it.
+const READ_WITHIN: usize = 20;
+
+/// The record of a reference run, with what follows from it for all steps.
+pub struct Reference {
+    pub(crate) record: Record,
+    /// The parts of each step's [`Usual`] that concern the whole suite.
+    pub(crate) of_suite: Usual,
+    /// The calls that services also make while idle, and whether they find nothing then.
+    idle_calls: BTreeSet<(Arc<str>, bool)>,
+}
+
+fn distinct<'a>(names: impl Iterator<Item = &'a Arc<str>>) -> Vec<Arc<str>> {
+    names.collect::<BTreeSet<_>>().into_iter().cloned().collect()
+}
+
+fn words(statement: &str) -> impl Iterator<Item = &str> {
+    statement
+        .split([' ', '(', ')', ','])
+        .filter_map(|word| word.rsplit('.').next())
+        .map(|it| it.trim_matches(['"', '`']))
+}
+
+/// The tables that a statement names.
+fn tables(statement: &str) -> impl Iterator<Item = &str> {
+    let is_keyword = |word: &str| ["INTO", "UPDATE", "FROM", "JOIN"].iter().any(|it| it.eq_ignore_ascii_case(word));
+    let pairs = words(statement).zip(words(statement).skip(1));
+    pairs.filter(move |(before, word)| is_keyword(before) && !word.is_empty()).map(|(_, table)| table)
+}
+
+pub(crate) fn is_sql(call: &StepCall) -> bool {
+    matches!(call.seen.call.protocol, Some(Protocol::Postgres | Protocol::Mysql))
+}
+
+impl Reference {
+    /// Evaluates the record of a reference run.
+    #[must_use]
+    pub fn new(mut record: Record) -> Self {
+        record.steps.retain(|step| step.round == 0);
+        let reads = record.steps.iter().filter(|step| !step.is_mutating() && !step.is_overlapped);
+        let incidental = reads.map(|step| &step.activity).chain([&record.idle]).flat_map(|it| it.writes(&[]));
+        let failed = |round: u32| record.tests.iter().filter(move |it| it.round == round && it.failure.is_some());
+        let failing_tests = distinct(failed(0).map(|test| &test.name));
+        let is_repeatable = record.tests.iter().any(|test| test.round == 1 && test.failure.is_none());
+        let of_suite = Usual {
+            bookkeeping: distinct(incidental.map(|commit| &commit.write.shape)),
+            exiting_services: distinct(record.exits.iter().map(|exit| record.names.of(exit.node))),
+            unrepeatable_tests: distinct(failed(1).map(|test| &test.name).filter(|it| !failing_tests.contains(it))),
+            failing_tests,
+            may_rerun: is_repeatable && record.steps.len() <= SHORT_SUITE,
+            ..Usual::default()
+        };
+        let idle_calls = record.idle.calls.iter().map(|it| (it.seen.call.shape.clone(), it.is_empty)).collect();
+        Self { record, of_suite, idle_calls }
+    }
+
+    /// How many tests have failed, and how many have run.
+    #[must_use]
+    pub fn failures(&self) -> (usize, usize) {
+        (self.of_suite.failing_tests.len(), self.record.tests.iter().filter(|test| test.round == 0).count())
+    }
+
+    /// Whether no test sends an HTTP or gRPC request to a service.
+    pub(crate) fn is_in_process(&self) -> bool {
+        !self.record.steps.iter().any(|step| is_http(&step.request))
+    }
+
+    /// Whether a timer may have made this call, rather than the step in which it has ended.
+    pub(crate) fn is_periodic(&self, call: &StepCall) -> bool {
+        call.is_background && self.idle_calls.contains(&(call.seen.call.shape.clone(), call.is_empty))
+    }
+
+    /// The steps from this one on that its tests may have sent.
+    fn of_same_tests(&self, index: usize) -> impl Iterator<Item = &Step> {
+        let steps = &self.record.steps[index..];
+        steps.iter().take_while(|other| other.shares_test_with(&steps[0]))
+    }
+
+    /// The SQL writes that a step is judged by.
+    pub(crate) fn writes_of(&self, step: &Step) -> Vec<UsualWrite> {
+        let mut writes: Vec<UsualWrite> = Vec::new();
+        let is_judged = step.is_mutating() && step.has_succeeded() && !step.is_overlapped;
+        for commit in step.activity.writes(&self.of_suite.bookkeeping).filter(|_| is_judged) {
+            let (service, statement) = (self.record.names.of(commit.writer).clone(), commit.write.shape.clone());
+            let (kind, is_background) = (commit.write.kind, commit.is_background);
+            match writes.iter_mut().find(|it| it.service == service && it.statement == statement) {
+                Some(known) => known.count += 1,
+                None => writes.push(UsualWrite { service, statement, kind, count: 1, is_background }),
+            }
+        }
+        writes
+    }
+
+    pub(crate) fn usual(&self, index: usize) -> Usual {
+        let step = &self.record.steps[index];
+        let is_work = |call: &StepCall| match call.seen.call.kind {
+            CallKind::Setup => false,
+            CallKind::Opaque => true,
+            _ => !self.is_periodic(call),
+        };
+        let pushing = self.of_same_tests(index).take(if self.is_in_process() { usize::MAX } else { 1 });
+        let writes: Vec<_> = pushing.flat_map(|it| &it.activity.commits).map(|commit| &commit.write).collect();
+        let mut pushes = step.activity.commits.iter().filter(|commit| commit.write.kind == WriteKind::Push);
+        let failing = self.of_same_tests(index).filter(|it| it.answer.is_none_or(Answer::is_server_error));
+        Usual {
+            answer: step.answer.unwrap_or_default(),
+            writes: self.writes_of(step),
+            has_background_work: step.activity.calls.iter().any(|call| call.is_background && is_work(call)),
+            repeats_push: pushes.any(|push| writes.iter().filter(|other| ***other == push.write).count() > 1),
+            failing_routes: distinct(failing.map(Step::route)),
+            ..self.of_suite.clone()
+        }
+    }
+
+    /// After how many steps the same test reads something that a step may have changed. If both use SQL, they must
+    /// share a table.
+    pub(crate) fn read_back_after(&self, index: usize) -> Option<usize> {
+        let writes = self.record.steps[index].activity.writes(&self.of_suite.bookkeeping);
+        let changed: BTreeSet<&str> = writes.flat_map(|commit| tables(&commit.write.shape)).collect();
+        let reads_change = |step: &Step| {
+            let queries = step.activity.calls.iter().filter(|call| is_sql(call) && !call.is_background);
+            let mut read = queries.flat_map(|call| tables(&call.seen.call.shape)).peekable();
+            changed.is_empty() || read.peek().is_none() || read.any(|table| changed.contains(table))
+        };
+        let is_read =
+            |step: &Step| step.is_read_directly || step.request.call.kind == CallKind::Read && reads_change(step);
+        self.of_same_tests(index).take(READ_WITHIN).position(is_read)
+    }
+
+    /// The mutating routes of which no successful step has this property.
+    fn routes_without(&self, has: &dyn Fn(usize, &Step) -> bool) -> Vec<String> {
+        let mut routes: BTreeMap<&str, bool> = BTreeMap::new();
+        for (index, step) in self.record.steps.iter().enumerate() {
+            if step.is_mutating() && step.has_succeeded() && is_http(&step.request) {
+                *routes.entry(step.route()).or_default() |= has(index, step);
+            }
+        }
+        routes.into_iter().filter(|(_, has)| !has).map(|(route, _)| route.to_owned()).collect()
+    }
+
+    pub(crate) fn unread_routes(&self) -> Vec<String> {
+        self.routes_without(&|index, _| self.read_back_after(index).is_some())
+    }
+
+    /// What cannot be checked with this suite.
+    pub(crate) fn gaps(&self, has_points: bool) -> Vec<Gap> {
+        let names = &self.record.names;
+        let mut gaps = Vec::new();
+        if self.is_in_process() {
+            gaps.push(Gap::InProcess);
+        } else if !has_points {
+            gaps.push(Gap::NoCalls);
+        }
+        for &(caller, callee, port, is_tls) in &self.record.undecoded {
+            let (caller, callee) = (names.of(caller).to_string(), format!("{}:{port}", names.of(callee)));
+            gaps.push(Gap::Undecoded { caller, callee, is_tls });
+        }
+        let texts = |names: &[Arc<str>]| names.iter().map(ToString::to_string).collect();
+        let any = |list: Vec<String>| Some(list).filter(|list| has_points && !list.is_empty());
+        gaps.extend(any(texts(&self.of_suite.failing_tests)).map(Gap::FailingTests));
+        gaps.extend(any(texts(&self.of_suite.unrepeatable_tests)).map(Gap::UnrepeatableTests));
+        gaps.extend(any(self.routes_without(&|_, step| !step.is_overlapped)).map(Gap::Overlapping));
+        gaps
+    }
+}

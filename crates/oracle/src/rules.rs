@@ -1,0 +1,120 @@
+//! The rules that judge an experiment. Each has a file of its own.
+
+mod double_write;
+mod false_success;
+mod lost_work;
+mod no_recovery;
+mod partial_write;
+mod race_loses_write;
+mod request_race;
+mod service_exit;
+mod wrong_status;
+
+use std::sync::Arc;
+
+use seedstorm_model::property::{Evidence, Violation};
+
+use crate::comparison::Comparison;
+use crate::experiment::{Procedure, UsualWrite};
+use crate::results::{CallFinding, Injection, Rule};
+
+pub use no_recovery::suspect;
+
+/// How many statements a finding lists under one label.
+const MOST_STATEMENTS: usize = 3;
+
+/// What a rule has found in one run. A violation still has to be confirmed.
+#[derive(Clone, Debug)]
+pub struct Objection {
+    /// The finding, without its rank.
+    pub finding: CallFinding,
+    /// The test whose failure shows it.
+    pub test: Option<Arc<str>>,
+}
+
+/// Applies the rules that suit the experiment.
+#[must_use]
+pub fn judge(run: Comparison<'_>) -> Vec<Objection> {
+    let rules: &[fn(Comparison<'_>) -> Option<Objection>] = match run.experiment.procedure {
+        Procedure::Recover(_) => &[no_recovery::check],
+        Procedure::SendTwice => &[request_race::check, service_exit::check, race_loses_write::check],
+        Procedure::InProcess => &[double_write::check],
+        // The copies of the request have changed the data.
+        _ if run.experiment.fault == Injection::RepeatedOutage => &[],
+        Procedure::Screen { .. } | Procedure::Confirm(_) | Procedure::RunToEnd => &[
+            false_success::check,
+            lost_work::check,
+            double_write::check,
+            service_exit::check,
+            wrong_status::check,
+            partial_write::check,
+        ],
+    };
+    rules.iter().filter_map(|check| check(run)).collect()
+}
+
+impl Objection {
+    /// An objection whose only detail is the fault.
+    pub fn new(rule: Rule, run: Comparison<'_>, summary: impl Into<String>) -> Self {
+        let call = run.record.strikes.first.as_ref().map(|broken| format!(", at {}", broken.call.shape));
+        let finding = CallFinding {
+            rule,
+            route: run.experiment.route.to_string(),
+            variant: String::new(),
+            rank: 0,
+            summary: summary.into(),
+            details: vec![("fault".to_owned(), run.cause() + &call.unwrap_or_default())],
+            is_lasting: false,
+            reproducer: None,
+        };
+        Self { finding, test: None }
+    }
+
+    /// A failed assertion, a crash or an endless loop, which any run reports by itself.
+    #[must_use]
+    pub fn of_program(run: Comparison<'_>, Violation { property, evidence, .. }: &Violation) -> Self {
+        let mut objection = Self::new(Rule::ProgramFailure, run, &evidence.kind)
+            .variant(property.clone())
+            .line("failure", format!("{property}: {}", evidence.kind));
+        objection.finding.details.extend(evidence.details().cloned());
+        objection
+    }
+
+    /// The evidence of a run that fails because of it.
+    #[must_use]
+    pub fn evidence(&self) -> Evidence {
+        let CallFinding { route, summary, details, .. } = &self.finding;
+        Evidence { values: details.clone(), ..Evidence::new(&format!("in {route}, {summary}")) }
+    }
+
+    fn variant(mut self, variant: String) -> Self {
+        self.finding.variant = variant;
+        self
+    }
+
+    fn line(mut self, label: &str, text: String) -> Self {
+        self.finding.details.push((label.to_owned(), text));
+        self
+    }
+
+    fn answer(self, run: Comparison<'_>) -> Self {
+        let (now, usual) = (run.answer(), run.usual.answer);
+        let text =
+            if now == usual { format!("{now}, as without the fault") } else { format!("{now} instead of {usual}") };
+        self.line("answer", text)
+    }
+
+    fn statements(mut self, label: &str, writes: &[&UsualWrite]) -> Self {
+        for write in writes.iter().take(MOST_STATEMENTS) {
+            self = self.line(label, format!("{}, by {}", write.statement, write.service));
+        }
+        match writes.len().saturating_sub(MOST_STATEMENTS) {
+            0 => self,
+            more => self.line(label, format!("and {more} more")),
+        }
+    }
+
+    fn waited(self, run: Comparison<'_>) -> Self {
+        self.line("waited", format!("{} for the application to recover", run.experiment.freeze))
+    }
+}

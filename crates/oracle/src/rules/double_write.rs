@@ -1,0 +1,45 @@
+//! `double_write`: a service commits all its writes for one request too often, or sends an executed Redis push again.
+
+use seedstorm_wire::WriteKind;
+
+use super::Objection;
+use crate::comparison::Comparison;
+use crate::experiment::{Procedure, UsualWrite};
+use crate::results::{Injection, Rule};
+
+const SUMMARY: &str = "one request takes effect twice";
+
+pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
+    repeated_statements(run).or_else(|| resent_push(run))
+}
+
+fn is_repeated(run: Comparison<'_>, write: &UsualWrite) -> bool {
+    run.count_in(run.step, write) > write.count
+}
+
+/// Whether doing these writes again leaves more rows.
+fn add_rows(writes: &[&UsualWrite]) -> bool {
+    let has = |kind: WriteKind| writes.iter().any(|write| write.kind == kind);
+    has(WriteKind::Insert) && !has(WriteKind::Delete)
+}
+
+/// One repeated statement proves nothing, since a service may log each attempt.
+fn repeated_statements(run: Comparison<'_>) -> Option<Objection> {
+    let all = run.expected_writes();
+    let mut by_service =
+        all.iter().map(|first| all.iter().filter(|it| it.service == first.service).collect::<Vec<_>>());
+    let writes = by_service.find(|writes| add_rows(writes) && writes.iter().all(|write| is_repeated(run, write)))?;
+    Some(Objection::new(Rule::DoubleWrite, run, SUMMARY).answer(run).statements("repeated", &writes))
+}
+
+/// If the writes of the consumer are visible, they decide instead: it may recognise the second message.
+fn resent_push(run: Comparison<'_>) -> Option<Objection> {
+    let push = run.record.strikes.resent.as_ref()?;
+    let has_consumer = run.usual.writes.iter().any(|write| write.is_background);
+    if run.experiment.fault != Injection::LostReply || run.usual.repeats_push || has_consumer {
+        return None;
+    }
+    let objection = Objection::new(Rule::DoubleWrite, run, SUMMARY);
+    let objection = if run.experiment.procedure == Procedure::InProcess { objection } else { objection.answer(run) };
+    Some(objection.line("resent", format!("{}, with the same value, although it had been executed", push.shape)))
+}

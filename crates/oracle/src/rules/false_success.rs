@@ -1,0 +1,42 @@
+//! `false_success`: a mutating request gets its usual success status, and a test fails without having seen an error.
+
+use super::Objection;
+use crate::comparison::Comparison;
+use crate::record::TestRun;
+use crate::results::Rule;
+
+pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
+    let test = run.claims_success().then(|| first_unexcused(run))??;
+    let failure = test.failure.as_ref()?;
+    let objection = Objection::new(Rule::FalseSuccess, run, "a request reports success, but its effect is wrong")
+        .variant(if failure.place.is_empty() { test.name.to_string() } else { failure.place.clone() })
+        .answer(run)
+        .statements("missing", &run.missing_writes())
+        .waited(run)
+        .line("test", test.name.to_string())
+        .line("fails with", failure.message.clone());
+    Some(Objection { test: Some(test.name.clone()), ..objection })
+}
+
+/// The network does not show which of several running tests has sent a request. So an error excuses the tests that
+/// name it. If none does, it excuses one other: the first that has failed after it.
+fn first_unexcused(run: Comparison<'_>) -> Option<&TestRun> {
+    let failed: Vec<&TestRun> = run.new_failures().into_iter().filter(|test| test.round == 0).collect();
+    let mut is_excused = vec![false; failed.len()];
+    for error in run.new_errors() {
+        let status = error.answer.to_string();
+        let names_error = |test: &TestRun| {
+            let has_status = |message: &str| message.split(|char: char| !char.is_alphanumeric()).any(|it| it == status);
+            test.failure.as_ref().is_some_and(|failure| failure.names_outage || has_status(&failure.message))
+        };
+        let running = || (0..failed.len()).filter(|&it| failed[it].began <= error.at && error.at <= failed[it].ended);
+        let mut excused: Vec<usize> = running().filter(|&it| names_error(failed[it])).collect();
+        if excused.is_empty() {
+            excused.extend(running().find(|&it| !is_excused[it]));
+        }
+        // Later tests may depend on what the failed request should have done.
+        excused.extend((0..failed.len()).filter(|&it| failed[it].began > error.at));
+        excused.into_iter().for_each(|it| is_excused[it] = true);
+    }
+    failed.into_iter().zip(is_excused).find(|(_, is_excused)| !is_excused).map(|(test, _)| test)
+}

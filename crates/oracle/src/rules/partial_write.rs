@@ -1,0 +1,28 @@
+//! `partial_write`: a failed request leaves some of its writes, or a successful one lacks some.
+
+use super::{Objection, false_success, lost_work};
+use crate::comparison::Comparison;
+use crate::results::Rule;
+
+pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
+    let (expected, missing) = (run.expected_writes(), run.missing_writes());
+    // A statement that the request does not usually commit undoes the others, or records the failure.
+    let mut writes = run.step.activity.writes(&run.usual.bookkeeping);
+    let is_handled = writes.any(|it| expected.iter().all(|usual| usual.statement != it.write.shape));
+    let is_partial = !missing.is_empty() && (run.has_written() || run.claims_success());
+    if !is_partial || is_handled || lost_work::check(run).is_some() || false_success::check(run).is_some() {
+        return None;
+    }
+    let committed: Vec<_> = expected.iter().filter(|write| run.count_in(run.step, write) > 0).collect();
+    let summary = format!("{} with missing writes when {}", run.answer(), run.cause());
+    let mut objection = Objection::new(Rule::PartialWrite, run, summary)
+        .answer(run)
+        .statements("committed", &committed)
+        .statements("missing", &missing);
+    if let Some(copy) = run.copies().last().filter(|copy| missing.iter().any(|it| run.count_in(copy, it) == 0)) {
+        objection.finding.is_lasting = true;
+        objection =
+            objection.line("retried", format!("{}, and the writes stay missing", copy.answer.unwrap_or_default()));
+    }
+    Some(objection)
+}

@@ -1,0 +1,294 @@
+//! Lets the tests send one request at a time, and freezes them until the services have finished the work for it.
+//!
+//! A step is served, settles, and is then released: only then does the test get its answer. Until its fault strikes,
+//! an experiment takes the same steps at the same times as the reference run, so it can branch from any run without
+//! faults. `procedure` decides what happens after that.
+
+mod notices;
+mod procedure;
+mod suite;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::content_hash;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::property::Violation;
+use seedstorm_proxy::{CallId, Proxy};
+
+use crate::comparison::Comparison;
+use crate::experiment::{Experiment, Stepping};
+use crate::record::{Record, ServiceEnd, ServiceNames, Step, is_http};
+use crate::rules::judge;
+use procedure::Stage;
+use suite::Suite;
+
+/// After this time, the response of a step streams through, and other requests are admitted. It may wait for them.
+const PATIENCE: Span = Span::secs(2);
+/// How long a request may stay unanswered after a fault, before its connection is reset.
+const ANSWER_WITHIN: Span = Span::secs(60);
+/// How long services must be quiet for a step to have settled, and how long that is awaited at most.
+const QUIET: Span = Span::ms(30);
+const QUIET_WITHIN: Span = Span::ms(500);
+/// How long the tests wait for services that are down.
+const UP_WITHIN: Span = Span::secs(300);
+/// How long a frozen test runs for a packet to one of its own servers, and at most for a request to one.
+const THAW_FOR_PACKET: Span = Span::ms(20);
+const THAW_FOR_REQUEST: Span = Span::secs(5);
+
+/// What the stepper asks of the lifecycle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Command {
+    /// Stops the programs and the monotonic clocks on the machines of the tests.
+    Freeze,
+    /// Lets them go on.
+    Thaw,
+    /// Starts the test command again.
+    Rerun,
+    /// Kills the test command, because it takes too long.
+    KillTests,
+    /// Restarts the program of a service.
+    Restart(NodeId),
+    /// Ends the run.
+    Finish,
+}
+
+/// How far the current step has got.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    /// It is released, so the next request may be admitted.
+    #[default]
+    Open,
+    /// It has no answer yet.
+    Serving,
+    /// The tests are frozen at least until this time.
+    Settling(Time),
+}
+
+/// Paces the tests of one run, and carries out its experiment.
+#[derive(Clone, Default)]
+pub struct Stepper {
+    settle: Span,
+    experiment: Option<Arc<Experiment>>,
+    test_nodes: NodeSet,
+    record: Record,
+    suite: Suite,
+    stage: Stage,
+    phase: Phase,
+    now: Time,
+    due: Option<Time>,
+    commands: Vec<Command>,
+    waiting: VecDeque<CallId>,
+    /// The request whose response the proxy holds.
+    held: Option<CallId>,
+    steps_begun: usize,
+    /// How many requests each route has got in this run of the command.
+    requests: BTreeMap<Arc<str>, u32>,
+    /// Hashes of the kinds of steps that have had the whole time to settle, and the routes that have needed it.
+    settled_kinds: BTreeSet<u64>,
+    slow_routes: BTreeSet<Arc<str>>,
+    answered_at: Time,
+    /// When a service has last done any work.
+    worked_at: Time,
+    /// Whether the fault has struck in the current step.
+    is_struck: bool,
+    /// Whether the link that it has broken has worked in a later step.
+    has_link_worked: bool,
+    /// The services that have called others.
+    callers: BTreeSet<NodeId>,
+    frozen_since: Option<Time>,
+    /// When a server of the tests has last got a packet, and the requests that it has not answered.
+    called_back_at: Option<Time>,
+    open_callbacks: BTreeSet<CallId>,
+}
+
+impl Stepper {
+    /// A stepper for the tests on these nodes. Their command may take `timeout`, not counting the freezes.
+    #[must_use]
+    pub fn new(settings: &Stepping, names: ServiceNames, test_nodes: NodeSet, timeout: Span) -> Self {
+        Self {
+            settle: settings.settle,
+            experiment: settings.experiment.clone().map(Arc::new),
+            test_nodes,
+            record: Record { names, ..Record::default() },
+            suite: Suite::new(timeout),
+            ..Self::default()
+        }
+    }
+
+    /// Makes this the reference run, which records everything. Call it before the run begins.
+    pub fn record_reference(&mut self) {
+        self.stage = Stage::Reference;
+    }
+
+    /// The boot is over.
+    pub fn begin(&mut self, now: Time, proxy: &mut Proxy) {
+        proxy.set_armed(false);
+        proxy.begin_stepping(self.test_nodes.clone());
+        self.suite.begin(now);
+    }
+
+    /// Adds an experiment to a run that has not reached its step, or has just begun it.
+    pub fn set_experiment(&mut self, experiment: Experiment, proxy: &mut Proxy) {
+        self.experiment = Some(Arc::new(experiment));
+        self.aim(proxy);
+    }
+
+    /// How many steps have begun.
+    #[must_use]
+    pub fn steps_begun(&self) -> usize {
+        self.steps_begun
+    }
+
+    /// What the run has shown.
+    #[must_use]
+    pub fn record(&self) -> &Record {
+        &self.record
+    }
+
+    /// When the run has got to its planned end, if it has.
+    #[must_use]
+    pub fn finished_at(&self) -> Option<Time> {
+        (self.stage == Stage::Done).then_some(self.now)
+    }
+
+    /// The finding of the experiment's rule, if the run has got to its end and has one.
+    #[must_use]
+    pub fn violation(&self) -> Option<Violation> {
+        let (run, at) = (self.comparison()?, self.finished_at()?);
+        let objection = judge(run).into_iter().find(|it| Some(it.finding.rule) == run.experiment.rule)?;
+        Some(Violation { property: objection.finding.rule.name().to_owned(), at, evidence: objection.evidence() })
+    }
+
+    /// A service has exited, and will be restarted.
+    pub fn on_exit(&mut self, end: ServiceEnd) {
+        self.record.exits.push(end);
+    }
+
+    /// Does what is due. Returns the commands for the lifecycle, and when it has to be called again at the latest.
+    pub fn act(&mut self, now: Time, are_services_up: bool, proxy: &mut Proxy) -> (Vec<Command>, Option<Time>) {
+        if self.stage == Stage::Done {
+            return (std::mem::take(&mut self.commands), None);
+        }
+        (self.now, self.due) = (now, None);
+        while self.stage != Stage::Done && self.advance(are_services_up, proxy) {
+            for notice in proxy.take_notices() {
+                self.on_notice(now, notice, proxy);
+            }
+        }
+        self.update_freeze();
+        if self.frozen_since.is_none() && self.suite.deadline.is_some_and(|deadline| self.has_come(deadline)) {
+            self.suite.deadline = None;
+            self.commands.push(Command::KillTests);
+        }
+        (std::mem::take(&mut self.commands), self.due)
+    }
+
+    /// Whether this instant has come. If not, the stepper acts again then.
+    fn has_come(&mut self, at: Time) -> bool {
+        if at > self.now {
+            self.due = Some(self.due.map_or(at, |due| due.min(at)));
+        }
+        at <= self.now
+    }
+
+    fn comparison(&self) -> Option<Comparison<'_>> {
+        Comparison::new(self.experiment.as_ref()?, &self.record)
+    }
+
+    fn step(&self) -> Option<&Step> {
+        self.record.steps.last()
+    }
+
+    /// Makes one transition. Returns whether there was one to make.
+    fn advance(&mut self, are_services_up: bool, proxy: &mut Proxy) -> bool {
+        match self.phase {
+            Phase::Open => self.follow_tests(proxy) || self.admit_next(proxy),
+            Phase::Serving if self.step().is_some_and(Step::is_answered) => {
+                proxy.delay_writes(0, Span::ZERO);
+                proxy.prolong_outages(self.now);
+                self.answered_at = self.now;
+                let usual_end = self.now + self.time_to_settle();
+                self.phase = Phase::Settling(self.settle_after_fault(proxy).unwrap_or(usual_end));
+                true
+            }
+            Phase::Serving => self.await_answer(proxy),
+            Phase::Settling(until) => {
+                let quiet_at = (self.worked_at + QUIET).clamp(until, until + QUIET_WITHIN);
+                let has_settled = self.has_come(quiet_at) && (are_services_up || self.has_come(until + UP_WITHIN));
+                if has_settled {
+                    self.on_settled(proxy);
+                }
+                has_settled
+            }
+        }
+    }
+
+    fn admit_next(&mut self, proxy: &mut Proxy) -> bool {
+        self.waiting.pop_front().map(|id| proxy.admit(id, self.now)).is_some()
+    }
+
+    fn await_answer(&mut self, proxy: &mut Proxy) -> bool {
+        let Some(began) = self.step().map(|step| step.began) else { return false };
+        let freeze = self.experiment.as_ref().filter(|_| self.is_struck).map_or(Span::ZERO, |it| it.freeze);
+        if self.record.strikes.count > 0 && self.has_come(began + freeze.max(ANSWER_WITHIN)) {
+            self.give_up_step(proxy);
+            return true;
+        }
+        if self.stage.freezes_tests() || !self.has_come(began + PATIENCE) {
+            return false;
+        }
+        self.release(proxy);
+        if self.suite.has_ended {
+            self.phase = Phase::Open;
+        }
+        self.suite.has_ended || self.admit_next(proxy)
+    }
+
+    fn give_up_step(&mut self, proxy: &mut Proxy) {
+        let Some(step) = self.record.steps.last_mut() else { return };
+        let duplicate = step.duplicate.as_mut().map(|(id, answer)| (*id, answer));
+        for (id, answer) in duplicate.into_iter().chain([(step.request.id, &mut step.answer)]) {
+            if answer.is_none() {
+                answer.get_or_insert_default();
+                proxy.abandon(id, self.now);
+            }
+        }
+    }
+
+    /// A poller may pick up the work much later. Waiting for that after every request would be slow and would expire
+    /// sessions, so only the first step of each kind waits, and the steps of routes that have shown such late work.
+    fn time_to_settle(&mut self) -> Span {
+        let Some(step) = self.record.steps.last() else { return Span::ZERO };
+        if !is_http(&step.request) && self.callers.is_empty() {
+            return Span::ZERO;
+        }
+        let calls: BTreeSet<&str> = step.activity.calls.iter().map(|call| &*call.seen.call.shape).collect();
+        let kind = content_hash(&(step.route(), calls));
+        let may_start_work = step.is_mutating() && step.has_succeeded();
+        let waits = may_start_work && (self.settled_kinds.insert(kind) || self.slow_routes.contains(step.route()));
+        if waits { self.settle } else { QUIET }
+    }
+
+    fn release(&mut self, proxy: &mut Proxy) {
+        self.held.take().into_iter().for_each(|id| proxy.release(id, self.now));
+    }
+
+    fn update_freeze(&mut self) {
+        let thaw = if self.open_callbacks.is_empty() { THAW_FOR_PACKET } else { THAW_FOR_REQUEST };
+        let must_wait = matches!(self.phase, Phase::Settling(_)) || self.stage.freezes_tests();
+        match (must_wait && self.called_back_at.is_none_or(|at| self.has_come(at + thaw)), self.frozen_since) {
+            (true, None) => {
+                self.frozen_since = Some(self.now);
+                self.commands.push(Command::Freeze);
+            }
+            (false, Some(since)) => {
+                self.frozen_since = None;
+                self.suite.postpone_deadline(since, self.now);
+                self.commands.insert(0, Command::Thaw);
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Assigns what the proxy reports to the steps.
+
+use seedstorm_base::time::{Span, Time};
+use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
+use seedstorm_wire::{Answer, CallKind, Reply, Undecoded, WriteKind};
+
+use super::{PATIENCE, Phase, QUIET, Stage, Stepper};
+use crate::experiment::Procedure;
+use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
+
+/// The first writes of a step are delayed, to learn whether its answer waits for them.
+const DELAYED_WRITES: u32 = 4;
+const WRITE_DELAY: Span = Span::ms(20);
+
+impl Stepper {
+    /// The proxy has reported something. Returns whether [`act`](Self::act) has to be called now.
+    pub fn on_notice(&mut self, now: Time, notice: Notice, proxy: &mut Proxy) -> bool {
+        if self.stage == Stage::Done {
+            return false;
+        }
+        self.now = now;
+        match notice {
+            Notice::Undecoded { caller, callee, port, why } => {
+                self.record.undecoded.push((caller, callee, port, why == Undecoded::Tls));
+                return false;
+            }
+            Notice::Asked(seen) if !self.is_from_test(&seen) => {
+                self.callers.insert(seen.caller);
+                return self.test_nodes.contains(seen.callee) && self.open_callbacks.insert(seen.id);
+            }
+            Notice::Answered { seen, reply, .. } if !self.is_from_test(&seen) => {
+                let was_callback = self.open_callbacks.remove(&seen.id);
+                self.on_call_end(seen, reply);
+                return was_callback;
+            }
+            _ if !self.suite.has_begun() => return false,
+            Notice::Waiting(seen) => self.waiting.push_back(seen.id),
+            Notice::Asked(seen) => return self.on_request(seen, proxy),
+            Notice::Answered { seen, reply, .. } => return self.on_answer(&seen, reply),
+            Notice::Struck { seen, idle_resets, .. } => self.on_strike(seen, idle_resets, proxy),
+            Notice::Refused => self.record.errors.push(SeenError { at: now, route: None, answer: Answer::Missing }),
+            Notice::Callback => self.called_back_at = Some(now),
+        }
+        true
+    }
+
+    fn is_from_test(&self, seen: &SeenCall) -> bool {
+        self.test_nodes.contains(seen.caller)
+    }
+
+    /// Returns whether the request begins a step.
+    fn on_request(&mut self, seen: SeenCall, proxy: &mut Proxy) -> bool {
+        let is_step = is_http(&seen) || matches!(seen.call.kind, CallKind::Push | CallKind::Publish);
+        let mut is_overlapped = false;
+        match self.record.steps.last_mut() {
+            Some(step) if !is_step => step.is_read_directly |= matches!(seen.call.kind, CallKind::Read | CallKind::Pop),
+            Some(step) if self.phase != Phase::Open && seen.origin != Origin::Program => {
+                (step.duplicate, self.phase) = (Some((seen.id, None)), Phase::Serving);
+                return false;
+            }
+            Some(step) if self.phase != Phase::Open => {
+                (step.is_overlapped, is_overlapped) = (true, step.is_mutating());
+                let is_slow = self.phase == Phase::Serving && self.now >= step.began + PATIENCE;
+                if !is_slow || self.stage.freezes_tests() {
+                    return false;
+                }
+            }
+            _ => {}
+        }
+        if is_step {
+            self.begin_step(seen, is_overlapped, proxy);
+        }
+        is_step
+    }
+
+    fn begin_step(&mut self, request: SeenCall, is_overlapped: bool, proxy: &mut Proxy) {
+        let is_copy = request.origin != Origin::Program;
+        if !is_copy {
+            self.release(proxy);
+            self.leave_step(proxy);
+        }
+        let count = self.requests.entry(request.call.shape.clone()).or_default();
+        *count += u32::from(!is_copy);
+        let step = Step {
+            request,
+            nth: *count,
+            round: self.suite.round,
+            began: self.now,
+            tests: self.suite.innermost_running(),
+            answer: None,
+            duplicate: None,
+            is_overlapped,
+            is_read_directly: false,
+            activity: Activity::default(),
+        };
+        if step.is_http1() && !is_copy {
+            self.held = Some(step.request.id);
+        }
+        proxy.delay_writes(if step.is_mutating() { DELAYED_WRITES } else { 0 }, WRITE_DELAY);
+        self.record.steps.push(step);
+        (self.phase, self.is_struck) = (Phase::Serving, false);
+        self.steps_begun += 1;
+        self.aim(proxy);
+    }
+
+    /// A request of a test has ended. Returns whether it belongs to the current step.
+    fn on_answer(&mut self, seen: &SeenCall, reply: Reply) -> bool {
+        self.waiting.retain(|&id| id != seen.id);
+        self.look_for_resent_push(seen, &reply);
+        if is_http(seen) && seen.origin == Origin::Program && reply.answer.is_server_error() {
+            let route = Some(seen.call.shape.clone());
+            self.record.errors.push(SeenError { at: self.now, route, answer: reply.answer });
+        }
+        let Some(step) = self.record.steps.last_mut() else { return false };
+        if seen.call.kind == CallKind::Push {
+            step.activity.add_writes(seen.caller, reply.writes, false);
+        }
+        match &mut step.duplicate {
+            Some((id, answer)) if *id == seen.id => answer.get_or_insert(reply.answer),
+            _ if step.request.id == seen.id => step.answer.get_or_insert(reply.answer),
+            _ => return false,
+        };
+        true
+    }
+
+    /// A call between services belongs to the step in which it ends, since a pop may block for long.
+    fn on_call_end(&mut self, seen: SeenCall, reply: Reply) {
+        self.look_for_resent_push(&seen, &reply);
+        if self.stage == Stage::Idle {
+            return self.record.idle.add(seen, reply, true);
+        }
+        let is_later_step = self.record.steps.len() > 1;
+        let Some(step) = self.record.steps.last_mut() else { return };
+        if !reply.is_empty && seen.call.kind != CallKind::Setup {
+            self.worked_at = self.now;
+            let is_late = self.phase != Phase::Serving && self.now > self.answered_at + QUIET;
+            if is_late && (is_mutating(seen.call.kind) || seen.call.kind == CallKind::Opaque) {
+                self.slow_routes.insert(step.route().clone());
+            }
+        }
+        step.activity.add(seen, reply, step.answer.is_some());
+        let last = self.comparison().zip(self.step().and_then(|step| step.activity.calls.last()));
+        self.has_link_worked |= is_later_step && last.is_some_and(|(run, call)| run.shows_working_link(call));
+    }
+
+    fn look_for_resent_push(&mut self, seen: &SeenCall, reply: &Reply) {
+        let strikes = &mut self.record.strikes;
+        let Some(broken) = strikes.first.as_ref().filter(|broken| broken.caller == seen.caller) else { return };
+        let is_in_process = self.experiment.as_ref().is_some_and(|it| it.procedure == Procedure::InProcess);
+        let is_same_test = self.suite.innermost_running() == self.record.steps[0].tests;
+        let mut pushes = reply.writes.iter().filter(|write| write.kind == WriteKind::Push);
+        if seen.id == broken.id {
+            strikes.unacknowledged = pushes.cloned().collect();
+        } else if strikes.resent.is_none() && (self.record.steps.len() == 1 || is_in_process && is_same_test) {
+            strikes.resent = pushes.find(|push| strikes.unacknowledged.contains(push)).cloned();
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! The order of events in a reference run, and in an experiment from its step on.
+
+use seedstorm_base::time::{Span, Time};
+use seedstorm_proxy::{Proxy, SeenCall};
+use seedstorm_wire::Answer;
+
+use super::{Command, Phase, QUIET, Stepper};
+use crate::comparison::Comparison;
+use crate::experiment::{Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
+use crate::record::TestRun;
+use crate::results::Injection;
+
+/// How long an outage lasts at most while its step has no answer.
+const LONGEST_OUTAGE: Span = Span::secs(30);
+/// How often a test must fail again, besides once for each dead connection that a pool may hand out.
+const FAILED_REPETITIONS: u32 = 3;
+/// How many later tests a screening run waits for at most, unless it runs to the end.
+const LATER_TESTS: usize = 20;
+
+/// How far a run has got.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// The reference run records the tests.
+    Reference,
+    /// It records what the services do without them.
+    Idle,
+    /// The step of the experiment has not begun.
+    #[default]
+    Before,
+    /// It has begun, and the fault has not struck.
+    Armed,
+    /// The fault has struck. For repeated outages, this many copies of the request have followed.
+    Struck(u32),
+    /// The command runs to its end, and then again for the next outage.
+    BetweenOutages,
+    /// The application gets its time to recover.
+    Recovering,
+    /// This many copies of the request have been sent without a fault.
+    Resending(u32),
+    /// The tests go on.
+    Watching,
+    /// The command is repeated.
+    Repeating,
+    /// The calling services are starting again.
+    Restarting,
+    Done,
+}
+
+impl Stage {
+    pub(super) fn freezes_tests(self) -> bool {
+        matches!(self, Self::Struck(_) | Self::Recovering | Self::Resending(_))
+    }
+}
+
+impl Stepper {
+    /// Arms the fault if the current step is that of the experiment.
+    pub(super) fn aim(&mut self, proxy: &mut Proxy) {
+        let Some((experiment, step)) = self.experiment.as_ref().zip(self.step()) else { return };
+        if self.stage == Stage::Before && (step.route(), step.nth) == (&experiment.route, experiment.nth) {
+            self.stage = Stage::Armed;
+            proxy.set_armed(true);
+        }
+    }
+
+    /// The next request of a test begins. Nothing is kept of the steps before an experiment.
+    pub(super) fn leave_step(&mut self, proxy: &mut Proxy) {
+        if self.stage == Stage::Armed {
+            self.stage = Stage::Before;
+            proxy.set_armed(false);
+        }
+        if self.stage == Stage::Before && self.record.strikes.count == 0 {
+            let record = &mut self.record;
+            (record.steps, record.tests, record.errors, record.exits) = Default::default();
+        }
+    }
+
+    pub(super) fn on_strike(&mut self, seen: SeenCall, idle_resets: u32, proxy: &mut Proxy) {
+        let strikes = &mut self.record.strikes;
+        strikes.first.get_or_insert(seen);
+        strikes.idle_resets = strikes.idle_resets.max(idle_resets);
+        self.count_strike();
+        if self.phase == Phase::Serving {
+            proxy.prolong_outages(self.now + LONGEST_OUTAGE);
+        } else if let Some(until) = self.settle_after_fault(proxy) {
+            self.phase = Phase::Settling(until);
+        }
+    }
+
+    fn count_strike(&mut self) {
+        self.record.strikes.count += 1;
+        self.is_struck = true;
+        if self.stage == Stage::Armed {
+            let is_in_process = self.experiment.as_ref().is_some_and(|it| it.procedure == Procedure::InProcess);
+            self.stage = if is_in_process { Stage::Watching } else { Stage::Struck(0) };
+        }
+    }
+
+    /// Until when an answered step settles, if it has got the fault or is a copy of one that has.
+    pub(super) fn settle_after_fault(&mut self, proxy: &Proxy) -> Option<Time> {
+        let experiment = self.experiment.clone()?;
+        if experiment.is_control && matches!(self.stage, Stage::Armed | Stage::Struck(_)) {
+            self.count_strike();
+        }
+        let settle = if experiment.usual.has_background_work { self.settle } else { QUIET };
+        self.stage.freezes_tests().then(|| proxy.outage_ends(self.now).unwrap_or(self.now) + settle)
+    }
+
+    pub(super) fn on_settled(&mut self, proxy: &mut Proxy) {
+        self.phase = Phase::Open;
+        match (self.stage, self.experiment.clone()) {
+            (Stage::Idle, _) => self.rerun(Stage::Reference),
+            (Stage::Restarting, _) => self.rerun(Stage::Repeating),
+            (Stage::Struck(copies), Some(experiment)) => self.after_fault(copies, &experiment, proxy),
+            (Stage::Recovering, Some(experiment)) => self.after_recovery(0, &experiment, proxy),
+            (Stage::Resending(copies), Some(experiment)) => self.after_recovery(copies, &experiment, proxy),
+            _ => self.release(proxy),
+        }
+    }
+
+    fn answer(&self) -> Answer {
+        self.step().and_then(|step| step.answer).unwrap_or_default()
+    }
+
+    fn resend(&self, proxy: &mut Proxy) -> bool {
+        self.held.and_then(|id| proxy.resend(id, self.now)).is_some()
+    }
+
+    /// Repeats an outage with copies of the request for as long as these reach the call, and then with the command.
+    fn after_fault(&mut self, copies: u32, experiment: &Experiment, proxy: &mut Proxy) {
+        // A service that has exited has lost what it had leaked.
+        let needs_more = experiment.fault == Injection::RepeatedOutage
+            && self.record.strikes.count < REPEATED_OUTAGES
+            && self.record.exits.is_empty();
+        let unstruck = copies.saturating_sub(self.record.strikes.count);
+        let may_be_dead_connection = self.answer().is_server_error() && unstruck < self.record.strikes.idle_resets;
+        if needs_more && (self.is_struck || may_be_dead_connection) && self.resend(proxy) {
+            self.stage = Stage::Struck(copies + 1);
+        } else if needs_more && experiment.usual.may_rerun {
+            self.stage = Stage::BetweenOutages;
+            proxy.set_armed(false);
+            self.release(proxy);
+        } else {
+            self.begin_recovery(experiment, proxy);
+        }
+    }
+
+    fn begin_recovery(&mut self, experiment: &Experiment, proxy: &mut Proxy) {
+        let may_change = |run: Comparison<'_>| {
+            let is_partial = run.has_written() && !run.missing_writes().is_empty();
+            let is_unfinished = run.hides_fault() || run.claims_success() && run.usual.has_background_work;
+            (is_partial || is_unfinished) && experiment.fault != Injection::RepeatedOutage
+        };
+        let is_screen = matches!(experiment.procedure, Procedure::Screen { .. });
+        let freeze =
+            if !is_screen || self.comparison().is_some_and(may_change) { experiment.freeze } else { Span::ZERO };
+        proxy.set_armed(false);
+        (self.stage, self.phase) = (Stage::Recovering, Phase::Settling(self.now + freeze));
+    }
+
+    fn after_recovery(&mut self, copies: u32, experiment: &Experiment, proxy: &mut Proxy) {
+        let needs_copy = match experiment.procedure {
+            Procedure::Screen { .. } => {
+                self.answer() != experiment.usual.answer && copies <= self.record.strikes.idle_resets
+            }
+            Procedure::SendTwice => experiment.is_control && copies == 0,
+            _ => false,
+        };
+        if needs_copy && self.resend(proxy) {
+            self.stage = Stage::Resending(copies + 1);
+        } else if experiment.procedure == Procedure::SendTwice {
+            self.finish();
+        } else {
+            self.stage = Stage::Watching;
+            self.release(proxy);
+        }
+    }
+
+    /// Reacts to the results of the tests, between two steps. Returns whether anything has changed.
+    pub(super) fn follow_tests(&mut self, proxy: &mut Proxy) -> bool {
+        if self.stage == Stage::Watching && self.comparison().is_some_and(|run| self.has_seen_enough(run)) {
+            self.finish();
+            return true;
+        }
+        if !self.suite.has_ended {
+            return false;
+        }
+        let has_calls = self.record.steps.iter().any(|step| !step.activity.calls.is_empty());
+        match self.experiment.clone().filter(|_| self.record.strikes.count > 0) {
+            Some(experiment) => self.after_command(&experiment, proxy),
+            None if self.stage == Stage::Reference && self.suite.round == 0 && has_calls => {
+                (self.stage, self.phase) = (Stage::Idle, Phase::Settling(self.now + FULL_FREEZE));
+            }
+            None => self.finish(),
+        }
+        true
+    }
+
+    fn has_seen_enough(&self, run: Comparison<'_>) -> bool {
+        let tests = &self.record.tests;
+        let have_ended = !tests.is_empty() && !run.step.tests.iter().any(|test| self.suite.is_running(test));
+        match &run.experiment.procedure {
+            Procedure::Confirm(Some(name)) => tests.iter().any(|test| test.name == *name),
+            Procedure::Recover(_) | Procedure::RunToEnd => false,
+            Procedure::Screen { runs_to_end } => {
+                let later = tests.len().saturating_sub(run.step.tests.len().max(1));
+                let has_later_failure = || run.new_failures().iter().any(|test| test.began > run.step.began);
+                let is_harmless = self.has_link_worked && !run.hides_fault();
+                let is_at_limit = later >= LATER_TESTS && !(*runs_to_end && run.hides_fault());
+                // Some runners report nothing before their end.
+                let has_no_results = run.step.tests.is_empty() && tests.is_empty() && !run.claims_success();
+                !run.usual.may_rerun
+                    && (have_ended && (is_harmless && later > 0 || is_at_limit || has_later_failure())
+                        || has_no_results && is_harmless && self.record.steps.len() > LATER_TESTS)
+            }
+            _ => have_ended,
+        }
+    }
+
+    fn after_command(&mut self, experiment: &Experiment, proxy: &mut Proxy) {
+        match (self.stage, &experiment.procedure) {
+            (Stage::BetweenOutages, _) => self.rerun(Stage::Before),
+            (Stage::Before | Stage::Armed, _) => self.begin_recovery(experiment, proxy),
+            (Stage::Watching, Procedure::Screen { .. }) if experiment.usual.may_rerun => self.rerun(Stage::Repeating),
+            (Stage::Watching, Procedure::Recover(_)) => self.rerun(Stage::Repeating),
+            (Stage::Repeating, Procedure::Recover(test)) => self.after_repetition(test),
+            _ => self.finish(),
+        }
+    }
+
+    fn after_repetition(&mut self, name: &str) {
+        let record = &mut self.record;
+        let results = || record.tests.iter().filter(|test| test.round == self.suite.round);
+        let has_failed = results().any(|test| *test.name == *name && test.failure.is_some());
+        // Some runners name only the tests that fail.
+        let has_passed = |test: &TestRun| (*test.name == *name || test.is_command) && test.failure.is_none();
+        if !has_failed || !record.restarted.is_empty() {
+            record.has_passed_after_restart = !record.restarted.is_empty() && !has_failed && results().any(has_passed);
+            return self.finish();
+        }
+        record.failed_repetitions += 1;
+        if record.failed_repetitions < FAILED_REPETITIONS + record.strikes.idle_resets {
+            return self.rerun(Stage::Repeating);
+        }
+        let calls = record.steps.iter().flat_map(|step| &step.activity.calls).map(|call| &call.seen);
+        let has_called = |node| calls.clone().chain(&record.strikes.first).any(|call| call.caller == node);
+        record.restarted = self.callers.iter().copied().filter(|&node| has_called(node)).collect();
+        if record.restarted.is_empty() {
+            return self.finish();
+        }
+        self.commands.extend(record.restarted.iter().map(|&node| Command::Restart(node)));
+        (self.stage, self.phase) = (Stage::Restarting, Phase::Settling(self.now + self.settle.max(QUIET)));
+    }
+
+    fn rerun(&mut self, stage: Stage) {
+        self.stage = stage;
+        self.requests.clear();
+        self.suite.begin(self.now);
+        self.commands.push(Command::Rerun);
+    }
+
+    fn finish(&mut self) {
+        self.stage = Stage::Done;
+        self.commands.push(Command::Finish);
+    }
+}
