@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_campaign::accept::{self, AcceptEntry};
+use seedstorm_campaign::calls::{self, EnumerationOptions};
 use seedstorm_campaign::campaign::call_summary::{FindingGroup, REPLAY};
 use seedstorm_campaign::campaign::{CampaignOptions, CampaignOutcome, CoverageGap, Job, Shard, StopReason};
 use seedstorm_kernel::scenario::Reproducer;
@@ -110,8 +111,14 @@ impl Enumeration<'_> {
         let results = self.progress.with_attempts(|| {
             let (scenario, mut plan) = self.job.prepare(self.seed)?;
             plan.timeline.clear();
-            let _ = (&on_finding, scenario, self.shard);
-            Ok::<_, seedstorm_kernel::scenario::ScenarioError>(CallResults::default())
+            let options = EnumerationOptions {
+                jobs: options.jobs,
+                shard: self.shard.map_or((0, 1), |shard| (shard.number - 1, shard.of)),
+                stop: timer.flag(),
+                on_finding: &on_finding,
+                on_progress: &|done, all| self.progress.show_attempts(done, all),
+            };
+            calls::enumerate(self.job.runner, &scenario, &plan, &options)
         });
         let Reported { written, has_violation, error, .. } =
             reported.into_inner().unwrap_or_else(PoisonError::into_inner);
