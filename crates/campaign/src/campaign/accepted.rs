@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use seedstorm_kernel::sim::FailureKind;
 use seedstorm_model::orchestrator::AssertionKind;
-use seedstorm_oracle::results::{CallFinding, Gap, PointResult};
+use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, PointResult};
 
 use super::finding::{self, Finding};
 use super::results::ScenarioResults;
@@ -107,13 +107,14 @@ impl ScenarioResults {
         let Some(calls) = &self.calls else { return AcceptState::Unchecked };
         let points: Vec<&PointResult> = calls.points.iter().filter(|it| normalised(&it.route) == route).collect();
         let is_in_doubt = calls.gaps.iter().any(|gap| match gap {
-            Gap::FailingControl(suspect) => normalised(suspect) == route,
+            Gap::FailedRun(_) => calls.points.is_empty(),
             Gap::FailingTests(_) => !self.tally.findings.is_empty(),
-            _ => matches!(gap, Gap::FailedRun(_)),
+            _ => false,
         });
+        let is_judged = |point: &&PointResult| point.attempts.iter().all(|it| it.end > AttemptEnd::Inconclusive);
         if calls.findings.iter().any(|finding| normalised(&finding.name()) == name) {
             AcceptState::Occurs
-        } else if !calls.has_reference || is_in_doubt || !points.iter().all(|point| point.is_tried()) {
+        } else if !calls.has_reference || is_in_doubt || !points.iter().all(is_judged) {
             AcceptState::Unchecked
         } else if points.is_empty() {
             AcceptState::Gone

@@ -75,6 +75,8 @@ const TRIES: u64 = 200;
 const EVENTS: u64 = 20_000_000;
 /// The same for a test of a suite, because each run has all tests.
 const TRIES_OF_SUITE: u64 = 30;
+/// The same for a broken call, whose fault finds its call in changed code too.
+const TRIES_OF_CALL: u64 = 2;
 
 /// Whether a run of a suite has no result for a test. Some runners name only the tests that fail.
 fn is_left_out(test: &str, outcome: &Outcome) -> bool {
@@ -139,7 +141,11 @@ impl<'a> SavedCase<'a> {
         let (mut tries, mut events) = (0, 0);
         let cause = self.was.as_ref().map(|failure| failure.identity().cause);
         let test = was.as_deref().filter(|_| cause == Some(FailureCause::SuiteTest { is_injected: false }));
-        let most = if test.is_some() { TRIES_OF_SUITE } else { TRIES };
+        let most = match test {
+            _ if self.scenario.params.contains_key("stepping") => TRIES_OF_CALL,
+            Some(_) => TRIES_OF_SUITE,
+            None => TRIES,
+        };
         while tries == 0 || (tries <= most && events < EVENTS) {
             let mut plan = self.plan.clone();
             if tries > 0 {

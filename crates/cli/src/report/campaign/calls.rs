@@ -92,9 +92,9 @@ pub(super) fn add_findings(out: &mut TextReport, scenario: &ScenarioResults, for
     }
 }
 
-/// Whether any call has been broken.
+/// Whether any call has been broken in a run that could be judged.
 pub(super) fn has_attempts(scenario: &ScenarioResults) -> bool {
-    scenario.calls.as_ref().is_some_and(|calls| CallCounts::of(calls).attempts > 0)
+    scenario.calls.as_ref().map(CallCounts::of).is_some_and(|counts| counts.attempts > counts.inconclusive)
 }
 
 /// The names of the accepted findings that have occurred.
