@@ -35,7 +35,8 @@ volumes: {shared: {}}
 const TEST: &str = r#"
 exec 4</bin/sh
 for round in 1 2 3 4 5 6; do
-    (exec 3<>/dev/tcp/db/6379; echo INCR n >&3; read -r n <&3; read -r -n 1 <&4; echo "$n $RANDOM" >>/shared/counts)
+    (exec 3<>/dev/tcp/db/6379; printf '*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n' >&3
+     read -r n <&3; read -r -n 1 <&4; echo "$n $RANDOM" >>/shared/counts)
     sleep 0.4
 done
 cat /shared/counts; head -c 8 <&4 | od
@@ -102,6 +103,33 @@ fn copies_go_on_as_their_original_and_do_not_disturb_it() {
     assert_eq!(finish(run), expected);
     assert_eq!(processes(), before, "dropped copies leave no process");
     assert!(RUNNER.environment_of(outcome.digest).unwrap().files.keys().any(|file| file.contains("redis")));
+}
+
+#[test]
+fn a_branch_with_a_fault_is_the_run_that_has_it_from_the_start() {
+    if !require("redis-server") {
+        return;
+    }
+    let lab = project(COMPOSE, &[("test.sh", TEST)]);
+    let (scenario, mut plan) = first_seed(&lab);
+    let entry = |action: &str, call: &str| {
+        let kind = json!({ "request": { "action": action, "call": call, "caller": "test" } });
+        serde_json::from_value(json!({ "id": action, "at": "0s", "kind": kind })).unwrap()
+    };
+    // This entry never strikes. With it, the run decodes its calls from the start.
+    plan.timeline = vec![entry("silence", "FLUSHALL")];
+    let mut trunk = RUNNER.start(&scenario, plan.clone(), false).unwrap();
+    run_to_request(&mut *trunk);
+    let snapshot = trunk.snapshot().unwrap();
+    for action in ["outage", "lost_reply"] {
+        let (mut branch, mut planned) = (snapshot.resume().unwrap(), plan.clone());
+        branch.add_fault(entry(action, "INCR"));
+        planned.timeline.push(entry(action, "INCR"));
+        let expected = plain(&scenario, &planned);
+        assert!(expected.has_faults(), "{action}");
+        assert_eq!(branch.finish().unwrap().digest, expected.digest, "{action}");
+    }
+    assert_eq!(finish(trunk), json!(plain(&scenario, &plan)));
 }
 
 #[test]
