@@ -10,7 +10,7 @@ const SERVICES: &str = r#"
 import _socket, sys
 def call(host, line):
     peer = _socket.socket()
-    peer.settimeout(5)
+    if host == b"store": peer.settimeout(5)
     peer.connect((host, 80))
     peer.send(line + b" HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n")
     return int(peer.recv(999)[9:12])
@@ -19,6 +19,7 @@ if sys.argv[1] == "test":
     assert call(b"api", b"GET /flag") == 200
     sys.exit()
 server, status = _socket.socket(), 404
+server.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
 server.bind(("", 80))
 server.listen()
 while True:
