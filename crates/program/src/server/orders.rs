@@ -28,14 +28,10 @@ impl Server {
                 }
                 Order::Run(id, task) => self.run_command(id, task, wall),
                 Order::Restart => self.restart(now, restarts),
-                Order::Resume => {
-                    self.machine.world.runners.state = RunnerState::Running;
-                    self.resume_clock(now);
-                }
-                Order::Freeze => self.machine.world.runners.is_frozen = true,
+                Order::Resume => self.resume(now),
+                Order::Freeze => self.machine.world.runners.frozen_since = Some(now),
                 Order::Thaw => {
-                    self.machine.world.runners.is_frozen = false;
-                    self.resume_clock(now);
+                    self.machine.world.lag += now - self.machine.world.runners.frozen_since.take().unwrap_or(now)
                 }
                 Order::ReportTests => self.machine.world.runners.reports_progress = true,
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
@@ -44,10 +40,10 @@ impl Server {
     }
 
     /// The monotonic clock has stood still meanwhile, so that no timer of the suite expires because of the suspension.
-    fn resume_clock(&mut self, now: u64) {
+    fn resume(&mut self, now: u64) {
         let behind = now.saturating_sub(self.machine.now() + 1);
         let world = &mut self.machine.world;
-        world.lag = world.lag.max(behind);
+        (world.runners.state, world.lag) = (RunnerState::Running, world.lag.max(behind));
     }
 
     fn run_command(&mut self, id: u32, task: Task, wall: u64) {

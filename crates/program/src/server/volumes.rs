@@ -4,13 +4,12 @@ use seedstorm_base::time::Span;
 
 use super::Server;
 use crate::volumes::{Published, SocketNews, Update, Updates};
-use crate::world::RunnerState;
 
 impl Server {
     /// `ahead` says how far in the future of this turn the last of the changes was made.
     pub(crate) fn update_volumes(&mut self, updates: Updates, ahead: Span) {
         let world = &self.machine.world;
-        if world.runners.state != RunnerState::Suspended {
+        if !world.runners.is_halted() {
             self.machine.continue_from(world.sockets.now + ahead.0 - world.lag);
         }
         for (name, Update { changes, locks }) in updates {

@@ -21,12 +21,19 @@ pub(crate) enum RunnerState {
 #[derive(Clone, Default)]
 pub(crate) struct Runners {
     pub(crate) state: RunnerState,
-    /// Whether the machine waits until the services have finished the work for a request.
-    pub(crate) is_frozen: bool,
+    /// Since when the machine has been waiting for the services to finish the work for a request.
+    pub(crate) frozen_since: Option<u64>,
     /// Whether the lifecycle wants to know when each test begins and ends.
     pub(crate) reports_progress: bool,
     /// The reports of this turn.
     pub(crate) reports: Vec<HookReport>,
+}
+
+impl Runners {
+    /// Whether the programs and their monotonic clock stand still.
+    pub(crate) fn is_halted(&self) -> bool {
+        self.state == RunnerState::Suspended || self.frozen_since.is_some()
+    }
 }
 
 impl NodeWorld {
