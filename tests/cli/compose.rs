@@ -18,6 +18,7 @@ mod loops;
 mod networks;
 mod obstacles;
 mod readiness;
+mod request_faults;
 mod secrets;
 mod services;
 pub(crate) mod stories;

@@ -12,6 +12,8 @@ mod calls;
 mod relay;
 mod stepping;
 mod strikes;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

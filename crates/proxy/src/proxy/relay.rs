@@ -42,6 +42,9 @@ impl Proxy {
             // After a FIN, retransmissions must still be dropped.
             if !link.is_back && (is_reset || matches!(segment, Segment::End { .. })) {
                 self.fail_calls(connection, |_| true);
+            } else if !link.is_back && connection.calls.back().is_some_and(|call| call.end.is_none()) {
+                // The rest of the request is acknowledged too.
+                self.receive_from_client(connection, segment);
             }
             return;
         }

@@ -1,0 +1,190 @@
+use seedstorm_model::fault::request::RequestAction::{self, Duplicate, LostReply, Outage, Silence};
+use seedstorm_model::fault::request::RequestFault;
+use seedstorm_model::fault::{Fault, FaultEntry, Target};
+
+use super::*;
+
+fn fault(action: RequestAction, call: &str) -> RequestFault {
+    RequestFault { action, call: call.to_owned(), caller: None, callee: None, nth: 1, times: 1, spares_idle: false }
+}
+
+impl Network {
+    fn add(&mut self, fault: RequestFault) {
+        let kind = Fault::Request(fault.clone());
+        let entry = FaultEntry { id: "a".to_owned(), at: None, after: None, lasts: None, kind, who: Target::Any };
+        self.proxy.add_fault(AimedFault::new(0, &entry, &fault, [1..3, 0..3].map(NodeSet::range)));
+    }
+}
+
+#[test]
+fn a_fault_that_does_not_strike_changes_no_segment() {
+    on_each_network(|net| {
+        net.add(RequestFault { nth: 2, ..fault(LostReply, "RPUSH") });
+        let [client, server] = net.pair(API, DB);
+        for is_armed in [false, true] {
+            net.proxy.set_armed(is_armed);
+            net.write(client, PUSH);
+            net.write(server, ":1\r\n");
+        }
+        net.write(client, PUSH);
+        net.close(client);
+        assert!(net.notices().ends_with("answered 1: OK with a write, asked 2, answered 2: no answer"));
+        assert_eq!(net.changes, 0);
+        net.assert_all_forgotten();
+    });
+}
+
+#[test]
+fn an_outage_resets_and_refuses_but_reports_the_writes_under_way() {
+    on_each_network(|net| {
+        net.add(RequestFault { nth: 2, ..fault(Outage, "RPUSH jobs") });
+        let [idle, busy, struck] = [(); 3].map(|()| net.pair(API, DB));
+        net.write(busy[0], PUSH);
+        net.write(struck[0], PUSH);
+        assert_eq!(net.notices(), "asked 0, asked 1, struck 1 and 1 idle, answered 1: no answer");
+        assert_eq!([idle[0], idle[1], struck[0], struck[1], busy[0]].map(|it| net.read(it)), ["<reset>"; 5]);
+        assert_eq!(net.read(busy[1]), PUSH);
+        net.write(busy[1], ":1\r\n");
+        assert_eq!(net.notices(), "lost 0: OK with a write");
+        net.proxy.prolong_outages(Time::MAX);
+        net.wait(5_000);
+        let refused = net.connect(API, DB);
+        assert_eq!(net.read(refused), "<refused>");
+        net.assert_all_forgotten();
+        net.proxy.prolong_outages(net.now);
+        assert_eq!(net.proxy.outage_ends(net.now), None);
+        net.pair(API, DB);
+    });
+}
+
+#[test]
+fn a_spared_connection_is_reset_only_if_it_is_used() {
+    on_each_network(|net| {
+        net.add(RequestFault { spares_idle: true, times: 2, ..fault(Outage, "RPUSH") });
+        let [first, used, later, last] = [(); 4].map(|()| net.pair(API, DB));
+        for (pair, pause) in [(first, 0), (used, 2_000), (later, 2_000), (last, 0)] {
+            net.write(pair[0], PUSH);
+            net.wait(pause);
+        }
+        assert_eq!([used[1], later[1], last[1]].map(|it| net.read(it)), ["<reset>", "<reset>", PUSH]);
+    });
+}
+
+#[test]
+fn no_byte_of_a_long_lost_reply_arrives() {
+    on_each_network(|net| {
+        let [client, server] = net.pair(API, DB);
+        net.write(client, "*3\r\n$5\r\nBLPOP\r\n$4\r\njobs\r\n$1\r\n0\r\n");
+        net.add(fault(LostReply, "BLPOP"));
+        net.write(server, &format!("*2\r\n$4\r\njobs\r\n$90000\r\n{}\r\n", "x".repeat(90_000)));
+        assert_eq!(net.read(client), "<reset>");
+        assert_eq!(net.notices(), "asked 0, struck 0 and 0 idle, lost 0: OK");
+        net.assert_all_forgotten();
+    });
+}
+
+#[test]
+fn silence_is_acknowledged_so_that_tcp_never_gives_up() {
+    on_each_network(|net| {
+        net.add(fault(Silence, "POST /orders"));
+        let [client, server] = net.pair(API, DB);
+        net.write(client, POST);
+        net.wait(2_000_000);
+        assert_eq!(net.read(client), "");
+        net.close(client);
+        assert_eq!(net.read(server), "");
+        assert_eq!(net.notices(), "asked 0, struck 0 and 0 idle, answered 0: no answer");
+    });
+}
+
+#[test]
+fn silence_acknowledges_the_body_that_follows_a_head() {
+    on_each_network(|net| {
+        net.add(fault(Silence, "POST /orders"));
+        let [client, server] = net.pair(API, DB);
+        net.write(client, &POST[..POST.len() - 2]);
+        net.write(client, "{}");
+        net.wait(2_000_000);
+        assert_eq!([client, server].map(|it| net.read(it)), ["", ""]);
+    });
+}
+
+#[test]
+fn an_http_request_is_duplicated_once_it_is_complete() {
+    on_each_network(|net| {
+        net.add(fault(Duplicate, "POST /orders"));
+        let [client, server] = net.pair(API, DB);
+        net.write(client, &POST[..POST.len() - 2]);
+        net.write(client, "{}");
+        let copy = net.accept(DB).unwrap();
+        for socket in [copy, server] {
+            assert_eq!(net.read(socket), POST);
+            net.write(socket, CREATED);
+        }
+        assert_eq!([client, copy].map(|it| net.read(it)), [CREATED, "<end>"]);
+        [client, server, copy].into_iter().for_each(|it| net.close(it));
+        net.assert_all_forgotten();
+    });
+}
+
+#[test]
+fn a_write_waits_until_the_copy_of_the_request_ends_or_blocks() {
+    on_each_network(|net| {
+        net.add(RequestFault { times: 2, ..fault(Duplicate, "RPUSH") });
+        let ([test, _], [client, server]) = (net.pair(TEST, API), net.pair(API, DB));
+        net.write(test, POST);
+        for blocks in [false, true] {
+            net.write(client, PUSH);
+            let copy = net.accept(API).unwrap();
+            assert_eq!([copy, server].map(|it| net.read(it)), [POST, ""]);
+            if blocks {
+                net.wait(200)
+            } else {
+                net.write(copy, CREATED)
+            }
+            assert_eq!(net.read(server), PUSH);
+            net.write(server, ":1\r\n");
+            assert_eq!(net.read(client), ":1\r\n");
+        }
+    });
+}
+
+#[test]
+fn bursts_of_an_unknown_protocol_are_calls() {
+    on_each_network(|net| {
+        net.add(RequestFault { nth: 3, ..fault(Outage, "data to port 80") });
+        let [client, server] = net.pair(API, DB);
+        for (socket, text) in [(client, "first, "), (client, "more, "), (server, "fine"), (client, "second")] {
+            net.write(socket, text);
+        }
+        assert_eq!(net.notices(), "UnknownProtocol, asked 0, answered 0: OK, asked 1");
+        net.wait(100);
+        net.write(client, "third");
+        assert_eq!(net.read(server), "first, more, second<reset>");
+    });
+}
+
+#[test]
+fn delayed_writes_arrive_late_or_when_the_delay_is_stopped() {
+    const DELETE: &str = "Q\0\0\0\x12DELETE FROM a\0";
+    const READY: &str = "Z\0\0\0\x05I";
+    on_each_network(|net| {
+        let [client, server] = net.pair(API, DB);
+        net.proxy.delay_writes(2, Span::secs(1));
+        net.write(client, "\0\0\0\x09\0\x03\0\0\0");
+        assert_eq!(net.read(server).len(), 9);
+        for is_stopped in [false, true] {
+            net.write(server, READY);
+            assert_eq!(net.read(client), READY);
+            net.write(client, DELETE);
+            net.wait(900);
+            assert_eq!(net.read(server), "");
+            if is_stopped {
+                net.proxy.delay_writes(0, Span::ZERO)
+            } else {
+                net.wait(100)
+            }
+            assert_eq!(net.read(server), DELETE);
+        }
+    });
+}
