@@ -38,7 +38,7 @@ use crate::program::{JudgedExits, Program};
 use crate::restarts::{Schedule, Start};
 use crate::start::start;
 use crate::status::Inquiry;
-use crate::world::{NodeWorld, , UPTIME};
+use crate::world::{NodeWorld, UPTIME};
 
 /// Ends the run, which says nothing about the program.
 fn end_run(why: impl Into<String>) -> ! {
@@ -236,9 +236,7 @@ impl Server {
     }
 
     fn can_run(&self) -> bool {
-        self.state.restarts_at.is_none()
-            && !self.state.is_stopped
-            && !self.machine.world.runners.is_halted()
+        self.state.restarts_at.is_none() && !self.state.is_stopped && !self.machine.world.runners.is_halted()
     }
 
     /// The delays of this turn, with the times of the run.
