@@ -118,6 +118,9 @@ impl Server {
     }
 
     pub(crate) fn snapshot(&mut self) -> Result<ServerSnapshot, String> {
+        if self.state.is_looping {
+            return Err("a program is in an endless loop".to_owned());
+        }
         Ok(ServerSnapshot(self.machine.snapshot()?, self.state.clone()))
     }
 
