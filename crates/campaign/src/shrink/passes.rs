@@ -26,12 +26,18 @@ pub(super) fn add_slack(time: Span) -> Span {
 }
 
 impl Search<'_> {
+    /// Whether the run judges a broken call. It then ends by itself, and is compared with a run without faults that had
+    /// the same settings.
+    pub(super) fn is_stepped(&self) -> bool {
+        self.best.scenario.params.contains_key("stepping")
+    }
+
     /// Cuts off the run after the violation.
     pub(super) fn cut_tail(&mut self) {
         let mut shorter = self.best.scenario.clone();
         let at = self.best.failure.at;
         let horizon = Time::ZERO + shorter.run_for;
-        if self.is_liveness_failure() {
+        if self.is_liveness_failure() || self.is_stepped() {
             return;
         }
         if at < horizon {
@@ -138,7 +144,7 @@ impl Search<'_> {
         for make in plainer {
             let mut plain = self.best.scenario.clone();
             make(&mut plain);
-            if plain != self.best.scenario {
+            if plain != self.best.scenario && !self.is_stepped() {
                 self.attempt(&plain, tries);
             }
         }

@@ -200,7 +200,7 @@ impl Search<'_> {
     /// Shortens the run to the lowest round duration that contains the violation.
     pub(super) fn round_length(&mut self) {
         let at = self.best.failure.at;
-        if self.is_liveness_failure() || at >= Time::ZERO + self.best.scenario.run_for {
+        if self.is_liveness_failure() || self.is_stepped() || at >= Time::ZERO + self.best.scenario.run_for {
             return;
         }
         for unit in UNITS.into_iter().filter(|unit| unit.0 * 4 <= at.0) {

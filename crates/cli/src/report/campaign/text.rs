@@ -401,7 +401,7 @@ pub(super) fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     let points = sum(|scenario| scenario.calls.as_ref().map_or(0, |calls| calls.points.len() as u64));
     if points > 0 {
         let violations = plural(sum(|scenario| calls::violations(scenario).len() as u64), "violation");
-        parts.push(format!("{violations} at {}", plural(points, "point")));
+        parts.push(format!("{}, {violations}", plural(points, "point")));
     }
     if !results.corpus.is_empty() {
         parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));

@@ -18,6 +18,9 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     let faults: Vec<String> =
         faults.chain(points.map(|(name, point)| format!("{name:?} {}", count(point.hit)))).collect();
     out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
+    if scenario.params.contains_key("stepping") {
+        out.row("steps", "the test is frozen between its requests, and the times of its answers include that");
+    }
     run.add_single_members(&mut out);
     summary::add_operations(&mut out, &outcome.clients);
     super::losses::add(&mut out, outcome);
