@@ -22,8 +22,15 @@ const AROUND_SIMULATION: &[&str] = &[
 ];
 
 /// What simulates and steers programs. Only the bans in `CLOCKS_AND_HASH_MAPS` apply.
-const AROUND_PROGRAMS: &[&str] =
-    &["crates/application", "crates/machine", "crates/search", "crates/suite", "crates/wire"];
+const AROUND_PROGRAMS: &[&str] = &[
+    "crates/application",
+    "crates/machine",
+    "crates/oracle",
+    "crates/proxy",
+    "crates/search",
+    "crates/suite",
+    "crates/wire",
+];
 
 const CLOCKS_AND_HASH_MAPS: &[(&str, &str)] = &[
     ("HashMap", "its order differs from run to run; use BTreeMap or a Vec"),

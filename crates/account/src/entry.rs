@@ -92,6 +92,8 @@ pub struct Impact {
     pub links: Vec<[NodeSet; 2]>,
     /// Whether the nodes are down while it lasts.
     pub stops_nodes: bool,
+    /// Whether it has struck a single call.
+    pub is_at_request: bool,
     /// For each power failure: the node, and what was not synced there.
     pub unsynced: Vec<(NodeId, Vec<UnsyncedChange>)>,
 }

@@ -244,6 +244,7 @@ impl Recorder {
             if let (true, Target::Nodes(nodes)) = (impact.nodes.is_empty() && impact.links.is_empty(), &fault.who) {
                 impact.nodes.clone_from(nodes);
             }
+            impact.is_at_request = fault.kind.request().is_some();
             let after = anchors.get(&*fault.id).copied();
             (entry.text, impact.stops_nodes) = faults::describe(fault, (&impact.nodes, &impact.links), after, names);
             if let Some(until) = entry.until.filter(|&until| Some(until) == self.healed)

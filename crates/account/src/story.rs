@@ -135,9 +135,11 @@ impl Selection<'_> {
     /// The requests and the calls that were under way when the fault with this index began, or that it has delayed.
     fn interrupted_by(&self, index: usize, impact: &Impact) -> Vec<usize> {
         let (fault, entries) = (&self.entries[index], self.entries);
+        // A fault at a request resets the connection of that request in the same instant.
+        let is_ended_by_fault = |entry: &Entry| entry.is_unfinished || impact.is_at_request && entry.is_bad;
         let is_open = |entry: &Entry| {
             matches!(entry.kind, Kind::Request | Kind::Call)
-                && entry.until.is_none_or(|until| until > fault.at || until == fault.at && entry.is_unfinished)
+                && entry.until.is_none_or(|until| until > fault.at || until == fault.at && is_ended_by_fault(entry))
         };
         let is_affected =
             |entry: &Entry| entry.is_bad || entry.is_unfinished || !impact.stops_nodes && entry.until >= fault.until;

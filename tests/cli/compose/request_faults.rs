@@ -72,8 +72,8 @@ fn a_lost_reply_is_found_explained_replayed_and_shrunk() {
     assert_has(&expect(&lab, 1, "gate compose.yaml --seeds 1 --no-shrink").out, &["2 charges"]);
     let file = lab.files_in("failures").into_iter().find(|name| name.ends_with("reproducer.json")).unwrap();
     let said = expect(&lab, 1, &format!("replay failures/{file}"));
-    assert_has(&said.out, &["api loses the reply to `POST /charges/*`", "2 charges"]);
-    lab.run(&["shrink", &format!("failures/{file}"), "--out", "small.json"]);
+    assert_has(&said.out, &["api loses the reply to `POST /charges/*`", "interrupted api -> bank", "2 charges"]);
+    lab.run(&["shrink", &format!("failures/{file}"), "--out", "small.json", "--budget=4", "--no-report"]);
     assert_has(&lab.read("small.json"), &["lost_reply"]);
     expect(&lab, 1, "run small.json");
 }

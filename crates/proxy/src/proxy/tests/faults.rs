@@ -138,9 +138,9 @@ fn a_write_waits_until_the_copy_of_the_request_ends_or_blocks() {
             let copy = net.accept(API).unwrap();
             assert_eq!([copy, server].map(|it| net.read(it)), [POST, ""]);
             if blocks {
-                net.wait(200)
+                net.wait(200);
             } else {
-                net.write(copy, CREATED)
+                net.write(copy, CREATED);
             }
             assert_eq!(net.read(server), PUSH);
             net.write(server, ":1\r\n");
@@ -180,9 +180,9 @@ fn delayed_writes_arrive_late_or_when_the_delay_is_stopped() {
             net.wait(900);
             assert_eq!(net.read(server), "");
             if is_stopped {
-                net.proxy.delay_writes(0, Span::ZERO)
+                net.proxy.delay_writes(0, Span::ZERO);
             } else {
-                net.wait(100)
+                net.wait(100);
             }
             assert_eq!(net.read(server), DELETE);
         }

@@ -211,7 +211,7 @@ class Run {
           const band = { ...about, links: entry.links };
           this.link_faults.push(band);
           list.push(band);
-        } else if (["pause", "slow", "drift", "disk_full"].includes(entry.kind) && lane >= 0) {
+        } else if (["pause", "slow", "drift", "disk_full", "request"].includes(entry.kind) && lane >= 0) {
           const band = { ...about, lane };
           this.node_faults.push(band);
           list.push(band);
