@@ -11,8 +11,8 @@ use seedstorm_model::property::Properties;
 use seedstorm_model::workload::Workload;
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
-    /// Adds a fault at a request to the plan. If the orchestrator has followed the calls so far and the fault would have
-    /// counted none of them, the run is the same as if the plan had had it from the start.
+    /// Adds a fault at a request to the plan. If the orchestrator has followed the calls so far and the fault would
+    /// have counted none of them, the run is the same as if the plan had had it from the start.
     ///
     /// # Panics
     /// The entry is of another kind.
