@@ -48,7 +48,7 @@ pub enum AcceptState {
     Occurs,
     /// Its route was tried completely without finding it, or its test has passed.
     Fixed,
-    /// Its route or its test is not in the suite.
+    /// Its test is not in the suite, or its route has no call to break.
     Gone,
 }
 

@@ -133,7 +133,7 @@ impl ScenarioResults {
                 AcceptState::Unchecked | AcceptState::Occurs => return None,
                 AcceptState::Fixed => "remove the entry",
                 AcceptState::Gone if is_cut_off() => "put it in quotes, because \" #\" begins a comment in YAML",
-                AcceptState::Gone => "the suite has nothing of this name to check, so correct or remove the entry",
+                AcceptState::Gone => "there is no such test or route with calls, so correct or remove the entry",
             };
             Some(format!("{place}: the accepted finding \"{name}\" no longer occurs; {advice}"))
         };
