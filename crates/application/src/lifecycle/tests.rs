@@ -47,7 +47,7 @@ impl Run {
                 match action {
                     Action::Instruct(node) => self.take_orders(due, node),
                     Action::Violate(violation) | Action::GiveUp(violation) => self.violation = Some(violation),
-                    Action::EndFaults | Action::Heal | Action::HealAfterActiveFaults => {}
+                    Action::EndFaults | Action::Heal | Action::HealAfterActiveFaults | Action::Finish => {}
                 }
             }
         }
