@@ -61,7 +61,7 @@ impl Requests {
     pub(super) fn on_world_event(&mut self, event: &WorldEvent) {
         match *event {
             WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
-                self.on_down(node)
+                self.on_down(node);
             }
             WorldEvent::Phase(Phase::Liveness) => self.have_faults_stopped = true,
             _ => {}

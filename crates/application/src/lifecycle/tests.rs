@@ -66,6 +66,9 @@ impl Run {
                 Order::Start => "start",
                 Order::Resume => "resume",
                 Order::ReportTests => "report tests",
+                Order::Restart => "restart",
+                Order::Freeze => "freeze",
+                Order::Thaw => "thaw",
                 Order::Kill(_) => "kill",
                 Order::Run(id, task) => {
                     self.commands[node.index()] = id;

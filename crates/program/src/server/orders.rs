@@ -31,7 +31,7 @@ impl Server {
                 Order::Resume => self.resume(now),
                 Order::Freeze => self.machine.world.runners.frozen_since = Some(now),
                 Order::Thaw => {
-                    self.machine.world.lag += now - self.machine.world.runners.frozen_since.take().unwrap_or(now)
+                    self.machine.world.lag += now - self.machine.world.runners.frozen_since.take().unwrap_or(now);
                 }
                 Order::ReportTests => self.machine.world.runners.reports_progress = true,
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
