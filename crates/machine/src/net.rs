@@ -20,7 +20,6 @@ mod options;
 mod outgoing;
 mod round_trip;
 mod routing;
-mod segment;
 mod sites;
 mod socket;
 #[cfg(test)]
@@ -35,6 +34,7 @@ use libc::{EBADF, EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, c_int};
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::os::{LookupFault, Moves};
 
+use crate::segment;
 pub use address::{Family, Way, address_after, address_of, address6_of, place_after};
 pub use connection::Sent;
 use connection::{Connection, Ends};

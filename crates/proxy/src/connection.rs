@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
-use seedstorm_machine::net::Way;
+use seedstorm_machine::segment::Way;
 use seedstorm_wire::{self as wire, CallKind, CallTracker, Protocol, Request};
 
 use crate::endpoint::{Endpoint, Item, State};

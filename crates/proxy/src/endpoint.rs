@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use seedstorm_machine::net::{Bytes, Link, Progress, Segment};
+use seedstorm_machine::segment::{Bytes, Link, Progress, Segment};
 use seedstorm_model::process::capture::PacketContent;
 
 /// The receive window that the proxy announces.

@@ -10,4 +10,4 @@ mod proxy;
 pub use fault::AimedFault;
 pub use notice::{CallId, Notice, Origin, SeenCall};
 pub use proxy::Proxy;
-pub use seedstorm_machine::net::Segment;
+pub use seedstorm_machine::segment::Segment;

@@ -20,7 +20,7 @@ use std::rc::Rc;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
-use seedstorm_machine::net::Segment;
+use seedstorm_machine::segment::Segment;
 use seedstorm_model::orchestrator::Intervention;
 use seedstorm_wire::Routes;
 
@@ -48,6 +48,9 @@ enum Timer {
     Forward(CallId),
 }
 
+/// Returns a shape without its secrets, if it has any.
+type Mask = Rc<dyn Fn(&str) -> Option<String>>;
+
 /// Follows the calls of one run, and holds or breaks some.
 ///
 /// After each use, its owner takes the [notices](Self::take_notices) and the
@@ -62,6 +65,7 @@ pub struct Proxy {
     opened: u64,
     timers: Vec<(Time, u64, Timer)>,
     routes: Routes,
+    mask: Option<Mask>,
     next_call: u64,
     /// When a call was last asked or answered.
     active_at: Time,
@@ -88,6 +92,11 @@ impl Proxy {
     #[must_use]
     pub fn new(tests: NodeSet) -> Self {
         Self { tests, ..Self::default() }
+    }
+
+    /// Replaces each shape for which `mask` returns a text. A secret may look like a name, and shapes are stored.
+    pub fn mask_shapes(&mut self, mask: impl Fn(&str) -> Option<String> + 'static) {
+        self.mask = Some(Rc::new(mask));
     }
 
     /// A segment from the first machine is about to reach the second. Returns whether the proxy withholds it.

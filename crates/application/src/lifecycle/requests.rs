@@ -12,7 +12,7 @@ use seedstorm_proxy::{AimedFault, Proxy, Segment};
 
 use super::Lifecycle;
 use crate::presets::is_exposed;
-use crate::secrets::Secrets;
+use crate::secrets::{Secrets, replace_placeholders};
 use crate::spec::{Application, Role, Service};
 
 /// How many similar calls a warning names.
@@ -30,9 +30,16 @@ fn nodes_where(application: &Application, is_meant: &dyn Fn(&Service) -> bool) -
 }
 
 fn new_proxy(application: &Application) -> Proxy {
-    Proxy::new(nodes_where(application, &|it| {
+    let mut proxy = Proxy::new(nodes_where(application, &|it| {
         matches!(it.role, Role::Test | Role::Clients) || it.settings.driver.is_some()
-    }))
+    }));
+    let secrets = Secrets::of(application.shared_settings());
+    proxy.mask_shapes(move |shape| {
+        secrets
+            .occur_in(shape.as_bytes())
+            .then(|| replace_placeholders(&secrets.mask(shape), &mut |_| Some("#".to_owned())))
+    });
+    proxy
 }
 
 impl Requests {

@@ -7,6 +7,8 @@ use libc::{AF_INET, AF_INET6, c_int};
 use seedstorm_base::ids::NodeId;
 use seedstorm_model::process::os::Moves;
 
+pub use crate::segment::{Family, Way};
+
 /// The addresses of the first node.
 const FIRST: u32 = u32::from_be_bytes([10, 0, 0, 1]);
 const FIRST6: u128 = 0xfd00 << 112 | 1;
@@ -40,17 +42,6 @@ pub(super) fn owner_of(place: NodeId) -> (NodeId, u32) {
     (NodeId(place.0 & 0xffff), place.0 >> 16)
 }
 
-/// How a node is reached.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Way {
-    /// By the network, with IPv4.
-    Network,
-    /// By its own loopback interface.
-    Loopback(Family),
-    /// By the network, with IPv6.
-    Network6,
-}
-
 impl Way {
     pub(super) const ALL: [Self; 4] =
         [Self::Network, Self::Network6, Self::Loopback(Family::V4), Self::Loopback(Family::V6)];
@@ -64,10 +55,6 @@ impl Way {
             (false, true) => Self::Network,
             (false, false) => Self::Network6,
         }
-    }
-
-    pub(super) fn is_of_version_6(self) -> bool {
-        matches!(self, Self::Loopback(Family::V6) | Self::Network6)
     }
 
     /// The address of a port of a node that is reached this way.
@@ -88,15 +75,6 @@ pub(super) fn place_at(ip: IpAddr, me: NodeId) -> Option<NodeId> {
         IpAddr::V4(ip) => ip.to_bits().checked_sub(FIRST).map(NodeId),
         IpAddr::V6(ip) => ip.to_bits().checked_sub(FIRST6)?.try_into().ok().map(NodeId),
     }
-}
-
-/// The family of a socket.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Family {
-    /// IPv4.
-    V4,
-    /// IPv6.
-    V6,
 }
 
 impl Family {

@@ -9,12 +9,12 @@ use super::Sockets;
 use super::address::{Family, Way};
 use super::datagrams::DATAGRAMS_WAITING;
 use super::options::Options;
+use super::segment::icmp::{checksum, reply, types, with_checksum};
 use super::segment::{Bytes, Segment};
 use super::socket::{Datagrams, Kind, Socket};
 
-/// The length of an echo message's header, and the places of its checksum and its identifier.
+/// The length of an echo message's header, and the place of its identifier.
 const HEADER: usize = 8;
-const CHECKSUM: std::ops::Range<usize> = 2..4;
 const IDENTIFIER: std::ops::Range<usize> = 4..6;
 
 /// The type of an ICMP socket.
@@ -24,28 +24,6 @@ pub enum Icmp {
     Ping,
     /// `SOCK_RAW`. It gets all replies, with their IP header in version 4.
     Raw,
-}
-
-/// The ICMP types of a request and of a reply.
-fn types(way: Way) -> [u8; 2] {
-    if way.is_of_version_6() { [128, 129] } else { [8, 0] }
-}
-
-/// The checksum of RFC 1071.
-fn checksum(bytes: &[u8]) -> [u8; 2] {
-    let word = |pair: &[u8]| u32::from(u16::from_be_bytes([pair[0], pair.get(1).copied().unwrap_or(0)]));
-    let mut sum: u32 = bytes.chunks(2).map(word).sum();
-    while sum > 0xffff {
-        sum = (sum & 0xffff) + (sum >> 16);
-    }
-    (!(sum as u16)).to_be_bytes()
-}
-
-fn with_checksum(way: Way, mut message: Vec<u8>) -> Segment {
-    message[CHECKSUM].fill(0);
-    let sum = checksum(&message);
-    message[CHECKSUM].copy_from_slice(&sum);
-    Segment::Echo { way, bytes: Bytes(message.into()) }
 }
 
 /// The segment for a message that a program sends from a socket with this port, unless no machine would answer it.
@@ -59,12 +37,6 @@ pub(super) fn request(kind: Icmp, port: u16, way: Way, message: &[u8]) -> Result
         Icmp::Raw => return Ok(None),
     }
     Ok(Some(with_checksum(way, message)))
-}
-
-/// The reply to a message, if that is a request.
-pub(super) fn reply(way: Way, message: &[u8]) -> Option<Segment> {
-    let [request, reply] = types(way);
-    (message[0] == request).then(|| with_checksum(way, [&[reply], &message[1..]].concat()))
 }
 
 /// A message as a raw socket gets it.

@@ -1,6 +1,7 @@
 //! Decodes the data of a connection, and reports when each call begins and ends.
 
 use std::rc::Rc;
+use std::sync::Arc;
 
 use seedstorm_base::time::Span;
 use seedstorm_wire::{Answer, Call, CallKind, Message, Protocol, Reply, Request, Response, Side};
@@ -118,8 +119,15 @@ impl Proxy {
         connection.requests.unreported = None;
         connection.requests.last_id = Some(request.id);
         connection.requests.reported = end.unwrap_or(u64::MAX);
-        let call = connection.tracker.request(request, protocol, &mut self.routes);
+        let mut call = connection.tracker.request(request, protocol, &mut self.routes);
+        self.hide_secrets(&mut call.shape);
         self.begin_call(connection, call, Some(request.id), (request.range.start, end));
+    }
+
+    fn hide_secrets(&self, shape: &mut Arc<str>) {
+        if let Some(masked) = self.mask.as_ref().and_then(|mask| mask(shape)) {
+            *shape = masked.into();
+        }
     }
 
     fn begin_call(
@@ -205,7 +213,10 @@ impl Proxy {
     }
 
     fn read_response(&mut self, connection: &mut Connection, response: &Response) {
-        let reply = connection.tracker.reply(response);
+        let mut reply = connection.tracker.reply(response);
+        for write in reply.iter_mut().flat_map(|reply| &mut reply.writes) {
+            self.hide_secrets(&mut write.shape);
+        }
         let Some(index) = connection.index_of_request(response.request) else { return };
         if connection.is_gated() {
             let start = connection.calls[index].start;

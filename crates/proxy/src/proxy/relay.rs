@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::Span;
-use seedstorm_machine::net::{Link, Progress, Segment};
+use seedstorm_machine::segment::{Link, Progress, Segment};
 use seedstorm_model::orchestrator::{Intervention, Transit};
 use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::Side;

@@ -1,5 +1,7 @@
 //! What nodes send to each other: the segments of a small TCP, and datagrams.
 
+pub(crate) mod icmp;
+
 use std::fmt::{self, Debug};
 use std::num::NonZeroU64;
 use std::rc::Rc;
@@ -8,8 +10,31 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_model::process::os::MessagePlace;
 
-use super::address::Way;
-use super::echo;
+/// How a node is reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Way {
+    /// By the network, with IPv4.
+    Network,
+    /// By its own loopback interface.
+    Loopback(Family),
+    /// By the network, with IPv6.
+    Network6,
+}
+
+impl Way {
+    pub(crate) fn is_of_version_6(self) -> bool {
+        matches!(self, Self::Loopback(Family::V6) | Self::Network6)
+    }
+}
+
+/// The family of a socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Family {
+    /// IPv4.
+    V4,
+    /// IPv6.
+    V6,
+}
 
 /// One direction of a connection. Both have the number that the side that opened it has drawn.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -164,7 +189,7 @@ impl Segment {
         match *self {
             Self::Reset { .. } | Self::Unreachable { .. } | Self::HostUnreachable { .. } => None,
             Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
-            Self::Echo { way, ref bytes } => echo::reply(way, &bytes.0),
+            Self::Echo { way, ref bytes } => icmp::reply(way, &bytes.0),
             _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
         }
     }
