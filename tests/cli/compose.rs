@@ -4,6 +4,7 @@
 
 mod accept;
 mod assertions;
+mod calls;
 mod commands;
 mod files;
 mod identity;

@@ -1,0 +1,114 @@
+//! `seedstorm test` breaks each call once. Each rule finds its bug, and leaves the fixed version alone.
+
+use serde_json::Value;
+
+use super::{assert_has, expect, expect_with, project};
+use crate::lab::Sandbox;
+use crate::require::require;
+
+const PYTHON: &str = "/usr/bin/python3";
+const TEST: &str = "test --faults calls --recheck-every 0 --results results.json";
+
+const FILES: &[(&str, &str)] = &[
+    ("web.py", include_str!("calls/web.py")),
+    ("store.py", include_str!("calls/store.py")),
+    ("api.py", include_str!("calls/api.py")),
+    ("sql_api.py", include_str!("calls/sql_api.py")),
+    ("test.py", include_str!("calls/test.py")),
+    ("parallel.py", include_str!("calls/parallel.py")),
+    ("push.py", include_str!("calls/push.py")),
+];
+
+const POSTGRES: &str = r#"  db:
+    command: >
+      sh -c 'cd /usr/lib/postgresql/*/bin; export PGDATA=/var/lib/db; ./initdb -N -U postgres --wal-segsize=1;
+      echo host all all all trust >>$$PGDATA/pg_hba.conf; exec ./postgres -h 0.0.0.0 -k "" -B 256 -c autovacuum=off'
+    healthcheck: {test: pg_isready -h db -U postgres, interval: 1s}
+"#;
+
+fn python(name: &str, script: &str, more: &str) -> String {
+    let environment = "{FIXED: '${FIXED:-}', PYTHONPATH: /usr/lib/python3/dist-packages}";
+    format!("  {name}: {{command: {PYTHON} -S {script}, environment: {environment}{more}}}\n")
+}
+
+fn application(services: &[&str]) -> Sandbox {
+    project(&format!("services:\n{}", services.concat()), FILES)
+}
+
+fn with_store(test: &str, settings_of_api: &str) -> Sandbox {
+    application(&[
+        &python("store", "store.py", ""),
+        &python("api", "api.py", settings_of_api),
+        &python("test", test, ""),
+    ])
+}
+
+fn calls(lab: &Sandbox) -> Value {
+    lab.json("results.json")["scenarios"][0]["calls"].take()
+}
+
+fn findings(lab: &Sandbox) -> Vec<String> {
+    let name = |it: &Value| format!("{} {}", it["rule"].as_str().unwrap(), it["route"].as_str().unwrap());
+    calls(lab)["findings"].as_array().unwrap().iter().map(name).collect()
+}
+
+/// Checks the findings, that each replays exactly, and that the fixed version has none. Returns the first report.
+#[track_caller]
+fn check_pair(lab: &Sandbox, expected: &[&str]) -> String {
+    let report = expect(lab, 1, &format!("{TEST} --jobs 1")).out;
+    assert_eq!(findings(lab), expected, "{report}");
+    for finding in calls(lab)["findings"].as_array().unwrap() {
+        let replayed = expect(lab, 1, &format!("replay {}", finding["reproducer"].as_str().unwrap())).out;
+        assert_has(&replayed, &[&format!("VIOLATED: {}", finding["rule"].as_str().unwrap())]);
+        assert!(!replayed.contains("NOT THE SAME RUN"), "{replayed}");
+    }
+    let fixed = expect_with(lab, &[("FIXED", "1")], 0, &format!("{TEST} --jobs 1")).out;
+    assert!(findings(lab).is_empty() && !calls(lab).to_string().contains("inconclusive"), "{fixed}");
+    report
+}
+
+#[test]
+fn the_server_error_of_one_test_does_not_excuse_a_parallel_one() {
+    if require(PYTHON) {
+        let lab = with_store("parallel.py", ", x-seedstorm: {exempt: kill}");
+        let report = check_pair(&lab, &["false_success PUT /notes/#"]);
+        assert_has(&report, &["store is unreachable from api, at PUT /keys/#", "test TestNotes", "got 404"]);
+        assert!(!calls(&lab).to_string().contains("\"kill\""));
+    }
+}
+
+#[test]
+fn a_leak_an_exit_and_a_wrong_status_are_found() {
+    if require(PYTHON) {
+        let lab = with_store("test.py uploads sessions reports", "");
+        let expected = ["no_recovery PUT /uploads/#", "service_exit PUT /reports/#", "wrong_status PUT /sessions/#"];
+        let report = check_pair(&lab, &expected);
+        assert_has(&report, &["from api 5 times", "after a restart of api", "giving up", "401 when store"]);
+        assert_eq!(calls(&lab)["unread_routes"].as_array().unwrap().len(), 3);
+    }
+}
+
+#[test]
+fn an_in_process_suite_is_judged_by_resent_pushes() {
+    if require(PYTHON) && require("redis-server") {
+        let lab =
+            application(&["  queue: {command: redis-server --protected-mode no}\n", &python("test", "push.py", "")]);
+        assert_has(&check_pair(&lab, &["double_write RPUSH jobs"]), &["in-process", "with the same value"]);
+    }
+}
+
+#[test]
+#[ignore = "it boots PostgreSQL a dozen times"]
+fn the_rules_on_writes_find_their_bugs_in_postgres() {
+    if require("/usr/lib/postgresql") && require("/usr/lib/python3/dist-packages/psycopg2") {
+        let api = python("api", "sql_api.py", ", depends_on: {db: {condition: service_healthy}}");
+        let test = python("test", "test.py mails charges seats moves", ", depends_on: [api]");
+        let expected = [
+            "lost_work PUT /mails/#",
+            "double_write PUT /charges/#",
+            "request_race PUT /seats/#",
+            "partial_write PUT /moves/#",
+        ];
+        check_pair(&application(&[POSTGRES, &api, &test]), &expected);
+    }
+}

@@ -1,0 +1,51 @@
+"""Each route mishandles a failed call in one way, unless FIXED is set."""
+import os
+
+from web import FIXED, call, serve
+
+state = {"free": 5, "has_failed": False}
+
+
+def put_notes(key):
+    try:
+        return call("store", f"PUT /keys/{key}")
+    except OSError:
+        state["has_failed"] = True
+        return 503 if FIXED else 200
+
+
+def get_notes(key):
+    return call("store", f"GET /keys/{key}")
+
+
+def get_alerts():
+    """Gives the next client a server error after a failed call."""
+    has_failed, state["has_failed"] = state["has_failed"], False
+    return 500 if has_failed else 200
+
+
+def put_sessions(key):
+    try:
+        return call("store", f"PUT /keys/{key}")
+    except OSError:
+        return 503 if FIXED else 401
+
+
+def put_reports(key):
+    try:
+        return call("store", f"PUT /keys/{key}")
+    except OSError:
+        print("giving up", flush=True)
+        return 503 if FIXED else os._exit(3)
+
+
+def put_uploads(key):
+    """Leaks one of five slots with each failure."""
+    assert state["free"]
+    state["free"] -= not FIXED
+    status = call("store", f"PUT /keys/{key}")
+    state["free"] += not FIXED
+    return status
+
+
+serve(globals())
