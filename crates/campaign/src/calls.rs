@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
+use seedstorm_application::presets::is_exposed;
+use seedstorm_application::spec::{Application, Role};
 use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::{Reproducer, Scenario, ScenarioError};
@@ -75,7 +77,11 @@ pub fn enumerate(
         Err(Halt::Stopped) => return Ok(CallResults::default()),
         Err(Halt::Failed(why)) => return without_points(Gap::FailedRun(why)),
     };
-    let (all, mut results) = attempts(&reference);
+    let application = Application::of(scenario)?;
+    let (all, mut results) = attempts(&reference, &|node, kind| {
+        let service = application.service(node);
+        service.role == Role::Test || is_exposed(service, kind.name())
+    });
     if runs.settle != SETTLE {
         results.add_gap(Gap::ShortSettle(runs.settle));
     }

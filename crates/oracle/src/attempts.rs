@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::request::{RequestAction, RequestFault};
-use seedstorm_model::fault::{Fault, FaultEntry, Target};
+use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, Target};
 use seedstorm_proxy::SeenCall;
-use seedstorm_wire::{Answer, CallKind, Pattern, WriteKind};
+use seedstorm_wire::{Answer, CallKind, Pattern, Protocol, WriteKind};
 
 use crate::experiment::{Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
 use crate::points::{Occurrence, Point, points};
@@ -109,16 +110,22 @@ fn faults_at(reference: &Reference, point: &Point<'_>) -> Vec<(Pass, Injection)>
         (is_sent_in_step, if point.does_work { Pass::OutagesOfWrites } else { Pass::CheapFaults }, Injection::Outage),
         (takes_effect(call), Pass::CheapFaults, Injection::LostReply),
         (is_awaited_write && inserts && step.is_http1(), Pass::CheapFaults, Injection::Duplicate),
-        (is_http(&call.seen), Pass::Rest, Injection::Silence),
+        // All calls of HTTP/2 share a connection, which correct clients keep until TCP gives up.
+        (call.seen.call.protocol == Some(Protocol::Http1), Pass::Rest, Injection::Silence),
         (takes_effect(call) && point.does_work, Pass::Rest, Injection::Kill),
     ];
     all.into_iter().filter(|(applies, ..)| *applies).map(|(_, pass, fault)| (pass, fault)).collect()
 }
 
 /// All attempts in their order, and the results in which none has been made.
+/// `is_exposed` says whether a kind of fault may strike a service.
 #[must_use]
-pub fn attempts(reference: &Reference) -> (Vec<Attempt>, CallResults) {
-    let points = points(reference);
+pub fn attempts(reference: &Reference, is_exposed: &dyn Fn(NodeId, FaultKind) -> bool) -> (Vec<Attempt>, CallResults) {
+    let mut points = points(reference);
+    points.retain(|point| {
+        let SeenCall { caller, callee, .. } = point.occurrences[0].call.seen;
+        is_exposed(caller, FaultKind::Request) && is_exposed(callee, FaultKind::Request)
+    });
     let mut schedule = Schedule { points: points.iter().map(Point::result).collect(), ..Schedule::default() };
     // For each route and link, the point that is likeliest to hold a resource when it fails.
     let mut leaks = BTreeMap::new();
@@ -126,7 +133,9 @@ pub fn attempts(reference: &Reference) -> (Vec<Attempt>, CallResults) {
         let is_sent_in_step = |at: &Occurrence<'_>| at.call.seen.id > at.step.request.id;
         let best = point.occurrences[0];
         for (pass, fault) in faults_at(reference, point) {
-            schedule.add(pass, place, fault, locate(reference, best, fault));
+            if fault != Injection::Kill || is_exposed(best.call.seen.caller, FaultKind::Kill) {
+                schedule.add(pass, place, fault, locate(reference, best, fault));
+            }
         }
         // Another test may check what the first does not.
         for &other in point.occurrences[1..].iter().filter(|it| it.read_after.is_some() && is_sent_in_step(it)) {
@@ -165,7 +174,7 @@ impl Attempt {
             _ => (Procedure::Screen { runs_to_end: self.place.0.is_multiple_of(TO_END_EVERY) }, FULL_FREEZE),
         };
         let (route, usual) = (step.route().clone(), reference.usual(self.step));
-        Experiment { route, nth: step.nth, fault: self.fault, is_control: false, freeze, procedure, rule: None, usual }
+        Experiment { route, nth: step.nth, fault: self.fault, control: None, freeze, procedure, rule: None, usual }
     }
 
     /// Its fault. A single outage spares idle connections, because each dead one in a pool could fail a later request,

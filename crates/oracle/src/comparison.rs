@@ -5,7 +5,7 @@ use std::sync::Arc;
 use seedstorm_proxy::Origin;
 use seedstorm_wire::{Answer, CallKind, WriteKind};
 
-use crate::experiment::{Experiment, Pair, Usual, UsualWrite};
+use crate::experiment::{Course, Experiment, Pair, Procedure, Usual, UsualWrite};
 use crate::record::{Record, SeenError, Step, StepCall, TestRun, is_part_of};
 use crate::results::Injection;
 
@@ -53,7 +53,9 @@ impl<'a> Comparison<'a> {
         same.filter(|it| *self.record.names.of(it.writer) == usual.service).count()
     }
 
-    pub(crate) fn missing_writes(self) -> Vec<&'a UsualWrite> {
+    /// The writes that the step has committed less often than usual.
+    #[must_use]
+    pub fn missing_writes(self) -> Vec<&'a UsualWrite> {
         self.expected_writes().iter().filter(|usual| self.count_in(self.step, usual) < usual.count).collect()
     }
 
@@ -111,22 +113,24 @@ impl<'a> Comparison<'a> {
         self.new_failures().iter().filter(|test| test.round == 0).count() as u32
     }
 
-    /// Whether this test has failed.
+    /// Whether this test has failed. If the experiment repeats the command, only the repetitions count.
     #[must_use]
     pub fn has_failed(self, test: &str) -> bool {
-        self.record.tests.iter().any(|run| *run.name == *test && run.failure.is_some())
+        let counts =
+            |run: &&TestRun| self.experiment.procedure != Procedure::Recover || run.round > self.course().rounds;
+        self.record.tests.iter().filter(counts).any(|run| *run.name == *test && run.failure.is_some())
     }
 
-    /// How often the command was repeated in vain.
+    /// What a control run has to do in order to differ only in the fault.
     #[must_use]
-    pub fn failed_repetitions(self) -> u32 {
-        self.record.failed_repetitions
+    pub fn course(self) -> Course {
+        self.record.course
     }
 
     /// The errors that the tests have seen, and do not expect.
     pub(crate) fn new_errors(self) -> impl Iterator<Item = &'a SeenError> {
-        let is_expected = move |route: &Arc<str>| self.usual.failing_routes.contains(route);
-        self.record.errors.iter().filter(move |error| !error.route.as_ref().is_some_and(is_expected))
+        let is_expected = move |step: &(Arc<str>, u32)| self.usual.failing_steps.contains(step);
+        self.record.errors.iter().filter(move |error| !error.step.as_ref().is_some_and(is_expected))
     }
 
     /// The fault in a few words, such as `db is unreachable from api`.

@@ -34,8 +34,9 @@ pub struct Experiment {
     pub nth: u32,
     /// The kind of fault.
     pub fault: Injection,
-    /// Whether the run has no fault, and otherwise goes on as if it had.
-    pub is_control: bool,
+    /// Set if the run has no fault, and otherwise does what a run with the fault has done.
+    #[serde(skip)]
+    pub control: Option<Course>,
     /// How long the tests are frozen after the fault.
     pub freeze: Span,
     /// What follows the fault.
@@ -44,6 +45,16 @@ pub struct Experiment {
     pub rule: Option<Rule>,
     /// What the reference run has shown.
     pub usual: Usual,
+}
+
+/// What a run with a fault has done besides the fault, so that a control run can do the same.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Course {
+    /// How long after the beginning of the step the tests went on.
+    pub(crate) pause: Span,
+    /// How many copies of the request had succeeded by then, and how often the command had been repeated.
+    pub(crate) copies: u32,
+    pub(crate) rounds: u32,
 }
 
 /// What follows a fault.
@@ -60,8 +71,8 @@ pub enum Procedure {
     Confirm(Option<Arc<str>>),
     /// Keeps the whole freeze, and runs until the command has ended.
     RunToEnd,
-    /// Repeats the command while this test fails, and then once more after a restart of the calling services.
-    Recover(Arc<str>),
+    /// Repeats the command while any test keeps failing, and then once more after a restart of the calling services.
+    Recover,
     /// Sends the request twice, and ends. A control run sends the copy after the answer.
     SendTwice,
     /// Lets the test go on at once, because the broken call is its own.
@@ -80,8 +91,8 @@ pub struct Usual {
     pub has_background_work: bool,
     /// Whether it pushes the same value to Redis more than once.
     pub repeats_push: bool,
-    /// The routes at which its tests expect a server error.
-    pub failing_routes: Vec<Arc<str>>,
+    /// The later steps that get a server error, by their routes and numbers.
+    pub failing_steps: Vec<(Arc<str>, u32)>,
     /// What happens if it is sent twice in sequence.
     pub in_sequence: Option<Pair>,
     /// The statements that reads or timers commit too.

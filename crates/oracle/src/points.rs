@@ -66,7 +66,9 @@ impl Point<'_> {
 
 fn does_work(reference: &Reference, step: &Step, call: &StepCall) -> bool {
     let what = &call.seen.call;
-    let is_incidental = reference.is_periodic(call) || reference.of_suite.bookkeeping.contains(&what.shape);
+    let is_common = !call.is_background && reference.common_calls.contains(&what.shape);
+    // All bursts have the same shape.
+    let is_incidental = what.kind != CallKind::Opaque && (is_common || reference.is_periodic(call));
     let is_own = call.is_background || is_mutating(what.kind) || what.kind == CallKind::Opaque;
     step.is_mutating() && step.has_succeeded() && is_own && !is_incidental
 }
@@ -77,7 +79,7 @@ fn calls_of<'a>(reference: &Reference, step: &'a Step) -> Vec<(CallKey, &'a Step
     for call in &step.activity.calls {
         let seen = &call.seen;
         let most = match seen.call.kind {
-            CallKind::Opaque if reference.is_periodic(call) && !step.is_mutating() => 0,
+            CallKind::Opaque if reference.is_periodic(call) && (step.is_late(call) || !step.is_mutating()) => 0,
             CallKind::Opaque => MOST_BURSTS,
             _ if call.answer == Answer::Missing => 0,
             CallKind::Setup => 0,

@@ -1,12 +1,17 @@
 //! What a run has shown: the requests of the tests, the calls and writes that belong to each, and the test results.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Protocol, Reply, Write, WriteKind};
 
+use crate::experiment::Course;
+
+/// How long services must be quiet for a step to have settled.
+pub(crate) const QUIET: Span = Span::ms(30);
 /// How many calls of one step are kept.
 const MOST_CALLS: usize = 10_000;
 
@@ -29,6 +34,7 @@ pub(crate) struct StepCall {
     pub(crate) has_committed: bool,
     /// Whether it has ended after the answer of its step.
     pub(crate) is_background: bool,
+    pub(crate) ended: Time,
 }
 
 /// A write that has taken effect.
@@ -58,6 +64,7 @@ pub(crate) struct Step {
     /// The tests that were running then, if the runner reports that.
     pub(crate) tests: Vec<Arc<str>>,
     pub(crate) answer: Option<Answer>,
+    pub(crate) answered_at: Time,
     /// The copy that a `duplicate` fault has sent meanwhile, and its answer.
     pub(crate) duplicate: Option<(CallId, Option<Answer>)>,
     pub(crate) is_overlapped: bool,
@@ -107,7 +114,8 @@ pub struct ServiceEnd {
 #[derive(Clone, Debug)]
 pub(crate) struct SeenError {
     pub(crate) at: Time,
-    pub(crate) route: Option<Arc<str>>,
+    /// The route and the number of its step, if it has one.
+    pub(crate) step: Option<(Arc<str>, u32)>,
     pub(crate) answer: Answer,
 }
 
@@ -139,7 +147,10 @@ pub struct Record {
     /// The services that the experiment has restarted, and how many repetitions had failed by then.
     pub(crate) restarted: Vec<NodeId>,
     pub(crate) failed_repetitions: u32,
-    pub(crate) has_passed_after_restart: bool,
+    /// The tests that have failed in each of these, and one of them that has passed after the restart.
+    pub(crate) still_failing: Vec<Arc<str>>,
+    pub(crate) cured_test: Option<Arc<str>>,
+    pub(crate) course: Course,
 }
 
 pub(crate) fn is_http(seen: &SeenCall) -> bool {
@@ -156,12 +167,12 @@ pub(crate) fn is_part_of(test: &str, parent: &str) -> bool {
 }
 
 impl Activity {
-    pub(crate) fn add(&mut self, seen: SeenCall, reply: Reply, is_background: bool) {
+    pub(crate) fn add(&mut self, ended: Time, seen: SeenCall, reply: Reply, is_background: bool) {
         let Reply { answer, is_empty, writes } = reply;
         let has_committed = !writes.is_empty();
         self.add_writes(seen.caller, writes, is_background);
         if self.calls.len() < MOST_CALLS {
-            self.calls.push(StepCall { seen, answer, is_empty, has_committed, is_background });
+            self.calls.push(StepCall { seen, answer, is_empty, has_committed, is_background, ended });
         }
     }
 
@@ -195,6 +206,27 @@ impl Step {
 
     pub(crate) fn is_answered(&self) -> bool {
         self.answer.is_some() && self.duplicate.is_none_or(|(_, answer)| answer.is_some())
+    }
+
+    /// Whether a call has ended well after the answer.
+    pub(crate) fn is_late(&self, call: &StepCall) -> bool {
+        call.is_background && call.ended > self.answered_at + QUIET
+    }
+
+    /// Whether a poller has found work for it, or anything but a frequent timer has changed state well after its answer.
+    pub(crate) fn has_late_work(&self) -> bool {
+        const FREQUENT: usize = 3;
+        let calls = self.activity.calls.iter().filter(|it| it.is_background && it.seen.call.kind != CallKind::Setup);
+        let mut seconds: BTreeMap<_, BTreeSet<u64>> = BTreeMap::new();
+        for call in calls.clone() {
+            seconds.entry((&call.seen.call.shape, call.is_empty)).or_default().insert(call.ended.0 / Span::secs(1).0);
+        }
+        calls.filter(|call| !call.is_empty && call.seen.id > self.request.id).any(|call| {
+            let what = &call.seen.call;
+            let is_frequent = |is_empty| seconds.get(&(&what.shape, is_empty)).is_some_and(|it| it.len() >= FREQUENT);
+            let may_write = what.kind == CallKind::Opaque || is_mutating(what.kind) && !is_frequent(false);
+            is_frequent(true) || may_write && self.is_late(call)
+        })
     }
 
     /// Whether the same test may have sent both.

@@ -21,6 +21,8 @@ pub struct Reference {
     pub(crate) of_suite: Usual,
     /// The calls that services also make while idle, and whether they find nothing then.
     idle_calls: BTreeSet<(Arc<str>, bool)>,
+    /// The calls that several routes make which only read, such as those of a rate limiter.
+    pub(crate) common_calls: BTreeSet<Arc<str>>,
 }
 
 fn distinct<'a>(names: impl Iterator<Item = &'a Arc<str>>) -> Vec<Arc<str>> {
@@ -51,6 +53,15 @@ impl Reference {
     pub fn new(mut record: Record) -> Self {
         record.steps.retain(|step| step.round == 0);
         let reads = record.steps.iter().filter(|step| !step.is_mutating() && !step.is_overlapped);
+        let (mut first_routes, mut common_calls) = (BTreeMap::new(), BTreeSet::new());
+        for step in reads.clone() {
+            for shape in step.activity.calls.iter().filter(|call| !call.is_background).map(|call| &call.seen.call.shape)
+            {
+                if *first_routes.entry(shape).or_insert(step.route()) != step.route() {
+                    common_calls.insert(shape.clone());
+                }
+            }
+        }
         let incidental = reads.map(|step| &step.activity).chain([&record.idle]).flat_map(|it| it.writes(&[]));
         let failed = |round: u32| record.tests.iter().filter(move |it| it.round == round && it.failure.is_some());
         let failing_tests = distinct(failed(0).map(|test| &test.name));
@@ -64,7 +75,7 @@ impl Reference {
             ..Usual::default()
         };
         let idle_calls = record.idle.calls.iter().map(|it| (it.seen.call.shape.clone(), it.is_empty)).collect();
-        Self { record, of_suite, idle_calls }
+        Self { record, of_suite, idle_calls, common_calls }
     }
 
     /// How many tests have failed, and how many have run.
@@ -73,9 +84,11 @@ impl Reference {
         (self.of_suite.failing_tests.len(), self.record.tests.iter().filter(|test| test.round == 0).count())
     }
 
-    /// Whether no test sends an HTTP or gRPC request to a service.
+    /// Whether the tests send no HTTP or gRPC request, or push to Redis and send only requests that cause no call.
     pub(crate) fn is_in_process(&self) -> bool {
-        !self.record.steps.iter().any(|step| is_http(&step.request))
+        let steps = || self.record.steps.iter();
+        let pushes = steps().any(|step| step.request.call.kind == CallKind::Push);
+        steps().filter(|step| is_http(&step.request)).all(|step| pushes && step.activity.calls.is_empty())
     }
 
     /// Whether a timer may have made this call, rather than the step in which it has ended.
@@ -114,13 +127,13 @@ impl Reference {
         let pushing = self.of_same_tests(index).take(if self.is_in_process() { usize::MAX } else { 1 });
         let writes: Vec<_> = pushing.flat_map(|it| &it.activity.commits).map(|commit| &commit.write).collect();
         let mut pushes = step.activity.commits.iter().filter(|commit| commit.write.kind == WriteKind::Push);
-        let failing = self.of_same_tests(index).filter(|it| it.answer.is_none_or(Answer::is_server_error));
+        let failing = self.record.steps[index..].iter().filter(|it| it.answer.is_none_or(Answer::is_server_error));
         Usual {
             answer: step.answer.unwrap_or_default(),
             writes: self.writes_of(step),
             has_background_work: step.activity.calls.iter().any(|call| call.is_background && is_work(call)),
             repeats_push: pushes.any(|push| writes.iter().filter(|other| ***other == push.write).count() > 1),
-            failing_routes: distinct(failing.map(Step::route)),
+            failing_steps: failing.map(|step| (step.route().clone(), step.nth)).collect(),
             ..self.of_suite.clone()
         }
     }

@@ -18,7 +18,7 @@ use crate::comparison::Comparison;
 use crate::experiment::{Procedure, UsualWrite};
 use crate::results::{CallFinding, Injection, Rule};
 
-pub use no_recovery::suspect;
+pub use no_recovery::is_suspect;
 
 /// How many statements a finding lists under one label.
 const MOST_STATEMENTS: usize = 3;
@@ -35,22 +35,20 @@ pub struct Objection {
 /// Applies the rules that suit the experiment.
 #[must_use]
 pub fn judge(run: Comparison<'_>) -> Vec<Objection> {
+    let mut all = Vec::new();
     let rules: &[fn(Comparison<'_>) -> Option<Objection>] = match run.experiment.procedure {
-        Procedure::Recover(_) => &[no_recovery::check],
+        Procedure::Recover => &[no_recovery::check],
         Procedure::SendTwice => &[request_race::check, service_exit::check, race_loses_write::check],
         Procedure::InProcess => &[double_write::check],
         // The copies of the request have changed the data.
         _ if run.experiment.fault == Injection::RepeatedOutage => &[],
-        Procedure::Screen { .. } | Procedure::Confirm(_) | Procedure::RunToEnd => &[
-            false_success::check,
-            lost_work::check,
-            double_write::check,
-            service_exit::check,
-            wrong_status::check,
-            partial_write::check,
-        ],
+        Procedure::Screen { .. } | Procedure::Confirm(_) | Procedure::RunToEnd => {
+            all = false_success::check(run);
+            &[lost_work::check, double_write::check, service_exit::check, wrong_status::check, partial_write::check]
+        }
     };
-    rules.iter().filter_map(|check| check(run)).collect()
+    all.extend(rules.iter().filter_map(|check| check(run)));
+    all
 }
 
 impl Objection {

@@ -16,20 +16,22 @@ use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::property::Violation;
 use seedstorm_proxy::{CallId, Proxy};
+use seedstorm_wire::WriteKind;
 
 use crate::comparison::Comparison;
 use crate::experiment::{Experiment, Stepping};
-use crate::record::{Record, ServiceEnd, ServiceNames, Step, is_http};
+use crate::record::{QUIET, Record, ServiceEnd, ServiceNames, Step, is_http};
 use crate::rules::judge;
 use procedure::Stage;
 use suite::Suite;
 
 /// After this time, the response of a step streams through, and other requests are admitted. It may wait for them.
 const PATIENCE: Span = Span::secs(2);
+/// The same for a mutating step while no other request waits.
+const PATIENCE_WITH_CHANGE: Span = Span::secs(10);
 /// How long a request may stay unanswered after a fault, before its connection is reset.
 const ANSWER_WITHIN: Span = Span::secs(60);
-/// How long services must be quiet for a step to have settled, and how long that is awaited at most.
-const QUIET: Span = Span::ms(30);
+/// How long a step waits at most for the services to be quiet.
 const QUIET_WITHIN: Span = Span::ms(500);
 /// How long the tests wait for services that are down.
 const UP_WITHIN: Span = Span::secs(300);
@@ -88,7 +90,8 @@ pub struct Stepper {
     /// Hashes of the kinds of steps that have had the whole time to settle, and the routes that have needed it.
     settled_kinds: BTreeSet<u64>,
     slow_routes: BTreeSet<Arc<str>>,
-    answered_at: Time,
+    /// The mutating requests of the tests that have no answer yet.
+    open_changes: BTreeSet<CallId>,
     /// When a service has last done any work.
     worked_at: Time,
     /// Whether the fault has struck in the current step.
@@ -139,6 +142,12 @@ impl Stepper {
     #[must_use]
     pub fn steps_begun(&self) -> usize {
         self.steps_begun
+    }
+
+    /// Whether a step has just got an answer that the proxy cannot hold. The tests must be frozen before they read it.
+    #[must_use]
+    pub fn must_freeze_first(&self) -> bool {
+        self.phase == Phase::Serving && self.step().is_some_and(|step| !step.is_http1() && step.is_answered())
     }
 
     /// What the run has shown.
@@ -208,7 +217,7 @@ impl Stepper {
             Phase::Serving if self.step().is_some_and(Step::is_answered) => {
                 proxy.delay_writes(0, Span::ZERO);
                 proxy.prolong_outages(self.now);
-                self.answered_at = self.now;
+
                 let usual_end = self.now + self.time_to_settle();
                 self.phase = Phase::Settling(self.settle_after_fault(proxy).unwrap_or(usual_end));
                 true
@@ -216,7 +225,8 @@ impl Stepper {
             Phase::Serving => self.await_answer(proxy),
             Phase::Settling(until) => {
                 let quiet_at = (self.worked_at + QUIET).clamp(until, until + QUIET_WITHIN);
-                let has_settled = self.has_come(quiet_at) && (are_services_up || self.has_come(until + UP_WITHIN));
+                let is_up = are_services_up || self.record.strikes.count == 0;
+                let has_settled = self.has_come(quiet_at) && (is_up || self.has_come(until + UP_WITHIN));
                 if has_settled {
                     self.on_settled(proxy);
                 }
@@ -236,7 +246,9 @@ impl Stepper {
             self.give_up_step(proxy);
             return true;
         }
-        if self.stage.freezes_tests() || !self.has_come(began + PATIENCE) {
+        let is_alone = self.waiting.is_empty() && self.step().is_some_and(Step::is_mutating);
+        if self.stage.freezes_tests() || !self.has_come(began + if is_alone { PATIENCE_WITH_CHANGE } else { PATIENCE })
+        {
             return false;
         }
         self.release(proxy);
@@ -266,7 +278,9 @@ impl Stepper {
         }
         let calls: BTreeSet<&str> = step.activity.calls.iter().map(|call| &*call.seen.call.shape).collect();
         let kind = content_hash(&(step.route(), calls));
-        let may_start_work = step.is_mutating() && step.has_succeeded();
+        let has_queued =
+            step.activity.commits.iter().any(|it| matches!(it.write.kind, WriteKind::Push | WriteKind::Insert));
+        let may_start_work = step.is_mutating() && step.has_succeeded() || has_queued;
         let waits = may_start_work && (self.settled_kinds.insert(kind) || self.slow_routes.contains(step.route()));
         if waits { self.settle } else { QUIET }
     }

@@ -6,8 +6,9 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
 use seedstorm_model::fault::request::RequestAction;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::Intervention;
+use seedstorm_model::orchestrator::{Intervention, Transit};
 use seedstorm_model::property::{Phase, WorldEvent};
+use seedstorm_oracle::stepper::Stepper;
 use seedstorm_proxy::{AimedFault, Proxy, Segment};
 
 use super::Lifecycle;
@@ -23,6 +24,9 @@ pub(super) struct Requests {
     /// Only runs that hold or break calls have one.
     pub(super) proxy: Option<Proxy>,
     have_faults_stopped: bool,
+    /// The deliveries that wait until the lifecycle has frozen the tests, and those that may follow now.
+    deferred: Vec<Intervention<Segment>>,
+    released: Vec<Intervention<Segment>>,
 }
 
 fn nodes_where(application: &Application, is_meant: &dyn Fn(&Service) -> bool) -> NodeSet {
@@ -45,7 +49,12 @@ fn new_proxy(application: &Application) -> Proxy {
 impl Requests {
     pub(super) fn new(application: &Application, plan: &FaultPlan) -> Self {
         let has_steps = application.shared_settings().stepping.is_some();
-        let mut requests = Self { proxy: has_steps.then(|| new_proxy(application)), have_faults_stopped: false };
+        let mut requests = Self {
+            proxy: has_steps.then(|| new_proxy(application)),
+            have_faults_stopped: false,
+            deferred: Vec::new(),
+            released: Vec::new(),
+        };
         for (index, entry) in (0..).zip(&plan.timeline) {
             requests.add_fault(application, index, entry);
         }
@@ -140,7 +149,15 @@ impl Lifecycle {
         let Some(proxy) = self.proxy_at(now) else { return false };
         let is_withheld = proxy.intercept(now, nodes, segment);
         self.drain_notices();
-        is_withheld
+        let [from, to] = nodes;
+        let is_deferred =
+            !is_withheld && self.tests.runs_on(to) && self.stepper().is_some_and(Stepper::must_freeze_first);
+        if is_deferred {
+            let arrival = segment.packet().map(|packet| Transit { from, to, is_departure: false, packet });
+            self.requests.deferred.extend(arrival.map(Intervention::Capture));
+            self.requests.deferred.push(Intervention::Deliver { from, to, msg: segment.clone() });
+        }
+        is_withheld || is_deferred
     }
 
     /// Whether a capture leaves out that this segment is sent.
@@ -151,7 +168,9 @@ impl Lifecycle {
 
     /// Takes what the proxy wants to happen to the traffic.
     pub fn take_interventions(&mut self) -> Vec<Intervention<Segment>> {
-        self.requests.proxy.as_mut().map(Proxy::take_interventions).unwrap_or_default()
+        let mut all = std::mem::take(&mut self.requests.released);
+        all.extend(self.requests.proxy.as_mut().map(Proxy::take_interventions).unwrap_or_default());
+        all
     }
 
     pub(super) fn work_on_requests(&mut self) {
@@ -160,6 +179,7 @@ impl Lifecycle {
             proxy.work(now);
             self.drain_notices();
             self.work_on_steps();
+            self.requests.released.append(&mut self.requests.deferred);
             self.drain_notices();
         }
     }

@@ -1,15 +1,13 @@
 //! Makes one attempt: a cheap screening run, and further runs that confirm or dismiss what it has shown.
 
-use std::sync::Arc;
-
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::{Failure, FailureKind};
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_oracle::attempts::Attempt;
 use seedstorm_oracle::comparison::Comparison;
-use seedstorm_oracle::experiment::{Experiment, Procedure};
+use seedstorm_oracle::experiment::{Course, Experiment, Procedure};
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, Gap, Injection, Rule};
-use seedstorm_oracle::rules::{Objection, judge, suspect};
+use seedstorm_oracle::rules::{Objection, is_suspect, judge};
 
 use super::Enumeration;
 use super::trunk::{Finished, Halt, Trunk};
@@ -53,24 +51,31 @@ impl<'a> Investigation<'a> {
     /// Reports the findings. Returns the result, and how many tests have failed with an excuse.
     pub(super) fn run(mut self) -> Result<(AttemptEnd, u32), Halt> {
         if self.first.procedure == Procedure::SendTwice {
-            self.first.usual.in_sequence = self.control(&self.first)?.comparison().and_then(Comparison::pair);
+            let in_sequence = self.control(&self.first, Course::default())?.comparison().and_then(Comparison::pair);
+            let why = || Halt::Failed(format!("{} is too slow or too large to be sent twice", self.first.route));
+            self.first.usual.in_sequence = Some(in_sequence.ok_or_else(why)?);
         }
         let screen = self.branch(&self.first)?;
         let Some(comparison) = screen.comparison() else {
             return Err(Halt::Failed(format!("a fault in {} has not met its call", self.first.route)));
         };
         let mut ends = Vec::new();
-        let found = objections(&screen);
-        for suspected in &found {
-            if suspected.finding.rule.is_warning() {
+        for suspected in &objections(&screen) {
+            let CallFinding { rule, variant, .. } = &suspected.finding;
+            let is_settled = match rule {
+                Rule::FalseSuccess => ends.contains(&AttemptEnd::Violated),
+                Rule::ProgramFailure => self.shared.runs.failed_assertion.as_ref() == Some(variant),
+                _ => false,
+            };
+            if rule.is_warning() {
                 self.report(&screen, suspected)?;
                 ends.push(AttemptEnd::Warned);
-            } else {
-                ends.extend(self.confirm(suspected)?);
+            } else if !is_settled {
+                ends.extend(self.confirm(comparison, suspected)?);
             }
         }
-        if let Some(test) = suspect(comparison) {
-            ends.extend(self.check_recovery(comparison, test)?);
+        if is_suspect(comparison) {
+            ends.extend(self.check_recovery(comparison)?);
         }
         let failed = comparison.failed_tests();
         let has_recovered = failed == 0 && comparison.has_usual_answer();
@@ -83,8 +88,8 @@ impl<'a> Investigation<'a> {
         self.trunk.branch(experiment.clone(), &self.fault)
     }
 
-    fn control(&self, experiment: &Experiment) -> Result<Finished, Halt> {
-        self.trunk.branch(Experiment { is_control: true, ..experiment.clone() }, &self.fault)
+    fn control(&self, experiment: &Experiment, course: Course) -> Result<Finished, Halt> {
+        self.trunk.branch(Experiment { control: Some(course), ..experiment.clone() }, &self.fault)
     }
 
     fn finding(&self, objection: &Objection) -> CallFinding {
@@ -101,7 +106,7 @@ impl<'a> Investigation<'a> {
     }
 
     /// Returns `None` if the suspicion was due to the shortcuts of the screening run.
-    fn confirm(&mut self, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
+    fn confirm(&mut self, screen: Comparison<'_>, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
         let (rule, mut experiment) = (suspected.finding.rule, self.first.clone());
         if let Procedure::Screen { .. } = experiment.procedure {
             experiment.procedure = if rule == Rule::ProgramFailure {
@@ -112,36 +117,45 @@ impl<'a> Investigation<'a> {
         }
         let mut shorter =
             SHORTER_FREEZES.into_iter().filter(|_| matches!(rule, Rule::FalseSuccess | Rule::ProgramFailure));
-        while self.fails_without_fault(&experiment, suspected)? {
+        let found = loop {
+            let run = self.branch(&experiment)?;
+            let Some(found) = objection(&run, rule) else { return Ok(None) };
+            // A shorter freeze may end before a retry that the screening run has seen.
+            if run.comparison().is_some_and(|it| it.missing_writes().len() > screen.missing_writes().len()) {
+                return Ok(None);
+            }
+            if !self.fails_without_fault(&run, &found)? {
+                break found;
+            }
             let Some(freeze) = shorter.next() else { return Ok(self.unconfirmed()) };
             experiment.freeze = freeze;
-        }
-        let Some(found) = objection(&self.branch(&experiment)?, rule) else { return Ok(None) };
-        for pair in (1..AGREEING_PAIRS).filter(|_| rule == Rule::FalseSuccess) {
-            let varied = Experiment { freeze: experiment.freeze + Span::ms(pair), ..experiment.clone() };
-            let agrees = self.is_known(&found)
-                || objection(&self.branch(&varied)?, rule).is_some() && !self.fails_without_fault(&varied, &found)?;
-            if !agrees {
+        };
+        for pair in (1..AGREEING_PAIRS).filter(|_| rule == Rule::FalseSuccess && !self.is_known(&found)) {
+            let varied =
+                self.branch(&Experiment { freeze: experiment.freeze + Span::ms(pair), ..experiment.clone() })?;
+            if objection(&varied, rule).is_none() || self.fails_without_fault(&varied, &found)? {
                 return Ok(self.unconfirmed());
             }
         }
         self.report_violation(experiment, &found)
     }
 
-    fn fails_without_fault(&self, experiment: &Experiment, suspected: &Objection) -> Result<bool, Halt> {
-        let control = self.control(experiment)?;
-        let has_failed = |run: Comparison<'_>| suspected.test.as_ref().is_some_and(|test| run.has_failed(test));
-        Ok(control.comparison().is_none_or(has_failed) || objection(&control, suspected.finding.rule).is_some())
+    /// Makes the control run for what a run has found.
+    fn fails_without_fault(&self, run: &Finished, found: &Objection) -> Result<bool, Halt> {
+        let control = self.control(&run.experiment, run.comparison().map(Comparison::course).unwrap_or_default())?;
+        let has_failed = |control: Comparison<'_>| found.test.as_ref().is_some_and(|test| control.has_failed(test));
+        Ok(control.comparison().is_none_or(has_failed) || objection(&control, found.finding.rule).is_some())
     }
 
-    fn check_recovery(&mut self, screen: Comparison<'_>, test: Arc<str>) -> Result<Option<AttemptEnd>, Halt> {
+    fn check_recovery(&mut self, screen: Comparison<'_>) -> Result<Option<AttemptEnd>, Halt> {
         // This check runs the whole suite many times, so it is not repeated for a route that has failed it.
         if self.is_known(&Objection::new(Rule::NoRecovery, screen, "")) {
             return Ok(Some(AttemptEnd::Violated));
         }
-        let experiment = Experiment { procedure: Procedure::Recover(test), ..self.first.clone() };
-        let Some(found) = objection(&self.branch(&experiment)?, Rule::NoRecovery) else { return Ok(None) };
-        if self.control(&experiment)?.comparison().is_none_or(|control| control.failed_repetitions() > 0) {
+        let experiment = Experiment { procedure: Procedure::Recover, ..self.first.clone() };
+        let run = self.branch(&experiment)?;
+        let Some(found) = objection(&run, Rule::NoRecovery) else { return Ok(None) };
+        if self.fails_without_fault(&run, &found)? {
             return Ok(self.unconfirmed());
         }
         self.report_violation(experiment, &found)

@@ -56,6 +56,8 @@ pub(super) struct Runs<'a> {
     scenario: Scenario,
     plan: FaultPlan,
     pub(super) settle: Span,
+    /// The assertion that fails in the reference run, if any.
+    pub(super) failed_assertion: Option<String>,
     stop: &'a AtomicBool,
 }
 
@@ -76,7 +78,7 @@ impl<'a> Runs<'a> {
         scenario.boot.iter_mut().for_each(|boot| boot.snapshot_every = Some(Span::ZERO));
         stored::edit(&mut scenario.params, |settings| (settings.quiet_after, settings.traffic) = (None, None))?;
         let plan = FaultPlan { boot: plan.boot, ..FaultPlan::without_faults(plan.seeds) };
-        Ok(Self { runner, scenario, plan, settle, stop })
+        Ok(Self { runner, scenario, plan, settle, failed_assertion: None, stop })
     }
 
     fn setup(&self, test: Option<(&Experiment, &FaultEntry)>) -> Result<(Scenario, FaultPlan), Halt> {
@@ -116,14 +118,17 @@ impl<'a> Runs<'a> {
         Ok(Finished { experiment, outcome, record, finished_at })
     }
 
-    pub(super) fn reference(&self) -> Result<Reference, Halt> {
+    pub(super) fn reference(&mut self) -> Result<Reference, Halt> {
         let mut run = self.start()?;
         lifecycle(&mut *run).record_reference();
         match self.run_to_end(run)? {
             (Outcome { violation: Some(it), .. }, _, None) => {
                 Err(Halt::Failed(format!("without any fault, {}", it.evidence)))
             }
-            (_, record, _) => Ok(Reference::new(record)),
+            (outcome, record, _) => {
+                self.failed_assertion = outcome.violation.map(|it| it.property);
+                Ok(Reference::new(record))
+            }
         }
     }
 
@@ -214,7 +219,7 @@ impl<'a> Trunk<'a> {
     /// Runs an experiment at the current step. A control run leaves the fault out.
     pub(super) fn branch(&self, experiment: Experiment, fault: &FaultEntry) -> Result<Finished, Halt> {
         let mut run = self.resume()?;
-        if !experiment.is_control {
+        if experiment.control.is_none() {
             run.add_fault(fault.clone());
         }
         lifecycle(&mut *run).set_experiment(experiment.clone());

@@ -32,11 +32,17 @@ fn repeated_statements(run: Comparison<'_>) -> Option<Objection> {
     Some(Objection::new(Rule::DoubleWrite, run, SUMMARY).answer(run).statements("repeated", &writes))
 }
 
-/// If the writes of the consumer are visible, they decide instead: it may recognise the second message.
+/// Whether the consumer's writes are visible, and show no harm: it has recognised the second message, or only sets values.
+fn is_consumed_safely(run: Comparison<'_>) -> bool {
+    let writes = || run.usual.writes.iter().filter(|write| write.is_background);
+    let accumulates = |write: &UsualWrite| write.statement.contains(['+', '-']) && !write.statement.contains("->");
+    writes().next().is_some() && !(writes().all(|write| is_repeated(run, write)) && writes().any(accumulates))
+}
+
 fn resent_push(run: Comparison<'_>) -> Option<Objection> {
     let push = run.record.strikes.resent.as_ref()?;
-    let has_consumer = run.usual.writes.iter().any(|write| write.is_background);
-    if run.experiment.fault != Injection::LostReply || run.usual.repeats_push || has_consumer {
+
+    if run.experiment.fault != Injection::LostReply || run.usual.repeats_push || is_consumed_safely(run) {
         return None;
     }
     let objection = Objection::new(Rule::DoubleWrite, run, SUMMARY);

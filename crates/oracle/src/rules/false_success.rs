@@ -2,11 +2,22 @@
 
 use super::Objection;
 use crate::comparison::Comparison;
+use crate::experiment::Procedure;
 use crate::record::TestRun;
 use crate::results::Rule;
 
-pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
-    let test = run.claims_success().then(|| first_unexcused(run))??;
+/// How many failed tests are examined. The first may fail because of the freeze alone.
+const MOST_TESTS: usize = 3;
+
+pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
+    let mut tests = if run.claims_success() { unexcused(run) } else { Vec::new() };
+    if let Procedure::Confirm(Some(name)) = &run.experiment.procedure {
+        tests.retain(|test| test.name == *name);
+    }
+    tests.into_iter().take(MOST_TESTS).filter_map(|test| objection(run, test)).collect()
+}
+
+fn objection(run: Comparison<'_>, test: &TestRun) -> Option<Objection> {
     let failure = test.failure.as_ref()?;
     let objection = Objection::new(Rule::FalseSuccess, run, "a request reports success, but its effect is wrong")
         .variant(if failure.place.is_empty() { test.name.to_string() } else { failure.place.clone() })
@@ -20,7 +31,7 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
 
 /// The network does not show which of several running tests has sent a request. So an error excuses the tests that
 /// name it. If none does, it excuses one other: the first that has failed after it.
-fn first_unexcused(run: Comparison<'_>) -> Option<&TestRun> {
+fn unexcused(run: Comparison<'_>) -> Vec<&TestRun> {
     let failed: Vec<&TestRun> = run.new_failures().into_iter().filter(|test| test.round == 0).collect();
     let mut is_excused = vec![false; failed.len()];
     for error in run.new_errors() {
@@ -34,9 +45,11 @@ fn first_unexcused(run: Comparison<'_>) -> Option<&TestRun> {
         if excused.is_empty() {
             excused.extend(running().find(|&it| !is_excused[it]));
         }
-        // Later tests may depend on what the failed request should have done.
-        excused.extend((0..failed.len()).filter(|&it| failed[it].began > error.at));
+        if !excused.is_empty() {
+            // Later tests may depend on what the failed request should have done.
+            excused.extend((0..failed.len()).filter(|&it| failed[it].began > error.at));
+        }
         excused.into_iter().for_each(|it| is_excused[it] = true);
     }
-    failed.into_iter().zip(is_excused).find(|(_, is_excused)| !is_excused).map(|(test, _)| test)
+    failed.into_iter().zip(is_excused).filter(|(_, is_excused)| !is_excused).map(|(test, _)| test).collect()
 }

@@ -10,7 +10,7 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let mut writes = run.step.activity.writes(&run.usual.bookkeeping);
     let is_handled = writes.any(|it| expected.iter().all(|usual| usual.statement != it.write.shape));
     let is_partial = !missing.is_empty() && (run.has_written() || run.claims_success());
-    if !is_partial || is_handled || lost_work::check(run).is_some() || false_success::check(run).is_some() {
+    if !is_partial || is_handled || lost_work::check(run).is_some() || !false_success::check(run).is_empty() {
         return None;
     }
     let committed: Vec<_> = expected.iter().filter(|write| run.count_in(run.step, write) > 0).collect();

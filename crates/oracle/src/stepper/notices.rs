@@ -4,13 +4,16 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Reply, Undecoded, WriteKind};
 
-use super::{PATIENCE, Phase, QUIET, Stage, Stepper};
+use super::{PATIENCE, Phase, Stage, Stepper};
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
 
 /// The first writes of a step are delayed, to learn whether its answer waits for them.
-const DELAYED_WRITES: u32 = 4;
-const WRITE_DELAY: Span = Span::ms(20);
+const DELAYED_WRITES: u32 = 3;
+const WRITE_DELAY: Span = Span::ms(50);
+
+/// How many steps may begin while an earlier one still waits for its answer.
+const MOST_OVERLAPPING: usize = 200;
 
 impl Stepper {
     /// The proxy has reported something. Returns whether [`act`](Self::act) has to be called now.
@@ -38,7 +41,7 @@ impl Stepper {
             Notice::Asked(seen) => return self.on_request(seen, proxy),
             Notice::Answered { seen, reply, .. } => return self.on_answer(&seen, reply),
             Notice::Struck { seen, idle_resets, .. } => self.on_strike(seen, idle_resets, proxy),
-            Notice::Refused => self.record.errors.push(SeenError { at: now, route: None, answer: Answer::Missing }),
+            Notice::Refused => self.record.errors.push(SeenError { at: now, step: None, answer: Answer::Missing }),
             Notice::Callback => self.called_back_at = Some(now),
         }
         true
@@ -51,7 +54,10 @@ impl Stepper {
     /// Returns whether the request begins a step.
     fn on_request(&mut self, seen: SeenCall, proxy: &mut Proxy) -> bool {
         let is_step = is_http(&seen) || matches!(seen.call.kind, CallKind::Push | CallKind::Publish);
-        let mut is_overlapped = false;
+        let is_overlapped = !self.open_changes.is_empty();
+        if is_step && is_mutating(seen.call.kind) {
+            self.open_changes.insert(seen.id);
+        }
         match self.record.steps.last_mut() {
             Some(step) if !is_step => step.is_read_directly |= matches!(seen.call.kind, CallKind::Read | CallKind::Pop),
             Some(step) if self.phase != Phase::Open && seen.origin != Origin::Program => {
@@ -59,7 +65,7 @@ impl Stepper {
                 return false;
             }
             Some(step) if self.phase != Phase::Open => {
-                (step.is_overlapped, is_overlapped) = (true, step.is_mutating());
+                step.is_overlapped = true;
                 let is_slow = self.phase == Phase::Serving && self.now >= step.began + PATIENCE;
                 if !is_slow || self.stage.freezes_tests() {
                     return false;
@@ -88,6 +94,7 @@ impl Stepper {
             began: self.now,
             tests: self.suite.innermost_running(),
             answer: None,
+            answered_at: Time::MAX,
             duplicate: None,
             is_overlapped,
             is_read_directly: false,
@@ -106,39 +113,40 @@ impl Stepper {
     /// A request of a test has ended. Returns whether it belongs to the current step.
     fn on_answer(&mut self, seen: &SeenCall, reply: Reply) -> bool {
         self.waiting.retain(|&id| id != seen.id);
+        self.open_changes.remove(&seen.id);
         self.look_for_resent_push(seen, &reply);
+        let steps = &mut self.record.steps;
+        let own = steps.iter_mut().rev().take(MOST_OVERLAPPING).find(|step| step.request.id == seen.id);
         if is_http(seen) && seen.origin == Origin::Program && reply.answer.is_server_error() {
-            let route = Some(seen.call.shape.clone());
-            self.record.errors.push(SeenError { at: self.now, route, answer: reply.answer });
+            let step = own.as_ref().map(|step| (step.route().clone(), step.nth));
+            self.record.errors.push(SeenError { at: self.now, step, answer: reply.answer });
         }
-        let Some(step) = self.record.steps.last_mut() else { return false };
+        if let Some(step) = own {
+            (step.answer, step.answered_at) = (Some(reply.answer), self.now);
+        }
+        let Some(step) = steps.last_mut() else { return false };
         if seen.call.kind == CallKind::Push {
             step.activity.add_writes(seen.caller, reply.writes, false);
         }
-        match &mut step.duplicate {
-            Some((id, answer)) if *id == seen.id => answer.get_or_insert(reply.answer),
-            _ if step.request.id == seen.id => step.answer.get_or_insert(reply.answer),
-            _ => return false,
-        };
-        true
+        if let Some((_, answer)) = step.duplicate.as_mut().filter(|(id, _)| *id == seen.id) {
+            *answer = Some(reply.answer);
+            return true;
+        }
+        step.request.id == seen.id
     }
 
     /// A call between services belongs to the step in which it ends, since a pop may block for long.
     fn on_call_end(&mut self, seen: SeenCall, reply: Reply) {
         self.look_for_resent_push(&seen, &reply);
         if self.stage == Stage::Idle {
-            return self.record.idle.add(seen, reply, true);
+            return self.record.idle.add(self.now, seen, reply, true);
         }
         let is_later_step = self.record.steps.len() > 1;
         let Some(step) = self.record.steps.last_mut() else { return };
         if !reply.is_empty && seen.call.kind != CallKind::Setup {
             self.worked_at = self.now;
-            let is_late = self.phase != Phase::Serving && self.now > self.answered_at + QUIET;
-            if is_late && (is_mutating(seen.call.kind) || seen.call.kind == CallKind::Opaque) {
-                self.slow_routes.insert(step.route().clone());
-            }
         }
-        step.activity.add(seen, reply, step.answer.is_some());
+        step.activity.add(self.now, seen, reply, step.answer.is_some());
         let last = self.comparison().zip(self.step().and_then(|step| step.activity.calls.last()));
         self.has_link_worked |= is_later_step && last.is_some_and(|(run, call)| run.shows_working_link(call));
     }

@@ -4,10 +4,10 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Proxy, SeenCall};
 use seedstorm_wire::Answer;
 
-use super::{Command, Phase, QUIET, Stepper};
+use super::{Command, Phase, Stepper};
 use crate::comparison::Comparison;
-use crate::experiment::{Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
-use crate::record::TestRun;
+use crate::experiment::{Course, Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
+use crate::record::{QUIET, TestRun};
 use crate::results::Injection;
 
 /// How long an outage lasts at most while its step has no answer.
@@ -64,6 +64,13 @@ impl Stepper {
 
     /// The next request of a test begins. Nothing is kept of the steps before an experiment.
     pub(super) fn leave_step(&mut self, proxy: &mut Proxy) {
+        if let Some(step) =
+            self.record.steps.last().filter(|step| self.record.strikes.count == 0 && step.has_late_work())
+        {
+            self.slow_routes.insert(step.route().clone());
+        }
+        // The second run of the command only shows which tests can be repeated.
+        self.record.steps.pop_if(|step| self.stage == Stage::Reference && step.round > 0);
         if self.stage == Stage::Armed {
             self.stage = Stage::Before;
             proxy.set_armed(false);
@@ -98,10 +105,11 @@ impl Stepper {
     /// Until when an answered step settles, if it has got the fault or is a copy of one that has.
     pub(super) fn settle_after_fault(&mut self, proxy: &Proxy) -> Option<Time> {
         let experiment = self.experiment.clone()?;
-        if experiment.is_control && matches!(self.stage, Stage::Armed | Stage::Struck(_)) {
+        if experiment.control.is_some() && matches!(self.stage, Stage::Armed | Stage::Struck(_)) {
             self.count_strike();
         }
-        let settle = if experiment.usual.has_background_work { self.settle } else { QUIET };
+        let is_next_due = experiment.fault == Injection::RepeatedOutage && self.is_struck;
+        let settle = if experiment.usual.has_background_work && !is_next_due { self.settle } else { QUIET };
         self.stage.freezes_tests().then(|| proxy.outage_ends(self.now).unwrap_or(self.now) + settle)
     }
 
@@ -133,9 +141,15 @@ impl Stepper {
             && self.record.exits.is_empty();
         let unstruck = copies.saturating_sub(self.record.strikes.count);
         let may_be_dead_connection = self.answer().is_server_error() && unstruck < self.record.strikes.idle_resets;
-        if needs_more && (self.is_struck || may_be_dead_connection) && self.resend(proxy) {
+        let (needs_copy, needs_round) = match experiment.control {
+            Some(course) => (self.suite.round == 0 && copies < course.copies, self.suite.round < course.rounds),
+            None => {
+                (needs_more && (self.is_struck || may_be_dead_connection), needs_more && experiment.usual.may_rerun)
+            }
+        };
+        if needs_copy && self.resend(proxy) {
             self.stage = Stage::Struck(copies + 1);
-        } else if needs_more && experiment.usual.may_rerun {
+        } else if needs_round {
             self.stage = Stage::BetweenOutages;
             proxy.set_armed(false);
             self.release(proxy);
@@ -151,10 +165,20 @@ impl Stepper {
             (is_partial || is_unfinished) && experiment.fault != Injection::RepeatedOutage
         };
         let is_screen = matches!(experiment.procedure, Procedure::Screen { .. });
-        let freeze =
-            if !is_screen || self.comparison().is_some_and(may_change) { experiment.freeze } else { Span::ZERO };
+        let freeze = match self.comparison() {
+            Some(run) if is_screen && !may_change(run) => {
+                if experiment.fault == Injection::RepeatedOutage {
+                    self.settle
+                } else {
+                    Span::ZERO
+                }
+            }
+            _ => experiment.freeze,
+        };
+        let began = self.record.steps.first().map_or(self.now, |step| step.began);
+        let until = (self.now + freeze).max(began + experiment.control.unwrap_or_default().pause);
         proxy.set_armed(false);
-        (self.stage, self.phase) = (Stage::Recovering, Phase::Settling(self.now + freeze));
+        (self.stage, self.phase) = (Stage::Recovering, Phase::Settling(until));
     }
 
     fn after_recovery(&mut self, copies: u32, experiment: &Experiment, proxy: &mut Proxy) {
@@ -162,7 +186,7 @@ impl Stepper {
             Procedure::Screen { .. } => {
                 self.answer() != experiment.usual.answer && copies <= self.record.strikes.idle_resets
             }
-            Procedure::SendTwice => experiment.is_control && copies == 0,
+            Procedure::SendTwice => experiment.control.is_some() && copies == 0,
             _ => false,
         };
         if needs_copy && self.resend(proxy) {
@@ -170,6 +194,10 @@ impl Stepper {
         } else if experiment.procedure == Procedure::SendTwice {
             self.finish();
         } else {
+            if let Some(run) = self.comparison() {
+                let copies = run.copies().filter(|copy| copy.has_succeeded()).count() as u32;
+                self.record.course = Course { pause: self.now.since(run.step.began), copies, rounds: self.suite.round };
+            }
             self.stage = Stage::Watching;
             self.release(proxy);
         }
@@ -197,10 +225,12 @@ impl Stepper {
 
     fn has_seen_enough(&self, run: Comparison<'_>) -> bool {
         let tests = &self.record.tests;
-        let have_ended = !tests.is_empty() && !run.step.tests.iter().any(|test| self.suite.is_running(test));
+        // It is known whom an error excuses only when all tests have ended that may have seen it.
+        let error_at = self.record.errors.last().filter(|_| run.claims_success()).map(|error| error.at);
+        let have_ended = !tests.is_empty() && !self.suite.runs_since(error_at.unwrap_or(run.step.began), tests);
         match &run.experiment.procedure {
-            Procedure::Confirm(Some(name)) => tests.iter().any(|test| test.name == *name),
-            Procedure::Recover(_) | Procedure::RunToEnd => false,
+            Procedure::Confirm(Some(name)) => have_ended && tests.iter().any(|test| test.name == *name),
+            Procedure::Recover | Procedure::RunToEnd => false,
             Procedure::Screen { runs_to_end } => {
                 let later = tests.len().saturating_sub(run.step.tests.len().max(1));
                 let has_later_failure = || run.new_failures().iter().any(|test| test.began > run.step.began);
@@ -221,22 +251,30 @@ impl Stepper {
             (Stage::BetweenOutages, _) => self.rerun(Stage::Before),
             (Stage::Before | Stage::Armed, _) => self.begin_recovery(experiment, proxy),
             (Stage::Watching, Procedure::Screen { .. }) if experiment.usual.may_rerun => self.rerun(Stage::Repeating),
-            (Stage::Watching, Procedure::Recover(_)) => self.rerun(Stage::Repeating),
-            (Stage::Repeating, Procedure::Recover(test)) => self.after_repetition(test),
+            (Stage::Watching, Procedure::Recover) => self.rerun(Stage::Repeating),
+            (Stage::Repeating, Procedure::Recover) => self.after_repetition(),
             _ => self.finish(),
         }
     }
 
-    fn after_repetition(&mut self, name: &str) {
+    fn after_repetition(&mut self) {
+        let is_current = |test: &&TestRun| test.round == self.suite.round;
+        let failed = self.comparison().map(Comparison::new_failures).unwrap_or_default();
+        let mut failed: Vec<_> = failed.into_iter().filter(is_current).map(|test| test.name.clone()).collect();
         let record = &mut self.record;
-        let results = || record.tests.iter().filter(|test| test.round == self.suite.round);
-        let has_failed = results().any(|test| *test.name == *name && test.failure.is_some());
-        // Some runners name only the tests that fail.
-        let has_passed = |test: &TestRun| (*test.name == *name || test.is_command) && test.failure.is_none();
-        if !has_failed || !record.restarted.is_empty() {
-            record.has_passed_after_restart = !record.restarted.is_empty() && !has_failed && results().any(has_passed);
+        if !record.restarted.is_empty() {
+            // Some runners name only the tests that fail.
+            let passed = || record.tests.iter().filter(is_current).filter(|test| test.failure.is_none());
+            let mut others = record.still_failing.iter().filter(|name| !failed.contains(name));
+            record.cured_test =
+                others.find(|name| passed().any(|test| test.name == **name || test.is_command)).cloned();
             return self.finish();
         }
+        failed.retain(|name| record.failed_repetitions == 0 || record.still_failing.contains(name));
+        if failed.is_empty() {
+            return self.finish();
+        }
+        record.still_failing = failed;
         record.failed_repetitions += 1;
         if record.failed_repetitions < FAILED_REPETITIONS + record.strikes.idle_resets {
             return self.rerun(Stage::Repeating);

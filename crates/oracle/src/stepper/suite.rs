@@ -41,8 +41,10 @@ impl Suite {
         self.deadline = self.deadline.map(|deadline| deadline + frozen);
     }
 
-    pub(super) fn is_running(&self, test: &str) -> bool {
-        self.running.contains_key(test)
+    /// Whether a test is still running that was running at this time, and that is not only the parent of others.
+    pub(super) fn runs_since(&self, time: Time, ended: &[TestRun]) -> bool {
+        let names = || self.running.keys().chain(ended.iter().map(|test| &test.name));
+        self.running.iter().any(|(test, began)| *began <= time && !names().any(|other| is_part_of(other, test)))
     }
 
     /// The running tests, without those that only wait for their subtests.
