@@ -135,7 +135,10 @@ fn only_selects_services_with_their_dependencies() {
 #[test]
 fn each_command_passes_only_on() {
     let lab = project(PARTLY_BROKEN, &[]);
-    assert_has(&expect(&lab, 0, "init --only test").out, &["gate compose.yaml --only test"]);
+    assert_has(
+        &expect(&lab, 0, "init --only test").out,
+        &["gate compose.yaml --only test", "test -f compose.yaml --only test"],
+    );
     expect(&lab, 0, "gate compose.yaml --only test --seeds 1 --recheck-every 1 --results results.json");
     expect(&lab, 0, "merge results.json");
     expect(

@@ -55,8 +55,8 @@ impl ScenarioResults {
         let (entries, tally) = (&self.accept, &mut self.tally);
         let Some(suite) = tally.suite.as_mut().filter(|_| !entries.is_empty()) else { return };
         for finding in std::mem::take(&mut tally.findings) {
-            let can_pass =
-                finding.count < tally.runs || is_explained && finding.disturbance() != Some(Disturbance::AlwaysFails);
+            let can_pass = finding.count < tally.runs
+                || finding.disturbance().map_or(is_explained, |least| least != Disturbance::AlwaysFails);
             let is_listed = can_pass && lists_test(entries, finding.name())
                 || lists(entries, &format!("{FAILING_TEST} {}", finding.name()));
             if is_listed && is_acceptable(&finding) {
@@ -75,8 +75,9 @@ impl ScenarioResults {
     }
 
     /// Applies [`accept`](Self::accept) to the final findings, and sets the state of each entry.
-    pub fn apply_accepted(&mut self) {
-        self.set_accepted_tests_aside(true);
+    /// `is_explained` is false if the runs without faults may have been cancelled.
+    pub fn apply_accepted(&mut self, is_explained: bool) {
+        self.set_accepted_tests_aside(is_explained);
         for index in 0..self.accept.len() {
             let name = &self.accept[index].name;
             self.accept[index].state = match name.split_once(' ').unwrap_or_default() {

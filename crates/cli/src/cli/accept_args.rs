@@ -63,7 +63,7 @@ impl AcceptArgs {
             }
         }
         results.add_accepted(entries);
-        results.apply_accepted();
+        results.apply_accepted(true);
         let counts = format!("{} added, {} removed", plural(added.len() as u64, "finding"), removed.len());
         console.print_note(&format!("{}: {counts}; commit this file", file.display()));
         for name in &added {

@@ -10,7 +10,7 @@ use super::progress::Progress;
 use super::scenario_campaign::scenario_path;
 use super::time_limit::TimeLimit;
 use crate::report::terminal::clipped;
-use seedstorm_campaign::accept::{AcceptEntry, lists_test};
+use seedstorm_campaign::accept::{AcceptEntry, FLAKY_TEST, lists, lists_test};
 use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
 use seedstorm_kernel::sim::FailureIdentity;
 
@@ -69,6 +69,11 @@ impl ProgressListener for EarlyFindings<'_> {
 
     fn run_failed(&self, run: &SeedResult) {
         let findings = run.findings();
+        if let Some(limit) = self.limit
+            && findings.iter().any(|it| lists(self.accepted, &format!("{FLAKY_TEST} {}", it.name())))
+        {
+            limit.note_flaky_test();
+        }
         let new = findings.iter().filter(|finding| !lists_test(self.accepted, finding.name()));
         new.take(MOST_OF_ONE_RUN).for_each(|finding| self.report(finding));
     }

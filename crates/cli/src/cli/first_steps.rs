@@ -10,7 +10,7 @@ use seedstorm_base::suggest::closest_name;
 use seedstorm_campaign::shipped;
 
 const STEPS: &[(&str, &str)] = &[
-    ("test -- pytest", "Run your own test command under many schedules, and find its flaky tests"),
+    ("test -- pytest", "Find bugs and flaky tests with the test command that you have"),
     ("init", "Set up a test of the Compose file in this directory"),
     ("run raft", "Run the built-in Raft once, with random faults"),
     ("gate raft --bug no-log-check --seeds 50 --open", "Inject a bug, find it, shrink it, and open the HTML report"),

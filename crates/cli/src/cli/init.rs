@@ -22,6 +22,7 @@ use seedstorm_campaign::formats::{load_compose_only, placed};
 use seedstorm_campaign::runner::{RunOptions, Runner, runner_for};
 use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, SETTINGS_FILE, Translation, propose_suite};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
+use seedstorm_model::orchestrator::AssertionKind;
 
 /// Set up a test for a Compose file, and check that the application runs without faults
 ///
@@ -236,14 +237,20 @@ fn check(
     console.print(&services::text(&scenario, &outcome, console.format()));
     console.print(&verdict::text_in((job.runner, &scenario), &verdict, &outcome, None, console.format()));
     let file = quote(job.document.file().unwrap_or_default()) + &only.suffix();
+    let mut suggest =
+        |what: &str, words: &str| console.print(&format!("\n{what}:\n    {}\n", visible(&command(words))));
     let (what, words) = match outcome.violation {
         Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),
         None if suite.is_some() => ("Now run the tests", format!("test -f {file}{}", suite.unwrap_or_default())),
         None if outcome.assertions.is_empty() && outcome.by_operation.is_empty() => {
             ("There is no test yet. This page shows how to add one", "guide programs/tests".to_owned())
         }
+        None if outcome.assertions.values().any(|it| it.kind == AssertionKind::Test) => {
+            suggest("Tests that tolerate errors can run under random faults", &format!("gate {file}"));
+            ("Now run the tests, and break each call once", format!("test -f {file}"))
+        }
         None => ("Now run it under faults", format!("gate {file}")),
     };
-    console.print(&format!("\n{what}:\n    {}\n", visible(&command(&words))));
+    suggest(what, &words);
     Ok(Exit::from(&verdict))
 }

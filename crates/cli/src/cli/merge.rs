@@ -63,7 +63,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     for scenario in results.scenarios.iter_mut().filter(|scenario| scenario.explored.is_none()) {
         if scenario.tally.suite.is_some() {
             scenario.add_accepted(args.accept.read(&scenario.file)?);
-            scenario.apply_accepted();
+            scenario.apply_accepted(true);
             args.accept.write(scenario, console)?;
             scenario.find_gaps_of_shards();
             Finding::sort_by_disturbance(&mut scenario.tally.findings);

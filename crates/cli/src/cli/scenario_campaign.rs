@@ -103,7 +103,7 @@ impl ScenarioCampaign<'_> {
         if !interrupted {
             errors.extend(self.follow_up(job, &mut results, &saved.unwrap_or_default(), limit, progress));
         }
-        results.apply_accepted();
+        results.apply_accepted(!interrupted && !limit.map_or(interrupt, TimeLimit::final_flag).load(Ordering::Relaxed));
         // Those of shrinking say nothing about the next scenario.
         job.runner.take_slowdowns();
         interrupted |= interrupt.load(Ordering::Relaxed);

@@ -3,7 +3,7 @@
 //! The search ends early enough to leave time for the determinism check, and for reports and shrinking if it has found
 //! something. Nothing is cancelled before one run has finished, because a gate needs a result.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -47,10 +47,20 @@ impl Allowance {
 struct State {
     first_run: OnceLock<Duration>,
     has_finding: AtomicBool,
+    /// The number of runs in which no accepted flaky test has failed.
+    steady_runs: AtomicI64,
+    has_steady_run: AtomicBool,
     breaks_calls: AtomicBool,
     ends_search: AtomicBool,
     ends_all: AtomicBool,
     abandoned: OnceLock<Option<String>>,
+}
+
+impl State {
+    /// An accepted flaky test that has never passed must also run without faults.
+    fn needs_explanation(&self) -> bool {
+        self.has_finding.load(Ordering::Relaxed) || !self.has_steady_run.load(Ordering::Relaxed)
+    }
 }
 
 /// Sets the flags that end a campaign, when their time has come or the program is interrupted.
@@ -68,7 +78,7 @@ impl TimeLimit {
         let ticker = Ticker::start(POLL_INTERVAL, move || {
             let [search_ends, all_ends] = match shared.first_run.get() {
                 _ if interrupt::stop_flag().load(Ordering::Relaxed) => [Duration::ZERO; 2],
-                Some(&first_run) => allowance.ends(first_run, shared.has_finding.load(Ordering::Relaxed)),
+                Some(&first_run) => allowance.ends(first_run, shared.needs_explanation()),
                 None => return POLL_INTERVAL,
             };
             if started.elapsed() >= search_ends {
@@ -82,7 +92,14 @@ impl TimeLimit {
         Self { started, allowance, state, _ticker: ticker }
     }
 
+    /// An accepted flaky test has failed in a run that is yet to be noted.
+    pub(super) fn note_flaky_test(&self) {
+        self.state.steady_runs.fetch_sub(1, Ordering::Relaxed);
+    }
+
     pub(super) fn note_run(&self, has_failed: bool) {
+        let earlier = self.state.steady_runs.fetch_add(1, Ordering::Relaxed);
+        self.state.has_steady_run.fetch_or(earlier >= 0, Ordering::Relaxed);
         self.state.has_finding.fetch_or(has_failed, Ordering::Relaxed);
         self.state.first_run.get_or_init(|| self.started.elapsed());
     }
@@ -90,7 +107,7 @@ impl TimeLimit {
     /// How long an enumeration of calls may take from now. It leaves at most a fifth of the time to what follows it.
     pub(super) fn time_for_calls(&self) -> Duration {
         let (total, first_run) = (self.allowance.total, self.state.first_run.get().copied().unwrap_or_default());
-        let [search_ends, _] = self.allowance.ends(first_run, self.state.has_finding.load(Ordering::Relaxed));
+        let [search_ends, _] = self.allowance.ends(first_run, self.state.needs_explanation());
         search_ends.clamp(total / 5 * 4, total).saturating_sub(self.started.elapsed())
     }
 

@@ -118,6 +118,7 @@ fn why_no_point(calls: &CallResults) -> &'static str {
     match () {
         () if calls.gaps.contains(&Gap::InProcess) => "the tests send no request to a service",
         () if calls.gaps.contains(&Gap::NoCalls) => "no service calls another one",
+        () if matches!(calls.gaps[..], [Gap::FailedRun(_)]) => "the run that records the calls could not be finished",
         () => "see the notes",
     }
 }
@@ -140,7 +141,11 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Option<String> {
         line += &format!("; {} of {} could not be judged", count(inconclusive), plural(attempts, "run"));
     }
     if remaining > 0 {
-        let remedy = scenario.call_shards.map_or(MORE_TIME, |_| "`merge` combines the results of all shards");
+        let remedy = match scenario.call_shards {
+            Some(_) => "`merge` combines the results of all shards",
+            None if violations(scenario).is_empty() => MORE_TIME,
+            None => "trying all takes a run without --fail-fast, and enough time with --for",
+        };
         let verb = if remaining == 1 { "remains" } else { "remain" };
         line += &format!("; {} {verb} after {}: {remedy}", plural(remaining, "point"), plural(attempts, "run"));
     }

@@ -8,12 +8,13 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use super::{calls, suite};
-use seedstorm_campaign::campaign::call_summary::routes;
+use seedstorm_campaign::campaign::call_summary::{routes, worst_end};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
 use seedstorm_campaign::campaign::{CoverageGap, Finding};
 use seedstorm_kernel::sim::{ENDLESS, FailureKind, PANIC};
 use seedstorm_model::orchestrator::{Assertion, AssertionKind};
+use seedstorm_oracle::results::AttemptEnd;
 
 /// Returns the report of a campaign as XML.
 ///
@@ -117,10 +118,14 @@ fn route_cases(scenario: &ScenarioResults) -> Vec<TestCase> {
         }
         let status = match headlines.first() {
             Some(message) => failure_status(NonSuccessKind::Failure, "safety", message, &texts.join("\n\n")),
-            None if points.iter().all(|point| point.is_tried()) => TestCaseStatus::success(),
+            None if worst_end(points, None) != Some(AttemptEnd::Inconclusive)
+                && points.iter().all(|point| point.is_tried()) =>
+            {
+                TestCaseStatus::success()
+            }
             None => {
                 let mut status = TestCaseStatus::skipped();
-                status.set_message("some of its calls were not tried");
+                status.set_message("some of its calls were not tried, or could not be judged");
                 status
             }
         };
