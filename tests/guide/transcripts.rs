@@ -88,6 +88,9 @@ impl Workspace {
             if self.here.join("Cargo.toml").exists() && !lock.exists() {
                 fs::copy(root().join("Cargo.lock"), lock).unwrap();
             }
+            if command.starts_with("cargo run") {
+                self.share_builds();
+            }
         }
         for name in OF_CI {
             shell.env_remove(name);
@@ -102,6 +105,18 @@ impl Workspace {
             printed += &format!("\nand ends with {}", output.status);
         }
         printed.trim_end().replace(&target.display().to_string(), "target")
+    }
+
+    /// Lets all pages and `tests/stored/code` share one build of seedstorm. That needs the same profile, and the same
+    /// path to the clone, in which Cargo does not resolve symbolic links.
+    fn share_builds(&self) {
+        let manifest = self.here.join("Cargo.toml");
+        let clone = self.here.join("../seedstorm").canonicalize().expect("the reader's crate is beside the clone");
+        let text = fs::read_to_string(&manifest).unwrap();
+        fs::write(manifest, text.replace("\"../seedstorm", &format!("\"{}", clone.display()))).unwrap();
+        let stored = fs::read_to_string(root().join("tests/stored/code/Cargo.toml.in")).unwrap();
+        fs::create_dir_all(self.here.join(".cargo")).unwrap();
+        fs::write(self.here.join(".cargo/config.toml"), &stored[stored.find("[profile.").unwrap()..]).unwrap();
     }
 
     /// Writes or changes a file of the reader.
