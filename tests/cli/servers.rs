@@ -17,10 +17,11 @@ fn gate(lab: &Sandbox, name: &str, args: &str) -> Option<ProgramOutput> {
     require_programs_of(&scenario).then(|| lab.run(&args))
 }
 
-/// It holds, and its first run is the same without shortcuts and in another process.
+/// It holds, and its first run is the same without shortcuts and in another process. Each further job would
+/// boot the servers again.
 fn holds(name: &str, seeds: u64) {
     let seeds = scaled(seeds).max(2);
-    let Some(said) = gate(&Sandbox::new(), name, &format!("--seeds {seeds} --no-shrink")) else { return };
+    let Some(said) = gate(&Sandbox::new(), name, &format!("--seeds {seeds} --jobs 1 --no-shrink")) else { return };
     assert_eq!(said.code, 0, "{}{}", said.out, said.err);
     assert!(said.out.contains("in another process: identical") && !said.out.contains("never matched"), "{}", said.out);
 }
