@@ -130,7 +130,10 @@ fn the_repository_installs_one_program() {
         use_program(&folder.path().join(root));
     }
     let users = folder.path().join("users");
-    write_users(&users, &[("ring", &format!("seedstorm.git = {url:?}\n{SERDE}"))]);
+    // Cargo compiles these crates again. The installation has built the default features from the same files, and the
+    // test of packages uses them in a dependency.
+    let dependencies = format!("seedstorm = {{ git = {url:?}, default-features = false }}\n{SERDE}");
+    write_users(&users, &[("ring", &dependencies)]);
     cargo(&users, "build");
     use_ring(&users);
 }
