@@ -281,7 +281,9 @@ impl Stepper {
         let has_queued =
             step.activity.commits.iter().any(|it| matches!(it.write.kind, WriteKind::Push | WriteKind::Insert));
         let may_start_work = step.is_mutating() && step.has_succeeded() || has_queued;
-        let waits = may_start_work && (self.settled_kinds.insert(kind) || self.slow_routes.contains(step.route()));
+        // After the fault, nothing has to be learnt about a step.
+        let is_new = may_start_work && self.record.strikes.count == 0 && self.settled_kinds.insert(kind);
+        let waits = is_new || may_start_work && self.slow_routes.contains(step.route());
         if waits { self.settle } else { QUIET }
     }
 

@@ -110,7 +110,10 @@ impl Suite {
             None if unfinished.is_empty() => {
                 self.fail(command, (&command.name, now), &(hang + &error("; last output: ")), None);
             }
-            Some(exit) if !has_succeeded && (failed.is_empty() || !unfinished.is_empty()) => {
+            Some(exit)
+                if !has_succeeded
+                    && (failed.is_empty() || !unfinished.is_empty() || !matches!(exit, Exit::Code(_))) =>
+            {
                 let during = unfinished.first().map(|test| format!(" during {}", test.name)).unwrap_or_default();
                 let how = if exit == Exit::Code(0) { "its runner died".to_owned() } else { format!("it {exit}") };
                 let reason = format!("{how}{during}{}", error(": "));

@@ -107,6 +107,9 @@ impl<'a> Investigation<'a> {
 
     /// Returns `None` if the suspicion was due to the shortcuts of the screening run.
     fn confirm(&mut self, screen: Comparison<'_>, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
+        if self.is_known(suspected) {
+            return Ok(Some(AttemptEnd::Violated));
+        }
         let (rule, mut experiment) = (suspected.finding.rule, self.first.clone());
         if let Procedure::Screen { .. } = experiment.procedure {
             experiment.procedure = if rule == Rule::ProgramFailure {

@@ -52,6 +52,13 @@ impl Stage {
     }
 }
 
+/// Whether a screening run repeats the command. It need not if a copy of the request has shown the recovery.
+fn needs_rerun(run: Comparison<'_>) -> bool {
+    let has_recovered = run.copies().last().is_some_and(|copy| copy.answer == Some(run.usual.answer));
+    let is_conclusive = !run.usual.has_background_work && run.experiment.fault != Injection::RepeatedOutage;
+    run.usual.may_rerun && !(has_recovered && is_conclusive)
+}
+
 impl Stepper {
     /// Arms the fault if the current step is that of the experiment.
     pub(super) fn aim(&mut self, proxy: &mut Proxy) {
@@ -250,7 +257,9 @@ impl Stepper {
         match (self.stage, &experiment.procedure) {
             (Stage::BetweenOutages, _) => self.rerun(Stage::Before),
             (Stage::Before | Stage::Armed, _) => self.begin_recovery(experiment, proxy),
-            (Stage::Watching, Procedure::Screen { .. }) if experiment.usual.may_rerun => self.rerun(Stage::Repeating),
+            (Stage::Watching, Procedure::Screen { .. }) if self.comparison().is_some_and(needs_rerun) => {
+                self.rerun(Stage::Repeating)
+            }
             (Stage::Watching, Procedure::Recover) => self.rerun(Stage::Repeating),
             (Stage::Repeating, Procedure::Recover) => self.after_repetition(),
             _ => self.finish(),
