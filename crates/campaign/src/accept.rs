@@ -23,14 +23,14 @@ const FILE_NAME: &str = ".seedstorm-accept";
 const HEADER: &str = "# `seedstorm test` does not fail for these known findings. Each line names one.\n\
     # A comment begins with # at the start of a line, or after two spaces.\n";
 
-const EXAMPLE: &str = "\"lost_work DELETE /users/#\" or \"flaky_test NAME\"";
+const EXAMPLE: &str = "\"lost_work DELETE /carts/#\" or \"flaky_test NAME\"";
 
 const METHODS: [&str; 8] = ["DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUBLISH", "PUT"];
 
 /// A known finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AcceptEntry {
-    /// A rule and a route, such as `lost_work DELETE /users/#`, or a test, such as `flaky_test test_login`.
+    /// A rule and a route, such as `lost_work DELETE /carts/#`, or a test, such as `flaky_test test_login`.
     pub name: String,
     /// The file that lists it, with the line if that is known.
     pub place: String,

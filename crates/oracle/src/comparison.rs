@@ -127,6 +127,15 @@ impl<'a> Comparison<'a> {
         self.record.course
     }
 
+    /// Whether the tests have still failed with server errors after the calling services were restarted.
+    #[must_use]
+    pub fn has_lasting_errors(self) -> bool {
+        let Record { steps, restarted, cured_test, .. } = self.record;
+        let last_round = steps.iter().rev().take_while(|step| Some(step.round) == steps.last().map(|last| last.round));
+        let has_error = last_round.last().is_some_and(|first| self.new_errors().any(|error| error.at >= first.began));
+        !restarted.is_empty() && cured_test.is_none() && has_error
+    }
+
     /// The errors that the tests have seen, and do not expect.
     pub(crate) fn new_errors(self) -> impl Iterator<Item = &'a SeenError> {
         let is_expected = move |step: &(Arc<str>, u32)| self.usual.failing_steps.contains(step);

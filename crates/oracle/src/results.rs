@@ -120,7 +120,7 @@ pub struct AttemptResult {
 /// A call that a route makes, with the faults that are tried there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PointResult {
-    /// The request of the test, such as `DELETE /users/#`.
+    /// The request of the test, such as `DELETE /carts/#`.
     pub route: String,
     /// Its answer without faults.
     pub status: String,
@@ -183,6 +183,8 @@ pub enum Gap {
     ShortSettle(Span),
     /// The test of this route fails after a long freeze, even without a fault.
     FailingControl(String),
+    /// After a fault in this route, tests keep getting server errors, even after a restart.
+    LastingErrors(String),
     /// Requests to these routes overlap with others.
     Overlapping(Vec<String>),
     /// A snapshot could not be taken, for this reason.
@@ -301,7 +303,11 @@ impl fmt::Display for Gap {
                 "a suspected violation in {route} is not confirmed, since the result varies or is the same without \
                  the fault; look for a flaky test, or for data that expires within seconds"
             ),
-            Self::Overlapping(routes) => format!(
+            Self::LastingErrors(route) => format!(
+                "after a broken call in {route}, the tests keep getting server errors, even after a restart; look for a \
+                 lock or a job that is left behind, or else for data that the failed test has not removed"
+            ),
+Self::Overlapping(routes) => format!(
                 "writes are not judged for requests that overlap with others: {}; send each alone in one test",
                 some_of(routes)
             ),

@@ -12,8 +12,8 @@ use crate::Protocol;
 pub struct Call {
     /// The protocol, or `None` for a burst of bytes on a connection that is not decoded.
     pub protocol: Option<Protocol>,
-    /// The request without its values, such as `DELETE /users/#`, `DELETE FROM users WHERE id = ?`, `DEL price:#`,
-    /// `COMMIT after DELETE FROM users WHERE id = ?` or `data to port 5672`.
+    /// The request without its values, such as `DELETE /carts/#`, `DELETE FROM carts WHERE id = ?`, `DEL price:#`,
+    /// `COMMIT after DELETE FROM carts WHERE id = ?` or `data to port 5672`.
     pub shape: Arc<str>,
     /// What it does.
     pub kind: CallKind,

@@ -6,7 +6,7 @@ use crate::routes::{Routes, path_of, split_suffix};
 use crate::shape::{CLIPPED, is_value};
 use crate::sql::{self, Dialect};
 
-/// Selects calls by a route such as `DELETE /users/{id}`, or by the first words of an SQL statement or a Redis command.
+/// Selects calls by a route such as `DELETE /carts/{id}`, or by the first words of an SQL statement or a Redis command.
 ///
 /// Values in it stand for any value. In a route, `#` matches a segment that is recognised as a value, while `*`, `{id}`
 /// and `:id` match any segment. The shape of a call matches that call, and also longer statements that begin with it.

@@ -157,6 +157,10 @@ impl<'a> Investigation<'a> {
         }
         let experiment = Experiment { procedure: Procedure::Recover, ..self.first.clone() };
         let run = self.branch(&experiment)?;
+        if run.comparison().is_some_and(Comparison::has_lasting_errors) {
+            self.shared.results().add_gap(Gap::LastingErrors(self.first.route.to_string()));
+            return Ok(Some(AttemptEnd::Inconclusive));
+        }
         let Some(found) = objection(&run, Rule::NoRecovery) else { return Ok(None) };
         if self.fails_without_fault(&run, &found)? {
             return Ok(self.unconfirmed());

@@ -46,7 +46,7 @@ impl<'a> FindingGroup<'a> {
         groups
     }
 
-    /// Such as `false_success, lost_work in DELETE /users/#`.
+    /// Such as `false_success, lost_work in DELETE /carts/#`.
     #[must_use]
     pub fn title(&self) -> String {
         let rules = Rule::ALL.into_iter().filter(|&rule| self.0.iter().any(|finding| finding.rule == rule));

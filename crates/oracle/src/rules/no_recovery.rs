@@ -14,11 +14,14 @@ pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let mut restarted: Vec<&str> = record.restarted.iter().map(|&node| &**record.names.of(node)).collect();
     restarted.dedup();
     let (times, restarted) = (record.failed_repetitions, restarted.join(", "));
-    let objection = Objection::new(Rule::NoRecovery, run, "a failed call breaks a service until it is restarted")
+    let mut objection = Objection::new(Rule::NoRecovery, run, "a failed call breaks a service until it is restarted")
         .waited(run)
         .line("test", test.to_string())
         .line("fails with", failure.message.clone())
         .line("repeated", format!("it fails {times} more times, and passes after a restart of {restarted}"));
+    if let Some(step) = record.steps.iter().rfind(|step| step.round > 0 && step.answer == Some(Answer::Missing)) {
+        objection = objection.line("no answer", format!("to {}; seedstorm resets a request that hangs", step.route()));
+    }
     Some(Objection { test: Some(test.clone()), ..objection })
 }
 
