@@ -33,7 +33,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Action, Conclusion, Transit};
+use seedstorm_model::orchestrator::{Action, AssertionKind, Conclusion, Transit};
 use seedstorm_model::process::capture::PacketContent;
 use seedstorm_model::process::jitter::PointsByNode;
 use seedstorm_model::property::measure::{Measure, Reading};
@@ -507,7 +507,11 @@ impl Lifecycle {
     pub fn conclusion(&self) -> Conclusion {
         let mut conclusion = self.reports.conclusion();
         match self.stepper() {
-            Some(stepper) => conclusion.violation = stepper.violation().or(conclusion.violation),
+            Some(stepper) => {
+                conclusion.violation = stepper.violation().or(conclusion.violation);
+                // The command is stopped early or repeated, so its exit says nothing.
+                conclusion.assertions.retain(|_, it| it.kind != AssertionKind::Test);
+            }
             None => self.tests.suite.conclude(self.application.shared_settings(), &mut conclusion),
         }
         if self.agenda.is_trial() {

@@ -279,7 +279,7 @@ impl fmt::Display for Gap {
                 .to_owned(),
             Self::Undecoded { caller, callee, is_tls: true } => format!(
                 "{caller} reaches {callee} over TLS, which hides its requests and writes; turn TLS off for the tests, \
-                 for example with sslmode=disable"
+                 as sslmode=disable does for PostgreSQL"
             ),
             Self::Undecoded { caller, callee, .. } => format!(
                 "the protocol from {caller} to {callee} is not decoded, so its writes are not seen; only a test that \

@@ -102,6 +102,8 @@ pub struct Outcome {
     pub row_count: u64,
     /// How many rows were written, if the server reports it.
     pub affected_rows: Option<u64>,
+    /// Whether an UPDATE in MySQL has found a row. Unlike in PostgreSQL, a row that stays the same is not affected.
+    pub has_matched: bool,
     /// The first 128 values of the first ten rows. A Redis reply is flattened into one row.
     pub rows: Vec<Vec<Value>>,
     /// The start of the HTTP body, of the gRPC messages, or of a notification.

@@ -403,6 +403,8 @@ impl Mysql {
             take(&mut packet, 2)?;
         }
         let flags = little_endian(&mut packet, 2)?;
+        let info = String::from_utf8_lossy(packet);
+        outcome.has_matched = info.split_once("Rows matched: ").is_some_and(|(_, count)| !count.starts_with('0'));
         self.response.transaction =
             Some(if flags & IN_TRANSACTION == 0 { Transaction::Idle } else { Transaction::Open });
         self.response.add(Outcome { transaction: self.response.transaction, ..outcome });

@@ -24,8 +24,8 @@ pub(super) struct Investigation<'a> {
     rank: u32,
     first: Experiment,
     fault: FaultEntry,
-    /// The last run without shortcuts, which may confirm several rules.
-    plain: Option<Finished>,
+    /// The violations that only lack their run without shortcuts.
+    pending: Vec<(Experiment, Objection)>,
 }
 
 fn objections(run: &Finished) -> Vec<Objection> {
@@ -45,7 +45,7 @@ fn objection(run: &Finished, rule: Rule) -> Option<Objection> {
 impl<'a> Investigation<'a> {
     pub(super) fn new(shared: &'a Enumeration<'a>, trunk: &'a Trunk<'a>, rank: u32, attempt: &Attempt) -> Self {
         let (first, fault) = (attempt.experiment(&shared.reference), attempt.entry(&shared.reference));
-        Self { shared, trunk, rank, first, fault, plain: None }
+        Self { shared, trunk, rank, first, fault, pending: Vec::new() }
     }
 
     /// Reports the findings. Returns the result, and how many tests have failed with an excuse.
@@ -63,7 +63,7 @@ impl<'a> Investigation<'a> {
         for suspected in &objections(&screen) {
             let CallFinding { rule, variant, .. } = &suspected.finding;
             let is_settled = match rule {
-                Rule::FalseSuccess => ends.contains(&AttemptEnd::Violated),
+                Rule::FalseSuccess => !self.pending.is_empty() || ends.contains(&AttemptEnd::Violated),
                 Rule::ProgramFailure => self.shared.runs.failed_assertion.as_ref() == Some(variant),
                 _ => false,
             };
@@ -74,6 +74,7 @@ impl<'a> Investigation<'a> {
                 ends.extend(self.confirm(comparison, suspected)?);
             }
         }
+        ends.extend(self.report_pending()?);
         if is_suspect(comparison) {
             ends.extend(self.check_recovery(comparison)?);
         }
@@ -105,7 +106,7 @@ impl<'a> Investigation<'a> {
         Some(AttemptEnd::Inconclusive)
     }
 
-    /// Returns `None` if the suspicion was due to the shortcuts of the screening run.
+    /// Returns `None` if the violation is now pending, or if it was due to the shortcuts of the screening run.
     fn confirm(&mut self, screen: Comparison<'_>, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
         if self.is_known(suspected) {
             return Ok(Some(AttemptEnd::Violated));
@@ -140,7 +141,8 @@ impl<'a> Investigation<'a> {
                 return Ok(self.unconfirmed());
             }
         }
-        self.report_violation(experiment, &found)
+        self.pending.push((experiment, found));
+        Ok(None)
     }
 
     /// Makes the control run for what a run has found.
@@ -165,22 +167,32 @@ impl<'a> Investigation<'a> {
         if self.fails_without_fault(&run, &found)? {
             return Ok(self.unconfirmed());
         }
-        self.report_violation(experiment, &found)
+        self.pending.push((experiment, found));
+        self.report_pending()
     }
 
-    /// Repeats the experiment without shortcuts, and reports what that run shows.
-    fn report_violation(&mut self, experiment: Experiment, found: &Objection) -> Result<Option<AttemptEnd>, Halt> {
-        if !self.is_known(found) {
+    /// Repeats the pending experiments without shortcuts, and reports what they show. One run may confirm several rules.
+    fn report_pending(&mut self) -> Result<Option<AttemptEnd>, Halt> {
+        let (mut end, mut last) = (None, None);
+        for (experiment, found) in std::mem::take(&mut self.pending) {
             let rule = found.finding.rule;
-            let plain = match self.plain.take().filter(|earlier| objection(earlier, rule).is_some()) {
+            let plain = match last.take().filter(|earlier| objection(earlier, rule).is_some()) {
                 Some(earlier) => earlier,
+                None if self.is_known(&found) => {
+                    end = Some(AttemptEnd::Violated);
+                    continue;
+                }
                 None => self.shared.runs.plain(experiment, &self.fault)?,
             };
-            let Some(confirmed) = objection(&plain, rule) else { return Ok(self.unconfirmed()) };
-            self.report(&plain, &confirmed)?;
-            self.plain = Some(plain);
+            if let Some(confirmed) = objection(&plain, rule) {
+                self.report(&plain, &confirmed)?;
+                end = Some(AttemptEnd::Violated);
+            } else {
+                end = end.max(self.unconfirmed());
+            }
+            last = Some(plain);
         }
-        Ok(Some(AttemptEnd::Violated))
+        Ok(end)
     }
 
     fn report(&self, run: &Finished, found: &Objection) -> Result<(), Halt> {

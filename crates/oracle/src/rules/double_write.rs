@@ -1,6 +1,6 @@
 //! `double_write`: a service commits all its writes for one request too often, or sends an executed Redis push again.
 
-use seedstorm_wire::WriteKind;
+use seedstorm_wire::{Write, WriteKind};
 
 use super::Objection;
 use crate::comparison::Comparison;
@@ -32,17 +32,21 @@ fn repeated_statements(run: Comparison<'_>) -> Option<Objection> {
     Some(Objection::new(Rule::DoubleWrite, run, SUMMARY).answer(run).statements("repeated", &writes))
 }
 
-/// Whether the consumer's writes are visible, and show no harm: it has recognised the second message, or only sets values.
-fn is_consumed_safely(run: Comparison<'_>) -> bool {
+/// The writes of the consumer decide, if they are visible: it may recognise the second message, or only set values.
+/// Otherwise a push in the background is taken for the relay of an outbox, which repeats messages by design.
+fn is_harmless(run: Comparison<'_>, push: &Write) -> bool {
     let writes = || run.usual.writes.iter().filter(|write| write.is_background);
     let accumulates = |write: &UsualWrite| write.statement.contains(['+', '-']) && !write.statement.contains("->");
-    writes().next().is_some() && !(writes().all(|write| is_repeated(run, write)) && writes().any(accumulates))
+    if writes().next().is_some() {
+        return !(writes().all(|write| is_repeated(run, write)) && writes().any(accumulates));
+    }
+    run.step.activity.commits.iter().find(|commit| commit.write == *push).is_some_and(|first| first.is_background)
 }
 
 fn resent_push(run: Comparison<'_>) -> Option<Objection> {
     let push = run.record.strikes.resent.as_ref()?;
 
-    if run.experiment.fault != Injection::LostReply || run.usual.repeats_push || is_consumed_safely(run) {
+    if run.experiment.fault != Injection::LostReply || run.usual.repeats_push || is_harmless(run, push) {
         return None;
     }
     let objection = Objection::new(Rule::DoubleWrite, run, SUMMARY);

@@ -116,7 +116,7 @@ impl Statement {
         match (self.effect, &outcome.rows[..]) {
             // An aggregate such as `count(*)` returns a row even if nothing was written.
             (Effect::NestedWrite(_), [row]) => !row.iter().all(is_zero),
-            _ => outcome.affected_rows.unwrap_or(outcome.row_count) > 0,
+            _ => outcome.has_matched || outcome.affected_rows.unwrap_or(outcome.row_count) > 0,
         }
     }
 }
