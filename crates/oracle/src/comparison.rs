@@ -88,12 +88,26 @@ impl<'a> Comparison<'a> {
         })
     }
 
+    /// Whether the broken call was made again in the step, and has succeeded.
+    #[must_use]
+    pub fn has_repeated_call(self) -> bool {
+        let broken = self.record.strikes.first.as_ref().map(|it| &it.call).filter(|it| it.kind != CallKind::Opaque);
+        let is_idle_pop = |call: &StepCall| call.seen.call.kind == CallKind::Pop && call.is_empty;
+        let mut later =
+            self.step.activity.calls.iter().filter(|call| self.shows_working_link(call) && !is_idle_pop(call));
+        later.any(|call| Some(&call.seen.call) == broken)
+    }
+
+    /// Whether the step has committed a statement that it usually does not, to undo the others or to record the failure.
+    pub(crate) fn has_other_write(self) -> bool {
+        let mut writes = self.step.activity.writes(&self.usual.bookkeeping);
+        writes.any(|it| self.usual.writes.iter().all(|usual| usual.statement != it.write.shape))
+    }
+
     /// Whether the step claims success, although the broken call was not repeated or its writes differ.
     pub(crate) fn hides_fault(self) -> bool {
-        let broken = self.record.strikes.first.as_ref().map(|it| &it.call).filter(|it| it.kind != CallKind::Opaque);
-        let mut later = self.step.activity.calls.iter().filter(|call| self.shows_working_link(call));
         let has_usual_writes = self.expected_writes().iter().all(|it| self.count_in(self.step, it) == it.count);
-        self.claims_success() && !(has_usual_writes && later.any(|call| Some(&call.seen.call) == broken))
+        self.claims_success() && !(has_usual_writes && self.has_repeated_call())
     }
 
     /// The tests that have failed, and do not without the fault. A test is left out if one of its subtests has failed.

@@ -55,6 +55,8 @@ pub struct Course {
     /// How many copies of the request had succeeded by then, and how often the command had been repeated.
     pub(crate) copies: u32,
     pub(crate) rounds: u32,
+    /// How many further repetitions have failed.
+    pub(crate) repetitions: u32,
 }
 
 /// What follows a fault.
@@ -91,7 +93,7 @@ pub struct Usual {
     pub has_background_work: bool,
     /// Whether it pushes the same value to Redis more than once.
     pub repeats_push: bool,
-    /// The later steps that get a server error, by their routes and numbers.
+    /// The steps that get a server error, by their routes and numbers.
     pub failing_steps: Vec<(Arc<str>, u32)>,
     /// What happens if it is sent twice in sequence.
     pub in_sequence: Option<Pair>,

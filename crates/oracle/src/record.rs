@@ -144,10 +144,10 @@ pub struct Record {
     /// The caller, the callee and the port of each link that is not decoded, and whether it uses TLS.
     pub(crate) undecoded: Vec<(NodeId, NodeId, u16, bool)>,
     pub(crate) strikes: Strikes,
-    /// The services that the experiment has restarted, and how many repetitions had failed by then.
+    /// The services that the experiment has restarted.
     pub(crate) restarted: Vec<NodeId>,
-    pub(crate) failed_repetitions: u32,
-    /// The tests that have failed in each of these, and one of them that has passed after the restart.
+
+    /// The tests that have failed in each repetition, and one of them that has passed after the restart.
     pub(crate) still_failing: Vec<Arc<str>>,
     pub(crate) cured_test: Option<Arc<str>>,
     pub(crate) course: Course,
@@ -216,6 +216,7 @@ impl Step {
     /// Whether a poller has found work for it, or anything but a frequent timer has changed state well after its answer.
     pub(crate) fn has_late_work(&self) -> bool {
         const FREQUENT: usize = 3;
+        const STEADY_SECONDS: u64 = 20;
         let calls = self.activity.calls.iter().filter(|it| it.is_background && it.seen.call.kind != CallKind::Setup);
         let mut seconds: BTreeMap<_, BTreeSet<u64>> = BTreeMap::new();
         for call in calls.clone() {
@@ -223,7 +224,12 @@ impl Step {
         }
         calls.filter(|call| !call.is_empty && call.seen.id > self.request.id).any(|call| {
             let what = &call.seen.call;
-            let is_frequent = |is_empty| seconds.get(&(&what.shape, is_empty)).is_some_and(|it| it.len() >= FREQUENT);
+            let lasts = |times: &BTreeSet<u64>| times.first().zip(times.last()).map_or(0, |(first, last)| last - first);
+            let is_frequent = |is_empty| {
+                seconds
+                    .get(&(&what.shape, is_empty))
+                    .is_some_and(|it| it.len() >= FREQUENT && lasts(it) >= STEADY_SECONDS)
+            };
             let may_write = what.kind == CallKind::Opaque || is_mutating(what.kind) && !is_frequent(false);
             is_frequent(true) || may_write && self.is_late(call)
         })

@@ -127,7 +127,7 @@ impl Reference {
         let pushing = self.of_same_tests(index).take(if self.is_in_process() { usize::MAX } else { 1 });
         let writes: Vec<_> = pushing.flat_map(|it| &it.activity.commits).map(|commit| &commit.write).collect();
         let mut pushes = step.activity.commits.iter().filter(|commit| commit.write.kind == WriteKind::Push);
-        let failing = self.record.steps[index..].iter().filter(|it| it.answer.is_none_or(Answer::is_server_error));
+        let failing = self.record.steps.iter().filter(|it| it.answer.is_none_or(Answer::is_server_error));
         Usual {
             answer: step.answer.unwrap_or_default(),
             writes: self.writes_of(step),

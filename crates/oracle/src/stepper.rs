@@ -90,8 +90,8 @@ pub struct Stepper {
     /// Hashes of the kinds of steps that have had the whole time to settle, and the routes that have needed it.
     settled_kinds: BTreeSet<u64>,
     slow_routes: BTreeSet<Arc<str>>,
-    /// The mutating requests of the tests that have no answer yet.
-    open_changes: BTreeSet<CallId>,
+    /// The mutating requests of the tests that have no answer yet, and when each was sent.
+    open_changes: BTreeMap<CallId, Time>,
     /// When a service has last done any work.
     worked_at: Time,
     /// Whether the fault has struck in the current step.

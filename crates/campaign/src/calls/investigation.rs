@@ -62,16 +62,12 @@ impl<'a> Investigation<'a> {
         let mut ends = Vec::new();
         for suspected in &objections(&screen) {
             let CallFinding { rule, variant, .. } = &suspected.finding;
-            let is_settled = match rule {
-                Rule::FalseSuccess => !self.pending.is_empty() || ends.contains(&AttemptEnd::Violated),
-                Rule::ProgramFailure => self.shared.runs.failed_assertion.as_ref() == Some(variant),
-                _ => false,
-            };
+            let is_usual = *rule == Rule::ProgramFailure && self.shared.runs.failed_assertion.as_ref() == Some(variant);
             if rule.is_warning() {
                 self.report(&screen, suspected)?;
                 ends.push(AttemptEnd::Warned);
-            } else if !is_settled {
-                ends.extend(self.confirm(comparison, suspected)?);
+            } else if !is_usual {
+                ends.extend(self.confirm(suspected)?);
             }
         }
         ends.extend(self.report_pending()?);
@@ -107,7 +103,7 @@ impl<'a> Investigation<'a> {
     }
 
     /// Returns `None` if the violation is now pending, or if it was due to the shortcuts of the screening run.
-    fn confirm(&mut self, screen: Comparison<'_>, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
+    fn confirm(&mut self, suspected: &Objection) -> Result<Option<AttemptEnd>, Halt> {
         if self.is_known(suspected) {
             return Ok(Some(AttemptEnd::Violated));
         }
@@ -121,11 +117,13 @@ impl<'a> Investigation<'a> {
         }
         let mut shorter =
             SHORTER_FREEZES.into_iter().filter(|_| matches!(rule, Rule::FalseSuccess | Rule::ProgramFailure));
+        let mut after_full_freeze = None;
         let found = loop {
             let run = self.branch(&experiment)?;
             let Some(found) = objection(&run, rule) else { return Ok(None) };
-            // A shorter freeze may end before a retry that the screening run has seen.
-            if run.comparison().is_some_and(|it| it.missing_writes().len() > screen.missing_writes().len()) {
+            // A shorter freeze may end before a retry that the full one has shown.
+            let undone = run.comparison().map(|it| (it.missing_writes().len(), !it.has_repeated_call()));
+            if undone > *after_full_freeze.get_or_insert(undone) {
                 return Ok(None);
             }
             if !self.fails_without_fault(&run, &found)? {
@@ -175,8 +173,10 @@ impl<'a> Investigation<'a> {
     fn report_pending(&mut self) -> Result<Option<AttemptEnd>, Halt> {
         let (mut end, mut last) = (None, None);
         for (experiment, found) in std::mem::take(&mut self.pending) {
-            let rule = found.finding.rule;
-            let plain = match last.take().filter(|earlier| objection(earlier, rule).is_some()) {
+            let same = |run: &Finished| {
+                objections(run).into_iter().find(|it| it.finding.identity() == found.finding.identity())
+            };
+            let plain = match last.take().filter(|earlier| same(earlier).is_some()) {
                 Some(earlier) => earlier,
                 None if self.is_known(&found) => {
                     end = Some(AttemptEnd::Violated);
@@ -184,7 +184,7 @@ impl<'a> Investigation<'a> {
                 }
                 None => self.shared.runs.plain(experiment, &self.fault)?,
             };
-            if let Some(confirmed) = objection(&plain, rule) {
+            if let Some(confirmed) = same(&plain) {
                 self.report(&plain, &confirmed)?;
                 end = Some(AttemptEnd::Violated);
             } else {

@@ -32,4 +32,3 @@ pub(crate) fn reply(way: Way, message: &[u8]) -> Option<Segment> {
     let [request, reply] = types(way);
     (message[0] == request).then(|| with_checksum(way, [&[reply], &message[1..]].concat()))
 }
-

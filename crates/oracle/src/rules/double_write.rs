@@ -32,11 +32,18 @@ fn repeated_statements(run: Comparison<'_>) -> Option<Objection> {
     Some(Objection::new(Rule::DoubleWrite, run, SUMMARY).answer(run).statements("repeated", &writes))
 }
 
+/// Whether a statement has an assignment such as `total = total + ?`.
+fn accumulates(write: &UsualWrite) -> bool {
+    let words = write.statement.split([' ', '(', ',']).filter_map(|word| word.rsplit('.').next());
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    words.windows(4).any(|it| matches!(it, [column, "=", same, "+" | "-"] if column == same))
+}
+
 /// The writes of the consumer decide, if they are visible: it may recognise the second message, or only set values.
 /// Otherwise a push in the background is taken for the relay of an outbox, which repeats messages by design.
 fn is_harmless(run: Comparison<'_>, push: &Write) -> bool {
     let writes = || run.usual.writes.iter().filter(|write| write.is_background);
-    let accumulates = |write: &UsualWrite| write.statement.contains(['+', '-']) && !write.statement.contains("->");
+
     if writes().next().is_some() {
         return !(writes().all(|write| is_repeated(run, write)) && writes().any(accumulates));
     }

@@ -10,10 +10,14 @@ use crate::results::Rule;
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (record, test) = (run.record, run.record.cured_test.as_ref()?);
+    // The repetitions may have used up a quota, which the restart has refilled.
+    if run.new_errors().any(|error| matches!(error.answer, Answer::Http(429) | Answer::Grpc(8))) {
+        return None;
+    }
     let failure = record.tests.iter().rev().filter(|it| it.name == *test).find_map(|it| it.failure.as_ref())?;
     let mut restarted: Vec<&str> = record.restarted.iter().map(|&node| &**record.names.of(node)).collect();
     restarted.dedup();
-    let (times, restarted) = (record.failed_repetitions, restarted.join(", "));
+    let (times, restarted) = (record.course.repetitions, restarted.join(", "));
     let mut objection = Objection::new(Rule::NoRecovery, run, "a failed call breaks a service until it is restarted")
         .waited(run)
         .line("test", test.to_string())

@@ -6,11 +6,9 @@ use crate::results::Rule;
 
 pub(super) fn check(run: Comparison<'_>) -> Option<Objection> {
     let (expected, missing) = (run.expected_writes(), run.missing_writes());
-    // A statement that the request does not usually commit undoes the others, or records the failure.
-    let mut writes = run.step.activity.writes(&run.usual.bookkeeping);
-    let is_handled = writes.any(|it| expected.iter().all(|usual| usual.statement != it.write.shape));
     let is_partial = !missing.is_empty() && (run.has_written() || run.claims_success());
-    if !is_partial || is_handled || lost_work::check(run).is_some() || !false_success::check(run).is_empty() {
+    if !is_partial || run.has_other_write() || lost_work::check(run).is_some() || !false_success::check(run).is_empty()
+    {
         return None;
     }
     let committed: Vec<_> = expected.iter().filter(|write| run.count_in(run.step, write) > 0).collect();

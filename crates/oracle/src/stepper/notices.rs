@@ -4,7 +4,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Reply, Undecoded, WriteKind};
 
-use super::{PATIENCE, Phase, Stage, Stepper};
+use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper};
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
 
@@ -54,9 +54,10 @@ impl Stepper {
     /// Returns whether the request begins a step.
     fn on_request(&mut self, seen: SeenCall, proxy: &mut Proxy) -> bool {
         let is_step = is_http(&seen) || matches!(seen.call.kind, CallKind::Push | CallKind::Publish);
-        let is_overlapped = !self.open_changes.is_empty();
+        // An older request is a stream or a long poll.
+        let is_overlapped = self.open_changes.values().any(|&sent| self.now < sent + ANSWER_WITHIN);
         if is_step && is_mutating(seen.call.kind) {
-            self.open_changes.insert(seen.id);
+            self.open_changes.insert(seen.id, self.now);
         }
         match self.record.steps.last_mut() {
             Some(step) if !is_step => step.is_read_directly |= matches!(seen.call.kind, CallKind::Read | CallKind::Pop),

@@ -14,6 +14,8 @@ use crate::results::Injection;
 const LONGEST_OUTAGE: Span = Span::secs(30);
 /// How often a test must fail again, besides once for each dead connection that a pool may hand out.
 const FAILED_REPETITIONS: u32 = 3;
+/// How often a screening run looks whether its freeze can end.
+const LOOK_EVERY: Span = Span::secs(20);
 /// How many later tests a screening run waits for at most, unless it runs to the end.
 const LATER_TESTS: usize = 20;
 
@@ -33,8 +35,8 @@ pub(super) enum Stage {
     Struck(u32),
     /// The command runs to its end, and then again for the next outage.
     BetweenOutages,
-    /// The application gets its time to recover.
-    Recovering,
+    /// The application may recover until this time.
+    Recovering(Time),
     /// This many copies of the request have been sent without a fault.
     Resending(u32),
     /// The tests go on.
@@ -48,7 +50,7 @@ pub(super) enum Stage {
 
 impl Stage {
     pub(super) fn freezes_tests(self) -> bool {
-        matches!(self, Self::Struck(_) | Self::Recovering | Self::Resending(_))
+        matches!(self, Self::Struck(_) | Self::Recovering(_) | Self::Resending(_))
     }
 }
 
@@ -57,6 +59,14 @@ fn needs_rerun(run: Comparison<'_>) -> bool {
     let has_recovered = run.copies().last().is_some_and(|copy| copy.answer == Some(run.usual.answer));
     let is_conclusive = !run.usual.has_background_work && run.experiment.fault != Injection::RepeatedOutage;
     run.usual.may_rerun && !(has_recovered && is_conclusive)
+}
+
+/// Whether a longer freeze could change what a screening run shows. A failed test is confirmed with the whole freeze.
+fn may_change(run: Comparison<'_>) -> bool {
+    let is_incomplete =
+        !run.missing_writes().is_empty() && (run.claims_success() || run.has_written() && !run.has_other_write());
+    let has_effects = run.usual.has_background_work || !run.usual.writes.is_empty();
+    is_incomplete || run.claims_success() && has_effects && !run.has_repeated_call()
 }
 
 impl Stepper {
@@ -126,7 +136,7 @@ impl Stepper {
             (Stage::Idle, _) => self.rerun(Stage::Reference),
             (Stage::Restarting, _) => self.rerun(Stage::Repeating),
             (Stage::Struck(copies), Some(experiment)) => self.after_fault(copies, &experiment, proxy),
-            (Stage::Recovering, Some(experiment)) => self.after_recovery(0, &experiment, proxy),
+            (Stage::Recovering(until), Some(experiment)) => self.await_recovery(until, &experiment, proxy),
             (Stage::Resending(copies), Some(experiment)) => self.after_recovery(copies, &experiment, proxy),
             _ => self.release(proxy),
         }
@@ -166,26 +176,23 @@ impl Stepper {
     }
 
     fn begin_recovery(&mut self, experiment: &Experiment, proxy: &mut Proxy) {
-        let may_change = |run: Comparison<'_>| {
-            let is_partial = run.has_written() && !run.missing_writes().is_empty();
-            let is_unfinished = run.hides_fault() || run.claims_success() && run.usual.has_background_work;
-            (is_partial || is_unfinished) && experiment.fault != Injection::RepeatedOutage
-        };
         let is_screen = matches!(experiment.procedure, Procedure::Screen { .. });
-        let freeze = match self.comparison() {
-            Some(run) if is_screen && !may_change(run) => {
-                if experiment.fault == Injection::RepeatedOutage {
-                    self.settle
-                } else {
-                    Span::ZERO
-                }
-            }
-            _ => experiment.freeze,
-        };
+        let freeze =
+            if is_screen && experiment.fault == Injection::RepeatedOutage { self.settle } else { experiment.freeze };
         let began = self.record.steps.first().map_or(self.now, |step| step.began);
         let until = (self.now + freeze).max(began + experiment.control.unwrap_or_default().pause);
+        let may_end_early = is_screen && experiment.fault != Injection::RepeatedOutage;
         proxy.set_armed(false);
-        (self.stage, self.phase) = (Stage::Recovering, Phase::Settling(until));
+        (self.stage, self.phase) =
+            (Stage::Recovering(until), Phase::Settling(if may_end_early { self.now } else { until }));
+    }
+
+    fn await_recovery(&mut self, until: Time, experiment: &Experiment, proxy: &mut Proxy) {
+        if self.now < until && self.comparison().is_some_and(may_change) {
+            self.phase = Phase::Settling(until.min(self.now + LOOK_EVERY));
+        } else {
+            self.after_recovery(0, experiment, proxy);
+        }
     }
 
     fn after_recovery(&mut self, copies: u32, experiment: &Experiment, proxy: &mut Proxy) {
@@ -203,7 +210,8 @@ impl Stepper {
         } else {
             if let Some(run) = self.comparison() {
                 let copies = run.copies().filter(|copy| copy.has_succeeded()).count() as u32;
-                self.record.course = Course { pause: self.now.since(run.step.began), copies, rounds: self.suite.round };
+                self.record.course =
+                    Course { pause: self.now.since(run.step.began), copies, rounds: self.suite.round, repetitions: 0 };
             }
             self.stage = Stage::Watching;
             self.release(proxy);
@@ -258,7 +266,7 @@ impl Stepper {
             (Stage::BetweenOutages, _) => self.rerun(Stage::Before),
             (Stage::Before | Stage::Armed, _) => self.begin_recovery(experiment, proxy),
             (Stage::Watching, Procedure::Screen { .. }) if self.comparison().is_some_and(needs_rerun) => {
-                self.rerun(Stage::Repeating)
+                self.rerun(Stage::Repeating);
             }
             (Stage::Watching, Procedure::Recover) => self.rerun(Stage::Repeating),
             (Stage::Repeating, Procedure::Recover) => self.after_repetition(),
@@ -279,13 +287,17 @@ impl Stepper {
                 others.find(|name| passed().any(|test| test.name == **name || test.is_command)).cloned();
             return self.finish();
         }
-        failed.retain(|name| record.failed_repetitions == 0 || record.still_failing.contains(name));
+        if let Some(course) = self.experiment.as_ref().and_then(|experiment| experiment.control) {
+            let is_over = self.suite.round >= course.rounds + course.repetitions;
+            return if is_over { self.finish() } else { self.rerun(Stage::Repeating) };
+        }
+        failed.retain(|name| record.course.repetitions == 0 || record.still_failing.contains(name));
         if failed.is_empty() {
             return self.finish();
         }
         record.still_failing = failed;
-        record.failed_repetitions += 1;
-        if record.failed_repetitions < FAILED_REPETITIONS + record.strikes.idle_resets {
+        record.course.repetitions += 1;
+        if record.course.repetitions < FAILED_REPETITIONS + record.strikes.idle_resets {
             return self.rerun(Stage::Repeating);
         }
         let calls = record.steps.iter().flat_map(|step| &step.activity.calls).map(|call| &call.seen);

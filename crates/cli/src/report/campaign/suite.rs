@@ -78,7 +78,9 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: Te
     out.heading(&tally.commands().collect::<Vec<_>>().join("; "));
     add_runs(&mut out, scenario);
     out.row("tests", &test_counts(tally));
-    ledger::add_faults(&mut out, tally.ledger.used());
+    if scenario.calls.is_none() || tally.ledger.used().next().is_some() {
+        ledger::add_faults(&mut out, tally.ledger.used());
+    }
     let mut others: Assertions = tally.assertions.clone();
     others.retain(|_, it| !matches!(it.kind, AssertionKind::Test | AssertionKind::TestCase));
     assertions::add_counts(&mut out, &others);
