@@ -188,7 +188,8 @@ impl Map {
     }
 }
 
-/// What a line names of this project, as a crate and a module: `crates/base` and `time` for `seedstorm_base::time::Span`.
+/// What a line names of this project, as a crate and a module: `crates/base` and `time` for
+/// `seedstorm_base::time::Span`.
 fn imports(folder: &str, line: &str) -> Vec<(String, String)> {
     let mut all = Vec::new();
     for (start, _) in line.match_indices("::") {

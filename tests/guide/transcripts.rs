@@ -2,8 +2,8 @@
 //!
 //! In a `console` block, a line that begins with `$ ` is a command, and the lines after it are its output, where `[…]`
 //! stands for any lines. Blocks with `file=PATH` are files of the reader; `diff` blocks change them. A page whose
-//! blocks say `slow` builds something or takes long. A page whose blocks say `needs=PROGRAM` is skipped where that is not
-//! installed, and one that says `needs=images` unless `tests/images/serve.sh` runs the test.
+//! blocks say `slow` builds something or takes long. A page whose blocks say `needs=PROGRAM` is skipped where that is
+//! not installed, and one that says `needs=images` unless `tests/images/serve.sh` runs the test.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};

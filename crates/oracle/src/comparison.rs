@@ -98,7 +98,8 @@ impl<'a> Comparison<'a> {
         later.any(|call| Some(&call.seen.call) == broken)
     }
 
-    /// Whether the step has committed a statement that it usually does not, to undo the others or to record the failure.
+    /// Whether the step has committed a statement that it usually does not, to undo the others or to record the
+    /// failure.
     pub(crate) fn has_other_write(self) -> bool {
         let mut writes = self.step.activity.writes(&self.usual.bookkeeping);
         writes.any(|it| self.usual.writes.iter().all(|usual| usual.statement != it.write.shape))

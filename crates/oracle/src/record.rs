@@ -213,7 +213,8 @@ impl Step {
         call.is_background && call.ended > self.answered_at + QUIET
     }
 
-    /// Whether a poller has found work for it, or anything but a frequent timer has changed state well after its answer.
+    /// Whether a poller has found work for it, or anything but a frequent timer has changed state well after its
+    /// answer.
     pub(crate) fn has_late_work(&self) -> bool {
         const FREQUENT: usize = 3;
         const STEADY_SECONDS: u64 = 20;

@@ -169,7 +169,8 @@ impl<'a> Investigation<'a> {
         self.report_pending()
     }
 
-    /// Repeats the pending experiments without shortcuts, and reports what they show. One run may confirm several rules.
+    /// Repeats the pending experiments without shortcuts, and reports what they show. One run may confirm several
+    /// rules.
     fn report_pending(&mut self) -> Result<Option<AttemptEnd>, Halt> {
         let (mut end, mut last) = (None, None);
         for (experiment, found) in std::mem::take(&mut self.pending) {
