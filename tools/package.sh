@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
 # Builds a Python wheel, a tarball and a Debian package for this machine's processor, on Linux.
 #
-#     tools/package.sh [--no-pgo | --fast] [DIRECTORY]
+#     tools/package.sh [--no-pgo | --fast | --debug] [DIRECTORY]
 #
 # The packages go to target/packages by default. All three contain the same statically linked program, built with the
 # profile `dist`. If llvm-profdata is installed, the build uses profile-guided optimisation, which doubles its time.
-# With `--fast`, it uses the profile `release` instead, and no profile-guided optimisation.
+# With `--fast`, it uses the profile `release` instead, and no profile-guided optimisation. `--debug` does not optimise
+# at all, which is enough to test the packaging.
 set -euo pipefail
 
-usage() { echo "usage: tools/package.sh [--no-pgo | --fast] [DIRECTORY]" >&2 && exit 2; }
+usage() { echo "usage: tools/package.sh [--no-pgo | --fast | --debug] [DIRECTORY]" >&2 && exit 2; }
 pgo=true profile=dist
 case ${1:-} in
   --no-pgo) pgo=false && shift ;;
   --fast) pgo=false profile=release && shift ;;
+  --debug) pgo=false profile=dev && shift ;;
 esac
 [[ $# -le 1 && ${1:-} != -* ]] || usage
 if [ "$(uname -s)" != Linux ]; then
@@ -65,7 +67,7 @@ if $pgo; then
 fi
 CARGO_ENCODED_RUSTFLAGS=$flags maturin build --locked --profile $profile --target "$host" --target-dir "$work/target" \
   --out "$work/out"
-program=$work/target/$host/$profile/seedstorm
+program=$work/target/$host/${profile/dev/debug}/seedstorm
 documents=(README.md CHANGELOG.md LICENSE-*)
 
 name=seedstorm-$version-${host%%-*}-linux
