@@ -89,6 +89,19 @@ fn a_leak_an_exit_and_a_wrong_status_are_found() {
 }
 
 #[test]
+fn a_crash_is_found_even_if_no_snapshot_can_be_taken() {
+    if require(PYTHON) {
+        let lab = with_store("maps.py images", ", x-seedstorm: {exempt: kill}");
+        let maps = "import mmap\nfile = open('/tmp/data', 'wb+', 0)\nfile.write(b'x')\n\
+                    view = mmap.mmap(file.fileno(), 1, mmap.MAP_PRIVATE)\nimport test";
+        lab.write("maps.py", maps);
+        let report = expect(&lab, 1, &format!("{TEST} --jobs 1")).out;
+        assert_eq!(findings(&lab), ["program_failure PUT /images/#"], "{report}");
+        assert_has(&report, &["SIGABRT", "a snapshot could not be taken", "private mapping of the file /tmp/data"]);
+    }
+}
+
+#[test]
 fn an_in_process_suite_is_judged_by_resent_pushes() {
     if require(PYTHON) && require("redis-server") {
         let lab =
@@ -102,12 +115,13 @@ fn an_in_process_suite_is_judged_by_resent_pushes() {
 fn the_rules_on_writes_find_their_bugs_in_postgres() {
     if require("/usr/lib/postgresql") && require("/usr/lib/python3/dist-packages/psycopg2") {
         let api = python("api", "sql_api.py", ", depends_on: {db: {condition: service_healthy}}");
-        let test = python("test", "test.py mails charges seats moves", ", depends_on: [api]");
+        let test = python("test", "test.py mails charges seats moves votes", ", depends_on: [api]");
         let expected = [
             "lost_work PUT /mails/#",
             "double_write PUT /charges/#",
             "request_race PUT /seats/#",
             "partial_write PUT /moves/#",
+            "race_loses_write PUT /votes/#",
         ];
         check_pair(&application(&[POSTGRES, &api, &test]), &expected);
     }

@@ -39,6 +39,13 @@ def put_reports(key):
         return 503 if FIXED else os._exit(3)
 
 
+def put_images(key):
+    try:
+        return call("store", f"PUT /keys/{key}")
+    except OSError:
+        return 503 if FIXED else os.abort()
+
+
 def put_uploads(key):
     """Leaks one of five slots with each failure."""
     assert state["free"]

@@ -45,6 +45,14 @@ def put_moves(key):
     return 201
 
 
+def put_votes(key):
+    lock = f"SELECT pg_advisory_xact_lock({key})" if FIXED else "SELECT 1"
+    count = "SELECT set_config('votes.next', count(*)::text, true) FROM votes"
+    transaction(lock, count, "INSERT INTO votes VALUES (current_setting('votes.next')::bigint) ON CONFLICT DO NOTHING")
+    return 201
+
+
+transaction("CREATE TABLE IF NOT EXISTS votes (id bigint PRIMARY KEY)")
 for table in "mails", "charges", "seats", "debits", "credits":
     transaction(f"CREATE TABLE IF NOT EXISTS {table} (id bigint)")
 serve(globals())
