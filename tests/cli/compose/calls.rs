@@ -120,8 +120,8 @@ fn the_rules_on_writes_find_their_bugs_in_postgres() {
             "lost_work PUT /mails/#",
             "double_write PUT /charges/#",
             "request_race PUT /seats/#",
-            "partial_write PUT /moves/#",
             "race_loses_write PUT /votes/#",
+            "partial_write PUT /moves/#",
         ];
         check_pair(&application(&[POSTGRES, &api, &test]), &expected);
     }
