@@ -212,6 +212,7 @@ fn shrink_on(
     let why = why(&minimality, (scenario.faults.timeline.len(), is_faultless), doomed_from, &search.best.failure);
     let why = runner.node_names(&scenario).replace_in(&why);
     scenario.broke_in = search.share_of_failures();
+    scenario.failure = Some(search.best.failure.identity());
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
     let after = Size::of(&scenario, runner.groups());
     Ok(ShrunkScenario {

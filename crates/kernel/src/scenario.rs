@@ -40,6 +40,7 @@ pub use schema::schema;
 pub use typed::{parse_settings, shared_policy, split_workload};
 pub use validate::{ProtocolNames, own_bugs};
 
+use crate::sim::FailureIdentity;
 use crate::sim::config::{ClockConfig, DiskConfig, EventBudget, NetworkConfig, NodeConfig, Outside, WorldConfig};
 use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::Span;
@@ -138,6 +139,10 @@ pub struct Scenario {
     /// Set by shrinking: the fraction of runs with other random choices that failed when this scenario was written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broke_in: Option<Ratio>,
+    /// Set by shrinking: the failure that this scenario has shown. In a regression corpus, only this failure counts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<Map<String, Value>>"))]
+    pub failure: Option<FailureIdentity>,
     /// The name of a bug to inject into the protocol. `seedstorm list bugs` prints the names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,

@@ -250,6 +250,7 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
         sometimes: None,
         about: String::new(),
         broke_in: None,
+        failure: None,
         ..scenario.clone()
     };
     calm.network.loss = Ratio::NEVER;

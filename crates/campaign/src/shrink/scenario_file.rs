@@ -57,7 +57,7 @@ pub fn text(scenario: &Scenario) -> String {
 }
 
 /// The order of the settings, as in the scenarios that come with seedstorm.
-const ORDER: [&str; 26] = [
+const ORDER: [&str; 27] = [
     "seedstorm",
     "about",
     "protocol",
@@ -65,6 +65,7 @@ const ORDER: [&str; 26] = [
     "only",
     "recorded",
     "replicas",
+    "failure",
     "broke_in",
     "bug",
     "nodes",

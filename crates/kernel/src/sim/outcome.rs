@@ -189,7 +189,8 @@ impl Failure {
 }
 
 /// Which bug a failure shows. Failures with one identity form one finding.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct FailureIdentity {
     /// The way in which the run failed.
     pub kind: FailureKind,

@@ -33,6 +33,44 @@ pub fn has_wording_of_0_3(evidence: &Evidence) -> bool {
     REWORDED.iter().any(|[old, _]| text.contains(old))
 }
 
+/// What the field `about` says in a shrunk scenario of version 0.3 or 0.4, which has no other record of its failure.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribedFailure {
+    /// The violated property.
+    pub property: String,
+    /// The kind of its evidence.
+    kind: String,
+}
+
+impl DescribedFailure {
+    /// Returns `None` if shrinking has not written this text.
+    #[must_use]
+    pub fn in_about(about: &str) -> Option<Self> {
+        let (what, _) = about.split_once(". Shrunk from a run")?;
+        let violation = what.split_once(" (safety) is violated").or_else(|| what.split_once(" (liveness) is violated"));
+        let (property, kind) = match violation {
+            Some((property, rest)) => (property, rest.split_once(": ")?.1),
+            None if what.ends_with(" exceeds its event limit") => ("endless", ""),
+            None if what.contains(" panicked") => ("panic", ""),
+            None => return None,
+        };
+        Some(Self { property: property.to_owned(), kind: kind.to_owned() })
+    }
+
+    /// Whether a violation of its property with this evidence agrees with all that the text says.
+    #[must_use]
+    pub fn recurs_as(&self, now: &Evidence) -> bool {
+        if let FailureCause::SuiteTest { is_injected } = FailureCause::of(now) {
+            return !is_injected;
+        }
+        let stored = Evidence::new(&self.kind).text("last output", String::new());
+        // The text does not say whether a service that exited had answered a request.
+        self.kind == now.kind
+            || FailureCause::recurs(&stored, now)
+            || FailureCause::recurs(&stored.text("exited", String::new()), now)
+    }
+}
+
 impl FailureCause {
     /// The cause of the failure that has this evidence.
     #[must_use]
@@ -58,6 +96,13 @@ impl FailureCause {
         {
             host.clone_from(service);
         }
+        old.recurs_as(&new)
+    }
+
+    /// Like [`recurs`](Self::recurs), for a cause that was stored without its evidence.
+    #[must_use]
+    pub fn recurs_as(&self, now: &Self) -> bool {
+        let (mut old, mut new) = (self.clone(), now.clone());
         let is_same_case = match (old.take_case(), new.take_case()) {
             (Some(old), Some(new)) => old.recurs_as(&new),
             (old, _) => old.is_none(),
@@ -218,6 +263,17 @@ mod tests {
         assert_ne!(cause("src/a/mod.rs:10:5"), cause("src/b/mod.rs:10:5"));
         let in_dependency = |home: &str| cause(&format!("{home}/.cargo/registry/src/index-1/bytes-1.5.0/src/a.rs:2:9"));
         assert_eq!(in_dependency("/home/ann"), in_dependency("/home/runner"));
+    }
+
+    #[test]
+    fn a_shrunk_scenario_of_0_4_describes_its_failure() {
+        let about = "clean_boot (safety) is violated: db1 exited with code 3. Shrunk from a run with seed 1: 1 fault";
+        let stored = DescribedFailure::in_about(about).unwrap();
+        assert_eq!(stored.property, "clean_boot");
+        assert!(stored.recurs_as(&exit("db", Exit::Code(3), "KeyError: 'a'")));
+        assert!(!stored.recurs_as(&exit("db", Exit::Code(1), "")));
+        assert!(!stored.recurs_as(&exit("cache", Exit::Code(3), "")));
+        assert_eq!(DescribedFailure::in_about("The leader crashes twice"), None);
     }
 
     #[test]
