@@ -26,7 +26,7 @@ pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
 pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
 pub use network::*;
-pub use origin::{AfterTrial, ComposeOrigin, FromHost, Secret, SecretSource};
+pub use origin::{AfterTrial, ComposeOrigin, FromHost, Secret, SecretSource, SuiteArguments};
 #[cfg(feature = "schema")]
 use parts::FileText;
 pub use parts::{Parts, joined, texts};
@@ -211,6 +211,10 @@ pub struct Settings {
     /// The one test of such a suite whose failure makes the run fail. The other tests still run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_test: Option<String>,
+    /// The tests that the test commands run, by their reported names. A runner that seedstorm cannot filter runs all of
+    /// its tests, and so does every runner if the list is empty. Shrinking sets this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run_tests: Option<Vec<String>>,
     /// Makes the tests of such a suite send one request at a time, and compares one of these with a run without faults.
     /// seedstorm sets this in the reproducer of a broken call.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -435,6 +439,7 @@ impl Default for Settings {
             test_timeout: None,
             suite: false,
             only_test: None,
+            run_tests: None,
             stepping: None,
             suite_starts_at: None,
             wait_for_setup: false,

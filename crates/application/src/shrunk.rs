@@ -42,9 +42,14 @@ pub fn complete(
     let Some(after_trial) = stored::read(&scenario.params)?.after_trial else {
         return make_trial(scenario);
     };
-    stored::edit(&mut scenario.params, |settings| settings.after_trial = None)?;
+    let mut of_tests = Default::default();
+    stored::edit(&mut scenario.params, |it| {
+        it.after_trial = None;
+        of_tests = (it.only_test.take(), it.run_tests.take(), it.stepping.take());
+    })?;
     let stated = scenario.clone();
     make_trial(scenario)?;
+    stored::edit(&mut scenario.params, |it| (it.only_test, it.run_tests, it.stepping) = of_tests)?;
 
     let new_boot = scenario.boot.map_or(Span::ZERO, |boot| boot.lasts);
     let moved =

@@ -182,6 +182,8 @@ pub struct Conclusion {
     pub assertions: Assertions,
     /// The failed tests of a suite whose tests are properties of their own.
     pub failed_tests: Vec<Violation>,
+    /// The single tests that have run.
+    pub tests: Vec<ReportedTest>,
     /// How long after the faults the application had recovered, if that was checked.
     pub recovery: Option<Span>,
     /// What was measured.
@@ -190,6 +192,19 @@ pub struct Conclusion {
     pub notes: Vec<String>,
     /// Whether no two services have connected, so that network faults could not matter.
     pub is_unconnected: bool,
+}
+
+/// One test that a test command has run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReportedTest {
+    /// Its name.
+    pub name: String,
+    /// When it began. If its runner does not say that, it is when the previous test ended, or the command began.
+    pub began: Time,
+    /// When its result was reported.
+    pub ended: Time,
+    /// Why it has failed, which may be empty, or `None` if it has passed.
+    pub failure: Option<String>,
 }
 
 /// A packet between two nodes, when it is sent or when it arrives.

@@ -65,6 +65,7 @@ impl Protocol for AnyProgram {
         "start_date",
         "suite",
         "only_test",
+        "run_tests",
         "stepping",
     ];
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use seedstorm_base::time::Time;
 use seedstorm_model::failure::{Exit, FAILED_TEST, FailedSuiteTest, INJECTED_ERROR};
-use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions, Conclusion, Untested};
+use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions, Conclusion, ReportedTest, Untested};
 use seedstorm_model::property::{Evidence, Violation};
 use seedstorm_suite::{Status, TestResult};
 
@@ -18,11 +18,14 @@ use crate::settings::Settings;
 
 /// How many failed tests the evidence of a command names.
 const MOST_NAMED: usize = 20;
+/// Once this many tests are listed, those of further commands are not.
+const MOST_REPORTED: usize = 100_000;
 
 #[derive(Clone, Default)]
 pub(super) struct Suite {
     pub(super) outages: Outages,
     tests: Assertions,
+    pub(super) reported: Vec<ReportedTest>,
     failed: BTreeMap<String, (usize, Violation)>,
     /// The commands that have tested nothing.
     untested: BTreeMap<String, Untested>,
@@ -46,6 +49,19 @@ pub(super) fn stuck_since(end: &CommandEnd) -> Option<Time> {
 }
 
 impl Suite {
+    /// Lists the tests of a command that has started at `since`.
+    pub(super) fn list(&mut self, end: &CommandEnd, mut since: Time) {
+        if self.reported.len() >= MOST_REPORTED {
+            return;
+        }
+        for test in end.tests.tests.iter().filter(|test| test.status != Status::Skipped) {
+            let [began, ended] = times(test, since);
+            let failure = (test.status != Status::Passed).then(|| test.reason.to_string());
+            self.reported.push(ReportedTest { name: test.name.clone(), began: began.min(ended), ended, failure });
+            since = ended;
+        }
+    }
+
     /// Notes whether a command has tested anything. Returns whether its exit counts as a success.
     pub(super) fn note_end(&mut self, command: &PlannedTest, end: &CommandEnd) -> bool {
         let report = &end.tests;

@@ -77,7 +77,7 @@ fn referring_text(
 
 /// The fields that load the project without faults, and draw its randomized settings as the scenario has them.
 fn reference(scenario: &Scenario, settings: &Settings) -> Value {
-    let ComposeOrigin { scenario: file, only, variables } = settings.compose.clone().unwrap_or_default();
+    let ComposeOrigin { scenario: file, only, variables, .. } = settings.compose.clone().unwrap_or_default();
     let recorded = Recorded {
         project: settings.project.clone().unwrap_or_else(|| ".".to_owned()),
         boot: scenario.boot.map_or(Span::ZERO, |boot| boot.lasts),

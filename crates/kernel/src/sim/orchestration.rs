@@ -187,7 +187,8 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 impl Outcome {
     /// Adds what the orchestrator has found.
     pub(super) fn conclude(&mut self, conclusion: Conclusion, all: NodeSet) {
-        let Conclusion { violation, assertions, failed_tests, recovery, measures, notes, is_unconnected } = conclusion;
+        let Conclusion { violation, assertions, failed_tests, tests, recovery, measures, notes, is_unconnected } =
+            conclusion;
         // Without clients, a run that has ended early shows no recovery.
         let recovery = recovery.filter(|_| self.ending == Ending::Completed || self.operations > 0);
         if let Some(violation) = violation.filter(|_| self.ending != Ending::Panicked) {
@@ -199,6 +200,7 @@ impl Outcome {
         }
         self.assertions = assertions;
         self.failed_tests = failed_tests;
+        self.tests = tests;
         self.unconnected = is_unconnected;
         self.measures.extend(measures);
         self.report.notes.extend(notes);

@@ -20,7 +20,7 @@ use seedstorm_history::operations::Answer;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::coverage::FaultCoverage;
 use seedstorm_model::fault::{DrawOverride, FaultPlan, MessageOverride};
-use seedstorm_model::orchestrator::Assertions;
+use seedstorm_model::orchestrator::{Assertions, ReportedTest};
 use seedstorm_model::process::{PointCounts, Process};
 use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
@@ -56,6 +56,9 @@ pub struct Outcome {
     /// The failed tests of a suite whose tests are properties of their own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failed_tests: Vec<Violation>,
+    /// The single tests that the test commands have run, in their order. Some runners name only the failed ones.
+    #[serde(skip)]
+    pub tests: Vec<ReportedTest>,
     /// The delays that `jitter` faults have caused, in their order.
     #[serde(skip)]
     pub delays: Vec<Delay>,
@@ -221,6 +224,7 @@ impl Outcome {
             properties: Vec::new(),
             assertions: Assertions::new(),
             failed_tests: Vec::new(),
+            tests: Vec::new(),
             delays: Vec::new(),
             obstacles: Vec::new(),
             unconnected: false,
