@@ -506,6 +506,7 @@ impl Lifecycle {
     #[must_use]
     pub fn conclusion(&self) -> Conclusion {
         let mut conclusion = self.reports.conclusion();
+        conclusion.tests.clone_from(&self.tests.suite.reported);
         match self.stepper() {
             Some(stepper) => {
                 conclusion.violation = stepper.violation().or(conclusion.violation);

@@ -359,6 +359,9 @@ impl TestRuns {
             reports.add_test(&test.name, None);
             return false;
         }
+        if test.when != When::First {
+            self.suite.list(end, since);
+        }
         let (mut has_passed, ran) = (self.suite.note_end(test, end), [since, agenda.now]);
         match end.exit {
             Some(_) if has_passed && !test.is_suite => {}
