@@ -16,6 +16,25 @@ pub struct Account {
     pub entries: Vec<Entry>,
     /// How many early entries were dropped, because there were too many of their kind.
     pub omitted: u64,
+    /// The tests and the test commands, by the time at which they began.
+    pub tests: Vec<TestRun>,
+}
+
+/// One run of a test or of a test command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TestRun {
+    /// The name of the test, or `None` for a whole command.
+    pub name: Option<String>,
+    /// Where it ran.
+    pub node: NodeId,
+    /// When it began.
+    pub began: Time,
+    /// When it ended, if it has.
+    pub ended: Option<Time>,
+    /// Whether its runner has announced it. Otherwise it ran at some time between `began` and `ended`.
+    pub is_exact: bool,
+    /// Whether it has failed or was cut off.
+    pub has_failed: bool,
 }
 
 /// What an entry is.

@@ -4,6 +4,7 @@
 //! entries that explain a violation. [`Pcap`] writes the packets for Wireshark.
 
 mod connections;
+pub mod difference;
 mod entry;
 mod faults;
 mod payload;
@@ -14,7 +15,7 @@ mod subject;
 mod text;
 mod timeline;
 
-pub use entry::{Account, Entry, Exchange, Impact, Kind, Response};
+pub use entry::{Account, Entry, Exchange, Impact, Kind, Response, TestRun};
 pub use pcap::Pcap;
 pub use recorder::Recorder;
 pub use story::{FaultStory, Story, StoryLine};

@@ -170,7 +170,11 @@ impl Recorder {
                     ..Entry::new(Kind::Lifecycle, (at, Some(node)), crash.summary)
                 });
             }
-            NodeEvent::Line(_) | NodeEvent::File(_) | NodeEvent::Exported(_) => {}
+            NodeEvent::Test(_)
+            | NodeEvent::ChildExit { .. }
+            | NodeEvent::Line(_)
+            | NodeEvent::File(_)
+            | NodeEvent::Exported(_) => {}
         }
     }
 

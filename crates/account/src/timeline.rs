@@ -46,6 +46,6 @@ impl Timeline {
     pub(crate) fn finish(self) -> Account {
         let mut entries: Vec<Entry> = self.entries.into_values().collect();
         entries.iter_mut().for_each(Entry::conclude);
-        Account { entries, omitted: self.omitted }
+        Account { entries, omitted: self.omitted, tests: Vec::new() }
     }
 }

@@ -7,9 +7,11 @@ use seedstorm_application::secrets::replace_placeholders;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_machine::files::{FileId, Tree};
 use seedstorm_model::failure::TestCase;
-use seedstorm_suite::{Invocation, Reader, Reason, Report, hooks, is_runner};
+use seedstorm_model::process::capture::{NodeEvent, TestSpan};
+use seedstorm_suite::{Invocation, Reader, Reason, Report, Status, TestProgress, TestResult, hooks, is_runner};
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError, World};
 
+use crate::boot_events;
 use crate::log::{Source, last_words};
 use crate::reports::in_output;
 use crate::world::{NodeWorld, RunnerState, START};
@@ -66,6 +68,23 @@ fn written_reports(files: &Tree) -> impl Iterator<Item = (&str, FileId, u64)> {
     })
 }
 
+/// Tells the account of a recorded run about the result of one test.
+fn capture_result(command: u32, test: &TestResult) {
+    if test.status != Status::Skipped {
+        let (began, ended, has_failed) = (test.began.map(Time), Some(Time(test.ended)), test.status != Status::Passed);
+        boot_events::report(|| {
+            NodeEvent::Test(TestSpan { command, name: Some(test.name.clone()), began, ended, has_failed })
+        });
+    }
+}
+
+/// The same for the start of a test command, or for its end.
+fn capture_command(command: u32, began: u64, ended: Option<Time>, has_failed: bool) {
+    boot_events::report(|| {
+        NodeEvent::Test(TestSpan { command, name: None, began: Some(Time(began)), ended, has_failed })
+    });
+}
+
 impl Running {
     /// Passes on what it has printed. Returns how it has ended, if it has.
     fn poll(&mut self, machine: &mut Machine<NodeWorld>) -> Option<Exit> {
@@ -83,6 +102,11 @@ impl Running {
             self.reader.read_output(&printed, world.sockets.now);
         }
         let progress = self.reader.take_progress(&|text| world.log.secrets.mask(text));
+        for change in &progress {
+            if let TestProgress::Ended(test) = change {
+                capture_result(self.id, test);
+            }
+        }
         if !progress.is_empty() {
             world.log.facts.push(Event::TestProgress(progress).into());
         }
@@ -125,6 +149,10 @@ impl Running {
         let tests =
             Box::new(if self.task == Task::Healthcheck { Report::default() } else { self.take_results(exit, world) });
         world.log.close_line(Source::Command(self.id), (Time(world.sockets.now), world.sockets.me()));
+        if self.task != Task::Healthcheck {
+            tests.tests.iter().for_each(|test| capture_result(self.id, test));
+            capture_command(self.id, self.since, Some(Time(world.sockets.now)), exit != Some(Exit::Code(0)));
+        }
         let end = &self.output[self.output.len().saturating_sub(QUOTED)..];
         // The output of a health check is not in the log.
         let lines = end.split(|&byte| byte == b'\n').filter(|_| self.task == Task::Healthcheck);
@@ -167,6 +195,7 @@ impl Commands {
         let since = machine.world.sockets.now;
         let mut earlier_reports = BTreeMap::new();
         if task != Task::Healthcheck {
+            capture_command(id, since, None, false);
             earlier_reports.extend(written_reports(machine.world.files()).map(|(_, file, modified)| (file, modified)));
         }
         let words: Vec<&str> = std::iter::once(&command.program).chain(&command.args).map(String::as_str).collect();

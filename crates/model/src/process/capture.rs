@@ -54,6 +54,30 @@ pub enum NodeEvent {
         /// The names of the client and of the server. The latter is empty if no process listens.
         processes: [String; 2],
     },
+    /// A process that another one has started has ended with an error code or by a signal.
+    ChildExit {
+        /// The name of the process.
+        name: String,
+        /// Its status, as `waitpid` returns it.
+        status: i32,
+    },
+    /// A test or a test command has begun or ended. The same end may be reported twice.
+    Test(TestSpan),
+}
+
+/// When a test or a test command ran.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TestSpan {
+    /// The number of the command.
+    pub command: u32,
+    /// The name of the test, or `None` for the whole command.
+    pub name: Option<String>,
+    /// When it began, if its runner says that.
+    pub began: Option<Time>,
+    /// When it ended, if it has.
+    pub ended: Option<Time>,
+    /// Whether it has failed or was cut off.
+    pub has_failed: bool,
 }
 
 /// What a machine tells the orchestrator of an application.

@@ -99,10 +99,13 @@ impl Observer for NodeWorld {
     }
 
     fn capture(&mut self, mut event: NodeEvent) {
-        if let NodeEvent::Loopback { processes, .. } = &mut event {
-            for name in processes {
-                *name = self.log.secrets.mask(name);
-            }
+        let names = match &mut event {
+            NodeEvent::Loopback { processes, .. } => &mut processes[..],
+            NodeEvent::ChildExit { name, .. } => std::slice::from_mut(name),
+            _ => &mut [],
+        };
+        for name in names {
+            *name = self.log.secrets.mask(name);
         }
         boot_events::report(|| event);
     }

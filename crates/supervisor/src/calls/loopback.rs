@@ -70,6 +70,19 @@ impl<W: World> Machine<W> {
         }
     }
 
+    /// Reports the end of a child process, unless it has succeeded or belongs to a health check.
+    pub(super) fn capture_child_exit(&mut self, process: usize, status: i32) {
+        let child = &self.processes[process];
+        if status == 0 || child.origin == process || self.processes[child.origin].is_probe || !self.world.is_captured()
+        {
+            return;
+        }
+        // After a signal, the memory with the command line is gone.
+        let command = if libc::WIFEXITED(status) { self.command_line(process) } else { String::new() };
+        let name = short_name(child.name(), &command).to_owned();
+        self.world.capture(NodeEvent::ChildExit { name, status });
+    }
+
     /// The process that will probably accept a connection. Several may have the listener: a test often opens it, and
     /// then forks the server.
     fn server_of(&self, connection: LocalConnection, client: usize) -> Option<usize> {

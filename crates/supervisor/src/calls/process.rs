@@ -161,6 +161,7 @@ impl<W: World> Machine<W> {
 
     pub(super) fn exit_group(&mut self, thread: usize, code: i32) -> CallResult {
         self.tell_debugger(self.threads[thread].process, Some(thread), StopReason::Exiting(code & 0xff));
+        self.capture_child_exit(self.threads[thread].process, (code & 0xff) << 8);
         self.abandon_mutexes(self.threads[thread].process);
         guest::go(self.threads[thread].real, 0);
         self.end_process(self.threads[thread].process, (code & 0xff) << 8);
@@ -217,6 +218,9 @@ impl<W: World> Machine<W> {
     pub(crate) fn end_process(&mut self, process: usize, status: i32) {
         if self.processes[process].ended.is_some() {
             return;
+        }
+        if libc::WIFSIGNALED(status) {
+            self.capture_child_exit(process, status);
         }
         self.processes[process].is_stopped = false;
         let (leader, stopped_jobs) = (self.processes[process].real, self.stopped_jobs());

@@ -1,0 +1,158 @@
+//! The story of a failure as data: how the failing run differs from a passing one, and what has caused that.
+//!
+//! Indices refer to the entries of the failing account. Those named `usual` refer to the passing account, or to the
+//! failing one if no run has passed.
+
+use seedstorm_base::time::{Span, Time};
+
+use crate::entry::TestRun;
+
+/// What led to a violation.
+#[derive(Clone, Debug, Default)]
+pub struct Story {
+    /// The test that has failed, or else its command, if there is one.
+    pub test: Option<TestRun>,
+    /// What has caused the failure.
+    pub cause: Cause,
+    /// How many faults had taken effect by the violation.
+    pub all_faults: usize,
+    /// Its lines, in the order of time. [`best`](Self::best) selects fewer.
+    pub lines: Vec<StoryLine>,
+    /// Both runs side by side, around the lines. It is empty if no run has passed.
+    pub rows: Vec<Row>,
+    /// The position among the rows at which the runs part.
+    pub parting: Option<usize>,
+}
+
+/// What has caused a failure.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Cause {
+    /// Faults have caused it.
+    Faults {
+        /// At least one fault. The most decisive comes first.
+        faults: Vec<FaultStory>,
+        /// Whether the run fails with only these faults and passes without them. Otherwise they are only likely.
+        is_confirmed: bool,
+    },
+    /// It needs no fault of the plan, and the run passes if the program's own fault points are never hit.
+    FaultPoints,
+    /// It needs no fault, and another seed passes: it depends on timing or on random numbers.
+    Race,
+    /// It needs no fault, and no seed that was tried passes.
+    AlwaysFails {
+        /// How many runs without faults have failed.
+        runs: usize,
+    },
+    /// Nothing points to a particular fault, or the search was stopped.
+    #[default]
+    Unknown,
+}
+
+/// A fault that is blamed. The [`Impact`](crate::Impact) of its entry has the unsynced writes that it has lost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FaultStory {
+    /// Its entry.
+    pub index: usize,
+    /// The requests and the system calls that were under way when it began, and that have failed because of it.
+    pub interrupted: Vec<usize>,
+    /// If it delays threads: the entry of the delay that matters most, which says more than that of the fault.
+    pub delay: Option<usize>,
+}
+
+/// An entry in a story.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StoryLine {
+    /// Its entry. For [`Difference::Missing`], that is in the passing account.
+    pub index: usize,
+    /// Its time in the failing run. For a connection that broke, this is when it did.
+    pub at: Time,
+    /// Why it is in the story.
+    pub difference: Difference,
+    /// Within how many requests of the story it has happened. These never have a worse rank.
+    pub depth: usize,
+    /// Lines with lower ranks explain more.
+    pub rank: usize,
+    /// How many others like it are left out.
+    pub repeats: usize,
+}
+
+/// Why an entry is in a story.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Difference {
+    /// It is a fault that is blamed.
+    Fault,
+    /// A fault that is blamed has delayed a thread here.
+    Delay,
+    /// A request has failed, or has got another answer.
+    Answer {
+        /// The same request where it went well.
+        usual: usize,
+    },
+    /// A request, a connection or a system call has failed, and there is nothing to compare it with.
+    Failed,
+    /// An answer took much longer.
+    Slow {
+        /// How long it took.
+        took: Span,
+        /// How long it takes in the passing run.
+        usually: Span,
+    },
+    /// Only the passing run has this request.
+    Missing,
+    /// A write was sent again, although its receiver had already got it.
+    Repeated {
+        /// The first of these requests.
+        first: usize,
+    },
+    /// Only the failing run has this request, log line or fact. If no run has passed, it is the first of its kind.
+    New,
+    /// A request began before another one had ended, which it does not in the passing run.
+    Overlap {
+        /// The other request, which is in the story too.
+        with: usize,
+    },
+    /// A request has arrived before another one that it follows in the passing run.
+    Overtook {
+        /// The other request, which is in the story too.
+        other: usize,
+    },
+    /// A write was acknowledged, and a later answer does not have its value.
+    Acknowledged,
+    /// A program or a child process has exited or crashed.
+    Exit,
+    /// It is no difference, but helps to understand one.
+    Context,
+}
+
+/// Entries of the two runs that correspond to each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Row {
+    /// The entry of the passing run.
+    pub usual: Option<usize>,
+    /// The entry of the failing run.
+    pub failing: Option<usize>,
+    /// Whether they differ in more than ids, times and polling.
+    pub differs: bool,
+    /// How many rows are left out before it.
+    pub skipped: usize,
+}
+
+impl Story {
+    /// At most this many lines with the best ranks, in the order of time.
+    #[must_use]
+    pub fn best(&self, count: usize) -> Vec<StoryLine> {
+        let mut places: Vec<(usize, usize)> = self.lines.iter().map(|line| line.rank).zip(0..).collect();
+        places.sort_unstable();
+        let is_kept = |place: (usize, usize)| places.get(count).is_none_or(|&limit| place < limit);
+        self.lines.iter().zip(0..).filter(|&(line, place)| is_kept((line.rank, place))).map(|(line, _)| *line).collect()
+    }
+
+    /// The faults that are blamed. The most decisive comes first.
+    #[must_use]
+    pub fn faults(&self) -> &[FaultStory] {
+        match &self.cause {
+            Cause::Faults { faults, .. } => faults,
+            _ => &[],
+        }
+    }
+}
