@@ -14,6 +14,7 @@ mod overrides;
 pub mod request;
 pub mod spec;
 mod target;
+pub mod trigger;
 
 use std::collections::BTreeMap;
 
@@ -248,7 +249,8 @@ pub struct AfterFact {
     /// The kind of fact that triggers the fault: the first identifier of its `Debug` output, in snake case. All
     /// protocols have `"any repair"` (a node restarts, a pause ends, or a link is restored). Unmodified binaries and
     /// tokio services also have anchors, such as `"call rename"`, `"return fsync /data/log"`, `"line became leader"`
-    /// and `"new line"`.
+    /// and `"new line"`. Unmodified binaries also have `"test 'NAME'"`, `"test command"`, `"request POST /orders"` and
+    /// `"reply COMMIT"`. A test and services can come first, as in `"test 'NAME': app -> db: request INSERT"`.
     pub fact: String,
     /// The delay between the trigger and the fault.
     #[serde(default)]

@@ -5,9 +5,11 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::fault::trigger::Occurrences;
 use crate::fault::{FaultEntry, FaultKind};
 use crate::process::Process;
 use crate::process::capture::Packet;
@@ -192,6 +194,8 @@ pub struct Conclusion {
     pub notes: Vec<String>,
     /// Whether no two services have connected, so that network faults could not matter.
     pub is_unconnected: bool,
+    /// What faults could have waited for, if that was recorded.
+    pub occurrences: Occurrences,
 }
 
 /// One test that a test command has run.
@@ -218,6 +222,20 @@ pub struct Transit {
     pub is_departure: bool,
     /// The packet.
     pub packet: Packet,
+}
+
+/// What an orchestrator knows about the [triggers](crate::fault::trigger) of a plan.
+pub trait TriggerSource {
+    /// Takes the indices of the entries whose test, request or reply has come.
+    fn take_triggered(&mut self) -> Vec<u32>;
+    /// Why no fault with a trigger may begin now, if none may. Its events are not counted then.
+    fn holds_triggers_back(&self, now: Time) -> Option<&'static str>;
+    /// For how long beyond its end the fault period may wait for a trigger.
+    fn patience(&self) -> Span;
+    /// The test that has started last, and its machine.
+    fn latest_test(&self) -> Option<(NodeId, Arc<str>)>;
+    /// Whether this test has started.
+    fn has_started(&self, test: &str) -> bool;
 }
 
 /// The orchestrator of one run.
@@ -266,6 +284,10 @@ pub trait Orchestrator<P: Process> {
     }
     /// A fault at a request has been added to the plan, with this index.
     fn add_fault(&mut self, _index: u32, _entry: &FaultEntry) {}
+    /// What it knows about triggers, if the plan has any.
+    fn triggers(&mut self) -> Option<&mut dyn TriggerSource> {
+        None
+    }
     /// The orchestrator itself, if its protocol needs it back in order to steer or copy a paused run.
     fn as_any(&mut self) -> Option<&mut dyn Any> {
         None

@@ -61,6 +61,12 @@ pub(super) fn check(scenario: &Scenario, protocol: &str, has: [bool; 3]) -> Resu
 }
 
 pub(super) fn refuse_request_faults(scenario: &Scenario, protocol: &str) -> Result<(), ScenarioError> {
+    let of_jitter = scenario.faults.timeline.iter().position(|entry| entry.test().is_some());
+    let path = scenario.faults.triggers().first().map(|(path, _)| format!("faults.{path}.after.fact"));
+    if let Some(path) = path.or(of_jitter.map(|n| format!("faults.timeline[{n}].kind.jitter.test"))) {
+        let message = format!("a fault of {protocol} cannot wait for a test, a request or a service; use a fact");
+        return Err(ScenarioError::new(path, message));
+    }
     let Some(n) = scenario.faults.timeline.iter().position(|entry| entry.kind.request().is_some()) else {
         return Ok(());
     };

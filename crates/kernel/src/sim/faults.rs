@@ -7,6 +7,7 @@ mod nodes;
 mod onset;
 mod progress;
 mod requests;
+mod triggers;
 
 use serde_json::Value;
 
@@ -22,7 +23,7 @@ use seedstorm_base::time::Time;
 use seedstorm_model::fault::links::{Cut, Links, Shape};
 use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, StrikePoint, Target};
 use seedstorm_model::process::Process;
-use seedstorm_model::property::Properties;
+use seedstorm_model::property::{Phase, Properties};
 use seedstorm_model::workload::Workload;
 
 impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
@@ -80,10 +81,17 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 
     #[inline(never)]
     pub(super) fn onset(&mut self, entry: u32) {
-        if !self.phase_state.admits_faults(self.now) || self.postpone_for_test(entry) {
+        let (now, is_awaited) = (self.now, P::HAS_SOCKETS && self.faults.entries[entry as usize].is_awaited);
+        let is_in_time = self.phase_state.admits_faults(now) || is_awaited && self.phase_state.phase == Phase::Safety;
+        if !is_in_time || self.postpone_for_test(entry) {
             return;
         }
-        if let Some(why) = self.orchestrator().and_then(|it| it.holds_faults_back(self.now))
+        let objection = if is_awaited {
+            self.triggers().and_then(|it| it.holds_triggers_back(now))
+        } else {
+            self.orchestrator().and_then(|it| it.holds_faults_back(now))
+        };
+        if let Some(why) = objection
             && !self.is_in_background(entry)
         {
             return self.no_effect(entry, why);

@@ -37,7 +37,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         {
             let interventions = orchestrator.take_interventions();
             if interventions.is_empty() {
-                return;
+                return self.start_triggered();
             }
             for intervention in interventions {
                 self.carry_out(intervention);

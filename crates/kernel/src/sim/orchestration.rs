@@ -7,6 +7,7 @@ use super::outcome::{Ending, Liveness, Outcome};
 use super::trace::RecordKind;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
+use seedstorm_model::fault::trigger::Unreached;
 use seedstorm_model::orchestrator::{Action, Conclusion, Orchestrator, Transit};
 use seedstorm_model::process::Process;
 use seedstorm_model::process::turn::Input;
@@ -116,6 +117,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             it.scheduled = Some(due);
             self.queue.push(due.0, Event::Orchestrate);
         }
+        self.start_triggered();
     }
 
     #[cold]
@@ -157,6 +159,12 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
     }
 
+    /// The entries whose anchor, test or request has not come.
+    pub(super) fn unreached(&mut self) -> Vec<Unreached> {
+        let source = self.orchestration.as_mut().and_then(|it| it.orchestrator.triggers());
+        self.faults.unreached(&self.plan.timeline, source.as_deref())
+    }
+
     /// Reports the active faults that the end of the safety phase cuts short.
     pub(super) fn report_cut_faults(&mut self) {
         if self.orchestrator().is_none() {
@@ -187,8 +195,17 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
 impl Outcome {
     /// Adds what the orchestrator has found.
     pub(super) fn conclude(&mut self, conclusion: Conclusion, all: NodeSet) {
-        let Conclusion { violation, assertions, failed_tests, tests, recovery, measures, notes, is_unconnected } =
-            conclusion;
+        let Conclusion {
+            violation,
+            assertions,
+            failed_tests,
+            tests,
+            recovery,
+            measures,
+            notes,
+            is_unconnected,
+            occurrences,
+        } = conclusion;
         // Without clients, a run that has ended early shows no recovery.
         let recovery = recovery.filter(|_| self.ending == Ending::Completed || self.operations > 0);
         if let Some(violation) = violation.filter(|_| self.ending != Ending::Panicked) {
@@ -202,6 +219,7 @@ impl Outcome {
         self.failed_tests = failed_tests;
         self.tests = tests;
         self.unconnected = is_unconnected;
+        self.occurrences = occurrences;
         self.measures.extend(measures);
         self.report.notes.extend(notes);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedstorm_model::fault::trigger::{Occurrences, Unreached};
 use seedstorm_model::process::jitter::Delay;
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +63,12 @@ pub struct Outcome {
     /// The delays that `jitter` faults have caused, in their order.
     #[serde(skip)]
     pub delays: Vec<Delay>,
+    /// The faults whose anchor, test or request has not come before the faults stopped or the run ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreached: Vec<Unreached>,
+    /// What faults could have waited for, if the plan has asked for that.
+    #[serde(skip)]
+    pub occurrences: Occurrences,
     /// What tests have looked for in vain, such as a port that no service publishes, each with what to do about it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub obstacles: Vec<String>,
@@ -226,6 +233,8 @@ impl Outcome {
             failed_tests: Vec::new(),
             tests: Vec::new(),
             delays: Vec::new(),
+            unreached: Vec::new(),
+            occurrences: Occurrences::default(),
             obstacles: Vec::new(),
             unconnected: false,
             ledger: FaultCoverage::default(),
@@ -457,6 +466,9 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         if let Some(orchestrator) = self.orchestrator() {
             outcome.conclude(orchestrator.conclusion(), self.layout.nodes().collect());
+        }
+        if P::HAS_ANCHORS {
+            outcome.unreached = self.unreached();
         }
         if self.requires_faults {
             outcome.note_idle_faults();

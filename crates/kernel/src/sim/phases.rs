@@ -193,6 +193,13 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     }
 
     fn heal(&mut self) {
+        if P::HAS_SOCKETS
+            && let Some(horizon) = self.extension_for_triggers()
+        {
+            self.world.run_for = horizon.since(Time::ZERO);
+            self.phase_state = PhaseState::new(&self.world);
+            return;
+        }
         self.outbox.points.end();
         self.checkpoint();
         self.phase_state.note_facts(&self.facts.counts, self.hooks.progress_facts);

@@ -194,8 +194,8 @@ pub enum Fault {
     /// For `lasts`, threads are delayed at one kind of point. Only for unmodified binaries and for tokio services with
     /// their own processes.
     Jitter(Jitter),
-    /// One call between two services goes wrong. The entry needs no `at`, and takes neither `after` nor `who`. Only for
-    /// unmodified binaries.
+    /// One call between two services goes wrong. The entry needs no `at`, and takes no `who`. Its `after` can only
+    /// name a test. Only for unmodified binaries.
     Request(RequestFault),
 }
 

@@ -6,6 +6,7 @@
 
 use std::fmt;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::suggest::unknown_name;
@@ -43,6 +44,8 @@ pub struct Watch {
     pub remaining: u64,
     /// Whether the fault begins without a delay, so that the machine has to stop there.
     pub is_immediate: bool,
+    /// The test during which the anchor counts, if it does not always.
+    pub test: Option<Arc<str>>,
 }
 
 /// The anchors that the programs of a run have reached, from the end of its shared boot until its faults stop.
@@ -54,6 +57,9 @@ pub struct Route {
     pub visits: Vec<Visit>,
     /// The progress that they have reported, in order.
     pub marks: Vec<Mark>,
+    /// Each time that a machine has learned of the start of a test, with the index of the next visit.
+    #[serde(skip)]
+    pub tests: Vec<(usize, NodeId, Arc<str>)>,
     /// Whether the run had more than [`Route::MOST_VISITS`].
     pub is_cut: bool,
     /// The nodes that do not crash unless a scenario names them, such as those of tests.

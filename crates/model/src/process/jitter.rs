@@ -140,6 +140,9 @@ pub struct Jitter {
     /// These exact delays replace the random ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<Arc<[FixedDelay]>>,
+    /// Delays threads only from the start of this test until the next one starts, and counts points from its start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<Arc<str>>,
 }
 
 /// One delay of one thread.
@@ -153,6 +156,12 @@ pub struct FixedDelay {
     pub nth: u64,
     /// The length of the delay.
     pub by: Span,
+    /// Whether the thread has started during the fault's `test`. Then `thread` counts such threads, from 1.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub new_thread: bool,
+    /// At the point `instruction`, the number of instructions before the delay. Default: a random number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instructions: Option<NonZeroU16>,
 }
 
 /// A `jitter` fault that is active on a machine.
@@ -175,9 +184,16 @@ impl ActiveJitter {
     /// that every part of a long run gets its share.
     #[must_use]
     pub fn next(&self, thread: u32, passed: u64) -> Option<FixedDelay> {
+        self.next_of((thread, false), passed)
+    }
+
+    /// The same for a thread that may be [new](FixedDelay::new_thread).
+    #[must_use]
+    pub fn next_of(&self, (thread, new_thread): (u32, bool), passed: u64) -> Option<FixedDelay> {
         let Jitter { one_in, burst, by, ref only, .. } = self.jitter;
         if let Some(only) = only {
-            return only.iter().copied().filter(|it| it.thread == thread && it.nth > passed).min_by_key(|it| it.nth);
+            let own = only.iter().copied().filter(|it| it.thread == thread && it.new_thread == new_thread);
+            return own.filter(|it| it.nth > passed).min_by_key(|it| it.nth);
         }
         let burst = burst.map_or(1, |burst| u64::from(burst.get()));
         let size = u64::from(one_in.get()) * burst;
@@ -188,7 +204,8 @@ impl ActiveJitter {
             (place >= from).then_some(block * size + place + 1)
         };
         let nth = in_block(passed / size, passed % size).or_else(|| in_block(passed / size + 1, 0))?;
-        Some(FixedDelay { thread, nth, by: Span(by.0 - self.key(thread, !nth).stream().below(by.0 / 2 + 1)) })
+        let by = Span(by.0 - self.key(thread, !nth).stream().below(by.0 / 2 + 1));
+        Some(FixedDelay { thread, nth, by, new_thread, instructions: None })
     }
 
     /// How many instructions come before a delay at [`DelayPoint::Instruction`]. Each costs as much real time as a
@@ -197,7 +214,7 @@ impl ActiveJitter {
     pub fn instructions(&self, delay: FixedDelay) -> u64 {
         let mut rng = self.key(delay.thread, delay.nth).fold_in_str("instructions").stream();
         let most = 16 << rng.below(7);
-        1 + rng.below(most)
+        delay.instructions.map_or_else(|| 1 + rng.below(most), |fixed| fixed.get().into())
     }
 }
 
@@ -212,6 +229,8 @@ pub struct Delay {
     pub at: Time,
     /// What repeats it.
     pub fixed: FixedDelay,
+    /// The test during which it began, if the run follows tests, and what repeats it in a fault with that `test`.
+    pub in_test: Option<(Arc<str>, FixedDelay)>,
     /// Where the thread was.
     pub point: DelayPoint,
     /// Whether the whole process stood still.
@@ -255,7 +274,8 @@ mod tests {
     fn each_block_of_points_has_one_burst() {
         let (one_in, burst) = (NonZeroU32::new(7).unwrap(), NonZeroU16::new(2));
         let (point, threads) = (DelayPoint::Timer, DelayedThreads::All);
-        let jitter = Jitter { point, threads, one_in, burst, by: Span::ms(4), whole_process: false, only: None };
+        let jitter =
+            Jitter { point, threads, one_in, burst, by: Span::ms(4), whole_process: false, only: None, test: None };
         let active = ActiveJitter { entry: 0, seed: Seed(1), jitter };
         let at = |passed| active.next(3, passed).filter(|it| it.nth == passed + 1);
         let delays: Vec<FixedDelay> = (0..700).filter_map(at).collect();

@@ -125,6 +125,8 @@ pub struct Conditions {
     pub moves: Moves,
     /// The faults that wait for its programs. The turn ends when one of them is due.
     pub watches: Vec<Watch>,
+    /// The test that has last started on another machine, if the run follows tests.
+    pub test: Option<std::sync::Arc<str>>,
 }
 
 /// One of the [`Conditions`] that a program has met, such as by an error, a late answer or a wrong one.

@@ -197,6 +197,7 @@ impl<W: World> Machine<W> {
             node: self.world.settings().node,
             at: Time(now),
             fixed,
+            in_test: None,
             point: fault.jitter.point,
             whole_process: fault.jitter.whole_process && process.threads.len() > 1,
             call: table::name_of(self.threads[index].call_number()).unwrap_or_default(),

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_model::fault::trigger::{Trigger, TriggerEvent};
 use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Watch};
 
@@ -18,7 +19,7 @@ pub(in crate::sim) struct Awaiting {
     /// Number of repairs so far.
     repairs: u64,
     /// Those that wait for an anchor, now or later.
-    watches: BTreeMap<u32, Watch>,
+    watches: BTreeMap<u32, (Watch, Option<Trigger>)>,
     /// When the last of those ends that has reached its anchor, for each sequence.
     busy_until: BTreeMap<String, Time>,
 }
@@ -27,11 +28,18 @@ impl Awaiting {
     pub(super) fn new(timeline: &[FaultEntry]) -> Self {
         let mut awaiting = Self::default();
         for (place, entry) in (0..).zip(timeline).filter(|(_, entry)| entry.after.is_some() && !entry.follows_test()) {
-            if let Some(after) = &entry.after
-                && let Ok(Some(anchor)) = Anchor::parse(&after.fact)
-            {
+            let trigger = entry.trigger();
+            let anchor = match trigger.as_ref().map(|trigger| &trigger.event) {
+                Some(TriggerEvent::Anchor(anchor)) => Some(anchor.clone()),
+                // The orchestrator follows tests and requests.
+                Some(_) => continue,
+                None => entry.after.as_ref().and_then(|after| Anchor::parse(&after.fact).ok().flatten()),
+            };
+            if let Some((after, anchor)) = entry.after.as_ref().zip(anchor) {
                 let (anchor, is_immediate) = (Rc::new(anchor), after.plus == Span::ZERO);
-                awaiting.watches.insert(place, Watch { entry: place, anchor, remaining: after.nth, is_immediate });
+                let test = trigger.as_ref().and_then(|trigger| trigger.test.clone());
+                let watch = Watch { entry: place, anchor, remaining: after.nth, is_immediate, test };
+                awaiting.watches.insert(place, (watch, trigger));
             }
             match entry.at {
                 Some(at) => awaiting.later.push((at, place)),
@@ -66,20 +74,33 @@ impl Awaiting {
         self.take(timeline, (AfterFact::ANY_REPAIR, self.repairs), now)
     }
 
-    /// Those that wait for an anchor on this node.
-    pub(super) fn watches(&mut self, timeline: &[FaultEntry], node: NodeId, now: Time) -> Vec<Watch> {
+    /// Those that wait for an anchor on this node. `is_named` says whether a name stands for it.
+    pub(super) fn watches(
+        &mut self,
+        timeline: &[FaultEntry],
+        (node, is_named): (NodeId, &dyn Fn(&str) -> bool),
+        now: Time,
+        counts_triggers: bool,
+    ) -> Vec<Watch> {
         if self.watches.is_empty() {
             return Vec::new();
         }
         self.open_due(timeline, now);
-        let here = self.open.iter().filter(|&&entry| timeline[entry as usize].watches(node));
-        here.filter_map(|entry| self.watches.get(entry)).cloned().collect()
+        let mut here = Vec::new();
+        for (watch, trigger) in self.open.iter().filter_map(|entry| self.watches.get(entry)) {
+            let machine = trigger.as_ref().and_then(|trigger| trigger.machine.as_deref());
+            let is_here = machine.map_or_else(|| timeline[watch.entry as usize].watches(node), is_named);
+            if is_here && (counts_triggers || trigger.is_none()) {
+                here.push(watch.clone());
+            }
+        }
+        here
     }
 
     /// The anchor of an entry was reached once. Returns when the entry begins, if it waits no longer. It goes on
     /// waiting rather than overlap another entry of its sequence.
     pub(super) fn reach(&mut self, timeline: &[FaultEntry], place: u32, now: Time) -> Option<Time> {
-        let watch = self.watches.get_mut(&place).filter(|_| self.open.contains(&place))?;
+        let (watch, _) = self.watches.get_mut(&place).filter(|_| self.open.contains(&place))?;
         let entry = &timeline[place as usize];
         let begins = now + entry.after.as_ref()?.plus;
         if watch.remaining > 1 || self.busy_until.get(entry.sequence()).is_some_and(|&until| begins < until) {

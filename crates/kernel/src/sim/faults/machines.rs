@@ -72,7 +72,14 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
             }
         }
         if P::HAS_ANCHORS {
-            conditions.watches = self.faults.awaiting.watches(&self.plan.timeline, node, self.now);
+            let (now, mut counts_triggers) = (self.now, false);
+            if let Some(source) = self.triggers() {
+                conditions.test = source.latest_test().filter(|(runner, _)| *runner != node).map(|(_, test)| test);
+                counts_triggers = source.holds_triggers_back(now).is_none();
+            }
+            let is_named = |name: &str| self.layout.nodes_named(name).is_some_and(|nodes| nodes.contains(&node.0));
+            conditions.watches =
+                self.faults.awaiting.watches(&self.plan.timeline, (node, &is_named), now, counts_triggers);
         }
         self.conditions = conditions;
     }
@@ -85,7 +92,7 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
         }
         if let Condition::Anchor(entry) = condition {
             if let Some(begins) = self.faults.awaiting.reach(&self.plan.timeline, entry, self.now) {
-                self.queue.push_last(begins.0, entry, Event::FaultBegins { entry });
+                self.schedule_reached(entry, begins);
             }
             return;
         }

@@ -29,6 +29,8 @@ pub(in crate::sim) struct Faults {
     pub(in crate::sim) resolved: Vec<FaultEntry>,
     /// Which of the plan's fixed draws were used.
     pub(in crate::sim) drawn: Vec<bool>,
+    /// When the safety phase would have ended without the entries that it waits for.
+    pub(super) extended_since: Option<Time>,
 }
 
 #[derive(Clone, Debug)]
@@ -43,12 +45,25 @@ pub(in crate::sim) struct EntryState {
     pub(in crate::sim) overlapped: bool,
     /// For flapping faults: whether the fault is currently on.
     pub(in crate::sim) is_switched_on: bool,
+    /// Whether the safety phase waits for it.
+    pub(super) is_awaited: bool,
+    /// When it begins, once its anchor or trigger was reached.
+    pub(super) due_at: Option<Time>,
 }
 
 impl EntryState {
     pub(super) fn new(entry: &FaultEntry) -> Self {
         let key = content_hash(entry.id.as_str());
-        Self { key, resolved: None, nodes: Vec::new(), took_effect: false, overlapped: false, is_switched_on: false }
+        Self {
+            key,
+            resolved: None,
+            nodes: Vec::new(),
+            took_effect: false,
+            overlapped: false,
+            is_switched_on: false,
+            is_awaited: super::triggers::is_awaited(entry),
+            due_at: None,
+        }
     }
 }
 
@@ -76,6 +91,7 @@ impl Faults {
             needs_checkpoint: false,
             coverage,
             resolved: Vec::new(),
+            extended_since: None,
             drawn: vec![false; plan.draws.len()],
         }
     }

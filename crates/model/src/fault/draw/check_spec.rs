@@ -125,6 +125,9 @@ fn check_kind_spec(spec: &KindSpec, checker: &PlanChecker<'_>) -> Result<(), Pla
         return Err(PlanError::new(path("every"), "must be longer than zero, such as \"5s\""));
     }
     checker.check_target(&spec.who, matches!(spec.form, FaultForm::Links { .. }), &path("who"))?;
+    if let Some(after) = &spec.after {
+        checker.check_trigger(&after.fact, &path("after.fact"))?;
+    }
     let is_several = matches!(spec.who, Target::Majority | Target::Share(_) | Target::LinksBetween(_));
     if spec.per == Per::Node && (spec.who.is_late_bound() || is_several) {
         let message = "faults can be scheduled per node only if the target is fixed; omit \"per\", or name nodes, a \

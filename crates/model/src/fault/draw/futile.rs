@@ -67,6 +67,7 @@ impl Faults {
             let after = entry
                 .after
                 .as_ref()
+                .filter(|_| entry.at.is_some() || entry.trigger().is_none())
                 .map(|after| (after.fact.as_str(), Span(entry.at.unwrap_or_default().0) + after.plus));
             let aim = Aim {
                 kind: entry.kind.kind(),

@@ -150,7 +150,8 @@ impl Generator<'_> {
         let count = self.points(node, point, threads);
         for (rarity, by) in [(4, Span::ms(1)), (1, Span::us(100))] {
             if let Some(one_in) = u32::try_from(count.div_ceil(MOST_DELAYS) * rarity).ok().and_then(NonZeroU32::new) {
-                let jitter = Jitter { point, threads, one_in, burst: None, by, whole_process: false, only: None };
+                let jitter =
+                    Jitter { point, threads, one_in, burst: None, by, whole_process: false, only: None, test: None };
                 self.add(Span::ZERO, None, Fault::Jitter(jitter), Target::node(node));
             }
         }
@@ -193,7 +194,7 @@ impl Generator<'_> {
         let burst = NonZeroU16::new(delays.min(8) as u16).filter(|_| delays >= 3 && self.rng.below(2) == 0);
         // On a real machine, a long delay is often that of a CPU quota or of the hypervisor.
         let whole_process = point != DelayPoint::Start && self.rng.below(if by > Span::ms(30) { 3 } else { 8 }) == 0;
-        Jitter { point, threads, one_in, burst, by, whole_process, only: None }
+        Jitter { point, threads, one_in, burst, by, whole_process, only: None, test: None }
     }
 
     /// The milliseconds of a real wall clock and of a monotonic one begin at different instants. Containers share both.

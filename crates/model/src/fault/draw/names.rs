@@ -3,6 +3,7 @@
 
 use super::PlanError;
 use crate::fault::spec::Faults;
+use crate::fault::trigger::Trigger;
 use crate::fault::{AfterFact, FaultEntry, FaultPlan, LinkEnd, MessageOverride, Target};
 use crate::process::anchor::Anchor;
 use seedstorm_base::suggest::unknown_name;
@@ -73,7 +74,8 @@ impl Names<'_> {
 
     fn check_awaited(&self, fact: &str, path: String) -> Result<(), PlanError> {
         let is_anchor = Anchor::parse(fact).map_err(|why| PlanError::new(path.clone(), why))?.is_some();
-        if is_anchor || [AfterFact::ANY_REPAIR, AfterFact::TEST_PROGRESS].contains(&fact) {
+        let is_trigger = Trigger::parse(fact).map_err(|why| PlanError::new(path.clone(), why))?.is_some();
+        if is_anchor || is_trigger || [AfterFact::ANY_REPAIR, AfterFact::TEST_PROGRESS].contains(&fact) {
             Ok(())
         } else {
             check_name("kind of fact", fact, self.facts, path)

@@ -6,6 +6,7 @@ use std::fmt;
 use super::bind::RING_MAX;
 use crate::fault::links::{Cut, Links, Shape};
 use crate::fault::request::RequestFault;
+use crate::fault::trigger::{Trigger, TriggerEvent};
 use crate::fault::{Fault, FaultEntry, FaultKind, FaultPlan, LinkEnd, Target, Wait};
 use crate::process::ClusterLayout;
 use seedstorm_base::ids::{ClientId, NodeId, NodeSet};
@@ -108,6 +109,9 @@ impl PlanChecker<'_> {
     }
 
     fn check_entry(&self, entry: &FaultEntry, path: &str) -> Result<(), PlanError> {
+        if let Some(after) = &entry.after {
+            self.check_trigger(&after.fact, &format!("{path}.after.fact"))?;
+        }
         if let Some(fault) = entry.kind.request() {
             return self.check_request(entry, fault, path);
         }
@@ -130,8 +134,11 @@ impl PlanChecker<'_> {
     }
 
     fn check_request(&self, entry: &FaultEntry, fault: &RequestFault, path: &str) -> Result<(), PlanError> {
+        let names_test = entry.trigger().is_some_and(|trigger| trigger.event == TriggerEvent::Start);
+        let waits_for_more = entry.after.as_ref().is_some_and(|it| !names_test || it.nth != 1 || it.plus != Span::ZERO);
+        let advice = r#"a fault at a request waits only for its call; remove this, or write {"fact": "test 'NAME'"}"#;
         let mistakes = [
-            (entry.after.is_some(), "after", "a fault at a request waits only for its call; remove this"),
+            (waits_for_more, "after", advice),
             (!entry.who.is_any(), "who", r#"name the services with "caller" and "callee" under "request" instead"#),
             (fault.call.trim().is_empty(), "kind.request.call", r#"expected a call, such as "POST /orders""#),
             (fault.nth == 0, "kind.request.nth", "calls are counted from 1"),
@@ -141,14 +148,21 @@ impl PlanChecker<'_> {
             return Err(PlanError::new(format!("{path}.{field}"), message));
         }
         for (field, name) in [("caller", &fault.caller), ("callee", &fault.callee)] {
-            if let Some(name) = name
-                && self.layout.nodes_named(name).is_none_or(|nodes| nodes.is_empty())
-            {
-                let known = self.layout.groups().iter().filter(|it| it.is_named).map(|it| it.name.as_str());
-                check_name(name, "service", known.collect(), &format!("{path}.kind.request.{field}"))?;
-            }
+            self.check_service(name.as_deref(), &format!("{path}.kind.request.{field}"))?;
         }
         entry.at.map_or(Ok(()), |at| self.check_instant(at, &format!("{path}.at")))
+    }
+
+    pub(super) fn check_trigger(&self, text: &str, path: &str) -> Result<(), PlanError> {
+        let Some(trigger) = Trigger::parse(text).map_err(|why| PlanError::new(path, why))? else { return Ok(()) };
+        self.check_service(trigger.machine.as_deref(), path)?;
+        self.check_service(trigger.callee.as_deref(), path)
+    }
+
+    fn check_service(&self, name: Option<&str>, path: &str) -> Result<(), PlanError> {
+        let unknown = name.filter(|name| self.layout.nodes_named(name).is_none_or(|nodes| nodes.is_empty()));
+        let known = self.layout.groups().iter().filter(|it| it.is_named).map(|it| it.name.as_str());
+        unknown.map_or(Ok(()), |name| check_name(name, "service", known.collect(), path))
     }
 
     fn check_instant(&self, at: Time, path: &str) -> Result<(), PlanError> {
@@ -167,6 +181,10 @@ impl PlanChecker<'_> {
             self.check_links(links, &format!("{path}.links"))?;
         }
         match *fault {
+            Fault::Jitter(ref jitter) if jitter.test.as_deref() == Some("") => Err(PlanError::new(
+                format!("{path}.test"),
+                "expected the name of a test; remove this to delay all tests",
+            )),
             Fault::Jitter(ref jitter) => {
                 let fixed = jitter.only.iter().flat_map(|only| only.iter()).map(|delay| delay.by);
                 let is_valid = fixed.chain([jitter.by]).all(|by| by <= Span::secs(60));

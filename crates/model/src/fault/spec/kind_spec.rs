@@ -295,9 +295,19 @@ impl Faults {
     /// The anchors that its entries wait for, each with the path of its setting.
     #[must_use]
     pub fn anchors(&self) -> Vec<(String, String)> {
+        self.awaited(crate::process::anchor::Anchor::is_one)
+    }
+
+    /// The same for [triggers](crate::fault::trigger).
+    #[must_use]
+    pub fn triggers(&self) -> Vec<(String, String)> {
+        self.awaited(|text| matches!(crate::fault::trigger::Trigger::parse(text), Ok(Some(_))))
+    }
+
+    fn awaited(&self, is_meant: fn(&str) -> bool) -> Vec<(String, String)> {
         let drawn = self.kind_specs().into_iter().filter_map(|spec| Some((spec.path(), spec.after?.fact)));
         let given = self.timeline.iter().enumerate();
         let given = given.filter_map(|(n, entry)| Some((format!("timeline[{n}]"), entry.after.as_ref()?.fact.clone())));
-        drawn.chain(given).filter(|(_, text)| crate::process::anchor::Anchor::is_one(text)).collect()
+        drawn.chain(given).filter(|(_, text)| is_meant(text)).collect()
     }
 }
