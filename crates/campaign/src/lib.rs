@@ -12,5 +12,6 @@ pub mod metrics;
 pub mod recording;
 pub mod revision;
 pub mod runner;
+pub mod selection;
 pub mod shipped;
 pub mod shrink;

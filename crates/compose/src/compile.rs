@@ -73,7 +73,13 @@ pub(crate) fn divide(words: &[String]) -> Result<Option<Divided>, String> {
 
 impl Divided {
     /// Compiles the tests of the command `words`, and makes the machine run their binaries in its place.
-    pub(crate) fn apply(self, words: &[String], tree: &WorkingTree, settings: &mut Settings) -> Result<(), String> {
+    /// A stored command must meet the conditions of [`rebuild`].
+    pub(crate) fn apply(
+        self,
+        (words, is_stored): (&[String], bool),
+        tree: &WorkingTree,
+        settings: &mut Settings,
+    ) -> Result<(), String> {
         let mut build_env = BTreeMap::new();
         for (name, value) in &settings.env {
             if COMPILER_VARIABLES.iter().any(|start| name.starts_with(start)) && !has_placeholder(value) {
@@ -87,9 +93,13 @@ impl Divided {
             // With only two, a delayed thread keeps one, and all other goroutines take turns without any race.
             settings.processors = 4;
         }
-        cache::remember(&tree.directory, tool_of(words))?;
-        cache::remember(&tree.directory, &recipe(&stated))?;
-        build(&stated, tree, settings)?;
+        if is_stored {
+            rebuild(&stated, tree, settings)?;
+        } else {
+            cache::remember(&tree.directory, tool_of(words))?;
+            cache::remember(&tree.directory, &recipe(&stated))?;
+            build(&stated, tree, settings)?;
+        }
         settings.from_host = Some(stated);
         Ok(())
     }

@@ -30,7 +30,7 @@ const RESOURCES: [(&str, &[&str]); 4] = [
 /// All errors that can be found at once, up to 500, sorted by position. Each file has the limits of
 /// [`yaml::parse`](crate::yaml::parse), except that the 64 MiB apply to the whole project.
 pub fn load(files: &[PathBuf], options: &Options) -> Result<Project, Vec<Error>> {
-    load_with((None, files), options, &Rc::default())
+    load_with((None, files), directory_of(files), options, &Rc::default())
 }
 
 /// The directory of the project that these files make up.
@@ -53,10 +53,10 @@ pub(crate) fn own_settings(files: &[PathBuf], environment: &Variables, secrets: 
 /// As [`load`], with placeholders for the secrets that `secrets` finds. The files are merged into `base`.
 pub(crate) fn load_with(
     (base, files): (Option<&Node>, &[PathBuf]),
+    directory: &Path,
     options: &Options,
     secrets: &Rc<Collector>,
 ) -> Result<Project, Vec<Error>> {
-    let directory = directory_of(files);
     let report = Report::new(secrets);
     let mut loader = Loader::new(directory, &report);
     let texts: Vec<_> = files.iter().map(|path| (path.clone(), loader.read(path, None))).collect();

@@ -1,7 +1,7 @@
 //! Translates a Compose project into a scenario of the protocol `program`, with one group of nodes for each service.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use seedstorm_application::spec::PROTOCOL;
@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 use crate::machine::Machine;
 use crate::model::{Options, Project};
 use crate::place::Error;
-use crate::project::load_with;
+use crate::project::{directory_of, load_with};
 use crate::secrets::Collector;
 use crate::settings::{AllOverrides, COMMON_KEYS, Key, PROJECT_KEYS, SCENARIO_KEYS, Setting, names_in};
 use crate::translation::{Translation, as_list};
@@ -31,7 +31,8 @@ pub fn translate(
     environment: BTreeMap<String, String>,
 ) -> Result<Translation, Vec<Error>> {
     let secrets = Rc::new(Collector::new(&environment));
-    let project = secrets.repeat(|| load_with_profiles((None, files), scenario, &environment, &secrets))?;
+    let project =
+        secrets.repeat(|| load_with_profiles((None, files), directory_of(files), scenario, &environment, &secrets))?;
     let mut settings = AllOverrides::of(&project, scenario);
     let tests = selection::tests(&project, &mut settings);
     let running = running(&project, &settings, &tests).map_err(|error| vec![error])?;
@@ -111,13 +112,19 @@ pub(crate) fn note_left_out(project: &Project) -> Option<String> {
 /// The profiles are a setting in the files, so these may have to be read twice.
 pub(crate) fn load_with_profiles(
     files: (Option<&Node>, &[PathBuf]),
+    directory: &Path,
     scenario: &Map<String, Value>,
     environment: &BTreeMap<String, String>,
     secrets: &Rc<Collector>,
 ) -> Result<Project, Vec<Error>> {
     let only = scenario.get("only").and_then(names_in);
     let with = |profiles: Vec<String>| {
-        load_with(files, &Options { profiles, only: only.clone(), environment: environment.clone() }, secrets)
+        load_with(
+            files,
+            directory,
+            &Options { profiles, only: only.clone(), environment: environment.clone() },
+            secrets,
+        )
     };
     let stated = |project: &Project| AllOverrides::of(project, scenario).project.get("profiles")?.names();
     let first = with(Vec::new());

@@ -1,5 +1,6 @@
 //! Translates the arguments of `seedstorm test` into a scenario: the services, and the machines for the commands.
 
+mod arguments;
 mod host;
 mod plan;
 mod services;
@@ -45,6 +46,9 @@ pub struct Suite {
     pub env: Vec<String>,
     /// The paths of environment files.
     pub env_file: Vec<String>,
+    /// If the arguments come from a file: the directory in which they were given. The file may be a stranger's, so the
+    /// tests are then compiled under the same conditions as those of a reproducer.
+    pub stored_in: Option<PathBuf>,
 }
 
 impl Suite {
@@ -84,7 +88,7 @@ impl Suite {
         translation.notes.retain(|note| !plan.only.is_empty() || Some(note) != left_out.as_ref());
         let params = &mut translation.scenario["params"];
         params["fault_level"] = "timing".into();
-        let project_file = files.is_empty().then(|| identifying_file(&plan)).flatten();
+        let project_file = files.is_empty().then(|| identifying_file(&plan, self.directory())).flatten();
         for (name, value) in layer_of(|settings| (settings.suite, settings.project_file) = (true, project_file)) {
             params[name] = value;
         }
@@ -93,6 +97,8 @@ impl Suite {
         }
         plan.mask_env_files(&translation.project.directory, environment, &Report::new(&secrets));
         secrets.declare(&mut translation.scenario, &translation.project.directory);
+        let arguments = self.to_stored(&plan, &translation.project.directory);
+        translation.scenario["params"]["compose"]["suite"] = seedstorm_base::json::to_value(&arguments);
         Ok((translation, plan.job.map(|job| job.file)))
     }
 
@@ -105,8 +111,15 @@ impl Suite {
     ) -> Result<(Project, Plan), Vec<Error>> {
         let report = Report::new(secrets);
         let (stated, places) = project::own_settings(files, environment, secrets);
-        let project = project::directory_of(files);
-        let sources = plan::Sources { stated: &stated, places: &places, scenario, project, report: &report };
+        let project = if files.is_empty() { self.directory() } else { project::directory_of(files) };
+        let sources = plan::Sources {
+            stated: &stated,
+            places: &places,
+            scenario,
+            project,
+            directory: self.directory(),
+            report: &report,
+        };
         let mut plan = sources.plan(self, environment);
         if let Some(it) = sources.single("workflow", &self.workflow) {
             let job = workflow::read((&it.directory, &it.text), &plan.variables, environment, &report);
@@ -123,7 +136,7 @@ impl Suite {
         let empty =
             Node { kind: Kind::Map(BTreeMap::new()), tag: Tag::None, origin: Rc::default(), line: 0, column: 0 };
         let base = plan.job.as_ref().map(|job| &job.compose).or(files.is_empty().then_some(&empty));
-        let mut loaded = scenario::load_with_profiles((base, files), &scenario, environment, secrets);
+        let mut loaded = scenario::load_with_profiles((base, files), project, &scenario, environment, secrets);
         if let (Err(errors), Some(service), []) = (&mut loaded, &plan.service, &plan.only[..]) {
             for error in errors.iter_mut().filter(|error| error.key == "only") {
                 *error = service.key.error(&places, error.message.clone());
@@ -140,28 +153,29 @@ impl Suite {
 }
 
 /// A file by which a reproducer recognises the working directory, if there is no Compose file.
-fn identifying_file(plan: &Plan) -> Option<String> {
+fn identifying_file(plan: &Plan, directory: &Path) -> Option<String> {
     let words = plan.command.as_ref().map_or(&[][..], |command| &command.words);
     let mut names = Vec::from(MANIFESTS);
     for word in words {
         names.extend(word.split([' ', ';', ':']));
     }
     names.extend(["requirements.txt", "Makefile"]);
-    let named = names.iter().find(|name| !name.starts_with('/') && !name.contains("..") && Path::new(name).is_file());
-    named.map(|name| (*name).to_owned()).or_else(|| (0..3).find_map(|depth| source_file(Path::new("."), depth)))
+    let named =
+        names.iter().find(|name| !name.starts_with('/') && !name.contains("..") && directory.join(name).is_file());
+    named.map(|name| (*name).to_owned()).or_else(|| (0..3).find_map(|depth| source_file(directory, directory, depth)))
 }
 
 /// The first source file that is `depth` directories below this one. seedstorm's output has none of these endings.
-fn source_file(directory: &Path, depth: u32) -> Option<String> {
+fn source_file(root: &Path, directory: &Path, depth: u32) -> Option<String> {
     const ENDINGS: [&str; 14] =
         [".bats", ".c", ".cjs", ".cpp", ".exs", ".go", ".java", ".js", ".mjs", ".php", ".py", ".rb", ".sh", ".ts"];
     entries(directory).iter().find_map(|path| {
-        let name = text(path);
+        let name = format!("./{}", text(path.strip_prefix(root).ok()?));
         if ["/.", "/node_modules", "/venv"].iter().any(|part| name.contains(part)) {
             return None;
         }
         if depth > 0 {
-            return source_file(path, depth - 1);
+            return source_file(root, path, depth - 1);
         }
         let is_source = path.is_file() && ENDINGS.iter().any(|ending| name.ends_with(ending));
         is_source.then(|| name.trim_start_matches("./").to_owned())

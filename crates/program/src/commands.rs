@@ -8,7 +8,9 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_machine::files::{FileId, Tree};
 use seedstorm_model::failure::TestCase;
 use seedstorm_model::process::capture::{NodeEvent, TestSpan};
-use seedstorm_suite::{Invocation, Reader, Reason, Report, Status, TestProgress, TestResult, hooks, is_runner};
+use seedstorm_suite::{
+    Invocation, Reader, Reason, Report, Status, TestProgress, TestResult, hooks, is_runner, selection,
+};
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError, World};
 
 use crate::boot_events;
@@ -175,13 +177,16 @@ impl Commands {
     pub(crate) fn start(
         &mut self,
         (id, task): (u32, Task),
-        command: &Command,
+        (command, selected): (&Command, Option<&[String]>),
         since_on_wall: u64,
         machine: &mut Machine<NodeWorld>,
     ) -> Result<(), StartError> {
         let mut command = command.clone();
-        if let Task::Suite(_) = task {
-            machine.world.provide_hooks();
+        if let Some(names) = selected {
+            selection::add_filters(names, &command.program, &mut command.args, &mut command.env);
+        }
+        if matches!(task, Task::Suite(_)) || selected.is_some() {
+            machine.world.provide_hooks(selected.unwrap_or_default());
             hooks::add_variables(
                 &mut command.env,
                 id,

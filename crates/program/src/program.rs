@@ -43,6 +43,8 @@ pub struct Program {
     /// The commands that the orchestrator can start beside it.
     pub(crate) healthcheck: Option<Command>,
     pub(crate) tests: Vec<Command>,
+    /// The setting `run_tests`, for each of these tests to which it applies.
+    pub(crate) selections: Vec<Option<Vec<String>>>,
     pub(crate) judged_exits: JudgedExits,
     /// Its identity with the first addresses of all machines, if its command or files may have later ones.
     pub(crate) first_identity: Option<u64>,
@@ -80,6 +82,7 @@ impl Program {
             tmpfs: Vec::new(),
             healthcheck: None,
             tests: Vec::new(),
+            selections: Vec::new(),
             judged_exits: JudgedExits::None,
             first_identity: None,
         }

@@ -1,7 +1,7 @@
 //! Turns the settings of a node into the program that it runs.
 
 use seedstorm_application::secrets::Secrets;
-use seedstorm_application::settings::{ClientKind, Settings, Status};
+use seedstorm_application::settings::{ClientKind, Settings, Status, When};
 use seedstorm_application::spec::Naming;
 use seedstorm_base::time::Span;
 use seedstorm_model::protocol::ParamError;
@@ -95,6 +95,7 @@ impl Builder<'_> {
             tmpfs: base.container.tmpfs.clone(),
             healthcheck: None,
             tests: Vec::from_iter(settings.test.map(|_| command.clone())),
+            selections: self.selections(),
             judged_exits: JudgedExits::None,
             first_identity: None,
             command,
@@ -116,6 +117,14 @@ impl Builder<'_> {
             program.tests.push(command.map_err(|why| ParamError::new(&format!("tests[{n}].command"), why))?);
         }
         Ok(program)
+    }
+
+    /// A machine without tests has none, so it shares its boot with the runs of all other selections.
+    fn selections(&self) -> Vec<Option<Vec<String>>> {
+        let Settings { test, tests, run_tests, .. } = self.settings;
+        let revealed = |names: &Vec<String>| names.iter().map(|name| self.secrets.reveal(name)).collect();
+        let times = test.iter().chain(tests.iter().map(|test| &test.when));
+        times.map(|&when| run_tests.as_ref().filter(|_| when != When::First).map(revealed)).collect()
     }
 
     /// Whether clients send their requests to this node.

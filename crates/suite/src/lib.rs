@@ -16,6 +16,7 @@ mod pytest;
 mod reader;
 mod reason;
 mod results;
+pub mod selection;
 #[cfg(test)]
 mod tests;
 mod text;

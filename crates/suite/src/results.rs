@@ -10,7 +10,7 @@ const MOST_TESTS: usize = 100_000;
 pub(crate) const MOST_WITH_FAILED: usize = 110_000;
 /// How many tests are known to run at once.
 pub(crate) const MOST_RUNNING: usize = 1_000;
-const LONGEST_NAME: usize = 400;
+pub(crate) const LONGEST_NAME: usize = 400;
 
 /// The result of a test. If a test has several, the last in this order counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,4 +1,4 @@
-//! Loads a shrunk scenario that refers to its Compose project.
+//! Loads a shrunk scenario that refers to its project: a Compose file, or the arguments of `seedstorm test`.
 //!
 //! The project is read as it is today, and the fields of the file replace those of its scenario. Faults name nodes by
 //! number and have absolute times, so the field `recorded` says which nodes there were and how long the boot took.
@@ -22,14 +22,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{load_from, read_scenario};
+use super::{load_from, read_scenario, suite};
 
 /// The sections of which a file states only the entries that differ from those of the project.
 pub(crate) const MERGED: [&str; 7] = ["boot", "budget", "clock", "disk", "network", "node", "workload"];
 /// The settings that a trial run may not find again.
-pub(crate) const KEPT_SETTINGS: &[&str] = &["kill_within", "quiet_after", "start_date"];
+pub(crate) const KEPT_SETTINGS: &[&str] =
+    &["kill_within", "only_test", "quiet_after", "run_tests", "start_date", "stepping"];
 /// The fields that are not copied into the scenario.
-const OWN: [&str; 8] = ["compose", "disk", "network", "node", "only", "protocol", "recorded", "replicas"];
+const OWN: [&str; 9] = ["compose", "disk", "network", "node", "only", "protocol", "recorded", "replicas", "suite"];
 
 /// The project as it was when the scenario was shrunk.
 #[derive(Serialize, Deserialize)]
@@ -37,6 +38,9 @@ const OWN: [&str; 8] = ["compose", "disk", "network", "node", "only", "protocol"
 pub(crate) struct Recorded {
     /// Its directory, to which `compose` is relative. It is searched for, so that the file can be moved.
     pub(crate) project: String,
+    /// A file by which the directory of a suite is recognised.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) file: Option<String>,
     pub(crate) boot: Span,
     pub(crate) nodes: Nodes,
     /// The names of the variables that it took from the environment.
@@ -45,7 +49,8 @@ pub(crate) struct Recorded {
 }
 
 pub(super) fn refers_to_project(own: &Document) -> bool {
-    ["compose", "recorded"].iter().all(|name| own.value().get(name).is_some())
+    let has = |name: &str| own.value().get(name).is_some();
+    has("recorded") && (has("compose") || has("suite"))
 }
 
 fn optional<T: DeserializeOwned + Default>(own: &Document, name: &str) -> Result<T, ScenarioError> {
@@ -56,9 +61,13 @@ fn optional<T: DeserializeOwned + Default>(own: &Document, name: &str) -> Result
 pub(crate) fn load(own: &Document, path: &Path, only: &[String]) -> Result<Document, Vec<ScenarioError>> {
     let placed = |error: ScenarioError| vec![own.add_place(error)];
     let recorded: Recorded = parse_settings(&own.value()["recorded"], "recorded").map_err(placed)?;
-    let file = find_file(own, &recorded, path).map_err(placed)?;
     let only = if only.is_empty() { optional(own, "only").map_err(placed)? } else { only.to_vec() };
-    let project = load_from(read_scenario(&file)?, &file, &only)?;
+    let project = if own.value().get("suite").is_some() {
+        load_suite(own, &recorded, path, &only)?
+    } else {
+        let file = find_file(own, &recorded, path).map_err(placed)?;
+        load_from(read_scenario(&file)?, &file, &only)?
+    };
     if !project.origin().is_some_and(|origin| origin.is_compose) {
         return Err(placed(ScenarioError::new("compose", "expected a Compose file, or a scenario that names one")));
     }
@@ -81,6 +90,32 @@ pub(crate) fn load(own: &Document, path: &Path, only: &[String]) -> Result<Docum
     // It stands for one run, so a gate must not give it the time of a whole project.
     let origin = Origin { locate: Arc::new(locate), notes, is_compose: false };
     Document::translated(&path.display().to_string(), scenario, origin).map_err(|error| vec![error])
+}
+
+fn load_suite(
+    own: &Document,
+    recorded: &Recorded,
+    path: &Path,
+    only: &[String],
+) -> Result<Document, Vec<ScenarioError>> {
+    let placed = |error: ScenarioError| vec![own.add_place(error)];
+    let mut layer = stored::layer_of(|settings| {
+        (settings.project, settings.project_file) = (Some(recorded.project.clone()), recorded.file.clone());
+    });
+    find_project(&mut layer, path).map_err(|error| placed(ScenarioError::new("recorded.file", error.message)))?;
+    let project = stored::read(&layer).map_err(placed)?.in_project(".");
+    suite::load_stored(optional(own, "suite").map_err(placed)?, &project, only).map_err(|mut errors| {
+        // These name options of the command line.
+        for error in errors.iter_mut().filter(|error| error.file.is_none()) {
+            let field = match error.path.strip_prefix("--") {
+                Some(option) => format!("suite.{}", option.replace('-', "_")),
+                None if error.path.starts_with("suite.") => error.path.clone(),
+                None => "suite".to_owned(),
+            };
+            *error = own.add_place(ScenarioError::new(field, error.message.clone()));
+        }
+        errors
+    })
 }
 
 fn find_file(own: &Document, recorded: &Recorded, path: &Path) -> Result<PathBuf, ScenarioError> {

@@ -2,14 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
+use seedstorm_application::settings::{ComposeOrigin, SuiteArguments};
 use seedstorm_application::stored::{self, Layer, include_files};
 use seedstorm_base::atomic_file::parent_directory;
+use seedstorm_base::json;
 use seedstorm_compose::{self as compose, SETTINGS_FILE, Suite};
 use seedstorm_kernel::scenario::{Document, Scenario, ScenarioError};
 use serde_json::{Map, Value};
 
 use super::{
-    all_placed, document_of, environment, is_yaml, named_project, placed, read_scenario, selecting, without_errors,
+    all_placed, document_of, environment, is_yaml, named_project, placed, read_scenario, relative_path, selecting,
+    without_errors,
 };
 use crate::accept::{self, AcceptEntry};
 
@@ -57,7 +60,8 @@ pub fn load(
         suite.translate(&files, &settings, &environment()).map_err(|errors| all_placed(errors, own.as_ref()))?;
     let path = named.first().cloned().or(workflow).unwrap_or_else(|| "test".into());
     let (document, translation) = document_of(&path, &files, translation, own.as_ref())?;
-    let document = without_errors(document, &translation, own.as_ref())?;
+    let mut document = without_errors(document, &translation, own.as_ref())?;
+    add_origin(&mut document, suite, &named, only);
     let project = &translation.project;
     let accepted = match own.as_ref().zip(settings.get("accept")) {
         Some((own, value)) => accept::from_setting(value, &|path, why| own.add_place(ScenarioError::new(path, why))),
@@ -66,6 +70,34 @@ pub fn load(
         }),
     };
     include_files(document, parent_directory(&path)).and_then(|it| Ok((it, accepted?))).map_err(|error| vec![error])
+}
+
+/// Completes the stored arguments of a suite.
+fn add_origin(document: &mut Document, suite: &Suite, named: &[PathBuf], only: &[String]) {
+    let stored = &mut document.value_mut()["params"]["compose"];
+    let mut origin: ComposeOrigin = json::from_value(stored).unwrap_or_default();
+    let directory = suite.stored_in.as_deref().unwrap_or(Path::new("."));
+    origin.suite.get_or_insert_default().files =
+        named.iter().map(|file| relative_path(directory, file).display().to_string()).collect();
+    origin.only = only.to_vec();
+    *stored = json::to_value(&origin);
+}
+
+/// Makes the scenario of a suite from its stored arguments, with the project as it is today.
+pub(super) fn load_stored(
+    arguments: SuiteArguments,
+    project: &Path,
+    only: &[String],
+) -> Result<Document, Vec<ScenarioError>> {
+    let directory = project.join(arguments.directory.as_deref().unwrap_or("."));
+    let Some(directory) = directory.canonicalize().ok().filter(|it| it.is_dir()) else {
+        let message = format!("there is no directory {}; name the one in which the tests run", directory.display());
+        return Err(vec![ScenarioError::new("suite.directory", message)]);
+    };
+    let directory = PathBuf::from(stored::project_path(&directory));
+    let start = directory.strip_prefix(".").unwrap_or(&directory);
+    let files: Vec<PathBuf> = arguments.files.iter().map(|file| start.join(file)).collect();
+    load(&Suite::from_stored(arguments, directory), &files, only).map(|(document, _)| document)
 }
 
 /// Compiles the tests of a stored scenario again, and finds its toolchain on this host. Returns notes for the user.

@@ -1,4 +1,4 @@
-//! Writes the shrunk scenario of a Compose project as a reference to that project, plus what differs from it.
+//! Writes the shrunk scenario of a Compose project or a suite as a reference to it, plus what differs from it.
 
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
@@ -33,8 +33,8 @@ pub struct ScenarioFile {
 pub fn scenario_file(runner: &dyn Runner, shrunk: &ShrunkScenario, path: &Path, stop: &AtomicBool) -> ScenarioFile {
     let mut file = ScenarioFile { text: text(&shrunk.scenario), refers_to_project: false, note: None };
     if shrunk.scenario.protocol == PROTOCOL
-        && let Ok(settings @ Settings { containers: true, suite: false, project_file: Some(_), .. }) =
-            stored::read(&shrunk.scenario.params)
+        && let Ok(settings) = stored::read(&shrunk.scenario.params)
+        && has_project(&settings)
     {
         match referring_text(runner, (shrunk, &settings), path, stop) {
             Ok(text) => (file.text, file.refers_to_project) = (text, true),
@@ -45,6 +45,15 @@ pub fn scenario_file(runner: &dyn Runner, shrunk: &ShrunkScenario, path: &Path, 
         }
     }
     file
+}
+
+/// Whether a scenario says how its project can be read again. The suites of older versions do not.
+fn has_project(settings: &Settings) -> bool {
+    if settings.suite {
+        settings.compose.as_ref().is_some_and(|origin| origin.suite.is_some())
+    } else {
+        settings.containers && settings.project_file.is_some()
+    }
 }
 
 fn referring_text(
@@ -77,21 +86,25 @@ fn referring_text(
 
 /// The fields that load the project without faults, and draw its randomized settings as the scenario has them.
 fn reference(scenario: &Scenario, settings: &Settings) -> Value {
-    let ComposeOrigin { scenario: file, only, variables, .. } = settings.compose.clone().unwrap_or_default();
+    let ComposeOrigin { scenario: file, only, variables, suite } = settings.compose.clone().unwrap_or_default();
     let recorded = Recorded {
         project: settings.project.clone().unwrap_or_else(|| ".".to_owned()),
+        file: settings.project_file.clone().filter(|_| suite.is_some()),
         boot: scenario.boot.map_or(Span::ZERO, |boot| boot.lasts),
         nodes: scenario.nodes.clone(),
         variables,
     };
     let mut fields = json!({
         "seedstorm": FORMAT,
-        "compose": file.or(settings.project_file.clone()),
         "recorded": to_value(&recorded),
         "faults": { "seeds": to_value(&scenario.faults.seeds) },
         "boot": { "seed": to_value(&scenario.boot.and_then(|boot| boot.seed)) },
         "run_for": to_value(&scenario.run_for),
     });
+    match suite {
+        Some(arguments) => fields["suite"] = to_value(&arguments),
+        None => fields["compose"] = file.or(settings.project_file.clone()).into(),
+    }
     if !only.is_empty() {
         fields["only"] = only.into();
     }

@@ -57,12 +57,15 @@ pub fn text(scenario: &Scenario) -> String {
 }
 
 /// The order of the settings, as in the scenarios that come with seedstorm.
-const ORDER: [&str; 27] = [
+const ORDER: [&str; 30] = [
     "seedstorm",
     "about",
     "protocol",
     "compose",
+    "suite",
     "only",
+    "only_test",
+    "run_tests",
     "recorded",
     "replicas",
     "failure",

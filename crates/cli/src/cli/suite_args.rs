@@ -55,6 +55,7 @@ impl SuiteArgs {
             workflow: self.workflow.clone(),
             env: self.env.clone(),
             env_file: self.env_file.clone(),
+            stored_in: None,
         };
         let mut files = self.files.clone();
         if let Some(file) = suite::default_file(&suite).filter(|_| files.is_empty() && !self.no_compose) {

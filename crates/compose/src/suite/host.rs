@@ -43,7 +43,9 @@ pub(super) fn add_machines(plan: &Plan, out: &mut Translation) -> Result<(), Err
     settings.test = Some(When::Once);
     if let Some(divided) = compile::divide(&test.words).map_err(|why| host.error(test, why))? {
         host.out.notes.extend(divided.note.map(str::to_owned));
-        divided.apply(&test.words, &host.tree_of(test), &mut settings).map_err(|why| host.error(test, why))?;
+        divided
+            .apply((&test.words, plan.is_stored), &host.tree_of(test), &mut settings)
+            .map_err(|why| host.error(test, why))?;
     }
     let name = host.add_group("host", test, settings);
     for (index, command) in plan.setup.iter().enumerate() {

@@ -43,6 +43,8 @@ pub(super) struct Plan {
     /// The services that the user has selected.
     pub(super) only: Vec<String>,
     pub(super) job: Option<Job>,
+    /// Whether the options come from a file.
+    pub(super) is_stored: bool,
 }
 
 /// The settings that apply where the command line says nothing.
@@ -53,6 +55,8 @@ pub(super) struct Sources<'a> {
     /// The scenario that names these files.
     pub(super) scenario: &'a Map<String, Value>,
     pub(super) project: &'a Path,
+    /// The directory in which the options were given.
+    pub(super) directory: &'a Path,
     pub(super) report: &'a Report,
 }
 
@@ -74,8 +78,8 @@ impl Sources<'_> {
         let mut variables = Variables::new();
         self.read_files(&self.of_setting("env_file"), environment, &mut variables);
         self.assign(&self.of_setting("env"), environment, &mut variables);
-        self.read_files(&of_option("env-file", &suite.env_file), environment, &mut variables);
-        self.assign(&of_option("env", &suite.env), environment, &mut variables);
+        self.read_files(&self.of_option("env-file", &suite.env_file), environment, &mut variables);
+        self.assign(&self.of_option("env", &suite.env), environment, &mut variables);
         Plan {
             command: self.test_command(&suite.command),
             service: self.single("service", &suite.service),
@@ -84,6 +88,7 @@ impl Sources<'_> {
             variables,
             only: Vec::new(),
             job: None,
+            is_stored: suite.stored_in.is_some(),
         }
     }
 
@@ -124,8 +129,16 @@ impl Sources<'_> {
         all
     }
 
+    fn of_option(&self, name: &str, values: &[String]) -> Vec<Stated> {
+        let key = unplaced(&format!("--{name}"));
+        values
+            .iter()
+            .map(|text| Stated { text: text.clone(), key: key.clone(), directory: self.directory.into() })
+            .collect()
+    }
+
     fn values(&self, name: &str, given: &[String]) -> Vec<Stated> {
-        if given.is_empty() { self.of_setting(name) } else { of_option(name, given) }
+        if given.is_empty() { self.of_setting(name) } else { self.of_option(name, given) }
     }
 
     pub(super) fn single(&self, name: &str, given: &Option<String>) -> Option<Stated> {
@@ -149,7 +162,11 @@ impl Sources<'_> {
 
     fn test_command(&self, given: &[String]) -> Option<Command> {
         if !given.is_empty() {
-            return Some(Command { words: given.to_vec(), key: unplaced("the test command"), directory: ".".into() });
+            return Some(Command {
+                words: given.to_vec(),
+                key: unplaced("the test command"),
+                directory: self.directory.into(),
+            });
         }
         let (Value::Array(_), key) = self.setting("command") else { return self.commands("command", &[]).pop() };
         let words: Vec<String> = self.of_setting("command").iter().map(|word| word.text.clone()).collect();
@@ -195,11 +212,6 @@ impl Sources<'_> {
             }
         }
     }
-}
-
-fn of_option(name: &str, values: &[String]) -> Vec<Stated> {
-    let key = unplaced(&format!("--{name}"));
-    values.iter().map(|text| Stated { text: text.clone(), key: key.clone(), directory: ".".into() }).collect()
 }
 
 impl Plan {

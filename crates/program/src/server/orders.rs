@@ -55,7 +55,13 @@ impl Server {
         if task == Task::Suite(0) && self.state.program.is_idle {
             self.machine.world.runners.state = RunnerState::Loading(id);
         }
-        let started = self.state.commands.start((id, task), command, wall, &mut self.machine);
+        let selection = match task {
+            Task::Healthcheck => None,
+            Task::Test(index) | Task::Suite(index) => {
+                self.state.program.selections.get(index).and_then(Option::as_deref)
+            }
+        };
+        let started = self.state.commands.start((id, task), (command, selection), wall, &mut self.machine);
         started.unwrap_or_else(|why| end_run(format!("on {}, {why}", self.machine.world.name)));
     }
 

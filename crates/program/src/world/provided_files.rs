@@ -20,11 +20,11 @@ impl NodeWorld {
         self.install(path, FileKind::File, if text.starts_with("#!") { mode | mode >> 2 & 0o111 } else { mode }, text);
     }
 
-    /// Puts the hooks for test runners into a directory that every machine has.
-    pub(crate) fn provide_hooks(&mut self) {
-        for (path, text) in seedstorm_suite::hooks::FILES {
+    /// Puts the hooks for test runners into a directory that every machine has. They run these tests, or else all.
+    pub(crate) fn provide_hooks(&mut self, selected: &[String]) {
+        for (path, text) in seedstorm_suite::selection::files(selected) {
             if self.files.at(path).is_none() {
-                self.install(path, FileKind::File, 0o644, text);
+                self.install(path, FileKind::File, 0o644, &text);
             }
         }
     }
