@@ -7,6 +7,7 @@
 //! The results of all shards merge into those of the whole campaign.
 
 mod accepted;
+pub mod answer;
 pub mod call_summary;
 mod corpus;
 mod coverage;

@@ -12,6 +12,7 @@ mod wrong_status;
 
 use std::sync::Arc;
 
+use seedstorm_model::failure::FailureCause;
 use seedstorm_model::property::{Evidence, Violation};
 
 use crate::comparison::Comparison;
@@ -71,9 +72,12 @@ impl Objection {
     /// A failed assertion, a crash or an endless loop, which any run reports by itself.
     #[must_use]
     pub fn of_program(run: Comparison<'_>, Violation { property, evidence, .. }: &Violation) -> Self {
-        let mut objection = Self::new(Rule::ProgramFailure, run, &evidence.kind)
-            .variant(property.clone())
-            .line("failure", format!("{property}: {}", evidence.kind));
+        let failure = match FailureCause::of(evidence) {
+            FailureCause::Exit { .. } => evidence.kind.clone(),
+            _ => format!("{property}: {}", evidence.kind),
+        };
+        let mut objection =
+            Self::new(Rule::ProgramFailure, run, &evidence.kind).variant(property.clone()).line("failure", failure);
         objection.finding.details.extend(evidence.details().cloned());
         objection
     }

@@ -5,9 +5,10 @@ use std::fmt;
 use crate::outage::{OutageError, is_assertion};
 use crate::text::{clipped, contains_any, cut, number_at, plain, starts_with_any};
 
-/// How many characters of a message are searched for errors and secrets, and how many are shown.
-const KEPT: usize = 1_000;
-const SHOWN: usize = 300;
+/// How many characters of a message are searched for secrets, how many are shown, and how many are searched for errors.
+const KEPT: usize = 2_700;
+const SHOWN: usize = 2_000;
+const CLASSIFIED: usize = 1_000;
 
 /// Parts of the frames of runtimes, test frameworks and dependencies.
 #[rustfmt::skip]
@@ -143,6 +144,12 @@ impl Reason {
         &self.place
     }
 
+    /// The message, without its place.
+    #[must_use]
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+
     /// Whether nothing is known.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -151,7 +158,7 @@ impl Reason {
 
     /// Whether it compares a result with the expected one.
     pub(crate) fn is_comparison(&self) -> bool {
-        let message = format!(" {}", self.message.to_ascii_lowercase());
+        let message = format!(" {}", clipped(&self.message, CLASSIFIED).to_ascii_lowercase());
         is_assertion(message.trim_start())
             || (message.contains(" got") && contains_any(&message, &[" want", " expected"]))
     }
@@ -163,6 +170,6 @@ impl Reason {
     /// The kind of its error, if an outage could have caused that in a correct program.
     #[must_use]
     pub fn outage_error(&self) -> Option<OutageError> {
-        OutageError::of(&self.message)
+        OutageError::of(&clipped(&self.message, CLASSIFIED))
     }
 }

@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::answer::Answer;
 use super::run::{SeedResult, SeedVerdict};
 use super::suite::Disturbance;
 use seedstorm_base::rng::{Digest, Seed};
@@ -102,6 +103,9 @@ pub struct Artifacts {
     /// The short story of the shrunk scenario's run, or else of the cheapest one, as lines of text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub story: Vec<String>,
+    /// The cause of that run's failure, and how it differs from a passing run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Answer>,
     /// Why the run fails, in a sentence, or why it could not be shrunk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,

@@ -14,6 +14,7 @@ use super::corpus::CorpusCase;
 use super::coverage::{Coverage, CoverageGap, TooFewRuns};
 use super::determinism::DeterminismCheck;
 use super::explored::Explored;
+use super::finding::Artifacts;
 use super::finding::Finding;
 use super::frequencies::Frequencies;
 use super::guided::GuidedResults;
@@ -119,6 +120,9 @@ pub struct ScenarioResults {
     /// The number of shards among which the calls were divided, if they were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call_shards: Option<u64>,
+    /// The reports of the first few violations among the calls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub call_reports: Vec<Artifacts>,
     /// The known findings of a suite, which do not change the verdict.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept: Vec<AcceptEntry>,
@@ -181,6 +185,7 @@ impl ScenarioResults {
     fn merge(&mut self, other: Self) {
         self.tally.merge(other.tally);
         self.add_accepted(other.accept);
+        self.call_reports.extend(other.call_reports);
         self.call_shards = self.call_shards.max(other.call_shards);
         self.recheck.merge(other.recheck);
         self.seeds.extend(other.seeds);

@@ -132,6 +132,7 @@ impl ScenarioCampaign<'_> {
             guided: guided.map(GuidedSearch::results),
             calls: None,
             call_shards: None,
+            call_reports: Vec::new(),
             accept: Vec::new(),
         }
     }

@@ -1,0 +1,82 @@
+//! The answer to why a run of programs or services has failed, in the form in which results store it.
+//!
+//! Its texts are not laid out yet, so that `merge` can print them at any width, and as HTML, JUnit or Markdown.
+
+use seedstorm_base::time::Time;
+use seedstorm_model::failure::FailureCause;
+use seedstorm_model::property::Evidence;
+use serde::{Deserialize, Serialize};
+
+use super::finding::{Artifacts, Finding};
+use super::results::ScenarioResults;
+
+/// What has failed, how the run differs from a passing one, and what has caused that.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Answer {
+    /// What has failed: the test, the property, or the service that has ended.
+    pub title: String,
+    /// The labelled values of the evidence, such as the test's own message, without colour codes.
+    pub messages: Vec<(String, String)>,
+    /// The cause in a sentence.
+    pub cause: String,
+    /// The ids of the faults that are blamed. The most decisive comes first.
+    pub faults: Vec<String>,
+    /// What these faults have interrupted and lost, each with its label.
+    pub effects: Vec<(String, String)>,
+    /// Whether there is a passing run to compare with.
+    pub has_passing_run: bool,
+    /// Whether it describes the run of the shrunk scenario, and not that of the reproducer.
+    pub is_shrunk: bool,
+    /// The differences with their context, in the order of time.
+    pub differences: Vec<AnswerLine>,
+}
+
+/// One difference between the failing run and the passing one, or an event that helps to understand one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AnswerLine {
+    /// Its time in the failing run.
+    pub at: Time,
+    /// Its kind, such as `fault`, `answer`, `missing` or `context`.
+    pub kind: String,
+    /// Where it happened, such as `api -> db`. It is empty for a fault.
+    pub who: String,
+    /// What happened.
+    pub text: String,
+    /// How that compares with the passing run, or an empty string.
+    pub contrast: String,
+    /// Further lines, such as a backtrace.
+    pub details: Vec<String>,
+    /// Within how many of the listed requests it has happened.
+    pub depth: usize,
+    /// Lines with lower ranks explain more.
+    pub rank: usize,
+}
+
+/// The name of a failure for people. It is the property, unless a program has ended: `api exited with code 1`.
+#[must_use]
+pub fn failure_title<'a>(property: &'a str, evidence: &'a Evidence) -> &'a str {
+    if matches!(FailureCause::of(evidence), FailureCause::Exit { .. }) { &evidence.kind } else { property }
+}
+
+impl Finding {
+    /// The answer for its saved run, if that run has been compared with a passing one.
+    #[must_use]
+    pub fn answer(&self) -> Option<&Answer> {
+        self.kept.as_ref()?.diagnosis.as_ref()
+    }
+
+    /// Its name for people. Programs match [`name`](Self::name).
+    #[must_use]
+    pub fn title(&self) -> &str {
+        self.answer().map_or_else(|| failure_title(self.name(), &self.cheapest.evidence), |answer| &answer.title)
+    }
+}
+
+impl ScenarioResults {
+    /// The report and the answer of the broken call with this reproducer, if it has them.
+    #[must_use]
+    pub fn call_report(&self, reproducer: Option<&str>) -> Option<&Artifacts> {
+        self.call_reports.iter().find(|kept| Some(&*kept.reproducer) == reproducer)
+    }
+}
