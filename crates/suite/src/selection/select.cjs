@@ -83,7 +83,8 @@ watchNodeTests = (prototype, file) => {
     // The names of subtests do not have the number of a parent whose title occurs twice.
     const titles = titlesOf(test).join(" > ");
     if (isListed(nameOf(test)) || (hasListed(titles) && !isListed(titles))) return;
-    Object.assign(test, { fn() {}, skipped: true, expectedAssertions: undefined });
+    // Skipping a group would cancel its tests, which counts as a failure.
+    if (test.constructor.name === "Test") Object.assign(test, { fn() {}, skipped: true, expectedAssertions: 0 });
     Object.assign(test.hooks, { before: [], after: [] });
   });
   const { start } = prototype;
