@@ -57,6 +57,12 @@ impl DescribedFailure {
         Some(Self { property: property.to_owned(), kind: kind.to_owned() })
     }
 
+    /// Whether its property is the name of a test.
+    #[must_use]
+    pub fn is_of_test(&self) -> bool {
+        self.kind.starts_with("the test ")
+    }
+
     /// Whether a violation of its property with this evidence agrees with all that the text says.
     #[must_use]
     pub fn recurs_as(&self, now: &Evidence) -> bool {
