@@ -12,6 +12,8 @@
 //! 5. Make faults shorter, earlier and rounder, and let them affect fewer nodes.
 //! 6. Remove each remaining part once more. If the failure disappears every time, the scenario is 1-minimal.
 //!
+//! Runs of programs are too expensive for that many seeds. `expensive` has their order of passes.
+//!
 //! No pass may make the scenario harsher than the original, or correct code could fail it. `limits` has these rules.
 //!
 //! The result is a scenario with an explicit timeline and fixed seeds. It depends neither on the number of cores nor,
@@ -20,8 +22,12 @@
 mod availability;
 mod cause;
 mod compose_file;
+mod controls;
+mod cut;
 mod deterministic_network;
 mod elements;
+mod expensive;
+mod history;
 mod limits;
 mod minimality;
 mod passes;
@@ -48,7 +54,7 @@ pub use minimality::RequiredPart;
 use pool::Pool;
 pub use scenario_file::text;
 use search::Search;
-use seedstorm_base::rng::Digest;
+use seedstorm_base::rng::{Digest, Ratio};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Failure;
@@ -64,7 +70,8 @@ pub struct ShrinkBudget {
     pub runs: u64,
     /// The search stops after this many simulated events.
     pub events: u64,
-    /// Number of seeds under which each candidate is tried. Installed programs get at most ten.
+    /// Number of seeds under which each candidate is tried. Installed programs get at most ten, and only for
+    /// the removal of faults.
     pub tries: u32,
 }
 
@@ -111,7 +118,7 @@ pub struct ShrunkScenario {
     /// Whether the scenario is 1-minimal: every remaining part is one of those.
     pub is_certified: bool,
     /// The point of no return: the last instant from which at least half of the runs with other random draws pass. Zero
-    /// if there is no such instant. Omitted if the budget ran out before it was found.
+    /// if there is no such instant. Omitted if the budget ran out before it was found, or if runs are expensive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doomed_from: Option<Time>,
     /// Why the run fails, in a sentence.
@@ -122,6 +129,10 @@ pub struct ShrunkScenario {
     pub events: u64,
     /// The search was interrupted, and this is the best result so far.
     pub interrupted: bool,
+    /// Whether the scenario has other seeds than the original run. Only a search with expensive runs tries to keep the
+    /// seeds, and sets this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub seeds_changed: bool,
 }
 
 /// Why a run could not be shrunk.
@@ -184,38 +195,41 @@ fn shrink_on(
     let before = Size::of(&scenario, runner.groups());
     let limits = Limits::new(&scenario, &reproducer.scenario.faults, runner.groups());
     let mut search = Search::begin((runner, pool), scenario, limits, failure, budget, (stop, listener))?;
-    let original = search.best.clone();
-    remove_parts(&mut search, budget.tries);
-    search.until(74);
-    search.drop_reseeds(budget.tries);
-    search.untie_faults(&original.scenario.faults.timeline);
-    let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
-    // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.
-    if search.estimate_percent(parts) < 10 {
-        reduce_values(&mut search, budget.tries);
-    }
-    search.until(90);
-    let mut minimality = Minimality::default();
-    if search.estimate_percent(parts * u64::from(budget.tries)) < 10 {
-        minimality = search.check_minimality(budget.tries);
-    }
-    if !minimality.is_complete {
-        search.until(98);
-        minimality = search.check_minimality(1);
-    }
-    search.until(100);
-    let has_no_fault = minimality.is_complete && !minimality.needed.iter().any(|part| part.what.is_fault());
-    let is_faultless =
-        has_no_fault.then(|| search.fails_without_faults(&original.scenario, &original.points, budget.tries)).flatten();
-    let doomed_from = search.point_of_no_return();
+    let conclusion = if search.is_expensive { search.shrink_expensive() } else { shrink_cheap(&mut search) };
+    Ok(result_of(&mut search, reproducer, before, conclusion))
+}
+
+/// What a search has found out about its best case.
+#[derive(Default)]
+struct Conclusion {
+    minimality: Minimality,
+    /// Whether the failure occurs without any fault, if that is known.
+    is_faultless: Option<bool>,
+    doomed_from: Option<Time>,
+    broke_in: Option<Ratio>,
+    seeds_changed: bool,
+}
+
+/// The result of a search that has ended. It has the latest case that passes the control runs.
+fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, conclusion: Conclusion) -> ShrunkScenario {
+    search.checkpoint();
+    let (runner, Conclusion { minimality, is_faultless, doomed_from, broke_in, seeds_changed }) =
+        (search.runner, conclusion);
     let mut scenario = search.best.scenario.clone();
     let why = why(&minimality, (scenario.faults.timeline.len(), is_faultless), doomed_from, &search.best.failure);
-    let why = runner.node_names(&scenario).replace_in(&why);
-    scenario.broke_in = search.share_of_failures();
+    let mut why = runner.node_names(&scenario).replace_in(&why);
+    if seeds_changed {
+        why += "; the shrunk scenario has other seeds than the original run";
+    }
+    if search.is_expensive && broke_in.is_some_and(|share| share.is_never()) && !scenario.faults.timeline.is_empty() {
+        why += "; it passed under all other seeds that were tried, so its faults may only shift the timing";
+    }
+    scenario.broke_in = broke_in;
     scenario.failure = Some(search.best.failure.identity());
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
     let after = Size::of(&scenario, runner.groups());
-    Ok(ShrunkScenario {
+    ShrunkScenario {
+        seeds_changed,
         failure: search.best.failure.clone(),
         digest: search.best.digest,
         before,
@@ -228,7 +242,41 @@ fn shrink_on(
         events: search.events,
         interrupted: search.is_stopped(),
         scenario,
-    })
+    }
+}
+
+/// Runs the passes for cheap runs, which can try each candidate under many seeds.
+fn shrink_cheap(search: &mut Search<'_>) -> Conclusion {
+    let (runner, budget) = (search.runner, search.budget);
+    let original = search.best.clone();
+    remove_parts(search, budget.tries);
+    search.until(74);
+    search.drop_reseeds(budget.tries);
+    search.untie_faults(&original.scenario.faults.timeline);
+    let parts = Element::all(&search.best.scenario, runner.groups()).len() as u64;
+    // With thousands of operations every pass is slow, and the check for minimality matters more than round numbers.
+    if search.estimate_percent(parts) < 10 {
+        reduce_values(search, budget.tries);
+    }
+    search.until(90);
+    let mut minimality = Minimality::default();
+    if search.estimate_percent(parts * u64::from(budget.tries)) < 10 {
+        minimality = search.check_minimality(budget.tries);
+    }
+    if !minimality.is_complete {
+        search.until(98);
+        minimality = search.check_minimality(1);
+    }
+    search.until(100);
+    if !minimality.is_complete {
+        search.drop_late_faults();
+        minimality.update_faults(&search.best.scenario.faults.timeline);
+    }
+    let has_no_fault = minimality.is_complete && !minimality.needed.iter().any(|part| part.what.is_fault());
+    let is_faultless =
+        has_no_fault.then(|| search.fails_without_faults(&original.scenario, &original.points, budget.tries)).flatten();
+    let doomed_from = search.point_of_no_return();
+    Conclusion { minimality, is_faultless, doomed_from, broke_in: search.share_of_failures(), seeds_changed: false }
 }
 
 /// Removes the parts that the failure does not need.

@@ -1,5 +1,6 @@
 //! Checks whether a scenario is 1-minimal: removing any remaining part makes the failure disappear.
 
+use seedstorm_model::fault::FaultEntry;
 use serde::Serialize;
 
 use super::elements::Element;
@@ -27,6 +28,16 @@ pub(super) struct Minimality {
     pub(super) is_complete: bool,
 }
 
+impl Minimality {
+    /// Replaces each required fault with the form that it has in this timeline.
+    pub(super) fn update_faults(&mut self, timeline: &[FaultEntry]) {
+        self.needed.retain_mut(|part| {
+            let Element::Fault(entry) = &mut part.what else { return true };
+            timeline.iter().find(|now| now.id == entry.id).map(|now| entry.as_mut().clone_from(now)).is_some()
+        });
+    }
+}
+
 impl Search<'_> {
     /// Removes each part once more. If the scenario still fails without it, the part stays removed and the check starts
     /// again.
@@ -41,7 +52,7 @@ impl Search<'_> {
     /// would be missed.
     fn longer_run(&self) -> Span {
         let run_for = self.best.scenario.run_for;
-        if self.is_liveness_failure() {
+        if self.is_liveness_failure() || self.is_expensive {
             return run_for;
         }
         add_slack(run_for).min(self.longest_faults.unwrap_or(Span(self.longest.0)))
@@ -55,7 +66,8 @@ impl Search<'_> {
         // The same for all, or the slack would add up with each part that is removed.
         let run_for = self.longer_run();
         for what in self.best.points.clone().into_iter().chain(Element::all(&self.best.scenario, groups)) {
-            if self.is_at_limit() {
+            // Expensive runs are remembered, so a part may need no further run.
+            if self.is_at_limit() && !self.is_expensive {
                 minimality.is_complete = false;
                 break;
             }
@@ -74,9 +86,17 @@ impl Search<'_> {
                 }
                 // An idle client stays only because without it later clients would request other operations.
                 AttemptResult::NotReproduced(_) if what.is_idle(&self.best.scenario) => {}
+                AttemptResult::NotReproduced(0) if self.is_at_limit() => {
+                    minimality.is_complete = false;
+                    break;
+                }
                 AttemptResult::NotReproduced(0) => minimality.is_complete = false,
                 AttemptResult::NotReproduced(runs) => minimality.needed.push(RequiredPart { what, runs }),
             }
+        }
+        if is_smaller && self.is_expensive {
+            self.cut_at_violation();
+            return None;
         }
         if is_smaller {
             self.cut_tail();

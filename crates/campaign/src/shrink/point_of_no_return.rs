@@ -5,8 +5,8 @@ use super::search::{Search, Trials};
 use crate::chances::{Branch, Chance};
 use seedstorm_base::time::{Span, Time};
 
-/// Number of continuations that are tried from one instant: usually, and if runs are dear.
-const CONTINUATIONS: [u32; 2] = [32, 8];
+/// Number of continuations that are tried from one instant.
+const CONTINUATIONS: u32 = 32;
 
 /// Number of steps in the coarse search over the whole run.
 const STEPS: u64 = 16;
@@ -42,11 +42,10 @@ impl Search<'_> {
 
     /// Returns the chance that a continuation from an instant fails, or `None` if the budget runs out.
     fn chance_at(&mut self, at: Time) -> Option<Chance> {
-        let runs = CONTINUATIONS[usize::from(self.runner.capabilities().has_expensive_runs)];
         let best = self.best.scenario.clone();
         let trial = |number: u32| Trial { branch: Some(Branch { at, number: number.into() }), ..best.clone().into() };
-        let mut trials = Trials::new(0..runs, trial);
-        Chance::until_decided(at, runs.into(), || {
+        let mut trials = Trials::new(0..CONTINUATIONS, trial);
+        Chance::until_decided(at, CONTINUATIONS.into(), || {
             if self.is_at_limit() { None } else { Some(self.next_of(&mut trials)?.outcome.failure().is_some()) }
         })
     }

@@ -2,6 +2,9 @@
 //!
 //! The search starts a few runs ahead of the one that it waits for, takes their results in order, and cancels those
 //! that it no longer needs. So its result does not depend on the number of threads.
+//!
+//! Each thread has its own snapshots. So if runs are expensive, all single trials run on the first thread, and the
+//! others only help with further seeds of the same candidate.
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,11 +17,15 @@ use crate::chances::Branch;
 use crate::runner::{RunOptions, Runner};
 use seedstorm_base::rng::{Seed, Seeds};
 use seedstorm_base::time::Time;
+use seedstorm_history::Event;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::fault::MessageOverride;
 use seedstorm_model::process::anchor::Route;
+
+/// How many threads expensive runs get at most. Each of them has to boot.
+const MOST_BOOTS: usize = 4;
 
 /// A run that the search asks for.
 pub(super) struct Trial {
@@ -44,6 +51,8 @@ pub(super) struct Finished {
     pub(super) outcome: Outcome,
     pub(super) fates: Vec<MessageOverride>,
     pub(super) route: Route,
+    /// The history of the clients, if runs are expensive.
+    pub(super) history: Vec<Event>,
 }
 
 struct Task {
@@ -60,33 +69,43 @@ pub(super) struct Started {
 
 /// Threads that run trials in the order in which they are started.
 pub(super) struct Pool {
-    tasks: Sender<Task>,
+    /// One queue for all threads, or one for each.
+    queues: Vec<Sender<Task>>,
     jobs: NonZeroUsize,
 }
 
 impl Pool {
     /// Gives `act` a pool of this many threads.
     pub(super) fn with<T>(runner: &dyn Runner, jobs: NonZeroUsize, act: impl FnOnce(&Self) -> T) -> T {
-        let (tasks, queue) = mpsc::channel::<Task>();
-        let queue = Mutex::new(queue);
-        let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
+        let is_expensive = runner.capabilities().has_expensive_runs;
+        let (queues, threads_each) = if is_expensive { (jobs.get().min(MOST_BOOTS), 1) } else { (1, jobs.get()) };
         thread::scope(|scope| {
-            for _ in 0..jobs.get() {
-                scope.spawn(|| std::iter::from_fn(next).for_each(|task| task.run(runner)));
-            }
-            act(&Self { tasks, jobs })
+            let open_queue = |_| {
+                let (tasks, queue) = mpsc::channel::<Task>();
+                for queue in std::iter::repeat_n(Arc::new(Mutex::new(queue)), threads_each) {
+                    let next = move || queue.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
+                    scope.spawn(move || std::iter::from_fn(next).for_each(|task| task.run(runner)));
+                }
+                tasks
+            };
+            act(&Self { queues: (0..queues).map(open_queue).collect(), jobs })
         })
     }
 
     /// How many trials must be started at a time to keep all threads busy.
     pub(super) fn window(&self) -> usize {
-        2 * self.jobs.get() - 1
+        if self.queues.len() > 1 { self.queues.len() } else { 2 * self.jobs.get() - 1 }
     }
 
-    pub(super) fn start(&self, trial: Trial) -> Started {
+    /// Starts the trial that has this position in its series.
+    pub(super) fn start(&self, trial: Trial, position: usize) -> Started {
         let ((sender, result), is_cancelled) = (mpsc::channel(), Arc::new(AtomicBool::new(false)));
         // The threads end only after the pool is dropped.
-        let _ = self.tasks.send(Task { trial, is_cancelled: Arc::clone(&is_cancelled), result: sender });
+        let _ = self.queues[position % self.queues.len()].send(Task {
+            trial,
+            is_cancelled: Arc::clone(&is_cancelled),
+            result: sender,
+        });
         Started { is_cancelled, result }
     }
 }
@@ -101,8 +120,14 @@ impl Task {
         }
         let ran = catch_panic(|| {
             let mut plan = runner.plan(&scenario, scenario.faults.seeds.over(Seeds::derive(Seed(0))))?;
-            let options =
-                RunOptions { stop: Some(&is_cancelled), fates: records_fates, shared_until, ..RunOptions::default() };
+            let history = runner.capabilities().has_expensive_runs;
+            let options = RunOptions {
+                history,
+                stop: Some(&is_cancelled),
+                fates: records_fates,
+                shared_until,
+                ..RunOptions::default()
+            };
             if let Some(branch) = branch {
                 branch.redraw(&mut plan);
             }
@@ -113,7 +138,8 @@ impl Task {
         });
         if let Ok(Ok((ran, route))) = ran {
             // The search may have gone on without it.
-            let _ = result.send(Finished { scenario, outcome: ran.outcome, fates: ran.fates, route });
+            let _ =
+                result.send(Finished { scenario, outcome: ran.outcome, fates: ran.fates, route, history: ran.history });
         }
     }
 }

@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use super::cause;
+use super::controls::{Controls, Rejected};
+use super::history::{self, Sent};
 use super::limits::Limits;
 use super::pool::{Finished, Pool, Started, Trial};
 use super::{Element, ShrinkBudget, ShrinkError, ShrinkListener};
@@ -16,6 +18,8 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Document, Scenario, shared_policy};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
 use seedstorm_model::fault::{FaultPlan, Reseed};
+use seedstorm_model::orchestrator::ReportedTest;
+use seedstorm_model::process::jitter::Delay;
 use seedstorm_model::workload::ClientPolicy;
 
 /// A search for a smaller scenario.
@@ -25,6 +29,13 @@ pub(super) struct Search<'a> {
     /// The failure as it was stored, until a run has reproduced it.
     stored: Option<Failure>,
     pub(super) best: Case,
+    /// Whether runs take so long that the search must do with few of them.
+    pub(super) is_expensive: bool,
+    pub(super) controls: Controls,
+    /// The expensive runs that need not be repeated.
+    pub(super) rejected: Vec<Rejected>,
+    /// How many runs the current pass must leave to later ones.
+    reserved: u64,
     /// How harsh a candidate may be.
     pub(super) limits: Limits,
     pub(super) budget: ShrinkBudget,
@@ -50,6 +61,7 @@ pub(super) struct Search<'a> {
 
 /// Numbered trials, whose results the search takes in order. Dropping them cancels those that it has not taken.
 pub(super) struct Trials<'t> {
+    first: u32,
     numbers: std::ops::Range<u32>,
     make: Box<dyn Fn(u32) -> Trial + 't>,
     started: VecDeque<Started>,
@@ -57,7 +69,7 @@ pub(super) struct Trials<'t> {
 
 impl<'t> Trials<'t> {
     pub(super) fn new(numbers: std::ops::Range<u32>, make: impl Fn(u32) -> Trial + 't) -> Self {
-        Self { numbers, make: Box::new(make), started: VecDeque::new() }
+        Self { first: numbers.start, numbers, make: Box::new(make), started: VecDeque::new() }
     }
 }
 
@@ -78,6 +90,12 @@ pub(super) struct Case {
     pub(super) plan: FaultPlan,
     /// The fault points that its run hits.
     pub(super) points: Vec<Element>,
+    /// The operations that clients send in its run, if runs are expensive and the history shows them.
+    pub(super) sent: Option<Vec<Sent>>,
+    /// The tests that its run reports.
+    pub(super) tests: Vec<ReportedTest>,
+    /// The delays that `jitter` faults cause in its run.
+    pub(super) delays: Vec<Delay>,
 }
 
 /// The result of trying a candidate.
@@ -107,17 +125,30 @@ impl<'a> Search<'a> {
         (stop, listener): (&'a AtomicBool, &'a dyn ShrinkListener),
     ) -> Result<Self, ShrinkError> {
         let stored = Some(failure.clone());
+        let best = Case {
+            scenario: scenario.clone(),
+            failure: failure.clone(),
+            digest: Digest::default(),
+            plan: FaultPlan::without_faults(Seeds::derive(Seed(0))),
+            points: Vec::new(),
+            sent: None,
+            tests: Vec::new(),
+            delays: Vec::new(),
+        };
         let mut search = Self {
             runner,
             pool,
             stored,
-            best: Case {
-                scenario: scenario.clone(),
-                failure: failure.clone(),
-                digest: Digest::default(),
-                plan: FaultPlan::without_faults(Seeds::derive(Seed(0))),
-                points: Vec::new(),
+            controls: Controls {
+                original: scenario.clone(),
+                verified: best.clone(),
+                unverified: Vec::new(),
+                is_eager: false,
             },
+            best,
+            rejected: Vec::new(),
+            is_expensive: runner.capabilities().has_expensive_runs,
+            reserved: 0,
             limits,
             budget,
             began: Instant::now(),
@@ -127,34 +158,59 @@ impl<'a> Search<'a> {
             stop,
             listener,
             has_injected_bug: false,
-            redraws_late: runner.capabilities().has_expensive_runs && runner.has_anchors(),
+            redraws_late: false,
             fresh: 0,
             runs: 0,
             events: 0,
         };
+        search.reproduce(&scenario, failure)?;
+        search.has_injected_bug =
+            scenario.bug.is_some() && (search.is_expensive || search.correct_code_passes(&scenario));
+
+        search.controls.verified = search.best.clone();
+        search.controls.unverified.clear();
+        Ok(search)
+    }
+
+    /// Makes the first best case.
+    fn reproduce(&mut self, scenario: &Scenario, failure: &Failure) -> Result<(), ShrinkError> {
         // Try the scenario's own seeds first. Other seeds help only if the clients are placed in a way that a scenario
         // file cannot express.
-        let first = search.run(&scenario);
-        let goes_on = first.as_ref().is_some_and(|first| first.ended_at > Time::ZERO + scenario.run_for);
+        let shared_until = before_faults(scenario, Time::ZERO + scenario.boot.map_or(Span::ZERO, |boot| boot.lasts));
+        let first = self.next_of(&mut Trials::new(0..1, |_| Trial { shared_until, ..scenario.clone().into() }));
+        let goes_on = first.as_ref().is_some_and(|first| first.outcome.ended_at > Time::ZERO + scenario.run_for);
+        let found = first.as_ref().and_then(|first| first.outcome.failure());
         // An older version may have described the evidence in other words.
-        let is_recorded = |now: &Failure| now.is_same(failure) && failure.recurs_as(now);
-        if let Some(same) = first.as_ref().and_then(Outcome::failure).filter(is_recorded) {
-            search.stored = Some(same);
+        if found.as_ref().is_some_and(|now| now.is_same(failure) && failure.recurs_as(now)) {
+            self.stored.clone_from(&found);
         }
         match first {
-            Some(outcome) if search.reproduces(&outcome) => search.set_best(scenario.clone(), outcome),
-            other if !search.attempt(&scenario, budget.tries).is_reproduced() => {
-                let is_stopped = search.is_stopped() || search.is_late();
-                let not_reproduced = || ShrinkError::NotReproduced(other.and_then(|outcome| outcome.failure()));
-                return Err(if is_stopped { ShrinkError::Interrupted } else { not_reproduced() });
-            }
-            _ => {}
+            Some(first) if self.reproduces(&first.outcome) => self.set_best(first),
+            _ if self.attempt(scenario, self.budget.tries).is_reproduced() => {}
+            _ if self.is_stopped() || self.is_late() => return Err(ShrinkError::Interrupted),
+            _ => return Err(ShrinkError::NotReproduced(found)),
         }
-        search.stored = None;
-        search.longest = failure.at.max(Time::ZERO + scenario.run_for);
-        search.longest_faults = (goes_on && !search.is_liveness_failure()).then_some(scenario.run_for);
-        search.has_injected_bug = scenario.bug.is_some() && search.correct_code_passes(&scenario);
-        Ok(search)
+        self.stored = None;
+        self.longest = failure.at.max(Time::ZERO + scenario.run_for);
+        self.longest_faults = (goes_on && !self.is_liveness_failure()).then_some(scenario.run_for);
+        Ok(())
+    }
+
+    /// Estimates how many more runs fit into the budget.
+    pub(super) fn runs_left(&self) -> u64 {
+        let fitting = |left: u128, spent: u128| {
+            u64::try_from(left.saturating_mul(self.runs.into()) / spent.max(1)).unwrap_or(u64::MAX)
+        };
+        let by_events = fitting(self.budget.events.saturating_sub(self.events).into(), self.events.into());
+        let by_time = self.budget.deadline.map_or(u64::MAX, |deadline| {
+            fitting(deadline.saturating_duration_since(Instant::now()).as_nanos(), self.began.elapsed().as_nanos())
+        });
+        self.budget.runs.saturating_sub(self.runs).min(by_events).min(by_time)
+    }
+
+    /// Makes the next passes leave this many runs to later ones, but no more than a third of the whole budget.
+    pub(super) fn reserve(&mut self, runs: u64) {
+        self.reserved = runs.min(self.runs_left().saturating_add(self.runs.saturating_sub(1)) / 3);
     }
 
     /// Sets the limit of the next passes, in percent of the whole budget.
@@ -183,6 +239,7 @@ impl<'a> Search<'a> {
     pub(super) fn is_at_limit(&self) -> bool {
         self.is_stopped()
             || self.runs >= self.until.runs
+            || self.reserved > 0 && self.runs_left() <= self.reserved
             || self.events >= self.until.events
             || self.until.time.is_some_and(|time| Instant::now() >= time)
     }
@@ -211,10 +268,12 @@ impl<'a> Search<'a> {
         if !self.is_allowed(candidate) {
             return AttemptResult::NotReproduced(0);
         }
-        let (mut passed, used) = (0, self.fresh);
-        let shared_until = before_faults(candidate, self.best.plan.start());
-        let redraws_at = shared_until.filter(|_| self.redraws_late);
-        let mut trials = Trials::new(0..tries.max(1), |number| {
+        let (mut passed, used) = (self.tries_of(candidate), self.fresh);
+        let (numbers, reseed) = (passed..tries.max(1), self.reseeding());
+        let before_faults = before_faults(candidate, self.best.plan.start());
+        let redraws_at = before_faults.filter(|_| self.redraws_late);
+        let shared_until = if self.is_expensive { self.best.shared_with(candidate) } else { before_faults };
+        let mut trials = Trials::new(numbers.clone(), |number| {
             let mut scenario = candidate.clone();
             if let Some(boot) = &mut scenario.boot {
                 // A run that fails during its boot ends there.
@@ -223,44 +282,56 @@ impl<'a> Search<'a> {
             if let Some(at) = redraws_at.filter(|_| number % 2 == 1) {
                 scenario.faults.reseeds.retain(|reseed| reseed.at < at);
                 scenario.faults.reseeds.push(Reseed { at, seed: Seed(used + u64::from(number)) });
-                return Trial { shared_until, ..scenario.into() };
+                return Trial { shared_until: redraws_at, ..scenario.into() };
             }
-            Trial {
-                shared_until: shared_until.filter(|_| number == 0),
-                ..with_fresh_seeds(scenario, used, number).into()
-            }
+            Trial { shared_until: shared_until.filter(|_| number == 0), ..reseed(scenario, used, number).into() }
         });
-        for number in 0..tries.max(1) {
+        for number in numbers {
             if self.is_at_limit() {
                 break;
             }
             self.fresh = used + u64::from(number);
-            let Some(Finished { scenario, outcome, .. }) = self.next_of(&mut trials) else { break };
-            let is_longer =
-                outcome.ended_at > self.longest && self.longest_faults.is_none_or(|longest| scenario.run_for > longest);
-            if self.reproduces(&outcome)
-                && !is_longer
-                && self.limits.allow_run(&outcome.plan, &self.best.scenario, &self.best.plan)
-                && (!self.has_injected_bug || self.correct_code_passes(&scenario))
-                && !self.is_stuck_by_itself(&scenario)
-            {
-                self.set_best(scenario, outcome);
+            let Some(finished) = self.next_of(&mut trials) else { break };
+            if self.accepts(&finished) {
+                self.set_best(finished);
                 return AttemptResult::Reproduced;
             }
-            // If the budget was too small for these checks, the run shows nothing.
-            passed += u32::from(!self.is_spent() || !self.reproduces(&outcome));
+            // If the budget was too small for the control runs, the run shows nothing.
+            passed += u32::from(!self.is_spent() || !self.reproduces(&finished.outcome));
+            self.reject(candidate, passed, finished.outcome.violation.is_some());
         }
         AttemptResult::NotReproduced(passed)
     }
 
+    /// Whether a run may become the best case.
+    fn accepts(&mut self, Finished { scenario, outcome, .. }: &Finished) -> bool {
+        let is_longer =
+            outcome.ended_at > self.longest && self.longest_faults.is_none_or(|longest| scenario.run_for > longest);
+        if !self.reproduces(outcome)
+            || is_longer
+            || !self.limits.allow_run(&outcome.plan, &self.best.scenario, &self.best.plan)
+        {
+            return false;
+        }
+        if self.is_expensive {
+            return !self.controls.is_eager || self.passes_controls(scenario);
+        }
+        (!self.has_injected_bug || self.correct_code_passes(scenario)) && !self.is_stuck_by_itself(scenario)
+    }
+
+    /// The function that gives a trial its seeds.
+    fn reseeding(&self) -> fn(Scenario, u64, u32) -> Scenario {
+        if self.is_expensive && self.stored.is_none() { with_fresh_seeds_after_boot } else { with_fresh_seeds }
+    }
+
     /// Returns the share of runs of the best case that fail in the same way with other random draws.
     pub(super) fn share_of_failures(&mut self) -> Option<Ratio> {
-        let runs = if self.runner.capabilities().has_expensive_runs { 20 } else { 50 };
+        let (runs, reseed) = (if self.is_expensive { 8 } else { 50 }, self.reseeding());
         if self.runs + u64::from(runs) > self.budget.runs {
             return None;
         }
         let (best, used, mut failed) = (self.best.scenario.clone(), self.fresh, 0_u64);
-        let mut trials = Trials::new(1..runs + 1, |number| with_fresh_seeds(best.clone(), used, number).into());
+        let mut trials = Trials::new(1..runs + 1, |number| reseed(best.clone(), used, number).into());
         self.fresh += u64::from(runs);
         for _ in 0..runs {
             let outcome = self.next_of(&mut trials)?.outcome;
@@ -280,11 +351,24 @@ impl<'a> Search<'a> {
         self.run(&correct).map_or_else(|| !self.is_spent(), |outcome| outcome.violation.is_none())
     }
 
-    fn set_best(&mut self, scenario: Scenario, outcome: Outcome) {
+    fn set_best(&mut self, Finished { scenario, outcome, history, .. }: Finished) {
         let Some(failure) = outcome.failure() else { return };
         let hit = outcome.points.into_iter().filter(|(_, counts)| counts.hit > 0);
         let points = hit.map(|(name, _)| Element::Point(name)).collect();
-        self.best = Case { scenario, failure, digest: outcome.digest, plan: outcome.plan, points };
+        let read = || history::read(&history, policy_of(&scenario).clients, &scenario.faults.omit);
+        let sent = self.is_expensive.then(read).flatten();
+        let Outcome { digest, plan, tests, delays, .. } = outcome;
+        self.best = Case { scenario, failure, digest, plan, points, sent, tests, delays };
+        if self.controls.is_eager {
+            self.controls.verified = self.best.clone();
+        } else if self.is_expensive {
+            self.controls.unverified.push(self.best.clone());
+        }
+        self.report_best();
+    }
+
+    /// Tells the listener about the best case.
+    pub(super) fn report_best(&self) {
         self.listener.shrunk(self.best.scenario.faults.timeline.len(), self.runs);
     }
 
@@ -312,7 +396,7 @@ impl<'a> Search<'a> {
         while trials.started.len() < self.pool.window().min(affordable)
             && let Some(number) = trials.numbers.next()
         {
-            trials.started.push_back(self.pool.start((trials.make)(number)));
+            trials.started.push_back(self.pool.start((trials.make)(number), (number - trials.first) as usize));
         }
         let finished = trials.started.pop_front()?.wait(|| self.is_stopped() || self.is_late());
         self.runs += 1;
@@ -355,6 +439,16 @@ pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -
     // Less often, since it takes a boot.
     if let Some(boot) = scenario.boot.as_mut().filter(|_| number.is_multiple_of(4)) {
         boot.seed = Some(fresh);
+    }
+    scenario
+}
+
+/// As [`with_fresh_seeds`], but the boot stays. So do operations that have been picked from those of their seed.
+fn with_fresh_seeds_after_boot(scenario: Scenario, used: u64, number: u32) -> Scenario {
+    let (boot, workload) = (scenario.boot, scenario.faults.seeds.workload);
+    let mut scenario = Scenario { boot, ..with_fresh_seeds(scenario, used, number) };
+    if !scenario.faults.omit.is_empty() {
+        scenario.faults.seeds.workload = workload;
     }
     scenario
 }

@@ -17,6 +17,9 @@ const UNITS: [Span; 6] = [Span::secs(1), Span::ms(100), Span::ms(10), Span::ms(1
 /// Maximum size of a set of nodes that is reduced.
 const MAX_REDUCED_SET: usize = 64;
 
+/// How often the duration of a fault is halved if runs are expensive.
+const EXPENSIVE_HALVINGS: u32 = 2;
+
 impl Search<'_> {
     /// Simplifies each fault by itself.
     pub(super) fn simplify_entries(&mut self, tries: u32) {
@@ -112,7 +115,11 @@ impl Search<'_> {
         if self.with_entry(id, tries, |entry| entry.lasts = entry.lasts.map(|_| Span::ZERO)) {
             return;
         }
-        while self.with_entry(id, tries, |entry| entry.lasts = entry.lasts.map(|lasts| Span(lasts.0 / 2))) {}
+        for _ in 0..if self.is_expensive { EXPENSIVE_HALVINGS } else { u64::BITS } {
+            if !self.with_entry(id, tries, |entry| entry.lasts = entry.lasts.map(|lasts| Span(lasts.0 / 2))) {
+                break;
+            }
+        }
     }
 
     /// Moves the drawn faults towards the end of the boot: first all together, then closer to each other.

@@ -279,7 +279,10 @@ fn shrink_failure(
     const MIN_RUNS: u64 = 10;
     // Counted in events, so that without a limit of time, the result does not depend on the speed of the machine.
     let deadline = time.and_then(|time| Instant::now().checked_add(time));
-    let budget = ShrinkBudget { deadline, ..ShrinkBudget::default() };
+    let mut budget = ShrinkBudget { deadline, ..ShrinkBudget::default() };
+    if job.is_expensive() && deadline.is_some() {
+        budget.events = u64::MAX;
+    }
     let events = reproducer.events.unwrap_or_default();
     if events.saturating_mul(job.runner.event_cost()) > budget.events / MIN_RUNS {
         let why = format!("not shrunk: one run has {}; use {}", plural(events, "event"), command("shrink"));
@@ -293,8 +296,13 @@ fn shrink_failure(
         return Ok((None, is_late().then(|| format!("not shrunk: {too_late}"))));
     };
     let place = default_output(path);
+    // The program ends soon after a signal, and loading a Compose project may take longer than that.
+    let early = shrunk.interrupted.then(|| save_text(&place, &shrink::text(&shrunk.scenario))).transpose()?;
     let file = shrink::scenario_file(job.runner, &shrunk, &place, stop);
-    let saved = save_text(&place, &file.text)?;
+    if let Some(path) = &early {
+        write_atomically(path, file.text.clone()).map_err(|error| CliError::unwritable(path, &error))?;
+    }
+    let saved = early.map_or_else(|| save_text(&place, &file.text), Ok)?;
     let mut why = shrunk.why;
     if let Some(note) = file.note {
         why += &format!("; {note}");

@@ -114,13 +114,17 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let shrunk = shrunk.map_err(|why| shrink_error(&args.file, &reproducer, &why))?;
     let took = start.elapsed().as_secs_f64();
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
+    if shrunk.interrupted {
+        // The program ends soon after a signal, and loading a Compose project may take longer than that.
+        write_atomically(&out, shrink::text(&shrunk.scenario)).map_err(|error| CliError::unwritable(&out, &error))?;
+    }
     let written = shrink::scenario_file(runner, &shrunk, &out, stop);
     write_atomically(&out, written.text).map_err(|error| CliError::unwritable(&out, &error))?;
     if let Some(note) = written.note {
         console.print_note(&note);
         notes.push(note);
     }
-    if shrunk.runs < budget.runs && !written.refers_to_project {
+    if shrunk.runs < budget.runs && !written.refers_to_project && !shrunk.interrupted {
         verify_output(runner, &out, &shrunk, deadline)?;
     }
     let report = args.write_report((runner, &out), &shrunk, (deadline, jobs), console)?;
@@ -186,7 +190,7 @@ impl Args {
         (deadline, jobs): (Option<Instant>, NonZeroUsize),
         console: &Console,
     ) -> Result<Option<SavedReport>, CliError> {
-        if self.no_report || shrunk.failure.kind == FailureKind::Endless {
+        if self.no_report || shrunk.interrupted || shrunk.failure.kind == FailureKind::Endless {
             return Ok(None);
         }
         let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
