@@ -11,6 +11,9 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::FaultEntry;
 
+/// After this many removals of operations, the best case is verified.
+const MOST_UNVERIFIED: usize = 4;
+
 impl Case {
     /// The operations that its scenario plans.
     pub(super) fn operations(&self) -> Vec<OpId> {
@@ -32,7 +35,7 @@ impl Case {
     }
 
     /// Its scenario with only these of its operations.
-    fn with_operations(&self, kept: &[OpId]) -> Scenario {
+    pub(super) fn with_operations(&self, kept: &[OpId]) -> Scenario {
         let (mut scenario, kept) = (self.scenario.clone(), kept.iter().copied().collect::<BTreeSet<OpId>>());
         scenario.faults.omit.extend(self.operations().into_iter().filter(|id| !kept.contains(id)));
         // The operations after the heal depend on how many were planned before it.
@@ -176,7 +179,8 @@ impl Search<'_> {
                 if is_enough {
                     progressed_at = search.runs;
                 }
-                is_enough
+                // An interrupt loses what has not been verified.
+                is_enough && (search.controls.unverified.len() < MOST_UNVERIFIED || search.checkpoint())
             });
             if spared.is_empty() {
                 return;

@@ -41,6 +41,7 @@ impl Search<'_> {
         // A broken call is the only difference from a run that has passed.
         if !is_faultless && !self.is_stepped() {
             self.reduce_with_other_seeds(roomy);
+            is_faultless = !self.has_faults();
         }
         let (mut minimality, mut broke_in) = self.certify_and_anchor();
         let is_rare = broke_in.is_some_and(|share| share.as_fraction() <= 0.25);
@@ -48,7 +49,9 @@ impl Search<'_> {
             let small = self.best.clone();
             self.go_back_to(original.clone());
             self.reserve(FOR_SECOND_ROUND);
-            is_faultless = self.drop_all_faults(&original.scenario, self.budget.tries * (RARE - 1));
+            // A few operations that were picked for one seed often suit no other, so that is less suspicious.
+            let factor = if small.operations().is_empty() { RARE } else { 1 };
+            is_faultless = self.drop_all_faults(&original.scenario, self.budget.tries * factor);
             if is_faultless {
                 self.reduce_with_own_seeds();
                 (minimality, broke_in) = self.certify_and_anchor();
@@ -58,8 +61,8 @@ impl Search<'_> {
         }
         let [old, new] = [&original, &self.best].map(|case| &case.scenario.faults);
         let seeds_changed = old.seeds != new.seeds || new.reseeds.iter().any(|it| !old.reseeds.contains(it));
-        // The control runs have shown that no removed node or operation causes the failure.
-        let is_faultless = (!self.has_faults()).then_some(true);
+
+        let is_faultless = (!self.has_faults()).then_some(is_faultless);
         Conclusion { minimality, is_faultless, doomed_from: None, broke_in, seeds_changed }
     }
 
@@ -87,8 +90,9 @@ impl Search<'_> {
 
     /// Runs passes and verifies their result. If that fails, they run again, and each candidate is verified.
     fn verified(&mut self, passes: &mut dyn FnMut(&mut Self)) {
+        let was_eager = self.controls.is_eager;
         passes(self);
-        if !self.checkpoint() {
+        if !self.checkpoint() || self.controls.is_eager != was_eager {
             passes(self);
             self.checkpoint();
         }

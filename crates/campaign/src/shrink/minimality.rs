@@ -72,7 +72,15 @@ impl Search<'_> {
                 break;
             }
             // A part does not count if the scenario is invalid or harsher without it.
-            let without = what.without(&self.best.scenario, groups).filter(|without| self.is_allowed(without));
+            let without = match what {
+                Element::Operation(gone) if self.is_expensive => {
+                    let mut kept = self.best.operations();
+                    kept.retain(|&id| id != gone);
+                    Some(self.best.with_operations(&kept))
+                }
+                _ => what.without(&self.best.scenario, groups),
+            };
+            let without = without.filter(|without| self.is_allowed(without));
             let is_node = matches!(what, Element::Node(_));
             let Some(without) = without.filter(|without| !is_node || self.is_valid(without)) else { continue };
             let tries = if what.is_fault() { tries.max(self.budget.tries.min(FEWEST_DRAWS)) } else { tries };
