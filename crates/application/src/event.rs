@@ -34,6 +34,8 @@ pub enum Order {
     Resume,
     /// Makes a machine report [`Event::TestProgress`] from now on, for its running suites and for later ones.
     ReportTests,
+    /// The same for all test commands. The machine also counts anchors and delays from the start of each test.
+    FollowTests,
     /// Kills the program, and starts it again.
     Restart,
     /// Stops all programs and their monotonic clock. The sockets go on.

@@ -12,6 +12,7 @@
 mod agenda;
 mod assertions;
 mod fault_control;
+mod occurrences;
 mod outages;
 mod ports;
 mod requests;
@@ -24,6 +25,7 @@ mod test_runs;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod triggers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -54,6 +56,7 @@ use test_clock::Activity;
 use test_runs::TestRuns;
 use traffic::TrafficRecorder;
 pub use traffic::TrafficReport;
+use triggers::Triggers;
 
 /// How long programs may take to report that the setup is complete, once all services are ready.
 const SETUP_WITHIN: Span = Span::secs(60);
@@ -134,6 +137,7 @@ pub struct Lifecycle {
     faults: FaultControl,
     requests: Requests,
     stepped: Option<Stepped>,
+    triggers: Option<Box<Triggers>>,
     traffic: TrafficRecorder,
     /// Whether the last packet of any test or driver was a request.
     is_test_waiting: bool,
@@ -158,6 +162,7 @@ impl Lifecycle {
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
             requests: Requests::new(&application, plan),
             stepped: Stepped::of(&application),
+            triggers: Triggers::of(&application, plan),
             traffic: TrafficRecorder::default(),
             is_test_waiting: false,
             has_connection: false,
@@ -196,7 +201,13 @@ impl Lifecycle {
                 self.agenda.report.is_set_up = true;
             }
             Event::SuiteReady(id) => self.on_suite_ready(*id),
-            Event::TestProgress(progress) => self.show_progress_to_stepper(node, progress),
+            Event::TestProgress(progress) => {
+                self.show_progress_to_triggers(node, progress);
+                if self.stepped.is_none() {
+                    return;
+                }
+                self.show_progress_to_stepper(node, progress);
+            }
             Event::StopFaults(span) => self.faults.stop_for(*span, &mut self.agenda),
             Event::PauseFaults(true) => self.faults.pause(node, &mut self.agenda),
             Event::PauseFaults(false) => self.faults.unpause(node),
@@ -297,7 +308,7 @@ impl Lifecycle {
 
     /// A machine has booted or gone down, or the phase of the run has changed.
     pub fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
-        self.requests.on_world_event(event);
+        self.requests.on_world_event(now, event);
         if !self.is_orchestrated() {
             return;
         }
@@ -369,6 +380,7 @@ impl Lifecycle {
                 self.agenda.actions.extend(self.services.completed().map(Action::Instruct));
             } else if next == Stage::Faults {
                 self.begin_steps();
+                self.triggers.iter_mut().for_each(|triggers| triggers.on_start(now, None));
             }
             self.stage = next;
         }
@@ -447,7 +459,9 @@ impl Lifecycle {
 
     /// Takes the orders that wait for a machine.
     pub fn take_orders(&mut self, node: NodeId) -> Vec<Order> {
-        self.agenda.take_orders(node)
+        let mut orders = self.agenda.take_orders(node);
+        self.ask_to_follow_tests(&mut orders);
+        orders
     }
 
     /// Why no fault may begin now, if none may.
@@ -523,6 +537,7 @@ impl Lifecycle {
             conclusion.recovery = self.services.recovery();
         }
         conclusion.notes.extend(self.tests.notes());
+        self.conclude_triggers(&mut conclusion);
         conclusion.notes.extend(self.services.ports.notes(&self.application, self.agenda.has_failed));
         conclusion.notes.extend(self.faults.note.clone());
         conclusion.notes.extend(self.requests.notes(&self.application, self.agenda.has_failed));

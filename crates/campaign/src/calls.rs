@@ -5,6 +5,7 @@
 //! any number of threads and shards.
 
 mod investigation;
+mod reaim;
 mod trunk;
 
 use std::num::NonZeroUsize;
@@ -23,6 +24,8 @@ use seedstorm_oracle::reference::Reference;
 use seedstorm_oracle::results::{AttemptEnd, CallFinding, CallResults, Gap};
 
 use investigation::Investigation;
+pub use reaim::{Reaimed, reaim};
+pub use seedstorm_oracle::stored::Gone;
 use trunk::{Halt, Runs, Trunk};
 
 /// How long a step waits for background work, which allows for pollers with a period of half a minute.

@@ -2,6 +2,7 @@
 //! calls it.
 
 pub mod accept;
+pub mod anchoring;
 pub mod calls;
 pub mod campaign;
 pub mod chances;

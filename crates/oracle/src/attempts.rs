@@ -174,7 +174,8 @@ impl Attempt {
             _ => (Procedure::Screen { runs_to_end: self.place.0.is_multiple_of(TO_END_EVERY) }, FULL_FREEZE),
         };
         let (route, usual) = (step.route().clone(), reference.usual(self.step));
-        Experiment { route, nth: step.nth, fault: self.fault, control: None, freeze, procedure, rule: None, usual }
+        let (nth, test) = (step.nth, step.in_test.clone());
+        Experiment { route, nth, test, fault: self.fault, control: None, freeze, procedure, rule: None, usual }
     }
 
     /// Its fault. A single outage spares idle connections, because each dead one in a pool could fail a later request,

@@ -32,6 +32,9 @@ pub struct Experiment {
     pub route: Arc<str>,
     /// Which request to that route it is, counted from 1.
     pub nth: u32,
+    /// Its place in its test, if the runner reports tests. This replaces `nth`, which changes with the other tests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<InTest>,
     /// The kind of fault.
     pub fault: Injection,
     /// Set if the run has no fault, and otherwise does what a run with the fault has done.
@@ -45,6 +48,16 @@ pub struct Experiment {
     pub rule: Option<Rule>,
     /// What the reference run has shown.
     pub usual: Usual,
+}
+
+/// The place of a step in a test.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct InTest {
+    /// The name of the test.
+    pub name: Arc<str>,
+    /// Which of that test's requests to its route it is, counted from 1.
+    pub nth: u32,
 }
 
 /// What a run with a fault has done besides the fault, so that a control run can do the same.

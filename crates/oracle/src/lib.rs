@@ -9,3 +9,4 @@ pub mod reference;
 pub mod results;
 pub mod rules;
 pub mod stepper;
+pub mod stored;

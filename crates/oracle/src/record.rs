@@ -8,7 +8,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Protocol, Reply, Write, WriteKind};
 
-use crate::experiment::Course;
+use crate::experiment::{Course, InTest};
 
 /// How long services must be quiet for a step to have settled.
 pub(crate) const QUIET: Span = Span::ms(30);
@@ -63,6 +63,8 @@ pub(crate) struct Step {
     pub(crate) began: Time,
     /// The tests that were running then, if the runner reports that.
     pub(crate) tests: Vec<Arc<str>>,
+    /// Its place in its test, if only one was running.
+    pub(crate) in_test: Option<InTest>,
     pub(crate) answer: Option<Answer>,
     pub(crate) answered_at: Time,
     /// The copy that a `duplicate` fault has sent meanwhile, and its answer.

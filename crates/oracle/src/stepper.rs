@@ -87,6 +87,8 @@ pub struct Stepper {
     steps_begun: usize,
     /// How many requests each route has got in this run of the command.
     requests: BTreeMap<Arc<str>, u32>,
+    /// The same for each test.
+    requests_of_tests: BTreeMap<[Arc<str>; 2], u32>,
     /// Hashes of the kinds of steps that have had the whole time to settle, and the routes that have needed it.
     settled_kinds: BTreeSet<u64>,
     slow_routes: BTreeSet<Arc<str>>,

@@ -218,6 +218,11 @@ impl Commands {
         Ok(())
     }
 
+    /// A reader that knows what the running test command has reported so far, if there is one.
+    pub(crate) fn copy_of_reader(&self) -> Box<Reader> {
+        self.0.iter().find(|it| it.task != Task::Healthcheck).map(|it| it.reader.clone()).unwrap_or_default()
+    }
+
     /// Reports those that have ended in this turn.
     pub(crate) fn poll(&mut self, machine: &mut Machine<NodeWorld>) {
         self.0

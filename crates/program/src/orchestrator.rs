@@ -13,7 +13,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kv::kv::{Op, Reply};
 use seedstorm_machine::net::Segment;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Action, Conclusion, Intervention, Orchestrator, Transit};
+use seedstorm_model::orchestrator::{Action, Conclusion, Intervention, Orchestrator, Transit, TriggerSource};
 use seedstorm_model::process::Process;
 use seedstorm_model::property::{ClusterLayout, Evaluation, EventContext, Property, WorldEvent};
 
@@ -182,6 +182,10 @@ impl Orchestrator<Node> for ProgramOrchestrator {
 
     fn is_busy(&self) -> bool {
         self.lifecycle.is_busy() || RunContext::with(|context| !context.loops.suspects.is_empty())
+    }
+
+    fn triggers(&mut self) -> Option<&mut dyn TriggerSource> {
+        self.lifecycle.triggers()
     }
 
     fn as_any(&mut self) -> Option<&mut dyn std::any::Any> {

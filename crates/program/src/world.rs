@@ -166,6 +166,9 @@ impl NodeWorld {
     pub(crate) fn begin_turn(&mut self, now: u64, conditions: &Conditions) {
         self.sockets.begin_turn(now, conditions);
         self.log.anchors.watches.clone_from(&conditions.watches);
+        if let Some(test) = &conditions.test {
+            self.log.anchors.enter_test(test, self.sockets.me());
+        }
         let before = std::mem::replace(&mut self.faults.conditions, conditions.clone());
         if (&before.moves, &before.lookups) != (&conditions.moves, &conditions.lookups) {
             self.update_hosts();

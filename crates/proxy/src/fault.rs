@@ -26,7 +26,13 @@ pub struct AimedFault {
     pub strikes: u32,
     /// The callers, callees and shapes of the calls that were seen before the first match.
     pub others: Vec<(NodeId, NodeId, Arc<str>)>,
-    pub(crate) entry: u32,
+    /// The test in which it counts calls, if it does not always.
+    pub test: Option<String>,
+    /// How many calls had matched when the latest test started.
+    pub matches_before_test: u32,
+    /// The index of its entry in the plan.
+    pub entry: u32,
+    pub(crate) is_counting: bool,
     pub(crate) lasts: Span,
     from: Time,
     pattern: Pattern,
@@ -44,7 +50,10 @@ impl AimedFault {
             matches: 0,
             strikes: 0,
             others: Vec::new(),
+            test: entry.test(),
+            matches_before_test: 0,
             entry: index,
+            is_counting: entry.test().is_none(),
             lasts: entry.length().unwrap_or_default(),
             from: entry.at.unwrap_or_default(),
             pattern: Pattern::new(&fault.call),
@@ -55,7 +64,7 @@ impl AimedFault {
 
     /// Counts a call if it matches. Returns whether the fault is due at it.
     pub(crate) fn count(&mut self, seen: &SeenCall, now: Time) -> bool {
-        if now < self.from || self.strikes >= self.fault.times {
+        if !self.is_counting || now < self.from || self.strikes >= self.fault.times {
             return false;
         }
         if self.callers.contains(seen.caller) && self.callees.contains(seen.callee) && self.pattern.matches(&seen.call)

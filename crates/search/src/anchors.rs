@@ -1,6 +1,7 @@
 //! Matches what programs do against the anchors that faults wait for.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
@@ -28,6 +29,8 @@ pub struct Anchors {
     pub passed: Vec<Passage>,
     /// Whether the machine has to stop, because a fault begins.
     pub is_due: bool,
+    /// The test that has started last on any machine, if the run follows tests.
+    pub test: Option<Arc<str>>,
     /// The hashes of its lines, without their numbers.
     kinds_of_lines: BTreeSet<u64>,
 }
@@ -42,7 +45,8 @@ impl Anchors {
     /// `former` is the name that version 0.4 had for the anchor, if that differs.
     fn reach(&mut self, anchor: Anchor, former: Option<Anchor>, changes_files: bool, (at, node): (Time, NodeId)) {
         let is_reached = |watch: &Watch| [&anchor].into_iter().chain(&former).any(|name| watch.anchor.matches(name));
-        for watch in self.watches.iter_mut().filter(|watch| is_reached(watch)) {
+        let is_counted = |watch: &Watch| watch.test.is_none() || watch.test == self.test;
+        for watch in self.watches.iter_mut().filter(|watch| is_counted(watch) && is_reached(watch)) {
             // The simulator may let it wait for a further one.
             self.is_due |= watch.remaining <= 1 && watch.is_immediate;
             watch.remaining = watch.remaining.saturating_sub(1);
@@ -55,6 +59,14 @@ impl Anchors {
         // A route has no room for more visits and marks than this.
         if !self.watches.is_empty() && self.passed.len() <= 2 * Route::MOST_VISITS {
             self.passed.push(passage);
+        }
+    }
+
+    /// The machine of this node learns which test has started last.
+    pub fn enter_test(&mut self, test: &Arc<str>, node: NodeId) {
+        if self.test.as_ref() != Some(test) {
+            self.test = Some(Arc::clone(test));
+            self.pass(Passage::Test(node, Arc::clone(test)));
         }
     }
 
@@ -107,14 +119,18 @@ impl Anchors {
 /// Anchors that a seed has chosen may well be missed.
 #[must_use]
 pub fn stated(scenario: &Scenario, plan: &FaultPlan) -> BTreeMap<String, Vec<String>> {
-    let (anchors, mut stated) = (scenario.faults.anchors(), BTreeMap::<String, Vec<String>>::new());
-    for entry in &plan.timeline {
-        let Some(after) = entry.after.as_ref().filter(|after| anchors.iter().any(|it| it.1 == after.fact)) else {
+    let (anchors, triggers) = (scenario.faults.anchors(), scenario.faults.triggers());
+    let mut stated = BTreeMap::<String, Vec<String>>::new();
+    for entry in plan.timeline.iter().filter(|entry| entry.kind.request().is_none()) {
+        let Some(after) =
+            entry.after.as_ref().filter(|after| anchors.iter().chain(&triggers).any(|it| it.1 == after.fact))
+        else {
             continue;
         };
         let is_given = scenario.faults.timeline.iter().any(|given| given.id == entry.id);
         let name = if is_given { &entry.id } else { entry.sequence() };
-        let warning = format!("{name} did not begin: its target did not reach {:?} in time", after.fact);
+        let who = if entry.trigger().is_some() { "the run" } else { "its target" };
+        let warning = format!("{name} did not begin: {who} did not reach {:?} in time", after.fact);
         stated.entry(warning).or_default().push(entry.id.clone());
     }
     stated

@@ -1,6 +1,7 @@
 //! Records the anchors that the programs of a run reach.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -48,6 +49,8 @@ pub enum Passage {
     },
     /// A program has reported progress.
     Mark(Mark),
+    /// A machine has learned that this test has started.
+    Test(NodeId, Arc<str>),
 }
 
 /// Joins the passages of all machines into the route of a run.
@@ -66,6 +69,7 @@ impl Recorder {
             match passage {
                 Passage::Mark(mark) if route.marks.len() < Route::MOST_VISITS => route.marks.push(mark),
                 Passage::Mark(_) => {}
+                Passage::Test(node, test) => route.tests.push((route.visits.len(), node, test)),
                 Passage::Anchor { .. } if route.visits.len() == Route::MOST_VISITS || indices.len() == MOST_ANCHORS => {
                     route.is_cut = true;
                 }

@@ -80,6 +80,11 @@ impl FaultControl {
         if self.is_over {
             return Some("the fault period is over");
         }
+        self.objection_of_tests(now)
+    }
+
+    /// The same for a fault that prolongs the fault period.
+    pub(super) fn objection_of_tests(&self, now: Time) -> Option<&'static str> {
         let is_paused = now < self.stopped_until || self.pauses.values().any(|&count| count > 0);
         is_paused.then_some("a test has requested a period without faults")
     }

@@ -5,8 +5,9 @@ use std::cmp::Reverse;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
 use seedstorm_model::fault::request::RequestAction;
+use seedstorm_model::fault::trigger::TriggerEvent;
 use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
-use seedstorm_model::orchestrator::{Intervention, Transit};
+use seedstorm_model::orchestrator::{Intervention, Transit, TriggerSource};
 use seedstorm_model::property::{Phase, WorldEvent};
 use seedstorm_oracle::stepper::Stepper;
 use seedstorm_proxy::{AimedFault, Proxy, Segment};
@@ -21,9 +22,9 @@ const MOST_SUGGESTED: usize = 3;
 
 #[derive(Clone)]
 pub(super) struct Requests {
-    /// Only runs that hold or break calls have one.
+    /// Only runs that await, hold or break calls have one.
     pub(super) proxy: Option<Proxy>,
-    have_faults_stopped: bool,
+    pub(super) faults_stopped: Option<Time>,
     /// The deliveries that wait until the lifecycle has frozen the tests, and those that may follow now.
     deferred: Vec<Intervention<Segment>>,
     released: Vec<Intervention<Segment>>,
@@ -33,10 +34,19 @@ fn nodes_where(application: &Application, is_meant: &dyn Fn(&Service) -> bool) -
     application.services.iter().filter(|service| is_meant(service)).map(|service| service.node).collect()
 }
 
+/// The machines of tests, drivers and built-in clients.
+pub(super) fn test_nodes(application: &Application) -> NodeSet {
+    nodes_where(application, &|it| matches!(it.role, Role::Test | Role::Clients) || it.settings.driver.is_some())
+}
+
+fn waits_for_calls(entry: &FaultEntry) -> bool {
+    entry
+        .trigger()
+        .is_some_and(|it| entry.only_records() || matches!(it.event, TriggerEvent::Request(_) | TriggerEvent::Reply(_)))
+}
+
 fn new_proxy(application: &Application) -> Proxy {
-    let mut proxy = Proxy::new(nodes_where(application, &|it| {
-        matches!(it.role, Role::Test | Role::Clients) || it.settings.driver.is_some()
-    }));
+    let mut proxy = Proxy::new(test_nodes(application));
     let secrets = Secrets::of(application.shared_settings());
     proxy.mask_shapes(move |shape| {
         secrets
@@ -50,8 +60,8 @@ impl Requests {
     pub(super) fn new(application: &Application, plan: &FaultPlan) -> Self {
         let has_steps = application.shared_settings().stepping.is_some();
         let mut requests = Self {
-            proxy: has_steps.then(|| new_proxy(application)),
-            have_faults_stopped: false,
+            proxy: (has_steps || plan.timeline.iter().any(waits_for_calls)).then(|| new_proxy(application)),
+            faults_stopped: None,
             deferred: Vec::new(),
             released: Vec::new(),
         };
@@ -74,12 +84,12 @@ impl Requests {
         proxy.add_fault(AimedFault::new(index, entry, fault, [callers, callees]));
     }
 
-    pub(super) fn on_world_event(&mut self, event: &WorldEvent) {
+    pub(super) fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
         match *event {
             WorldEvent::Crash { node, .. } | WorldEvent::Refused { node } | WorldEvent::Retire { node } => {
                 self.on_down(node);
             }
-            WorldEvent::Phase(Phase::Liveness) => self.have_faults_stopped = true,
+            WorldEvent::Phase(Phase::Liveness) => self.faults_stopped = Some(now),
             _ => {}
         }
     }
@@ -95,7 +105,8 @@ impl Requests {
     pub(super) fn notes(&self, application: &Application, has_failed: bool) -> Vec<String> {
         let mut notes = Vec::new();
         for aimed in self.proxy.iter().flat_map(Proxy::faults).filter(|aimed| aimed.strikes == 0 && !has_failed) {
-            let note = format!("the fault {:?} never struck: {}", aimed.id, why_unstruck(aimed, application));
+            let test = aimed.test.as_ref().map(|test| format!(" in {test}")).unwrap_or_default();
+            let note = format!("the fault {:?} never struck{test}: {}", aimed.id, why_unstruck(aimed, application));
             notes.push(Secrets::of(application.shared_settings()).mask(&note));
         }
         notes
@@ -187,7 +198,9 @@ impl Lifecycle {
     /// The proxy, after it was told whether faults may strike now.
     fn proxy_at(&mut self, now: Time) -> Option<&mut Proxy> {
         let is_booting = now <= self.agenda.boot_ends;
-        let are_paused = is_booting || self.requests.have_faults_stopped || self.holds_faults_back(now).is_some();
+        let names_test = self.requests.proxy.as_ref()?.faults().iter().any(|aimed| aimed.test.is_some());
+        let objection = if names_test { self.holds_triggers_back(now) } else { self.holds_faults_back(now) };
+        let are_paused = is_booting || self.requests.faults_stopped.is_some() || objection.is_some();
         let proxy = self.requests.proxy.as_mut()?;
         self.agenda.now = now;
         proxy.pause_faults(are_paused);
@@ -196,9 +209,13 @@ impl Lifecycle {
 
     /// Takes the notices of the proxy, and schedules its next work. This follows each use of the proxy.
     fn drain_notices(&mut self) {
+        let is_counted = self.holds_triggers_back(self.agenda.now).is_none();
         let Some(proxy) = &mut self.requests.proxy else { return };
         let now = self.agenda.now;
         for notice in proxy.take_notices() {
+            if let Some(triggers) = &mut self.triggers {
+                triggers.on_notice(now, &notice, proxy, is_counted);
+            }
             if self.stepped.as_mut().is_some_and(|stepped| stepped.stepper.on_notice(now, notice, proxy)) {
                 self.agenda.wake(now);
             }

@@ -65,7 +65,7 @@ impl Run {
             let what = match order {
                 Order::Start => "start",
                 Order::Resume => "resume",
-                Order::ReportTests => "report tests",
+                Order::ReportTests | Order::FollowTests => "report tests",
                 Order::Restart => "restart",
                 Order::Freeze => "freeze",
                 Order::Thaw => "thaw",

@@ -3,15 +3,14 @@
 //! Without one fault, everything after it happens at other times. A fault at a fixed instant then misses its window,
 //! and the removed one seems to be needed. A tied fault moves along with its window.
 
-use std::collections::BTreeMap;
-
 use super::pool::{Finished, Trial};
 use super::search::{Search, Trials, with_fresh_seeds};
+use crate::anchoring::visits::{is_telling, without_random_names};
+use crate::anchoring::{self, Freedom, Recording};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
 use seedstorm_model::process::anchor::{Anchor, Route, Visit};
-use seedstorm_model::process::site::Call;
 
 /// Under how many other draws a fault must work at a fixed instant to lose its anchor.
 const DRAWS: u32 = 6;
@@ -19,44 +18,9 @@ const DRAWS: u32 = 6;
 const ISOLATED: usize = 4;
 /// How many times as long as the original such a run may be.
 const LONGER: u64 = 4;
-/// How many files of a directory may get a call only once before their names count as random.
-const MOST_NAMES: usize = 4;
 
 fn is_anchored(entry: &FaultEntry) -> bool {
     entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact))
-}
-
-/// Whether a visit says something about the state of its program: it changes a file, exchanges a message, or logs.
-fn is_telling(visit: &Visit, route: &Route) -> bool {
-    let anchor = route.anchor_of(visit);
-    let call = anchor.site().map(|site| site.call);
-    match anchor {
-        Anchor::Call(_) => call == Some(Call::Fsync),
-        Anchor::Return(_) => visit.changes_files || call.is_some_and(Call::is_message),
-        Anchor::Line(_) | Anchor::NewLine => true,
-    }
-}
-
-/// The same route with patterns in place of what look like random names: several files of one directory, each of which
-/// gets a call only once. Under other draws, they would have other names.
-fn without_random_names(route: &Route) -> Route {
-    let mut counts = vec![0_usize; route.anchors.len()];
-    route.visits.iter().for_each(|visit| counts[visit.anchor as usize] += 1);
-    let pattern = |(anchor, &count): (&Anchor, &usize)| {
-        let site = anchor.site().filter(|site| count == 1 && site.path().is_some())?;
-        match anchor {
-            Anchor::Call(_) => Some(Anchor::Call(site.widened().to_string())),
-            Anchor::Return(_) => Some(Anchor::Return(site.widened().to_string())),
-            Anchor::Line(_) | Anchor::NewLine => None,
-        }
-    };
-    let patterns: Vec<Option<Anchor>> = route.anchors.iter().zip(&counts).map(pattern).collect();
-    let mut alike = BTreeMap::<&Anchor, usize>::new();
-    patterns.iter().flatten().for_each(|pattern| *alike.entry(pattern).or_default() += 1);
-    let named = |(own, pattern): (&Anchor, &Option<Anchor>)| {
-        pattern.as_ref().filter(|pattern| alike[pattern] > MOST_NAMES).unwrap_or(own).clone()
-    };
-    Route { anchors: route.anchors.iter().zip(&patterns).map(named).collect(), ..route.clone() }
 }
 
 /// An entry that waits for the last anchor before the instant at which it began. `named` has the anchors to write.
@@ -65,7 +29,7 @@ fn tied(entry: &FaultEntry, began: Time, [route, named]: [&Route; 2], start: Tim
     let anchor = awaited.map(|after| (Anchor::parse(&after.fact), after.nth));
     let reached = awaited.map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
     let own = match anchor {
-        _ if entry.who.is_late_bound() => return None,
+        _ if entry.who.is_late_bound() || entry.test().is_some() || entry.kind.request().is_some() => return None,
         None | Some((Ok(Some(Anchor::NewLine)), _)) => None,
         // The guided search lets a fault wait from the very instant of its anchor.
         Some((Ok(Some(own)), nth)) if nth > 1 || entry.at == Some(reached) => Some(own),
@@ -143,6 +107,44 @@ impl Search<'_> {
         }
     }
 
+    /// Ties the faults to tests, requests and anchors, so that they do not depend on when the tests start. Faults that
+    /// have a trigger keep it. This usually takes two runs.
+    pub(super) fn anchor_faults(&mut self) {
+        let mut recorded = self.best.scenario.clone();
+        // A plan has this order, and its delays refer to their entries by index.
+        recorded.faults.timeline.sort_by_key(|entry| entry.at.unwrap_or(Time::MAX));
+        let timeline = recorded.faults.timeline.clone();
+        if !anchoring::applies(self.runner, &recorded, &timeline) {
+            return;
+        }
+        recorded.faults.timeline.push(anchoring::recording_entry());
+        let mut trials = Trials::new(0..1, |_| Trial { records_route: true, ..recorded.clone().into() });
+        let Some(Finished { outcome, route, .. }) = self.next_of(&mut trials) else { return };
+        drop(trials);
+        let recording = Recording::new(&outcome, &route, self.runner.node_names(&recorded));
+        let choices = recording.choices(&timeline, &|entry| Freedom::of(entry, &self.limits.stated));
+        anchoring::choose(&choices, &mut |timeline| {
+            let mut candidate = self.best.scenario.clone();
+            candidate.faults.timeline = timeline;
+            self.attempt_equivalent(&candidate)
+        });
+    }
+
+    /// Tries a candidate that states the faults of the best case in other terms. The limits cannot compare such
+    /// entries, so they only check when the faults begin. The run may be a little longer, as it waits for their ends.
+    fn attempt_equivalent(&mut self, candidate: &Scenario) -> bool {
+        let former = std::mem::replace(&mut self.best.scenario, candidate.clone());
+        let longest = std::mem::replace(&mut self.longest, Time::MAX);
+        let is_reproduced = self.attempt(candidate, 1).is_reproduced();
+        self.longest = longest;
+        if is_reproduced {
+            self.longest = longest.max(self.best.failure.at);
+        } else {
+            self.best.scenario = former;
+        }
+        is_reproduced
+    }
+
     /// Ties all faults at once, or else each by itself.
     pub(super) fn tie_faults(&mut self) {
         let mut candidate = self.best.scenario.clone();
@@ -199,22 +201,5 @@ impl Search<'_> {
                 self.attempt(&timed, 1);
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use seedstorm_base::ids::NodeId;
-
-    use super::*;
-
-    #[test]
-    fn only_many_names_that_occur_once_count_as_random() {
-        let sites = ["/t/a", "/t/b", "/t/c", "/t/d", "/t/e", "/d/once", "/t/log"];
-        let visit = |anchor: u32| Visit { at: Time::ZERO, node: NodeId(0), anchor, changes_files: true };
-        let anchors = sites.map(|path| Anchor::Return(format!("open {path}"))).into();
-        let route = Route { anchors, visits: (0..7).chain([6]).map(visit).collect(), ..Route::default() };
-        let named: Vec<String> = without_random_names(&route).anchors[4..].iter().map(Anchor::to_string).collect();
-        assert_eq!(named, ["return open /t/*", "return open /d/once", "return open /t/log"]);
     }
 }

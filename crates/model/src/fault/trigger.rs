@@ -1,7 +1,7 @@
 //! Triggers that tie a fault to what an application does: the start of a test, a request, a reply or an anchor.
 //!
 //! A trigger is written in `after.fact`, as in `test 'test_pay': app -> db: reply INSERT INTO orders`. The test and the
-//! machines are optional. Unlike a time, a trigger keeps its meaning when the tests start later or other tests run first.
+//! machines are optional. Unlike a time, a trigger keeps its meaning if the tests start later or others run first.
 
 use std::fmt;
 use std::sync::Arc;
@@ -211,6 +211,8 @@ pub struct Occurrence {
 pub struct Occurrences {
     /// The events, in order.
     pub all: Vec<Occurrence>,
+    /// For each fault at a request that has struck in a test: its name, that test, and its `nth` within that test.
+    pub strikes: Vec<(String, Arc<str>, u32)>,
     /// When the faults have stopped.
     pub faults_end: Option<Time>,
 }

@@ -150,7 +150,7 @@ pub struct Jitter {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct FixedDelay {
-    /// The id of the thread in its machine.
+    /// The id of the thread in its machine. With `test`, its number among the threads at the start of that test.
     pub thread: u32,
     /// The number of the point among those of its kind that the thread passes, from 1.
     pub nth: u64,

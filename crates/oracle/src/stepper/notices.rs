@@ -5,6 +5,7 @@ use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Reply, Undecoded, WriteKind};
 
 use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper};
+use crate::experiment::InTest;
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
 
@@ -88,12 +89,19 @@ impl Stepper {
         }
         let count = self.requests.entry(request.call.shape.clone()).or_default();
         *count += u32::from(!is_copy);
+        let tests = self.suite.innermost_running();
+        let in_test = tests.first().filter(|_| tests.len() == 1).map(|name| {
+            let count = self.requests_of_tests.entry([name.clone(), request.call.shape.clone()]).or_default();
+            *count += u32::from(!is_copy);
+            InTest { name: name.clone(), nth: *count }
+        });
         let step = Step {
             request,
             nth: *count,
             round: self.suite.round,
             began: self.now,
-            tests: self.suite.innermost_running(),
+            tests,
+            in_test,
             answer: None,
             answered_at: Time::MAX,
             duplicate: None,

@@ -73,7 +73,10 @@ impl Stepper {
     /// Arms the fault if the current step is that of the experiment.
     pub(super) fn aim(&mut self, proxy: &mut Proxy) {
         let Some((experiment, step)) = self.experiment.as_ref().zip(self.step()) else { return };
-        if self.stage == Stage::Before && (step.route(), step.nth) == (&experiment.route, experiment.nth) {
+        // Parallel tests may overlap in another way when the command is repeated.
+        let goes_by_test = experiment.test.is_some() && (step.round == 0 || step.in_test.is_some());
+        let is_meant = if goes_by_test { step.in_test == experiment.test } else { step.nth == experiment.nth };
+        if self.stage == Stage::Before && *step.route() == experiment.route && is_meant {
             self.stage = Stage::Armed;
             proxy.set_armed(true);
         }
@@ -313,6 +316,7 @@ impl Stepper {
     fn rerun(&mut self, stage: Stage) {
         self.stage = stage;
         self.requests.clear();
+        self.requests_of_tests.clear();
         self.suite.begin(self.now);
         self.commands.push(Command::Rerun);
     }

@@ -34,6 +34,10 @@ impl Server {
                     self.machine.world.lag += now - self.machine.world.runners.frozen_since.take().unwrap_or(now);
                 }
                 Order::ReportTests => self.machine.world.runners.reports_progress = true,
+                Order::FollowTests => {
+                    self.machine.world.runners.follower = Some(self.state.commands.copy_of_reader());
+                    self.machine.world.follow_tests(&|reader, _| reader.follow_progress());
+                }
                 Order::Kill(id) => self.state.commands.kill(Some(id), &mut self.machine),
             }
         }

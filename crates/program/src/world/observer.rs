@@ -149,6 +149,18 @@ impl Observer for NodeWorld {
         }
     }
 
+    fn follows_tests(&self) -> bool {
+        self.runners.follower.is_some()
+    }
+
+    fn note_command_output(&mut self, bytes: &[u8]) {
+        self.follow_tests(&|reader, now| reader.read_output(bytes, now));
+    }
+
+    fn latest_test(&self) -> Option<&std::sync::Arc<str>> {
+        self.log.anchors.test.as_ref()
+    }
+
     fn report(&mut self, line: &[u8]) {
         if let Some(report) = HookReport::parse(line) {
             self.add_hook_report(report);

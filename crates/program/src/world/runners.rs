@@ -1,8 +1,11 @@
 //! Receives the reports of the hooks in test runners, and suspends the machine before the first test of a suite.
 
+use seedstorm_application::event::Event;
 use seedstorm_suite::hooks::HookReport;
+use seedstorm_suite::{Reader, TestProgress};
 
 use super::NodeWorld;
+use crate::fact::NodeFact;
 
 /// How far the runner of a suite has got.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -25,6 +28,9 @@ pub(crate) struct Runners {
     pub(crate) frozen_since: Option<u64>,
     /// Whether the lifecycle wants to know when each test begins and ends.
     pub(crate) reports_progress: bool,
+    /// If faults are tied to tests, this reads each report and each output at once. The readers of the commands get
+    /// them only after the turn, in which a test may have done all of its work.
+    pub(crate) follower: Option<Box<Reader>>,
     /// The reports of this turn.
     pub(crate) reports: Vec<HookReport>,
 }
@@ -41,7 +47,25 @@ impl NodeWorld {
         if report.is_ready() && self.runners.state == RunnerState::Loading(report.command) {
             self.stop_before_first_test();
         }
+        self.follow_tests(&|reader, now| reader.read_hook(report.clone(), now));
         self.runners.reports.push(report);
+    }
+
+    /// Lets the follower read something, and passes on which tests that has started or ended.
+    pub(crate) fn follow_tests(&mut self, read: &dyn Fn(&mut Reader, u64)) {
+        let Some(reader) = &mut self.runners.follower else { return };
+        read(reader, self.sockets.now);
+        let progress = reader.take_progress(&|text| self.log.secrets.mask(text));
+        for change in &progress {
+            if let TestProgress::Began(name) = change {
+                self.log.anchors.enter_test(&name.as_str().into(), self.sockets.me());
+            }
+        }
+        match self.log.facts.last_mut() {
+            _ if progress.is_empty() || self.runners.reports_progress => {}
+            Some(NodeFact::Event(Event::TestProgress(earlier))) => earlier.extend(progress),
+            _ => self.log.facts.push(Event::TestProgress(progress).into()),
+        }
     }
 
     /// Ends the turn after the current system call.

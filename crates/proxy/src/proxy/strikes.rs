@@ -1,6 +1,7 @@
 //! Applies faults and delays to single calls.
 
 use std::rc::Rc;
+use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
@@ -58,6 +59,14 @@ impl Proxy {
     pub fn add_fault(&mut self, fault: AimedFault) {
         let index = self.faults.partition_point(|other| other.id < fault.id);
         self.faults.insert(index, fault);
+    }
+
+    /// A test has started. A fault that names a test counts calls only while that is among these.
+    pub fn on_test_start(&mut self, running: &[Arc<str>]) {
+        for aimed in &mut self.faults {
+            aimed.is_counting = aimed.test.as_ref().is_none_or(|test| running.iter().any(|it| **it == **test));
+            aimed.matches_before_test = aimed.matches;
+        }
     }
 
     /// The faults, with their counts.

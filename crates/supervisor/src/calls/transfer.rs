@@ -432,6 +432,7 @@ impl<W: World> Machine<W> {
             Kind::Reports(_) => self.put_into_reports(object, bytes),
             Kind::Captured(output) => {
                 output.extend(bytes);
+                self.world.note_command_output(bytes);
                 bytes.len()
             }
             Kind::Output => self.put_into_log(thread, bytes),

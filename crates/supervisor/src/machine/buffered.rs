@@ -177,6 +177,7 @@ impl<W: World> Machine<W> {
                 self.buffering.buffer.prepare(fd, &Prepared::Stream { unread: &bytes, then_refuses, room });
             }
             // What other programs print may be a question, which has its own answer.
+            Kind::Captured(_) if self.world.follows_tests() => {}
             Kind::Captured(_) | Kind::Output if self.is_in_session(index) && self.printed < PRINTED / 2 => {
                 self.buffering
                     .buffer

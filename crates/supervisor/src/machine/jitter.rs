@@ -1,6 +1,8 @@
 //! Applies `jitter` faults: counts the points that threads pass, and holds a thread back at the chosen ones.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroU16;
+use std::sync::Arc;
 
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::jitter::{
@@ -56,12 +58,16 @@ pub(super) struct MachineJitter {
     /// The entries that have delayed a thread.
     effective: BTreeSet<u32>,
     report: JitterReport,
+    /// The test that has started last, and the highest id of a thread at that time.
+    test: Option<(Arc<str>, u32)>,
 }
 
 /// The jitter of one thread.
 #[derive(Clone, Default)]
 pub(super) struct ThreadJitter {
     passed: PassedPoints,
+    /// If it has existed at the start of the latest test: its number among such threads, and what it had passed.
+    before_test: Option<(u32, PassedPoints)>,
     delayed_until: u64,
     /// When it has made its latest system call.
     called_at: u64,
@@ -86,6 +92,46 @@ impl<W: World> Machine<W> {
     /// Sets the faults that delay threads from now on.
     pub fn set_jitter(&mut self, faults: &[ActiveJitter]) {
         faults.clone_into(&mut self.scheduler.jitter.faults);
+        self.follow_test();
+    }
+
+    /// Notes how far each thread has got, if another test has started.
+    pub(super) fn follow_test(&mut self) {
+        let known = self.scheduler.jitter.test.as_ref().map(|(test, _)| test);
+        let Some(test) = self.world.latest_test().filter(|&test| Some(test) != known).cloned() else { return };
+        self.scheduler.jitter.test = Some((test, self.processes.last_id));
+        let ids: BTreeSet<u32> = self.threads.iter().filter(|it| it.state != State::Gone).map(|it| it.id).collect();
+        for thread in &mut self.threads {
+            thread.jitter.before_test = Some((ids.range(..=thread.id).count() as u32, thread.jitter.passed));
+        }
+    }
+
+    /// How a fault with a `test` names a thread, and how many such points that had passed before the test.
+    fn place_in_test(&self, index: usize, point: DelayPoint) -> Option<(&Arc<str>, (u32, bool), u64)> {
+        let ((test, last_id), thread) = (self.scheduler.jitter.test.as_ref()?, &self.threads[index]);
+        Some(match thread.jitter.before_test {
+            Some((number, passed)) => (test, (number, false), passed[point as usize]),
+            None => (test, (thread.id.saturating_sub(*last_id), true), 0),
+        })
+    }
+
+    /// The next delay that a fault has for a thread, counted from the start of that thread.
+    fn next_delay_by(&self, fault: &ActiveJitter, index: usize) -> Option<FixedDelay> {
+        let (thread, point) = (&self.threads[index], fault.jitter.point);
+        let passed = thread.jitter.passed[point as usize];
+        let Some(wanted) = &fault.jitter.test else { return fault.next(thread.id, passed) };
+        let (_, name, before) = self.place_in_test(index, point).filter(|(test, ..)| *test == wanted)?;
+        let delay = fault.next_of(name, passed - before)?;
+        Some(FixedDelay { thread: thread.id, new_thread: false, nth: delay.nth.saturating_add(before), ..delay })
+    }
+
+    /// A delay as a fault with a `test` states it.
+    fn delay_in_test(&self, index: usize, fault: &ActiveJitter, delay: FixedDelay) -> Option<(Arc<str>, FixedDelay)> {
+        let (test, (thread, new_thread), before) = self.place_in_test(index, fault.jitter.point)?;
+        let nth = delay.nth.checked_sub(before).filter(|&nth| nth > 0)?;
+        let is_stepped = fault.jitter.point == DelayPoint::Instruction;
+        let instructions = NonZeroU16::new(fault.instructions(delay) as u16).filter(|_| is_stepped);
+        Some((Arc::clone(test), FixedDelay { thread, nth, new_thread, instructions, ..delay }))
     }
 
     /// This many tests have ended, so the next one can be delayed again.
@@ -102,8 +148,7 @@ impl<W: World> Machine<W> {
         let thread = &self.threads[index];
         let faults = self.scheduler.jitter.faults.iter().filter(|fault| fault.jitter.point == point);
         let faults = faults.filter(|fault| fault.jitter.threads.include(thread.id, self.process(index).id));
-        let delays =
-            faults.filter_map(|fault| Some((fault, fault.next(thread.id, thread.jitter.passed[point as usize])?)));
+        let delays = faults.filter_map(|fault| Some((fault, self.next_delay_by(fault, index)?)));
         delays.min_by_key(|(_, delay)| delay.nth)
     }
 
@@ -174,6 +219,7 @@ impl<W: World> Machine<W> {
     }
 
     fn begin_delay(&mut self, index: usize, fault: &ActiveJitter, mut fixed: FixedDelay) {
+        let in_test = self.delay_in_test(index, fault, fixed);
         let (now, jitter) = (self.now.max(self.clock.now()), &mut self.scheduler.jitter);
         if fault.jitter.only.is_none() {
             // Delays that overlap count once.
@@ -197,7 +243,7 @@ impl<W: World> Machine<W> {
             node: self.world.settings().node,
             at: Time(now),
             fixed,
-            in_test: None,
+            in_test: in_test.map(|(test, delay)| (test, FixedDelay { by: fixed.by, ..delay })),
             point: fault.jitter.point,
             whole_process: fault.jitter.whole_process && process.threads.len() > 1,
             call: table::name_of(self.threads[index].call_number()).unwrap_or_default(),

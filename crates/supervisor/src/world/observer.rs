@@ -37,6 +37,19 @@ pub trait Observer {
     /// A program writes these bytes to a pipe. [`take_due_fault`](Self::take_due_fault) can stop it after that.
     fn note_pipe_write(&mut self, _bytes: &[u8]) {}
 
+    /// Whether [`note_command_output`](Self::note_command_output) has to be called before the program goes on.
+    fn follows_tests(&self) -> bool {
+        false
+    }
+
+    /// A command has printed these bytes, which may start a test.
+    fn note_command_output(&mut self, _bytes: &[u8]) {}
+
+    /// The test that has started last on any machine, if that is known.
+    fn latest_test(&self) -> Option<&std::sync::Arc<str>> {
+        None
+    }
+
     /// The next system call would use its data or the network. [`take_due_fault`](Self::take_due_fault) can stop it.
     fn end_start_up(&mut self) {}
 

@@ -1,0 +1,131 @@
+//! Ties the faults of a failing run to its tests and requests, so that they survive changes of the project.
+//!
+//! One run records what faults could wait for. Each fault then gets a few versions, from the most stable one to one
+//! that begins at exactly the same instant. Further runs show with which versions the failure stays.
+
+mod choices;
+pub(crate) mod visits;
+
+use std::sync::atomic::AtomicBool;
+
+use seedstorm_base::time::Span;
+use seedstorm_kernel::runner::{RunOptions, Runner};
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_model::fault::trigger::Trigger;
+use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, FaultPlan, Target};
+
+use crate::campaign::stated::Stated;
+use crate::disturbance::FailingPlan;
+pub(crate) use choices::{Freedom, Recording};
+
+/// How many timelines are tried at most.
+const MOST_TRIES: usize = 8;
+
+/// The versions of one fault, the most stable first and the present one last. A version may have several entries.
+pub(crate) type Versions = Vec<Vec<FaultEntry>>;
+
+fn is_tied(entry: &FaultEntry) -> bool {
+    entry.trigger().is_some() || entry.test().is_some()
+}
+
+/// Whether any of these faults could get a trigger. The step of a broken call is tied to its test already.
+pub(crate) fn applies(runner: &dyn Runner, scenario: &Scenario, timeline: &[FaultEntry]) -> bool {
+    runner.capabilities().has_requests_and_logs
+        && !scenario.params.contains_key("stepping")
+        && !timeline.iter().all(is_tied)
+}
+
+/// The entry that makes a run record its tests and requests. It never begins.
+pub(crate) fn recording_entry() -> FaultEntry {
+    FaultEntry {
+        id: "(occurrences)".to_owned(),
+        at: None,
+        after: Some(AfterFact { fact: Trigger::start_of(None).to_string(), plus: Span::ZERO, nth: u64::MAX }),
+        lasts: Some(Span::ZERO),
+        kind: Fault::Slow { by: Span::ZERO },
+        who: Target::Any,
+    }
+}
+
+/// Changes all faults at once, and then improves single ones. `fails` runs a timeline, and keeps it if it fails.
+pub(crate) fn choose(faults: &[Versions], fails: &mut dyn FnMut(Vec<FaultEntry>) -> bool) {
+    let mut best: Vec<usize> = faults.iter().map(|versions| versions.len() - 1).collect();
+    let mut tried = vec![best.clone()];
+    let mut improve = |best: &mut Vec<usize>, ranks: Vec<usize>| {
+        if tried.len() > MOST_TRIES || tried.contains(&ranks) {
+            return false;
+        }
+        tried.push(ranks.clone());
+        let has_failed =
+            fails(faults.iter().zip(&ranks).flat_map(|(versions, &rank)| versions[rank].clone()).collect());
+        if has_failed {
+            *best = ranks;
+        }
+        has_failed
+    };
+    let exact = best.iter().map(|present| present.saturating_sub(1)).collect();
+    if !improve(&mut best, vec![0; faults.len()]) {
+        improve(&mut best, exact);
+    }
+    for fault in (0..faults.len()).rev() {
+        for rank in 0..best[fault] {
+            let mut ranks = best.clone();
+            ranks[fault] = rank;
+            if improve(&mut best, ranks) {
+                break;
+            }
+        }
+    }
+}
+
+/// Ties the faults of a run to its tests and requests, as far as it then still fails in the same way.
+#[must_use]
+pub fn anchor_plan(
+    (runner, scenario): (&dyn Runner, &Scenario),
+    mut run: FailingPlan,
+    stop: &AtomicBool,
+) -> FailingPlan {
+    if !applies(runner, scenario, &run.plan.timeline) {
+        return run;
+    }
+    let options = || RunOptions { stop: Some(stop), ..RunOptions::default() };
+    let mut plan = run.plan.clone();
+    plan.timeline.push(recording_entry());
+    let Some((recorded, route)) = runner.run_with_route(scenario, plan, options()).ok().filter(|it| !it.0.interrupted)
+    else {
+        return run;
+    };
+    let (stated, failure) = (Stated::new(&scenario.faults), run.outcome.failure().map(|it| it.identity()));
+    let recording = Recording::new(&recorded.outcome, &route, runner.node_names(scenario));
+    choose(&recording.choices(&run.plan.timeline, &|entry| Freedom::of(entry, &stated)), &mut |timeline| {
+        let plan = FaultPlan { timeline, ..run.plan.clone() };
+        match runner.run(scenario, plan.clone(), options()) {
+            Ok(result) if !result.interrupted && result.outcome.failure().map(|it| it.identity()) == failure => {
+                run = FailingPlan { plan, outcome: result.outcome };
+                true
+            }
+            _ => false,
+        }
+    });
+    run
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fault_that_needs_the_clock_does_not_keep_the_others_there() {
+        let versions =
+            |ids: [&str; 3]| ids.map(|id| vec![FaultEntry { id: id.to_owned(), ..recording_entry() }]).into();
+        let mut kept = String::new();
+        choose(&[versions(["a0", "a1", "a2"]), versions(["b0", "b1", "b2"])], &mut |timeline| {
+            let fails = timeline[1].id == "b2";
+            if fails {
+                kept.clone_from(&timeline[0].id);
+            }
+            fails
+        });
+        assert_eq!(kept, "a0");
+    }
+}

@@ -1,0 +1,76 @@
+//! Aims the stored case of a broken call at the project as it is now.
+//!
+//! The case contains what its step did without faults when it was found. After a change of the code, a comparison with
+//! that would report a removed statement as lost work. So the reference run is made again.
+
+use std::sync::atomic::AtomicBool;
+
+use seedstorm_application::stored;
+use seedstorm_kernel::runner::Runner;
+use seedstorm_kernel::scenario::{Scenario, ScenarioError};
+use seedstorm_model::fault::{Fault, FaultEntry, FaultPlan};
+use seedstorm_oracle::comparison::Comparison;
+use seedstorm_oracle::experiment::{Course, Experiment, Procedure, Stepping};
+use seedstorm_oracle::stored::{Gone, aim};
+
+use super::trunk::{Halt, Runs, Trunk};
+
+/// The result of [`reaim`].
+pub enum Reaimed {
+    /// The run that breaks the same call now.
+    Aimed(Box<(Scenario, FaultPlan)>),
+    /// There is no such run.
+    Gone(Gone),
+    /// `stop` was set.
+    Stopped,
+}
+
+impl From<Halt> for Reaimed {
+    fn from(halt: Halt) -> Self {
+        match halt {
+            Halt::Stopped => Self::Stopped,
+            Halt::Failed(why) => Self::Gone(Gone::Reference(why)),
+        }
+    }
+}
+
+/// Replaces the numbers and the usual results in an experiment and its fault.
+fn renew(runs: &mut Runs<'_>, experiment: &mut Experiment, entry: &mut FaultEntry) -> Result<(), Reaimed> {
+    if let Fault::Request(fault) = &mut entry.kind {
+        (*experiment, *fault) = aim(&runs.reference()?, experiment, fault).map_err(Reaimed::Gone)?;
+    }
+    if experiment.procedure == Procedure::SendTwice {
+        let control = Experiment { control: Some(Course::default()), rule: None, ..experiment.clone() };
+        let in_sequence = Trunk::new(runs).branch(control, entry)?.comparison().and_then(Comparison::pair);
+        let why = || Halt::Failed(format!("{} is too slow or too large to be sent twice", experiment.route));
+        experiment.usual.in_sequence = Some(in_sequence.ok_or_else(why)?);
+    }
+    Ok(())
+}
+
+/// Makes a reference run of a completed scenario, and aims its broken call anew. Other scenarios stay as they are.
+///
+/// # Errors
+/// The settings are invalid.
+pub fn reaim(
+    runner: &dyn Runner,
+    scenario: &Scenario,
+    plan: &FaultPlan,
+    stop: &AtomicBool,
+) -> Result<Reaimed, ScenarioError> {
+    let (mut scenario, mut plan) = (scenario.clone(), plan.clone());
+    if scenario.params.contains_key("stepping")
+        && let Some(mut stepping) = stored::read(&scenario.params)?.stepping
+        && let Stepping { settle, experiment: Some(experiment) } = &mut *stepping
+        && let Some(index) = plan.timeline.iter().position(|entry| entry.kind.request().is_some())
+    {
+        let mut runs = Runs::new(runner, &scenario, &plan, *settle, stop)?;
+        let entry = &mut plan.timeline[index];
+        if let Err(end) = renew(&mut runs, experiment, entry) {
+            return Ok(end);
+        }
+        scenario.faults.timeline.iter_mut().filter(|it| it.id == entry.id).for_each(|it| it.kind = entry.kind.clone());
+        stored::edit(&mut scenario.params, |settings| settings.stepping = Some(stepping))?;
+    }
+    Ok(Reaimed::Aimed(Box::new((scenario, plan))))
+}

@@ -1,0 +1,98 @@
+//! Finds the step and the call of a stored experiment in the reference run of code that may have changed since.
+
+use std::fmt;
+use std::sync::Arc;
+
+use seedstorm_model::fault::request::RequestFault;
+use seedstorm_wire::{CallKind, Pattern};
+
+use crate::experiment::{Experiment, Procedure};
+use crate::record::{Step, StepCall, is_mutating};
+use crate::reference::{Reference, is_sql};
+
+/// Why a stored experiment cannot be made any more.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Gone {
+    /// This test does not run.
+    Test(String),
+    /// The test sends no request to this route.
+    Route(String),
+    /// The route does not make the call.
+    Call {
+        /// The route.
+        route: String,
+        /// The call.
+        call: String,
+    },
+    /// The run without faults has no result, for this reason.
+    Reference(String),
+}
+
+impl fmt::Display for Gone {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Test(name) => write!(f, "the test {name} no longer runs"),
+            Self::Route(route) => write!(f, "the test no longer sends `{route}`"),
+            Self::Call { route, call } => write!(f, "`{route}` no longer makes the call `{call}`"),
+            Self::Reference(why) => write!(f, "there is no run without faults to compare with: {why}"),
+        }
+    }
+}
+
+/// The fault for the call of this step that corresponds to the stored one. If `is_loose`, that may be another write
+/// with the same verb and table, or the commit of a transaction with other statements.
+fn fault_in(reference: &Reference, step: &Step, stored: &RequestFault, is_loose: bool) -> Option<RequestFault> {
+    let is_named =
+        |name: &Option<String>, node| name.as_deref().is_none_or(|it| *it == **reference.record.names.of(node));
+    let is_counted = |it: &&StepCall| {
+        let is_in_reach = stored.action.strikes_reply() || it.seen.id > step.request.id;
+        is_in_reach && is_named(&stored.caller, it.seen.caller) && is_named(&stored.callee, it.seen.callee)
+    };
+    let calls = || step.activity.calls.iter().filter(is_counted);
+    let is_similar = |it: &&StepCall| {
+        let words = if it.seen.call.kind == CallKind::Commit { 1 } else { 3 };
+        let [old, new] = [&*stored.call, &*it.seen.call.shape].map(|text| text.split([' ', '(']).take(words));
+        is_sql(it) && is_mutating(it.seen.call.kind) && old.eq(new)
+    };
+    let call = if is_loose { calls().find(is_similar)?.seen.call.shape.to_string() } else { stored.call.clone() };
+    let pattern = Pattern::new(&call);
+    let count = calls().filter(|it| pattern.matches(&it.seen.call)).count() as u32;
+    (count > 0).then(|| RequestFault { call, nth: stored.nth.min(count), ..stored.clone() })
+}
+
+/// A stored experiment and its fault, with the numbers and the usual results of this reference run.
+///
+/// # Errors
+/// The run lacks the test, the request or the call.
+pub fn aim(
+    reference: &Reference,
+    stored: &Experiment,
+    fault: &RequestFault,
+) -> Result<(Experiment, RequestFault), Gone> {
+    let (record, test) = (&reference.record, stored.test.as_ref());
+    let judged = if let Procedure::Confirm(name) = &stored.procedure { name.as_ref() } else { None };
+    let is_gone = |name: &&Arc<str>| record.tests.iter().all(|test| test.name != **name);
+    // A runner that reports no starts may name only the tests that fail.
+    if let Some(name) = test.and_then(|test| [&test.name].into_iter().chain(judged).find(is_gone)) {
+        return Err(Gone::Test(name.to_string()));
+    }
+    let is_meant = |step: &Step| *step.route() == stored.route && test.is_none_or(|it| step.tests.contains(&it.name));
+    let steps = || record.steps.iter().enumerate().filter(|(_, step)| is_meant(step));
+    let distance = |step: &Step| {
+        let in_test = test.zip(step.in_test.as_ref()).map(|(old, new)| old.nth.abs_diff(new.nth));
+        (step.answer != Some(stored.usual.answer), in_test.unwrap_or(stored.nth.abs_diff(step.nth)))
+    };
+    let nearest = |is_loose: bool| {
+        let aimed = steps().filter_map(|(index, step)| match stored.procedure {
+            Procedure::InProcess => Some((index, fault.clone())),
+            _ => Some((index, fault_in(reference, step, fault, is_loose)?)),
+        });
+        aimed.min_by_key(|(index, _)| distance(&record.steps[*index]))
+    };
+    let Some((index, fault)) = nearest(false).or_else(|| nearest(true)) else {
+        let (route, call) = (stored.route.to_string(), fault.call.clone());
+        return Err(if steps().next().is_some() { Gone::Call { route, call } } else { Gone::Route(route) });
+    };
+    let (step, usual) = (&record.steps[index], reference.usual(index));
+    Ok((Experiment { nth: step.nth, test: step.in_test.clone(), usual, ..stored.clone() }, fault))
+}
