@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::{Packet, PacketContent};
-use seedstorm_wire::{self as wire, Message, Protocol, Side, Undecoded};
+use seedstorm_wire::{self as wire, CallTracker, Message, Protocol, Routes, Side, Undecoded};
 
 use crate::entry::{Ending, Entry, Exchange, Kind, Purpose, Response};
 use crate::text::{LONGEST, clipped};
@@ -47,6 +48,7 @@ struct Connection {
     /// The names of their processes, if both are on one machine.
     processes: Option<[Arc<str>; 2]>,
     decoder: wire::Connection,
+    tracker: CallTracker,
     directions: [Direction; 2],
     /// The entry of the connection itself, unless it has had requests and is still decoded.
     summary: Option<EntryId>,
@@ -65,16 +67,42 @@ fn exchange_of(timeline: &mut Timeline, id: EntryId) -> Option<&mut Exchange> {
     timeline.get(id)?.exchange.as_deref_mut()
 }
 
-fn new_entry(
+pub(crate) fn new_entry(
     kind: Kind,
     (at, [from, peer]): (Time, [NodeId; 2]),
     (protocol, port): (&'static str, u16),
     processes: Option<[Arc<str>; 2]>,
     text: String,
 ) -> Entry {
-    let (arrived, response, purpose, bytes, ending, is_one_way) = Default::default();
-    let exchange = Exchange { peer, processes, port, protocol, arrived, response, purpose, bytes, ending, is_one_way };
+    let (arrived, response, purpose, bytes, ending, is_one_way, meaning, traffic) = Default::default();
+    let exchange = Exchange {
+        peer,
+        processes,
+        port,
+        protocol,
+        arrived,
+        response,
+        purpose,
+        bytes,
+        ending,
+        is_one_way,
+        meaning,
+        traffic,
+    };
     Entry { exchange: Some(Box::new(exchange)), ..Entry::new(kind, (at, Some(from)), text) }
+}
+
+/// The key, the table or the collection that a request is about.
+fn resource_of<'a>(request: &'a wire::Request, call: &'a wire::Call) -> Option<&'a str> {
+    let mut words = call.shape.split([' ', '(', '"', '`', ';']).filter(|word| !word.is_empty());
+    match call.protocol? {
+        Protocol::Redis => Some(&*request.operations.first()?.target).filter(|key| !key.is_empty()),
+        Protocol::Http1 | Protocol::Http2 => words.nth(1)?.split("/#").next(),
+        Protocol::Postgres | Protocol::Mysql => {
+            words.find(|word| ["FROM", "INTO", "UPDATE"].iter().any(|it| it.eq_ignore_ascii_case(word)))?;
+            words.next()
+        }
+    }
 }
 
 impl Connection {
@@ -91,7 +119,13 @@ impl Connection {
         *self.summary.insert(timeline.add(entry))
     }
 
-    fn send_data(&mut self, (at, side): (Time, Side), (number, bytes): (u32, &[u8]), timeline: &mut Timeline) {
+    fn send_data(
+        &mut self,
+        (at, side): (Time, Side),
+        (number, bytes): (u32, &[u8]),
+        routes: &mut Routes,
+        timeline: &mut Timeline,
+    ) {
         let messages = self.decoder.push(side, bytes);
         if messages.is_empty() {
             if self.decoder.undecoded().is_some() && self.summary.is_none() {
@@ -101,7 +135,7 @@ impl Connection {
             timeline.remove(id);
         }
         for message in messages {
-            self.add(at, number, message, timeline);
+            self.add(at, number, message, routes, timeline);
         }
         let Some(entry) = self.summary.and_then(|id| timeline.get(id)) else { return };
         let Some(exchange) = &mut entry.exchange else { return };
@@ -115,34 +149,48 @@ impl Connection {
             entry.text = format!("{protocol} connection to port {}", exchange.port);
         }
         exchange.bytes[side as usize] += bytes.len() as u64;
+        if side == Side::Client {
+            exchange.traffic.waits_since.get_or_insert(at);
+        }
+    }
+
+    /// Adds a request, or more of one. Returns its entry, unless it has been answered.
+    fn add_request(
+        &mut self,
+        at: Time,
+        request: &wire::Request,
+        routes: &mut Routes,
+        timeline: &mut Timeline,
+    ) -> Option<EntryId> {
+        let is_new = !self.open.contains_key(&request.id);
+        // A server may answer before the request is complete.
+        if is_new && Some(request.id) <= self.last_request {
+            return None;
+        }
+        self.last_request = self.last_request.max(Some(request.id));
+        let protocol = self.decoder.protocol();
+        let service = (protocol.map_or("TCP", Protocol::name), self.ports[1]);
+        let new = || new_entry(Kind::Request, (at, self.nodes), service, self.processes.clone(), String::new());
+        let id = *self.open.entry(request.id).or_insert_with(|| timeline.add(new()));
+        if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
+            *text = clipped(request.to_string(), LONGEST);
+            (exchange.purpose, exchange.arrived) = (Purpose::of(&request.operations), None);
+            if let Some(protocol) = protocol.filter(|_| is_new || request.is_complete) {
+                let (call, meaning) = (self.tracker.request(request, protocol, routes), &mut exchange.meaning);
+                (meaning.shape, meaning.kind) = (content_hash(&*call.shape), Some(call.kind));
+                meaning.resource = resource_of(request, &call).map(content_hash);
+            }
+        }
+        Some(id)
     }
 
     /// Adds a message that ends in the segment with this number.
-    fn add(&mut self, at: Time, number: u32, message: Message, timeline: &mut Timeline) {
+    fn add(&mut self, at: Time, number: u32, message: Message, routes: &mut Routes, timeline: &mut Timeline) {
         let [client, server] = self.nodes;
         let service = (self.decoder.protocol().map_or("TCP", Protocol::name), self.ports[1]);
         let (side, id) = match message {
             Message::Request(request) => {
-                // A server may answer before the request is complete.
-                if Some(request.id) <= self.last_request && !self.open.contains_key(&request.id) {
-                    return;
-                }
-                self.last_request = self.last_request.max(Some(request.id));
-                let new = || {
-                    timeline.add(new_entry(
-                        Kind::Request,
-                        (at, [client, server]),
-                        service,
-                        self.processes.clone(),
-                        String::new(),
-                    ))
-                };
-                let id = *self.open.entry(request.id).or_insert_with(new);
-                if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
-                    *text = clipped(request.to_string(), LONGEST);
-                    exchange.purpose = Purpose::of(&request.operations);
-                    exchange.arrived = None;
-                }
+                let Some(id) = self.add_request(at, &request, routes, timeline) else { return };
                 (Side::Client, id)
             }
             Message::Response(ref response @ wire::Response { request: Some(request), is_complete, .. }) => {
@@ -150,6 +198,9 @@ impl Connection {
                 if let Some(exchange) = exchange_of(timeline, id) {
                     let text = clipped(response.to_string(), LONGEST);
                     let is_error = response.is_error();
+                    if let Some(reply) = is_complete.then(|| self.tracker.reply(response)).flatten() {
+                        (exchange.meaning.answer, exchange.meaning.is_empty) = (reply.answer, reply.is_empty);
+                    }
                     exchange.response = Some(Response { sent: at, arrived: None, text, is_complete, is_error });
                 }
                 if is_complete {
@@ -174,12 +225,18 @@ impl Connection {
         under_way.push_back((number, id));
     }
 
-    fn send(&mut self, (at, side): (Time, Side), content: &PacketContent, timeline: &mut Timeline) {
+    fn send(
+        &mut self,
+        (at, side): (Time, Side),
+        content: &PacketContent,
+        routes: &mut Routes,
+        timeline: &mut Timeline,
+    ) {
         let direction = &mut self.directions[side as usize];
         match *content {
             PacketContent::Data(number, ref bytes) if number == direction.sent => {
                 direction.sent += 1;
-                self.send_data((at, side), (number, bytes), timeline);
+                self.send_data((at, side), (number, bytes), routes, timeline);
             }
             PacketContent::End(number) if direction.end.is_none() => {
                 direction.end = Some(number);
@@ -187,7 +244,7 @@ impl Connection {
                     return self.end(at, Ending::ClosedByClient, timeline);
                 }
                 if let Some(message) = self.decoder.close() {
-                    self.add(at, number, message, timeline);
+                    self.add(at, number, message, routes, timeline);
                 }
             }
             PacketContent::Reset if side == Side::Client => {
@@ -218,6 +275,11 @@ impl Connection {
             self.summary.and_then(|id| exchange_of(timeline, id)).into_iter().for_each(|it| it.arrived = Some(at));
         }
         let (PacketContent::Data(number, _) | PacketContent::End(number)) = *content else { return };
+        if let (Side::Server, PacketContent::Data(..)) = (side, content)
+            && let Some(Exchange { traffic, ending: None, .. }) = self.summary.and_then(|id| exchange_of(timeline, id))
+        {
+            traffic.longest_wait = traffic.longest_wait.max(traffic.waits_since.take().map(|it| (at.since(it), it)));
+        }
         let (has_fin, direction) = (self.directions[0].end.is_some(), &mut self.directions[side as usize]);
         direction.early.extend(Some(number).filter(|&number| number >= direction.arrived));
         while direction.early.remove(&direction.arrived) {
@@ -262,6 +324,7 @@ impl Connection {
 pub(crate) struct Connections {
     all: BTreeMap<u64, Connection>,
     ended: VecDeque<u64>,
+    routes: Routes,
     /// The processes at the ends of the connections within a machine that are about to open.
     pub(crate) announced: BTreeMap<u64, [Arc<str>; 2]>,
     /// The entry of the datagrams from one node to a port of another.
@@ -285,12 +348,11 @@ impl Connections {
             ref content => {
                 let Some(connection) = self.all.get_mut(&packet.connection) else { return };
                 let had_ended = connection.has_ended;
-                (if is_sent { Connection::send } else { Connection::receive })(
-                    connection,
-                    (at, side),
-                    content,
-                    timeline,
-                );
+                if is_sent {
+                    connection.send((at, side), content, &mut self.routes, timeline);
+                } else {
+                    connection.receive((at, side), content, timeline);
+                }
                 self.ended.extend((connection.has_ended && !had_ended).then_some(packet.connection));
             }
         }
@@ -312,6 +374,7 @@ impl Connections {
             nodes,
             ports,
             processes,
+            tracker: CallTracker::default(),
             decoder,
             directions,
             summary,

@@ -7,6 +7,9 @@ use seedstorm_base::time::{Span, Time};
 
 use crate::entry::TestRun;
 
+/// Lines with this rank or a worse one only give background.
+const BACKGROUND: usize = 16;
+
 /// What led to a violation.
 #[derive(Clone, Debug, Default)]
 pub struct Story {
@@ -138,9 +141,14 @@ pub struct Row {
 }
 
 impl Story {
-    /// At most this many lines with the best ranks, in the order of time.
+    /// At most this many lines with the best ranks, in the order of time. Mere background is left out.
     #[must_use]
     pub fn best(&self, count: usize) -> Vec<StoryLine> {
+        const FEWEST: usize = 3;
+        self.first_ranks(count.min(self.lines.iter().filter(|line| line.rank < BACKGROUND).count().max(FEWEST)))
+    }
+
+    pub(crate) fn first_ranks(&self, count: usize) -> Vec<StoryLine> {
         let mut places: Vec<(usize, usize)> = self.lines.iter().map(|line| line.rank).zip(0..).collect();
         places.sort_unstable();
         let is_kept = |place: (usize, usize)| places.get(count).is_none_or(|&limit| place < limit);

@@ -6,7 +6,7 @@ use seedstorm_base::digits::count;
 use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::capture::UnsyncedChange;
-use seedstorm_wire::{Operation, Verb};
+use seedstorm_wire::{Answer, CallKind, Operation, Verb};
 use serde::Serialize;
 
 /// All that is known about a run.
@@ -98,6 +98,39 @@ pub struct Entry {
     pub exchange: Option<Box<Exchange>>,
     /// More about a fault.
     pub impact: Option<Box<Impact>>,
+    pub(crate) topic: Topic,
+}
+
+/// What an entry of the kind [`Kind::Lifecycle`] is about.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Topic {
+    #[default]
+    Other,
+    Down,
+    Boot,
+    Exit,
+    ChildExit,
+    FaultPoint,
+    /// The fault with this id delays a thread.
+    Delay(Box<str>),
+}
+
+/// How a fault can do harm.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Harm {
+    /// It ends processes or connections.
+    Breaks,
+    /// It holds up packets or programs.
+    Stalls,
+    /// It makes system calls fail.
+    FailsCalls,
+    /// It delays single threads.
+    DelaysThreads,
+    /// It leaves no direct trace in the account, as a wrong clock does.
+    #[default]
+    Unseen,
+    /// It is the first start of a node, which no run can do without.
+    None,
 }
 
 /// What a fault has struck.
@@ -113,6 +146,7 @@ pub struct Impact {
     pub stops_nodes: bool,
     /// Whether it has struck a single call.
     pub is_at_request: bool,
+    pub(crate) harm: Harm,
     /// For each power failure: the node, and what was not synced there.
     pub unsynced: Vec<(NodeId, Vec<UnsyncedChange>)>,
 }
@@ -140,6 +174,31 @@ pub struct Exchange {
     pub(crate) ending: Option<(Time, Ending)>,
     /// Whether no response is expected.
     pub(crate) is_one_way: bool,
+    pub(crate) meaning: Meaning,
+    /// Of a connection that is not decoded.
+    pub(crate) traffic: Traffic,
+}
+
+/// A request and its response without their values. Names are hashed, because they may contain secrets.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Meaning {
+    /// The hash of the route, the statement or the command.
+    pub(crate) shape: u64,
+    /// The hash of the table, the key or the collection.
+    pub(crate) resource: Option<u64>,
+    pub(crate) kind: Option<CallKind>,
+    pub(crate) answer: Answer,
+    /// Whether a database has found or changed nothing.
+    pub(crate) is_empty: bool,
+}
+
+/// What can be said about bytes without decoding them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Traffic {
+    /// Since when the client has sent bytes that none from the server have followed.
+    pub(crate) waits_since: Option<Time>,
+    /// The longest such wait that has ended, and when it began.
+    pub(crate) longest_wait: Option<(Span, Time)>,
 }
 
 /// What a request is for.
@@ -149,7 +208,8 @@ pub(crate) enum Purpose {
     Work,
     /// It only sets up a session or a transaction.
     Setup,
-    /// It may fail without harm. Clients of Redis try commands that older servers do not have.
+    /// It may fail without harm. Clients of Redis try commands that older servers do not have, and say
+    /// `QUIT` on broken connections.
     Optional,
 }
 
@@ -170,7 +230,7 @@ impl Purpose {
             Verb::Connect | Verb::Ping => Self::Setup,
             Verb::Execute if SQL_SETUP.iter().any(|start| operation.target.starts_with(start)) => Self::Setup,
             Verb::Redis(command) if ["HELLO", "AUTH", "PING"].contains(&command.as_str()) => Self::Setup,
-            Verb::Redis(command) if command == "CLIENT" => Self::Optional,
+            Verb::Redis(command) if command == "CLIENT" || command == "QUIT" => Self::Optional,
             _ => Self::Work,
         }
     }
@@ -218,14 +278,48 @@ pub(crate) fn rounded(span: Span) -> Span {
 
 impl Entry {
     pub(crate) fn new(kind: Kind, (at, node): (Time, Option<NodeId>), text: String) -> Self {
-        let (until, outcome, is_bad, is_unfinished, details, exchange, impact) = Default::default();
-        Self { kind, at, until, node, text, outcome, is_bad, is_unfinished, details, exchange, impact }
+        let (until, outcome, is_bad, is_unfinished, details, exchange, impact, topic) = Default::default();
+        Self { kind, at, until, node, text, outcome, is_bad, is_unfinished, details, exchange, impact, topic }
     }
 
     /// The receiver, if it is a request or a connection.
     #[must_use]
     pub fn peer(&self) -> Option<NodeId> {
         self.exchange.as_ref().map(|exchange| exchange.peer)
+    }
+
+    pub(crate) fn meaning(&self) -> Meaning {
+        self.exchange.as_ref().map(|exchange| exchange.meaning).unwrap_or_default()
+    }
+
+    /// When a request had reached its receiver, if it did.
+    pub(crate) fn arrived(&self) -> Option<Time> {
+        self.exchange.as_ref()?.arrived
+    }
+
+    pub(crate) fn ending(&self) -> Option<Ending> {
+        Some(self.exchange.as_ref()?.ending?.1)
+    }
+
+    /// Whether it is a request that may change the state of its receiver.
+    pub(crate) fn is_write(&self) -> bool {
+        matches!(self.meaning().kind, Some(CallKind::Write | CallKind::Commit | CallKind::Push | CallKind::Publish))
+    }
+
+    /// Whether it is a request that only concerns its connection, or a health check.
+    pub(crate) fn is_setup(&self) -> bool {
+        self.meaning().kind == Some(CallKind::Setup)
+    }
+
+    /// Its longest wait for an answer by this time, and when that wait began.
+    pub(crate) fn wait(&self, now: Time) -> (Span, Time) {
+        let since = |at: Time| (self.until.unwrap_or(now).max(at).since(at), at);
+        match self.exchange.as_deref() {
+            Some(Exchange { traffic, arrived: Some(_), .. }) if self.kind == Kind::Connection => {
+                traffic.longest_wait.max(traffic.waits_since.map(since)).unwrap_or((Span::ZERO, self.at))
+            }
+            _ => since(self.at),
+        }
     }
 
     /// Says what came of a request or a connection, once the run is over.
@@ -270,6 +364,8 @@ impl Exchange {
             Some(ending @ (Ending::Refused | Ending::Unreachable)) => (ending.text().to_owned(), true),
             ending if self.arrived.is_none() => ("no answer".to_owned(), ending.is_some()),
             Some(Ending::Reset) => (format!("{counts}, then reset"), true),
+            Some(ending) if self.traffic.waits_since.is_some() => (format!("{counts}, then {}", ending.text()), false),
+            None if self.traffic.waits_since.is_some() => (format!("{counts}, and nothing since it last sent"), false),
             _ => (counts, false),
         }
     }

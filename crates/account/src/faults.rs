@@ -7,7 +7,7 @@ use seedstorm_model::fault::request::RequestAction;
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry};
 use seedstorm_model::process::anchor::Anchor;
 
-use crate::entry::rounded;
+use crate::entry::{Harm, rounded};
 
 fn listed(nodes: &NodeSet, names: &NodeNames) -> String {
     const SHOWN: usize = 6;
@@ -79,6 +79,29 @@ fn effect(fault: &Fault, who: &str, links: &str) -> (String, bool) {
         Fault::Retire {} => format!("{who} stops permanently"),
     };
     (text, false)
+}
+
+pub(crate) fn harm(fault: &Fault, stops_nodes: bool) -> Harm {
+    match fault {
+        _ if stops_nodes => Harm::Breaks,
+        Fault::Request(_) | Fault::KillChild {} | Fault::Reset { .. } | Fault::Retire {} => Harm::Breaks,
+        Fault::Pause { .. }
+        | Fault::Preempt { .. }
+        | Fault::Slow { .. }
+        | Fault::Partition { .. }
+        | Fault::Clog { .. }
+        | Fault::Delay { .. }
+        | Fault::Loss { .. }
+        | Fault::DiskStall {} => Harm::Stalls,
+        Fault::SyncFail {}
+        | Fault::DiskFull { .. }
+        | Fault::ReadError {}
+        | Fault::ReadOnly {}
+        | Fault::TooManyFiles {} => Harm::FailsCalls,
+        Fault::Jitter(_) => Harm::DelaysThreads,
+        Fault::Start {} => Harm::None,
+        _ => Harm::Unseen,
+    }
 }
 
 fn place(AfterFact { fact, plus, .. }: &AfterFact) -> Option<String> {

@@ -1,20 +1,31 @@
 //! The account of a run of programs or services: who asked whom, what each logged and wrote, and what the faults did.
 //!
-//! A [`Recorder`] gets the trace and the capture of a run, and makes an [`Account`] of them. [`Story`] selects the few
-//! entries that explain a violation. [`Pcap`] writes the packets for Wireshark.
+//! A [`Recorder`] gets the trace and the capture of a run, and makes an [`Account`] of them. A [`Comparison`]
+//! with the account of a passing run gives the [story](difference::Story) of a violation.
+//! [`Pcap`] writes the packets for Wireshark.
 
+mod alignment;
+mod blame;
+mod comparison;
 mod connections;
 pub mod difference;
 mod entry;
 mod faults;
+mod outline;
 mod payload;
 mod pcap;
 mod recorder;
+mod rows;
+mod selection;
 mod story;
 mod subject;
+mod test_runs;
 mod text;
 mod timeline;
+mod values;
 
+pub use blame::Suspect;
+pub use comparison::Comparison;
 pub use entry::{Account, Entry, Exchange, Impact, Kind, Response, TestRun};
 pub use pcap::Pcap;
 pub use recorder::Recorder;

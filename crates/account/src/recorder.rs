@@ -6,15 +6,18 @@ use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Time;
 use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
+use seedstorm_model::failure::Exit;
 use seedstorm_model::fault::{FaultPlan, Target};
 use seedstorm_model::process::capture::{CallResult, Captured, LifecycleEvent, NodeEvent, SystemCall};
+use seedstorm_model::process::jitter::Delay;
 use seedstorm_model::process::site::Call;
 use seedstorm_model::property::Phase;
 
 use crate::connections::Connections;
-use crate::entry::{Account, Entry, Impact, Kind, rounded};
+use crate::entry::{Account, Entry, Impact, Kind, Topic, rounded};
 use crate::faults;
-use crate::text::{LONGEST, clipped};
+use crate::test_runs::TestRuns;
+use crate::text::{LONGEST, clipped, without_colours};
 use crate::timeline::{EntryId, Timeline};
 
 /// How many characters of a log line are kept.
@@ -57,13 +60,15 @@ pub struct Recorder {
     announced: BTreeMap<NodeId, Vec<(String, LifecycleEvent)>>,
     /// When the faults have stopped.
     healed: Option<Time>,
+    tests: TestRuns,
 }
 
 impl Recorder {
     /// Records the next trace record.
     pub fn observe(&mut self, record: &Record) {
         let (place, (id, _)) = ((record.at, record.node()), record.subject());
-        let lifecycle = |text: &str, is_bad| Entry {
+        let lifecycle = |text: &str, topic, is_bad| Entry {
+            topic,
             is_bad,
             ..Entry::new(Kind::Lifecycle, place, clipped(text.to_owned(), LONGEST_LINE))
         };
@@ -79,7 +84,7 @@ impl Recorder {
                 self.operations.insert(id.to_owned(), self.timeline.add(Entry { is_unfinished: true, ..entry }));
                 return;
             }
-            RecordKind::Boot if record.at > Time::ZERO => lifecycle("starts again", false),
+            RecordKind::Boot if record.at > Time::ZERO => lifecycle("starts again", Topic::Boot, false),
             RecordKind::Crash => {
                 for (_, &id) in self.calls.iter().filter(|((node, _), _)| Some(*node) == place.1) {
                     self.timeline
@@ -89,18 +94,24 @@ impl Recorder {
                 }
                 self.calls.retain(|(node, _), _| Some(*node) != place.1);
                 self.announced.retain(|node, _| Some(*node) != place.1);
-                lifecycle(IS_DOWN, false)
+                lifecycle(IS_DOWN, Topic::Down, false)
             }
-            RecordKind::Refuse => lifecycle(&record.detail, true),
-            RecordKind::Point => lifecycle(&format!("hits the fault point {:?}", record.detail), false),
+            RecordKind::Refuse => lifecycle(&record.detail, Topic::Exit, true),
+            RecordKind::Point => {
+                lifecycle(&format!("hits the fault point {:?}", record.detail), Topic::FaultPoint, false)
+            }
             RecordKind::Phase if record.phase() == Some(Phase::Liveness) => {
                 self.healed = Some(record.at);
-                lifecycle("all faults stop", false)
+                lifecycle("all faults stop", Topic::Other, false)
             }
             RecordKind::Fact => match self.take_announced(record) {
                 Some(LifecycleEvent::Internal) => return,
-                Some(LifecycleEvent::Killed(signal)) => lifecycle(&format!("is ended by signal {signal}"), true),
-                Some(LifecycleEvent::Exited(code)) => lifecycle(&format!("exits with code {code}"), code != 0),
+                Some(LifecycleEvent::Killed(signal)) => {
+                    lifecycle(&format!("is ended by signal {signal}"), Topic::Exit, true)
+                }
+                Some(LifecycleEvent::Exited(code)) => {
+                    lifecycle(&format!("exits with code {code}"), Topic::Exit, code != 0)
+                }
                 None => Entry::new(Kind::Fact, place, clipped(format!("reports {}", record.detail), LONGEST)),
             },
             _ => return,
@@ -148,6 +159,7 @@ impl Recorder {
                 self.connections.observe((at, [from, node]), (&packet, false), &mut self.timeline);
             }
             NodeEvent::Line(line) if !line.trim().is_empty() => {
+                let line = without_colours(line);
                 let is_bad = ERROR_WORDS.iter().any(|word| line.contains(word));
                 self.timeline
                     .add(Entry { is_bad, ..Entry::new(Kind::Log, (at, Some(node)), clipped(line, LONGEST_LINE)) });
@@ -167,14 +179,17 @@ impl Recorder {
                 self.timeline.add(Entry {
                     is_bad: true,
                     details,
+                    topic: Topic::Exit,
                     ..Entry::new(Kind::Lifecycle, (at, Some(node)), crash.summary)
                 });
             }
-            NodeEvent::Test(_)
-            | NodeEvent::ChildExit { .. }
-            | NodeEvent::Line(_)
-            | NodeEvent::File(_)
-            | NodeEvent::Exported(_) => {}
+            NodeEvent::Test(span) => self.tests.add(node, span),
+            NodeEvent::ChildExit { name, status } => {
+                let text = format!("child process {} {}", clipped(name, LONGEST_NAME), Exit::of_status(status));
+                let entry = Entry::new(Kind::Lifecycle, (at, Some(node)), text);
+                self.timeline.add(Entry { is_bad: true, topic: Topic::ChildExit, ..entry });
+            }
+            NodeEvent::Line(_) | NodeEvent::File(_) | NodeEvent::Exported(_) => {}
         }
     }
 
@@ -251,6 +266,7 @@ impl Recorder {
             impact.is_at_request = fault.kind.request().is_some();
             let after = anchors.get(&*fault.id).copied();
             (entry.text, impact.stops_nodes) = faults::describe(fault, (&impact.nodes, &impact.links), after, names);
+            impact.harm = faults::harm(&fault.kind, impact.stops_nodes);
             if let Some(until) = entry.until.filter(|&until| Some(until) == self.healed)
                 && Some(until.since(entry.at)) < fault.lasts
             {
@@ -258,7 +274,26 @@ impl Recorder {
             }
             entry.until = entry.until.or(fault.lasts.map(|lasts| entry.at + lasts));
         }
-        self.timeline.finish()
+        Account { tests: self.tests.finish(), ..self.timeline.finish() }
+    }
+}
+
+impl Account {
+    /// Adds the delays of threads in a run that was given this plan.
+    pub fn add_delays(&mut self, delays: &[Delay], plan: &FaultPlan) {
+        let mut others = std::mem::take(&mut self.entries).into_iter().peekable();
+        for delay in delays {
+            let Some(fault) = plan.timeline.get(delay.entry as usize) else { continue };
+            self.entries.extend(std::iter::from_fn(|| others.next_if(|entry| entry.at <= delay.at)));
+            let at = self.entries.last().map_or(delay.at, |last| last.at.max(delay.at));
+            let entry = Entry::new(Kind::Lifecycle, (at, Some(delay.node)), delay.clause(&rounded(delay.fixed.by)));
+            self.entries.push(Entry {
+                until: Some(at + delay.fixed.by),
+                topic: Topic::Delay(fault.id.as_str().into()),
+                ..entry
+            });
+        }
+        self.entries.extend(others);
     }
 }
 

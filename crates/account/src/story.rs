@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::process::anchor::without_numbers;
-use seedstorm_model::process::capture::Survival;
+
 use seedstorm_model::property::Violation;
 
 use crate::entry::{Account, Entry, Impact, Kind, Purpose};
@@ -92,21 +92,6 @@ fn is_frame(entry: &Entry) -> bool {
         && entry.text.starts_with([' ', '\t'])
         && (has_line(":") || has_line("\", line "))
         && !RUNTIMES.iter().any(|name| entry.text.contains(name))
-}
-
-impl Impact {
-    /// Whether an entry is on one of its nodes or links.
-    fn concerns(&self, entry: &Entry) -> bool {
-        let crosses = |(from, to): (NodeId, NodeId)| {
-            self.links.iter().any(|[a, b]| a.contains(from) && b.contains(to) || a.contains(to) && b.contains(from))
-        };
-        entry.node.into_iter().chain(entry.peer()).any(|node| self.nodes.contains(node))
-            || entry.node.zip(entry.peer()).is_some_and(crosses)
-    }
-
-    fn has_lost_data(&self) -> bool {
-        self.unsynced.iter().flat_map(|(_, changes)| changes).any(|change| change.survival != Survival::Kept)
-    }
 }
 
 /// The best rank of each entry so far. Lower ranks are better.

@@ -7,6 +7,7 @@ pub mod calls;
 pub mod campaign;
 pub mod chances;
 pub mod crash_points;
+pub mod diagnosis;
 pub mod disturbance;
 pub mod formats;
 pub mod metrics;

@@ -1,0 +1,163 @@
+//! Selects the exits, the log lines and the facts that the passing run lacks.
+
+use seedstorm_base::time::Span;
+
+use super::{Ranks, Selection};
+use crate::difference::Difference;
+use crate::entry::{Entry, Kind, Topic};
+
+/// For how long before an exit, and after a failed test, the lines of a log belong to it.
+const DYING: Span = Span::ms(20);
+/// Parts of the frames of runtimes and their libraries.
+const RUNTIMES: [&str; 5] = ["/src/runtime/", "node:internal", "java.base/", "/lib/python", "/rustc/"];
+/// The starts of the lines that only introduce a stack.
+const HEADINGS: [&str; 6] = [
+    "Traceback",
+    "During handling of",
+    "The above exception",
+    "Exception occurred during",
+    "goroutine ",
+    "stack backtrace",
+];
+/// Parts of the lines that report trouble or a change of roles, in lower case.
+#[rustfmt::skip]
+const WARNINGS: [&str; 20] = [
+    "warn", "error", "fail", "timeout", "timed out", "lost", "refus", "corrupt", "truncat", "invalid", "cannot",
+    "unable", "retry", "reconnect", "disconnect", "expired", "discard", "leader", "elected", "switch",
+];
+
+/// Whether a log line says something, unlike a frame of a stack or a rule.
+pub(super) fn is_message(entry: &Entry) -> bool {
+    let text = entry.text.trim_start();
+    let is_indented = entry.text.starts_with("  ") || entry.text.starts_with('\t');
+    let names_error = text.split_once(": ").is_some_and(|(name, _)| !name.contains(' ') && entry.is_bad);
+    let is_go_frame =
+        text.ends_with(')') && text.split_once('(').is_some_and(|it| it.0.contains('.') && !it.0.contains(' '));
+    (!is_indented || names_error)
+        && !is_go_frame
+        && text.contains(char::is_alphanumeric)
+        && !HEADINGS.iter().any(|it| text.starts_with(it))
+}
+
+/// Whether an entry is a line of a stack that names a line of the program's own source.
+fn is_frame(entry: &Entry) -> bool {
+    let has_line =
+        |mark: &str| entry.text.split(mark).skip(1).any(|rest| rest.starts_with(|it: char| it.is_ascii_digit()));
+    entry.kind == Kind::Log
+        && entry.text.starts_with([' ', '\t'])
+        && (has_line(":") || has_line("\", line "))
+        && !RUNTIMES.iter().any(|name| entry.text.contains(name))
+}
+
+impl Selection<'_> {
+    /// Whether the passing run lacks an entry. If no run has passed: whether it is the first of its shape.
+    fn is_new(&self, index: usize) -> bool {
+        let (entry, place) = (&self.of.run.entries[index], self.of.run.places[index]);
+        match &self.of.passing {
+            Some(passing) if entry.kind == Kind::Fact => passing.count(place.content) == 0,
+            Some(passing) => passing.count(place.shape) == 0 || entry.is_bad && self.of.pairs.usual[index].is_none(),
+            None => self.of.run.first.get(&place.shape) == Some(&index),
+        }
+    }
+
+    /// Whether a log line is a part of the verdict, or of the report of a test runner.
+    pub(super) fn is_in_verdict(&self, entry: &Entry) -> bool {
+        let (evidence, text) = (&self.of.violation.evidence, entry.text.trim());
+        let is_last = |ended| entry.at + Span::ms(1) >= ended;
+        match self.of.test.filter(|test| entry.node == Some(test.node)) {
+            Some(test) if test.ended.is_some_and(is_last) => true,
+            Some(test) if test.name.as_ref().is_some_and(|name| text.contains(name)) => true,
+            _ => entry.at + DYING >= self.of.end && evidence.details().any(|(_, value)| value.contains(text)),
+        }
+    }
+
+    /// Whether an entry has happened while its node was serving a request that has failed or got another answer.
+    fn is_in_bad_request(&self, index: usize) -> bool {
+        let difference = self.of.run.places[index].parent.and_then(|it| *self.of.differences.get(it)?);
+        matches!(difference, Some(Difference::Answer { .. } | Difference::Failed))
+    }
+
+    pub(super) fn add_exits(&mut self) {
+        let (of, entries) = (self.of, self.entries);
+        let exits = self.select(&|it, entry| {
+            entry.topic == Topic::Exit && of.pairs.usual[it].is_none() && (entry.is_bad || of.passing.is_some())
+        });
+        self.add_distinct(&exits, Difference::Exit, Ranks(3, 3));
+        for &crash in exits.iter().rev().filter(|&&it| !entries[it].details.is_empty()).take(2) {
+            self.add(crash, Difference::Exit, 0);
+        }
+        // When a program ends, its children end too.
+        let is_alone = |index: usize| {
+            let near = &entries[index.saturating_sub(50)..entries.len().min(index + 50)];
+            !near.iter().any(|it| {
+                matches!(it.topic, Topic::Down | Topic::Exit)
+                    && it.node == entries[index].node
+                    && it.at.0.abs_diff(entries[index].at.0) < Span::ms(1).0
+            })
+        };
+        let children = self.select(&|it, entry| entry.topic == Topic::ChildExit && self.is_new(it) && is_alone(it));
+        let is_telling = |&it: &usize| self.is_in_bad_request(it) || of.passing.is_some() && !of.run.is_of_test(it);
+        let (telling, others): (Vec<usize>, Vec<usize>) = children.into_iter().partition(is_telling);
+        self.add_distinct(&telling, Difference::Exit, Ranks(3, 5));
+        self.add_distinct(&others, Difference::Exit, Ranks(15, 5));
+        let points = self.select(&|it, entry| entry.topic == Topic::FaultPoint && of.pairs.usual[it].is_none());
+        self.add_distinct(&points, Difference::New, Ranks(6, 3));
+        if let Some(&exit) = exits.last().filter(|&&it| entries[it].is_bad) {
+            self.add_last_words(exit);
+        }
+    }
+
+    /// Adds the last error of a program that has ended, and the innermost frames of its own code.
+    fn add_last_words(&mut self, exit: usize) {
+        let (entries, end) = (self.entries, &self.entries[exit]);
+        let mut last = self.select(&|it, entry| {
+            it < exit && entry.kind == Kind::Log && entry.node == end.node && entry.at + DYING >= end.at
+        });
+        let aside = if self.is_central(exit) || end.at + DYING >= self.of.end { 0 } else { super::ASIDE };
+        if let Some(&error) = last.iter().rfind(|&&it| entries[it].is_bad && is_message(&entries[it]))
+            && !self.is_in_verdict(&entries[error])
+        {
+            self.add(error, Difference::New, 3 + aside);
+        }
+        last.retain(|&it| is_frame(&entries[it]));
+        // Python prints the innermost frame last, and others print it first.
+        if last.first().is_some_and(|&it| entries[it].text.contains("File \"")) {
+            last.reverse();
+        }
+        for (frame, rank) in last.into_iter().zip([6, 12]) {
+            self.add(frame, Difference::Context, rank + aside);
+        }
+    }
+
+    pub(super) fn add_logs(&mut self) {
+        let (mut errors, mut within, mut warnings, mut others) = (vec![], vec![], vec![], vec![]);
+        // A server may log an exception after it has sent its answer.
+        let all = self.of.run.entries.iter().enumerate().take_while(|(_, entry)| entry.at <= self.of.end + DYING);
+        for (index, entry) in all.filter(|(_, entry)| matches!(entry.kind, Kind::Log | Kind::Fact)) {
+            let is_late = index >= self.entries.len() && !entry.is_bad;
+            if is_late || !self.is_new(index) || !is_message(entry) || self.is_in_verdict(entry) {
+                continue;
+            }
+            let text = entry.text.to_ascii_lowercase();
+            if entry.is_bad {
+                errors.push(index);
+            } else if self.is_in_bad_request(index) {
+                within.push(index);
+            } else if self.of.passing.is_none() && !self.of.is_in_test(index) {
+                // Every line of a start-up is the first of its shape.
+            } else if entry.kind == Kind::Fact || WARNINGS.iter().any(|word| text.contains(word)) {
+                warnings.push(index);
+            } else if self.of.passing.is_some() {
+                others.push(index);
+            }
+        }
+        // Of a chain of exceptions, the first is the root and the last is what the program has seen.
+        if let Some(last) = errors.iter().rposition(|&it| self.is_central(it)).filter(|&last| last > 1) {
+            errors[1..=last].rotate_right(1);
+        }
+        self.add_distinct(&errors, Difference::New, Ranks(3, 4));
+        self.add_distinct(&within, Difference::New, Ranks(4, 4));
+        self.add_distinct(&warnings, Difference::New, Ranks(6, 3));
+        self.add_distinct(&others, Difference::New, Ranks(10, 3));
+    }
+}

@@ -1,0 +1,162 @@
+//! Selects what is no difference, but explains one: the entries that the evidence names, what a node was doing when a
+//! fault struck and how it went on, and what happened last.
+
+use seedstorm_base::time::Time;
+
+use super::logs::is_message;
+use super::{MOST_OF_A_KIND, Ranks, Selection};
+use crate::blame::{distance, end_of};
+use crate::difference::{Difference, FaultStory};
+use crate::entry::{Entry, Harm, Kind, Purpose, Topic};
+use crate::outline::Table;
+
+/// How many entries are looked at on either side of a fault.
+const REACH: usize = 3_000;
+/// Parts of the paths of files that tools keep for their own speed, and of the hooks in test runners.
+const CACHES: [&str; 5] = ["/__pycache__", "/run/antithesis/", "_cache/", "/.cache/", "/hsperfdata_"];
+
+pub(super) fn is_cache(entry: &Entry) -> bool {
+    entry.kind == Kind::Call && CACHES.iter().any(|name| entry.text.contains(name))
+}
+
+impl Selection<'_> {
+    /// Whether an entry is worth a line although nothing is wrong with it.
+    fn is_telling(&self, index: usize) -> bool {
+        let entry = &self.entries[index];
+        match entry.exchange.as_deref() {
+            _ if self.of.run.places[index].is_routine => false,
+            Some(_) if self.of.has_failed(index) => false,
+            Some(exchange) if entry.kind == Kind::Request => exchange.purpose == Purpose::Work,
+            Some(exchange) => exchange.bytes != [0; 2],
+            None if entry.kind == Kind::Log => is_message(entry) && !self.is_in_verdict(entry),
+            None => matches!(entry.kind, Kind::Call | Kind::Fact) && !is_cache(entry),
+        }
+    }
+
+    /// Adds the first telling entries among these. The second of a shape gets a worse rank, and a third is left out.
+    fn add_first(
+        &mut self,
+        indices: &mut dyn Iterator<Item = usize>,
+        Ranks(first, step): Ranks,
+        is_meant: &dyn Fn(&Entry) -> bool,
+    ) {
+        let (mut seen, mut added) = (Table::new(), 0);
+        for index in indices.take(REACH) {
+            if added < MOST_OF_A_KIND && is_meant(&self.entries[index]) && self.is_telling(index) {
+                let before = *seen.entry(self.of.run.places[index].shape).and_modify(|it| *it += 1).or_insert(0);
+                if before < 2 {
+                    self.add(index, Difference::Context, first + step * added + 6 * before);
+                    added += 1;
+                }
+            }
+        }
+    }
+
+    /// Adds the operations that the evidence names, and the mentions of the words that are nearest to a blamed fault.
+    pub(super) fn add_subject(&mut self) {
+        let (of, entries) = (self.of, self.entries);
+        let (operation, words) = (of.violation.evidence.get("operation"), Vec::from_iter(&of.mentions));
+        let remoteness = |&(&word, all): &(&&str, &Vec<usize>)| {
+            let faults = self.blamed.iter().map(|fault| &entries[fault.index]);
+            let nearest = faults.flat_map(|fault| all.iter().map(|&it| distance(fault, &entries[it]).0)).min();
+            if operation == Some(word) { 0 } else { 1 + nearest.unwrap_or(0) as usize }
+        };
+        let mut order: Vec<(usize, usize)> = words.iter().map(remoteness).zip(0..).collect();
+        order.sort_unstable();
+        for (place, (word, all)) in order.into_iter().take(3).map(|(_, it)| words[it]).enumerate() {
+            // An operation says the same as its requests, and a single digit can be anything.
+            let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
+            let first = if of.has_clients {
+                1
+            } else if word.len() > 1 {
+                7
+            } else {
+                16
+            };
+            let is_shown = |&index: &usize| match entries[index].kind {
+                Kind::Operation => !has_request,
+                _ => self.is_telling(index) && of.is_in_test(index),
+            };
+            let shown: Vec<usize> = all.iter().copied().filter(is_shown).take(MOST_OF_A_KIND).collect();
+            for (nth, index) in shown.into_iter().enumerate() {
+                self.add(index, Difference::Context, first + 3 * place + 2 * nth);
+            }
+        }
+        let named = operation.and_then(|id| of.mentions.get(id)).into_iter().flatten();
+        for &index in named.chain(&of.witnesses).filter(|&&it| entries[it].kind == Kind::Operation) {
+            // The request whose response has ended an operation has its result.
+            let until = entries[index].until;
+            let mut later = (index..entries.len()).take_while(|&it| Some(entries[it].at) <= until);
+            let request = later.find(|&it| entries[it].kind == Kind::Request && entries[it].until == until);
+            self.add(request.unwrap_or(index), Difference::Context, 2);
+        }
+    }
+
+    fn add_around(&mut self, fault: &FaultStory, rank: usize) {
+        let (entries, index) = (self.entries, fault.delay.unwrap_or(fault.index));
+        let Some(impact) = &entries[fault.index].impact else { return };
+        let is_call = |entry: &Entry| entry.kind == Kind::Call && impact.concerns(entry);
+        let is_exchange = |entry: &Entry| entry.exchange.is_some() && impact.concerns(entry);
+        let end = entries.partition_point(|entry| entry.at < end_of(&entries[index])).max(index);
+        if fault.delay.is_some() {
+            // What the others did during a delay, and what the thread did after it, shows the race.
+            let is_here = |entry: &Entry| impact.concerns(entry);
+            self.add_first(&mut (index..end), Ranks(rank + 8, 3), &is_here);
+            return self.add_first(&mut (end..entries.len()), Ranks(rank + 9, 4), &is_here);
+        }
+        if impact.stops_nodes || impact.harm == Harm::FailsCalls {
+            self.add_first(&mut (0..index).rev(), Ranks(rank + 5, 2), &is_call);
+            self.add_first(&mut (end..entries.len()), Ranks(rank + 12, 3), &is_call);
+        }
+        if let Some(boot) = (index..entries.len())
+            .find(|&it| impact.stops_nodes && entries[it].topic == Topic::Boot && impact.concerns(&entries[it]))
+        {
+            self.add(boot, Difference::Context, rank + 11);
+        }
+        if !self.of.has_clients {
+            let since = self.of.test.map_or(Time::ZERO, |test| test.began).min(entries[index].at);
+            self.add_first(&mut (0..index).rev(), Ranks(rank + 10, 3), &|it| is_exchange(it) && it.at >= since);
+            self.add_first(&mut (index..entries.len()), Ranks(rank + 10, 3), &is_exchange);
+        }
+        let is_log = |entry: &Entry| entry.kind == Kind::Log && impact.concerns(entry);
+        self.add_first(&mut (0..index).rev(), Ranks(rank + 20, 4), &is_log);
+    }
+
+    /// Adds what the sender of a failed request had just done, such as taking a job or committing half of its work.
+    fn add_work_before(&mut self, failed: usize) {
+        let (places, sender) = (&self.of.run.places, self.entries[failed].node);
+        let parent = places[failed].parent;
+        let mut earlier = (parent.unwrap_or(0)..failed).rev().filter(|&it| places[it].parent == parent);
+        let ranks =
+            if self.of.run.is_of_test(failed) { Ranks(10, 4) } else { Ranks(5, if parent.is_some() { 2 } else { 8 }) };
+        self.add_first(&mut earlier, ranks, &|entry| entry.node == sender && entry.kind == Kind::Request);
+    }
+
+    pub(super) fn add_surroundings(&mut self) {
+        let (of, entries) = (self.of, self.entries);
+        for (place, fault) in self.blamed.iter().enumerate().take(3) {
+            self.add_around(fault, 2 * place);
+        }
+        let failed = self.select(&|it, entry| {
+            entry.exchange.is_some()
+                && of.has_failed(it)
+                && !of.run.places[it].is_routine
+                && self.culprits[it].is_some_and(|fault| self.is_blamed(fault))
+        });
+        if let Some(&first) =
+            failed.iter().find(|&&it| !of.run.is_of_test(it)).or(failed.first()).filter(|_| !of.has_clients)
+        {
+            self.add_work_before(first);
+        }
+        let nodes = &of.violation.evidence.nodes;
+        let is_named = |entry: &Entry| {
+            nodes.is_empty() || entry.node.into_iter().chain(entry.peer()).any(|node| nodes.contains(&node))
+        };
+        // The last system calls matter for a program that has ended, and not for a test that sends requests.
+        let has_calls = of.test.is_none() && !of.has_clients || of.run.requests().next().is_none();
+        let ranks =
+            if of.symptom().is_some() || of.has_clients || nodes.is_empty() { Ranks(20, 2) } else { Ranks(7, 2) };
+        let mut last = (0..entries.len()).rev().filter(|&it| of.is_in_test(it));
+        self.add_first(&mut last, ranks, &|entry| is_named(entry) && (has_calls || entry.kind != Kind::Call));
+    }
+}

@@ -1,0 +1,150 @@
+//! Explains a failed run of programs or services by its differences from a run that passes.
+//!
+//! The failed run is recorded, and then the same seeds without faults. If those fail too, two other seeds follow on the
+//! same boot. If they pass, at most two more runs check which faults are to blame.
+
+mod confirmation;
+mod reruns;
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use seedstorm_account::difference::{Cause, Difference, Story, StoryLine};
+use seedstorm_account::{Account, Comparison, Entry};
+use seedstorm_base::rng::Ratio;
+use seedstorm_base::time::Time;
+use seedstorm_kernel::scenario::ScenarioError;
+use seedstorm_kernel::sim::Tracer;
+
+use crate::chances::FailedRun;
+use confirmation::{Check, Verdict};
+pub use reruns::SharedRuns;
+use reruns::{Reruns, record};
+
+/// How many other seeds are tried if a run fails without faults.
+const OTHER_SEEDS: u64 = 2;
+
+/// What the caller knows or wants besides the run.
+#[derive(Default)]
+pub struct Options<'a> {
+    /// Receives the trace of the failing run.
+    pub tracer: Option<Tracer>,
+    /// The instant at which the run was stopped, if it was.
+    pub until: Option<Time>,
+    /// The id of the decisive fault, if that is known.
+    pub suspect: Option<&'a str>,
+    /// Whether shrinking has shown that the failure needs all of its faults.
+    pub is_shrunk: bool,
+    /// The runs without faults that were made for other failures of the same job.
+    pub shared: Option<&'a SharedRuns>,
+}
+
+/// Why a run could not be recorded.
+#[derive(Debug)]
+pub enum DiagnosisError {
+    /// A setting is invalid.
+    Scenario(ScenarioError),
+    /// The stop flag was set.
+    Interrupted,
+    /// The run had another digest when it was repeated.
+    Nondeterministic,
+}
+
+/// A run without faults that does not have the failure. Other tests may fail in it.
+#[derive(Clone, Debug)]
+pub struct PassingRun {
+    /// Its account.
+    pub account: Arc<Account>,
+    /// Whether it has the seeds of the failing run.
+    pub has_same_seeds: bool,
+}
+
+/// A recorded run, and why it has failed. Secrets are masked.
+#[derive(Clone, Debug)]
+pub struct Diagnosis {
+    /// The account of the run.
+    pub failing: Account,
+    /// The run that it is compared with. If none has passed, it is compared with its own earlier part.
+    pub passing: Option<PassingRun>,
+    /// The story of its violation, if it has one.
+    pub story: Option<Story>,
+    /// How many runs were made besides the recorded one.
+    pub extra_runs: usize,
+}
+
+impl Diagnosis {
+    /// The account that the indices named `usual` refer to.
+    #[must_use]
+    pub fn usual(&self) -> &Account {
+        self.passing.as_ref().map_or(&self.failing, |passing| &passing.account)
+    }
+
+    /// The entry of a line of the story.
+    #[must_use]
+    pub fn entry(&self, line: &StoryLine) -> &Entry {
+        let account = if line.difference == Difference::Missing { self.usual() } else { &self.failing };
+        &account.entries[line.index]
+    }
+}
+
+/// Records a run, and explains its violation if it has one. If `stop` is set after the run has been recorded, the
+/// explanation uses what is known by then.
+///
+/// # Errors
+/// The run could not be repeated.
+pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> Result<Diagnosis, DiagnosisError> {
+    let Options { tracer, until, suspect, is_shrunk, shared } = options;
+    let (again, failing) = record((run.runner, run.scenario, run.plan), (tracer, until), stop)?;
+    if again.digest != run.outcome.digest {
+        return Err(DiagnosisError::Nondeterministic);
+    }
+    let Some(violation) = &run.outcome.violation else {
+        return Ok(Diagnosis { failing, passing: None, story: None, extra_runs: 0 });
+    };
+    let mut reruns = Reruns::new(run, &failing, shared, stop);
+    let (passing, cause) = find_passing(run, &mut reruns);
+    let comparison = Comparison::new(&failing, passing.as_ref().map(|it| &*it.account), violation);
+    let cause = cause.unwrap_or_else(|| {
+        let mut suspects = comparison.suspects();
+        if let Some(place) = suspects.iter().position(|it| Some(&*it.id) == suspect) {
+            suspects[..=place].rotate_right(1);
+        }
+        let passes_without = passing.as_ref().is_some_and(|it| it.has_same_seeds);
+        if !passes_without {
+            confirmation::likely(&suspects)
+        } else if is_shrunk {
+            confirmation::blame(suspects.iter(), true)
+        } else {
+            confirmation::cause(&suspects, &mut |check: Check<'_>| reruns.check(check))
+        }
+    });
+    let (story, extra_runs) = (Some(comparison.story(cause)), reruns.count);
+    Ok(Diagnosis { failing, passing, story, extra_runs })
+}
+
+/// Looks for a run that passes. Also returns the cause, if the failure needs no fault.
+fn find_passing(run: FailedRun<'_>, reruns: &mut Reruns<'_>) -> (Option<PassingRun>, Option<Cause>) {
+    let (mut failures, mut plan) = (0, reruns.without_faults(0));
+    let passing = |account, has_same_seeds| Some(PassingRun { account, has_same_seeds });
+    match reruns.has_faults().then(|| reruns.recorded(&plan)) {
+        Some(Some((Verdict::Passes, account))) => return (passing(account, true), None),
+        Some(Some((Verdict::Fails, _))) | None => failures += 1,
+        Some(_) => {}
+    }
+    if failures > 0 && run.outcome.points.values().any(|point| point.hit > 0) {
+        plan.points.extend(run.outcome.points.keys().map(|name| (name.clone(), Ratio::NEVER)));
+        if let Some((Verdict::Passes, account)) = reruns.recorded(&plan) {
+            return (passing(account, true), Some(Cause::FaultPoints));
+        }
+    }
+    for seed in (1..=OTHER_SEEDS).take(if reruns.is_endless() { 0 } else { usize::MAX }) {
+        match reruns.recorded(&reruns.without_faults(seed)) {
+            Some((Verdict::Passes, account)) => {
+                return (passing(account, false), (failures > 0).then_some(Cause::Race));
+            }
+            Some((Verdict::Fails, _)) => failures += 1,
+            _ => {}
+        }
+    }
+    (None, (failures > 0).then_some(Cause::AlwaysFails { runs: failures }))
+}

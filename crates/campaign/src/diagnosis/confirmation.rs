@@ -1,0 +1,106 @@
+//! Decides with at most two runs which faults to blame for a failure that the same seeds do not have without faults.
+
+use seedstorm_account::Suspect;
+use seedstorm_account::difference::Cause;
+
+/// A variation of the failed run.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Check<'a> {
+    /// It has only the fault with this id.
+    Only(&'a str),
+    /// It has all other faults.
+    Without(&'a str),
+    /// It has no fault, and the other seed with this number.
+    OtherSeed(u64),
+}
+
+/// What has become of the failure in another run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Passes,
+    Fails,
+    /// The run has failed in another way, or has no result.
+    Unclear,
+}
+
+pub(super) fn blame<'a>(suspects: impl Iterator<Item = &'a Suspect>, is_confirmed: bool) -> Cause {
+    let faults: Vec<_> = suspects.map(|suspect| suspect.story.clone()).collect();
+    if faults.is_empty() { Cause::Unknown } else { Cause::Faults { faults, is_confirmed } }
+}
+
+fn with_accomplices(suspects: &[Suspect]) -> Cause {
+    blame(suspects.iter().filter(|it| it.id == suspects[0].id || suspects[0].accomplices.contains(&it.id)), false)
+}
+
+/// The cause by the account alone.
+pub(super) fn likely(suspects: &[Suspect]) -> Cause {
+    if suspects.first().is_some_and(|first| first.weight > 0) { with_accomplices(suspects) } else { Cause::Unknown }
+}
+
+/// `suspects` begins with the most suspicious fault.
+pub(super) fn cause(suspects: &[Suspect], run: &mut dyn FnMut(Check<'_>) -> Verdict) -> Cause {
+    let Some((first, others)) = suspects.split_first() else { return Cause::Unknown };
+    let alone = if others.is_empty() { Verdict::Fails } else { run(Check::Only(&first.id)) };
+    if alone == Verdict::Fails {
+        // Any fault changes the random numbers that follow it. One that shows no harm may have done only that.
+        let seeds = if others.is_empty() { 2 } else { 1 };
+        if first.weight == 0 && (1..=seeds).any(|seed| run(Check::OtherSeed(seed)) == Verdict::Fails) {
+            return Cause::Race;
+        }
+        return blame(suspects[..1].iter(), first.weight > 0);
+    }
+    match (run(Check::Without(&first.id)), others) {
+        (Verdict::Fails, [other]) => blame(others.iter(), other.weight > 0),
+        (Verdict::Fails, _) => likely(others),
+        (Verdict::Passes, [other])
+            if alone == Verdict::Passes && (other.weight > 0 || !first.accomplices.is_empty()) =>
+        {
+            blame(suspects.iter(), true)
+        }
+        _ => likely(suspects),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_account::difference::FaultStory;
+
+    use super::*;
+
+    /// The cause for faults with these weights, of which the failure needs those with these digits as their ids.
+    fn found(weights: &[usize], needed: &str, fails_with_other_seeds: bool) -> String {
+        let suspect = |(index, &weight): (usize, &usize)| {
+            let story = FaultStory { index, interrupted: Vec::new(), delay: None };
+            Suspect { id: index.to_string(), weight, accomplices: Vec::new(), story }
+        };
+        let mut runs = 0;
+        let cause = cause(&Vec::from_iter(weights.iter().enumerate().map(suspect)), &mut |check| {
+            runs += 1;
+            let fails = match check {
+                Check::Only(id) => needed == id,
+                Check::Without(id) => !needed.contains(id),
+                Check::OtherSeed(_) => fails_with_other_seeds,
+            };
+            if fails { Verdict::Fails } else { Verdict::Passes }
+        });
+        let Cause::Faults { faults, is_confirmed } = cause else { return format!("{cause:?} after {runs}") };
+        let certainty = if is_confirmed { "confirmed" } else { "likely" };
+        format!("{:?} {certainty} after {runs}", Vec::from_iter(faults.iter().map(|it| it.index)))
+    }
+
+    #[test]
+    fn two_runs_confirm_or_clear_a_suspect() {
+        assert_eq!(found(&[5], "0", false), "[0] confirmed after 0");
+        assert_eq!(found(&[5, 3, 0], "0", false), "[0] confirmed after 1");
+        assert_eq!(found(&[5, 3], "1", false), "[1] confirmed after 2");
+        assert_eq!(found(&[5, 3], "01", false), "[0, 1] confirmed after 2");
+        assert_eq!(found(&[5, 3, 0], "1", false), "[1] likely after 2");
+    }
+
+    #[test]
+    fn a_fault_that_shows_no_harm_is_never_confirmed() {
+        assert_eq!(found(&[0], "0", true), "Race after 1");
+        assert_eq!(found(&[0], "0", false), "[0] likely after 2");
+        assert_eq!(found(&[5, 0, 0], "2", false), "Unknown after 2");
+    }
+}

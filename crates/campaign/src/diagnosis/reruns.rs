@@ -1,0 +1,203 @@
+//! Makes the variations of a failed run, records them, and says whether they still have its failure.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use seedstorm_account::{Account, Kind, Recorder};
+use seedstorm_application::secrets::Secrets;
+use seedstorm_application::spec::PROTOCOL;
+use seedstorm_application::stored;
+use seedstorm_base::rng::{Seed, Seeds};
+use seedstorm_base::time::{Span, Time};
+use seedstorm_kernel::logs;
+use seedstorm_kernel::panics::catch_panic;
+use seedstorm_kernel::scenario::Scenario;
+use seedstorm_kernel::sim::{Ending, Outcome, Tracer};
+use seedstorm_model::failure::FailureCause;
+use seedstorm_model::fault::{Fault, FaultPlan};
+
+use super::DiagnosisError;
+use super::confirmation::{Check, Verdict};
+use crate::chances::FailedRun;
+use crate::runner::{RunOptions, Runner};
+
+/// How many recorded runs are kept for other failures.
+const MOST_SHARED: usize = 3;
+/// How much longer than the failed run a run of a cluster goes on.
+const MARGIN: Span = Span::secs(5);
+
+struct RecordedRun {
+    setup: (Scenario, FaultPlan, Option<Time>),
+    outcome: Outcome,
+    account: Arc<Account>,
+}
+
+/// The latest runs without faults of one runner. Failures of the same seed can be compared with the same run.
+#[derive(Default)]
+pub struct SharedRuns(Mutex<Vec<Arc<RecordedRun>>>);
+
+/// Makes a run up to an instant or to its end, and returns its account without secrets.
+pub(super) fn record(
+    (runner, scenario, plan): (&dyn Runner, &Scenario, &FaultPlan),
+    (mut tracer, until): (Option<Tracer>, Option<Time>),
+    stop: &AtomicBool,
+) -> Result<(Outcome, Account), DiagnosisError> {
+    let recorder = Rc::new(RefCell::new(Recorder::default()));
+    let (traced, captured) = (Rc::clone(&recorder), Rc::clone(&recorder));
+    let tracer: Tracer = Box::new(move |record| {
+        traced.borrow_mut().observe(record);
+        if let Some(tracer) = &mut tracer {
+            tracer(record);
+        }
+    });
+    let mut options = RunOptions { tracer: Some(tracer), until, stop: Some(stop), ..RunOptions::default() };
+    options.inspection.capture = Some(Box::new(move |event| captured.borrow_mut().capture(event)));
+    let result =
+        logs::read_during(None, || runner.run(scenario, plan.clone(), options)).map_err(DiagnosisError::Scenario)?;
+    if result.interrupted {
+        return Err(DiagnosisError::Interrupted);
+    }
+    let mut account = recorder.take().finish_run([plan, &result.outcome.plan], &runner.node_names(scenario));
+    account.add_delays(&result.outcome.delays, plan);
+    let secrets = Secrets::of_scenario(scenario);
+    for entry in account.entries.iter_mut().filter(|_| !secrets.is_empty()) {
+        for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
+            *text = secrets.mask(text);
+        }
+    }
+    Ok((result.outcome, account))
+}
+
+pub(super) struct Reruns<'a> {
+    run: FailedRun<'a>,
+    failing: &'a Account,
+    cause: Option<FailureCause>,
+    /// The scenario for runs without faults: it breaks no call, and is the same for all tests of a suite.
+    undisturbed: Scenario,
+    is_stepped: bool,
+    shared: Option<&'a SharedRuns>,
+    stop: &'a AtomicBool,
+    /// How many runs were made.
+    pub(super) count: usize,
+}
+
+impl<'a> Reruns<'a> {
+    pub(super) fn new(
+        run: FailedRun<'a>,
+        failing: &'a Account,
+        shared: Option<&'a SharedRuns>,
+        stop: &'a AtomicBool,
+    ) -> Self {
+        let (mut undisturbed, mut is_stepped) = (run.scenario.clone(), false);
+        if undisturbed.protocol == PROTOCOL
+            && stored::read(&undisturbed.params).is_ok_and(|it| it.suite || it.stepping.is_some())
+        {
+            // The settings have just been read, so this cannot fail.
+            let _ = stored::edit(&mut undisturbed.params, |settings| {
+                settings.only_test = None;
+                is_stepped = settings.stepping.as_mut().and_then(|it| it.experiment.take()).is_some();
+            });
+        }
+        let cause = run.outcome.violation.as_ref().map(|it| FailureCause::of(&it.evidence));
+        Self { run, failing, cause, undisturbed, is_stepped, shared, stop, count: 0 }
+    }
+
+    pub(super) fn has_faults(&self) -> bool {
+        self.failing.entries.iter().any(|entry| entry.kind == Kind::Fault)
+    }
+
+    /// Whether each run with this failure uses up a limit, which takes seconds of real time.
+    pub(super) fn is_endless(&self) -> bool {
+        self.run.outcome.is_endless() || matches!(self.cause, Some(FailureCause::EndlessLoop { .. }))
+    }
+
+    /// The plan with some of its faults. The first start of a node is no fault.
+    fn with_faults(&self, is_kept: &dyn Fn(&str) -> bool) -> FaultPlan {
+        let mut plan = self.run.plan.clone();
+        plan.timeline.retain(|entry| matches!(entry.kind, Fault::Start {}) || is_kept(&entry.id));
+        plan
+    }
+
+    /// The plan without faults, with its own seeds for the number 0, and otherwise with others after the same boot.
+    pub(super) fn without_faults(&self, number: u64) -> FaultPlan {
+        let mut plan = self.with_faults(&|_| false);
+        if number > 0 {
+            let other = Seeds::derive(Seed(plan.seeds.node.0.wrapping_add(number)));
+            (plan.seeds.node, plan.seeds.network) = (other.node, other.network);
+            (plan.reseed, plan.reseeds) = Default::default();
+        }
+        plan
+    }
+
+    /// A run without tests can stop soon after the instant at which the failed one has ended.
+    fn until(&self) -> Option<Time> {
+        let is_bounded = self.failing.tests.is_empty() && self.run.outcome.ending == Ending::Safety;
+        let has_ended_early = self.run.outcome.ended_at + MARGIN < Time::ZERO + self.run.scenario.run_for;
+        (is_bounded && has_ended_early).then(|| self.run.outcome.ended_at + MARGIN)
+    }
+
+    /// Records a run without faults. Returns `None` if it has no result.
+    pub(super) fn recorded(&mut self, plan: &FaultPlan) -> Option<(Verdict, Arc<Account>)> {
+        let (setup, shared) = ((self.undisturbed.clone(), plan.clone(), self.until()), self.shared);
+        let shared = || shared?.0.lock().ok();
+        let known = shared().and_then(|all| all.iter().find(|it| it.setup == setup).cloned());
+        let run = known.or_else(|| {
+            self.begin()?;
+            let make = || record((self.run.runner, &setup.0, plan), (None, setup.2), self.stop);
+            let (outcome, account) = catch_panic(make).ok()?.ok()?;
+            let run = Arc::new(RecordedRun { setup, outcome, account: Arc::new(account) });
+            if let Some(mut all) = shared() {
+                all.truncate(MOST_SHARED - 1);
+                all.insert(0, Arc::clone(&run));
+            }
+            Some(run)
+        })?;
+        Some((self.verdict(&run.outcome), Arc::clone(&run.account)))
+    }
+
+    /// Counts a run, unless the search has been stopped.
+    fn begin(&mut self) -> Option<()> {
+        (!self.stop.load(Ordering::Relaxed)).then(|| self.count += 1)
+    }
+
+    pub(super) fn check(&mut self, check: Check<'_>) -> Verdict {
+        if self.is_endless() || self.begin().is_none() {
+            return Verdict::Unclear;
+        }
+        let plan = match check {
+            Check::Only(id) => self.with_faults(&|other| other == id),
+            Check::Without(id) => self.with_faults(&|other| other != id),
+            Check::OtherSeed(number) => self.without_faults(number),
+        };
+        let options = RunOptions { until: self.until(), stop: Some(self.stop), ..RunOptions::default() };
+        match logs::read_during(None, || catch_panic(|| self.run.runner.run(self.run.scenario, plan, options))) {
+            Ok(Ok(result)) if !result.interrupted => self.verdict(&result.outcome),
+            _ => Verdict::Unclear,
+        }
+    }
+
+    fn verdict(&self, other: &Outcome) -> Verdict {
+        let Some(violation) = &self.run.outcome.violation else { return Verdict::Unclear };
+        let mut alike =
+            other.failed_tests.iter().chain(&other.violation).filter(|it| it.property == violation.property);
+        if alike.clone().any(|it| Some(FailureCause::of(&it.evidence)) == self.cause) {
+            return Verdict::Fails;
+        }
+        let name = self.failing.failed_test(violation, None).and_then(|test| test.name.as_ref());
+        let has_only_failed_tests = other.violation.as_ref().is_none_or(|it| {
+            matches!(FailureCause::of(&it.evidence), FailureCause::Test { .. } | FailureCause::SuiteTest { .. })
+        });
+        let passes = match other.tests.iter().find(|test| Some(&test.name) == name) {
+            _ if self.is_stepped || other.violation.is_none() && other.failed_tests.is_empty() => true,
+            Some(test) => test.failure.is_none(),
+            // Some runners name only the tests that fail.
+            None if name.is_some() => {
+                has_only_failed_tests && other.tests.iter().all(|it| it.failure.is_some()) && !other.tests.is_empty()
+            }
+            None => has_only_failed_tests && alike.next().is_none(),
+        };
+        if passes { Verdict::Passes } else { Verdict::Unclear }
+    }
+}
