@@ -51,6 +51,8 @@ pub struct AnswerLine {
     pub depth: usize,
     /// Lines with lower ranks explain more.
     pub rank: usize,
+    /// Whether it says too little for the first screen.
+    pub is_background: bool,
 }
 
 /// The name of a failure for people. It is the property, unless a program has ended: `api exited with code 1`.

@@ -24,6 +24,9 @@ pub(super) struct CiOutput {
     /// and operations
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
+    /// After a failure of programs or services, also print its whole story and the tables of faults and checks
+    #[arg(long, short)]
+    pub(super) verbose: bool,
     /// Overwrite existing files
     #[arg(long)]
     pub(super) force: bool,

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
+use seedstorm_campaign::campaign::answer::failure_title;
 use serde::Serialize;
 
 use super::console::Console;
@@ -22,6 +23,7 @@ use super::scenario_campaign::all_cores;
 use super::scenario_files::{check_is_scenario, load_or_read, note_origin};
 use crate::report::campaign::crashes::{self, CrashFinding, CrashResults, TriedPoint};
 use crate::report::run::verdict::{absences, run_verdict};
+use crate::report::terminal::without_colours;
 use seedstorm_base::rng::Seed;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::{Job, ProgressListener};
@@ -150,7 +152,12 @@ impl<'e> Baseline<'e> {
         }
         if let Some(failure) = result.outcome.failure() {
             let exit = Exit::from(&run_verdict(&Expect::Holds, &result.outcome));
-            let message = format!("{} is violated without any crash: {}", failure.property, failure.evidence);
+            let message = match without_colours(&failure.evidence.to_string()) {
+                text if failure_title(&failure.property, &failure.evidence) != failure.property => {
+                    format!("the run fails without any injected crash: {text}")
+                }
+                text => format!("{} is violated without any crash: {text}", failure.property),
+            };
             return Err(CliError::new(
                 exit,
                 format!("{message}; `gate --faults none{}` shows more", args.only.suffix()),

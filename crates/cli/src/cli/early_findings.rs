@@ -9,7 +9,7 @@ use super::failure_files::{FailureArgs, Runs};
 use super::progress::Progress;
 use super::scenario_campaign::scenario_path;
 use super::time_limit::TimeLimit;
-use crate::report::terminal::clipped;
+use crate::report::terminal::{clipped, without_colours};
 use seedstorm_campaign::accept::{AcceptEntry, FLAKY_TEST, lists, lists_test};
 use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
 use seedstorm_kernel::sim::FailureIdentity;
@@ -95,9 +95,11 @@ impl EarlyFindings<'_> {
         if !self.reported.lock().unwrap_or_else(PoisonError::into_inner).insert(finding.identity()) {
             return;
         }
-        let evidence = clipped(&finding.first.evidence.to_string(), 300);
-        let mut line =
-            format!("found: {}: {}: {}: {evidence}", scenario_path(self.job), finding.first.name(), finding.name());
+        // For programs and services, the answer that follows must still fit on the screen.
+        let most = if self.job.runner.capabilities().has_requests_and_logs { 120 } else { 300 };
+        let evidence = clipped(&without_colours(&finding.first.evidence.to_string()), most);
+        let name = if finding.title() == finding.name() { format!("{}: ", finding.name()) } else { String::new() };
+        let mut line = format!("found: {}: {}: {name}{evidence}", scenario_path(self.job), finding.first.name());
         // An error comes again, and is reported, when the files of the finding are saved.
         if let Ok(saved) = self.failures.save_reproducer((self.job, self.guided), finding) {
             line += &format!("; until a shorter run replaces it, the reproducer is {}", saved.path.display());

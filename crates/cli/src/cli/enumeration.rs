@@ -2,9 +2,10 @@
 //!
 //! Flaky tests are explained after all three, so that the search for their least delays does not hold up the calls.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -12,18 +13,27 @@ use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_campaign::accept::{self, AcceptEntry};
 use seedstorm_campaign::calls::{self, EnumerationOptions};
 use seedstorm_campaign::campaign::call_summary::{FindingGroup, REPLAY};
-use seedstorm_campaign::campaign::{CampaignOptions, CampaignOutcome, CoverageGap, Job, Shard, StopReason};
+use seedstorm_campaign::campaign::{
+    Artifacts, CampaignOptions, CampaignOutcome, CoverageGap, Job, ScenarioResults, Shard, StopReason,
+};
+use seedstorm_campaign::diagnosis::SharedRuns;
+use seedstorm_kernel::runner::RunOptions;
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_oracle::results::{CallFinding, CallResults, Gap};
 
 use super::error::CliError;
-use super::failure_files::FailureArgs;
+use super::exit::Exit;
+use super::failure_files::{FailureArgs, Saved};
 use super::interrupt;
 use super::progress::Progress;
 use super::reproducer_file::{INSTALLED, name_part};
+use super::run_page::{Extras, ReplayCommands};
+use super::run_request::RunRequest;
+use super::saved_report::SavedReport;
 use super::stop_timer::StopTimer;
 use super::time_limit::TimeLimit;
 use crate::report::files::REPRODUCER_SUFFIX;
+use crate::report::run::setup::RunSetup;
 use crate::report::terminal::clipped;
 
 /// How many seeds run before the calls are broken.
@@ -31,6 +41,9 @@ pub(super) const FIRST_SEEDS: u64 = 4;
 
 /// None of these seeds starts after this fraction of the time.
 const FIRST_SEEDS_DIVISOR: u32 = 10;
+
+/// How many violations get a story and an HTML report. Each takes a few runs.
+const MOST_REPORTS: usize = 5;
 
 /// What an enumeration needs besides the options of its campaign.
 pub(super) struct Enumeration<'a> {
@@ -43,6 +56,8 @@ pub(super) struct Enumeration<'a> {
     pub(super) accepted: &'a [AcceptEntry],
     pub(super) files: &'a FailureArgs,
     pub(super) progress: &'a Progress,
+    /// The reproducers of the violations so far.
+    pub(super) saved: Mutex<Vec<Saved>>,
 }
 
 /// What has been printed and written for the findings so far.
@@ -93,6 +108,33 @@ impl Enumeration<'_> {
             outcome.extend(run(&CampaignOptions { seeds, ..options.clone() }));
         }
         (outcome, calls)
+    }
+
+    /// Compares the first few violations with a passing run, and writes their reports, unless `stop` comes first.
+    pub(super) fn explain(&self, results: &mut ScenarioResults, stop: &AtomicBool) -> Result<(), CliError> {
+        let (saved, shared) = (self.saved.lock().unwrap_or_else(PoisonError::into_inner), SharedRuns::default());
+        let groups = FindingGroup::of_violations(&results.new_call_findings());
+        let paths: Vec<String> = groups.iter().filter_map(|group| group.0[0].reproducer.clone()).collect();
+        for path in paths.iter().take(if self.files.no_reports { 0 } else { MOST_REPORTS }) {
+            let Some(saved) = saved.iter().find(|saved| saved.path.as_os_str() == &**path) else { continue };
+            self.progress.show_activity("; comparing a broken call with a passing run");
+            match self.write_report(saved, &shared, stop) {
+                Err(error) if error.exit == Exit::Interrupted => break,
+                kept => results.call_reports.push(kept?),
+            }
+        }
+        Ok(())
+    }
+
+    fn write_report(&self, saved: &Saved, shared: &SharedRuns, stop: &AtomicBool) -> Result<Artifacts, CliError> {
+        let (runner, Reproducer { scenario, plan, .. }) = (self.job.runner, &saved.reproducer);
+        let outcome = RunRequest { runner, scenario, plan }.run_until(RunOptions::default(), stop)?.outcome;
+        let (mut kept, source) = (saved.artifacts(), self.job.document.file().unwrap_or_default());
+        let run = RunSetup { runner, scenario, plan, seed: None, source, open: &BTreeSet::new() };
+        let commands = ReplayCommands { replay: &kept.replay, before: None };
+        let extras = Extras { shared: Some(shared), ..Extras::default() };
+        SavedReport::of((&run, &outcome), (&saved.path, &commands), extras, stop)?.add_to(&mut kept);
+        Ok(kept)
     }
 
     /// Breaks each call, for at most this time. Also returns whether there is a new violation.
@@ -152,7 +194,10 @@ impl Enumeration<'_> {
                 line += &format!("; the reproducer so far is {}", artifacts.reproducer);
                 finding.details.push((REPLAY.to_owned(), artifacts.replay));
                 finding.reproducer = Some(artifacts.reproducer);
-                reported.written.extend(saved.is_new.then_some(saved.path));
+                reported.written.extend(saved.is_new.then(|| saved.path.clone()));
+                if !finding.rule.is_warning() {
+                    self.saved.lock().unwrap_or_else(PoisonError::into_inner).push(saved);
+                }
             }
             // A warning must not fail the command in a read-only directory.
             Err(_) if finding.rule.is_warning() => {}

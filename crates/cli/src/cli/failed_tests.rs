@@ -216,7 +216,7 @@ impl FailedTests<'_> {
         let commands = ReplayCommands { replay: &kept.replay, before: None };
         let extras = Extras { why: kept.why.as_deref().unwrap_or_default(), ..Extras::default() };
         let report = SavedReport::of((&setup, &run.outcome), (kept.reproducer.as_ref(), &commands), extras, self.stop)?;
-        (kept.report, kept.story) = (Some(report.path), report.story);
+        report.add_to(kept);
         Ok(())
     }
 }

@@ -40,7 +40,7 @@ pub(super) struct FailureArgs {
     /// Do not shrink failures
     #[arg(long)]
     pub(super) no_shrink: bool,
-    /// Do not write an HTML report for each finding, and do not print its story
+    /// Do not write an HTML report for each finding, and do not compare it with a passing run
     #[arg(long)]
     pub(super) no_reports: bool,
     /// Time limit for shrinking all findings of a scenario, such as 30s [default: 2min for unmodified binaries;
@@ -203,10 +203,7 @@ impl FailureArgs {
             let run = RunSetup { runner: job.runner, scenario, plan, seed: *seed, source, open: &open };
             match SavedReport::of((&run, outcome), (path, &commands), Extras::default(), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => return Ok((artifacts, Duration::ZERO)),
-                report => {
-                    let SavedReport { path, story, explanation, .. } = report?;
-                    artifacts = Artifacts { report: Some(path), story, explanation, ..artifacts };
-                }
+                report => report?.add_to(&mut artifacts),
             }
         }
         let started = Instant::now();
@@ -222,7 +219,7 @@ impl FailureArgs {
             let why = artifacts.why.as_deref().unwrap_or_default();
             match SavedReport::of_shrunk(job.runner, (Path::new(shrunk), why), (0, control.2), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => {}
-                report => (artifacts.shrunk_report, artifacts.story) = report.map(|it| (Some(it.path), it.story))?,
+                report => report?.add_to(&mut artifacts),
             }
         }
         Ok((artifacts, took))

@@ -484,9 +484,9 @@ impl Campaign<'_> {
     /// Prints the results of a finished scenario: in full if it is the only one, in one line if it passes.
     fn print_progress(&self, results: &ScenarioResults, seeds: &Range<u64>, is_single: bool, console: &mut Console) {
         if is_single {
-            console.print(&text::scenario_details(results, console.format()));
+            console.print(&text::details(results, self.args.outputs.verbose, console.format()));
         } else if results.verdict() != CampaignVerdict::Holds {
-            console.print(&text::scenario_summary(results, console.format()));
+            console.print(&text::summary(results, self.args.outputs.verbose, console.format()));
         } else if let Some(model) = &results.explored {
             console.print_note(&format!("{}: {}", results.file, explored::verdict(results, model)));
         } else {

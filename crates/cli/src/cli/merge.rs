@@ -83,9 +83,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     for scenario in &results.scenarios {
         let format = console.format();
         console.print(&if is_single || scenario.tally.suite.is_some() {
-            text::scenario_details(scenario, format)
+            text::details(scenario, args.outputs.verbose, format)
         } else {
-            text::scenario_summary(scenario, format)
+            text::summary(scenario, args.outputs.verbose, format)
         });
     }
     report(&args.outputs, results, console)

@@ -312,28 +312,45 @@ fn report(
     let mut found = evaluate(args, (reproducer, comparison), run_result, notes);
     let outcome = &run_result.outcome;
     found.explanation = request.explain(outcome, interrupt::stop_flag());
-    print_verdict(args, request, &found, console);
+    // A run that exceeded its event budget has no excerpt, and would take long to trace.
+    let has_story = outcome.violation.is_some() && !outcome.is_endless();
+    let has_answer = has_story && args.output.begins_with_answer(request.runner);
+    if !has_answer {
+        print_verdict(args, request, &found, console);
+    }
     let has_changed = found.comparison.as_ref().is_some_and(|it| !it.differences.is_empty() && !it.same_verdict);
     if let Some(note) = missed_anchors(reproducer, outcome).filter(|_| has_changed) {
         console.print_note(&note);
         found.notes.push(note);
     }
-    // A run that exceeded its event budget has no excerpt, and would take long to trace.
-    if outcome.violation.is_some() && !outcome.is_endless() {
-        found.recording = Some(request.rerun_to_record(outcome)?.ok_or_else(|| request.nondeterminism())?);
+    if has_story {
+        let recording =
+            request.rerun_to_record(outcome, None).and_then(|it| it.ok_or_else(|| request.nondeterminism()));
+        if has_answer && recording.is_err() {
+            print_verdict(args, request, &found, console);
+        }
+        found.recording = Some(recording?);
     }
     let source = args.file.display().to_string();
     let run = run_setup(request, reproducer, &source);
     let replay = command(&format!("replay {}", quote(&source)));
     let commands = ReplayCommands { replay: &replay, before: None };
-    let rerun = |options: RunOptions<'_>| request.run(RunOptions { until: args.until, ..options });
+
     let (recording, explanation) = (found.recording.as_ref(), found.explanation.as_ref());
-    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, recording), explanation, rerun);
+    let page = || args.output.page((&run, outcome, &found.verdict), (&commands, recording), explanation, args.until);
     args.output.save_page(&run, page, console)?;
     if console.is_json() {
         print_json(args, request, &found, console);
+    } else if let Some(answer) = recording.and_then(|it| it.answer.as_ref()).filter(|_| has_answer) {
+        console.print(
+            &args.output.answer((&run, outcome, &found.verdict), (answer, &replay), console.format()).into_text(),
+        );
+        console.print(&nodes::named_text(&run_result.nodes, outcome.ended_at, &request.names(), console.format()));
     } else {
         print_details(args, request, &found, console);
+    }
+    if let Some(comparison) = &found.comparison {
+        console.print(&replay_diff::text(comparison, reproducer, outcome, console.format()));
     }
     Ok(found.exit)
 }
@@ -403,16 +420,13 @@ fn summary_text(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>,
 }
 
 fn print_details(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, console: &mut Console) {
-    let ReplayResult { reproducer, run_result, comparison, recording, .. } = found;
+    let ReplayResult { run_result, recording, .. } = found;
     let (outcome, format) = (&run_result.outcome, console.format());
     if let Some(recording) = recording {
         console.print(&args.output.story(recording, outcome, found.explanation.as_ref(), &request.names(), format));
     }
     if outcome.violation.is_some() {
         console.print(&summary_text(args, request, found, format));
-    }
-    if let Some(comparison) = comparison {
-        console.print(&replay_diff::text(comparison, reproducer, outcome, format));
     }
 }
 
@@ -428,6 +442,7 @@ fn print_json(args: &Args, request: &RunRequest<'_>, found: &ReplayResult<'_>, c
     let mut document = RunDocument::new(&run, &found.verdict, found.exit.code(), &found.run_result.outcome);
     document.story = found.recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
     document.explanation = found.explanation.as_ref();
+    document.diagnosis = found.recording.as_ref().and_then(|recording| recording.answer.as_ref());
     document.nodes = &found.run_result.nodes;
     document.notes = &found.notes;
     document.comparison = found.comparison.as_ref();

@@ -12,6 +12,7 @@ use crate::report::files::{self, REPRODUCER_SUFFIX};
 use crate::report::terminal::TextStyle;
 use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::rng::{Digest, Seed};
+use seedstorm_campaign::campaign::answer::failure_title;
 use seedstorm_campaign::revision::revision;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::{FORMAT, Reproducer, Scenario};
@@ -109,7 +110,7 @@ pub(super) fn name_part(text: &str) -> String {
 }
 
 pub(super) fn file_name(reproducer: &Reproducer) -> String {
-    let property = reproducer.verdict.as_ref().map_or("run", |failure| failure.property.as_str());
+    let property = reproducer.verdict.as_ref().map_or("run", |it| failure_title(&it.property, &it.evidence));
     let property = name_part(property);
     let seed = reproducer.seed.map_or_else(String::new, |seed| format!("-{seed}"));
     format!("{}-{property}{seed}{REPRODUCER_SUFFIX}", reproducer.scenario.protocol)

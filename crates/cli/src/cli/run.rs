@@ -18,6 +18,7 @@ use super::run_request::RunRequest;
 use super::scenario_files::{check_is_scenario, load_or_read, note_origin, note_roles};
 use super::shell::{command, quote};
 use super::visit::VisitArgs;
+use crate::report::TextFormat;
 use crate::report::files::REPRODUCER_SUFFIX;
 use crate::report::run::json::RunDocument;
 use crate::report::run::setup::{self, RunSetup, drawn_settings};
@@ -123,7 +124,9 @@ pub(super) fn run(
     note_roles(document, &prepared.scenario, console);
     args.reproducer_args.check(args.output.force)?;
     let traces = args.output.open(args.reproducer_args.file())?;
-    console.print(&setup::heading(&prepared.run_setup(), console.format()));
+    if !args.output.begins_with_answer(runner) {
+        console.print(&setup::heading(&prepared.run_setup(), console.format()));
+    }
     let (tracer, history) = (traces.tracer_beside(log), args.output.wants_history());
     let captures = args.output.captures(runner)?;
     let options =
@@ -196,11 +199,33 @@ impl Prepared<'_> {
     /// times and targets fixed as they were in the run, or the drawn plan if fixing them changes the run.
     fn verify(&self, outcome: &Outcome) -> Result<(Recording, FaultPlan), CliError> {
         for plan in [&self.executed(outcome), &self.plan] {
-            if let Some(recording) = (RunRequest { plan, ..self.request() }).rerun_to_record(outcome)? {
+            if let Some(recording) = (RunRequest { plan, ..self.request() }).rerun_to_record(outcome, None)? {
                 return Ok((recording, plan.clone()));
             }
         }
         Err(self.request().nondeterminism())
+    }
+
+    /// The text that precedes the events which led to a violation, and the text that follows them.
+    fn text_around_story(
+        &self,
+        output: &RunOutput,
+        (outcome, verdict): (&Outcome, &RunVerdict),
+        explanation: Option<&Explanation>,
+        format: TextFormat,
+    ) -> [String; 2] {
+        let (run, Self { runner, scenario, .. }) = (self.run_setup(), self);
+        let heading = if output.begins_with_answer(*runner) { setup::heading(&run, format) } else { String::new() };
+        let details = match output.is_brief() {
+            true => brief::text(&run, outcome, format),
+            false => setup::configuration(&run, format) + &summary::text(*runner, scenario, outcome, format),
+        };
+        let verdict = verdict::text_in((*runner, scenario), verdict, outcome, explanation, format);
+        if outcome.violation.is_some() {
+            [heading + &verdict, details]
+        } else {
+            [heading + &details + &verdict, String::new()]
+        }
     }
 
     fn page(
@@ -214,8 +239,8 @@ impl Prepared<'_> {
         let before = command(&format!("{} --seed {} --keep --out {file}", self.command, self.seed));
         let replay = saved.map_or_else(|| command(&format!("replay {file}")), |saved| saved.replay.clone());
         let commands = ReplayCommands { replay: &replay, before: saved.is_none().then_some(before.as_str()) };
-        let rerun = |options: RunOptions<'_>| self.request().run(options);
-        output.page((&self.run_setup(), outcome, verdict), (&commands, recording), explanation, rerun)
+
+        output.page((&self.run_setup(), outcome, verdict), (&commands, recording), explanation, None)
     }
 }
 
@@ -251,32 +276,36 @@ fn report(
     let verdict = run_verdict(&scenario.expect, outcome);
     let exit = Exit::from(&verdict);
     let format = console.format();
-    let details = match args.output.is_brief() {
-        true => brief::text(&prepared.run_setup(), outcome, format),
-        false => {
-            setup::configuration(&prepared.run_setup(), format) + &summary::text(*runner, scenario, outcome, format)
-        }
-    };
-    // A violation and its story come first.
-    let [before, after] = if outcome.violation.is_none() { [&*details, ""] } else { ["", &details] };
-    console.print(before);
     let explanation = prepared.request().explain(outcome, interrupt::stop_flag());
     let explanation = explanation.as_ref();
-    console.print(&verdict::text_in((*runner, scenario), &verdict, outcome, explanation, format));
+    let [before, after] = prepared.text_around_story(&args.output, (outcome, &verdict), explanation, format);
+    let has_answer = args.output.begins_with_answer(*runner) && outcome.violation.is_some() && !outcome.is_endless();
+    // An answer replaces the plain verdict, unless the runs that it takes cannot be finished.
+    let [now, on_error] = if has_answer { ["", &*before] } else { [&*before, ""] };
+    console.print(now);
     let mut notes = summary::notes(outcome);
     notes.extend(runner.doubts(scenario).into_iter().chain(scenario.warning().map(str::to_owned)));
     let (recording, saved) = if args.reproducer_args.should_write(outcome) {
-        save_and_verify(args, prepared, outcome, &mut notes, console)?
+        save_and_verify(args, prepared, outcome, &mut notes, console).inspect_err(|_| console.print(on_error))?
     } else {
         (None, None)
     };
-    if let Some(recording) = &recording {
-        console.print(&args.output.story(recording, outcome, explanation, &prepared.request().names(), format));
+    let answer = recording.as_ref().and_then(|recording| recording.answer.as_ref());
+    if let Some(answer) = answer.filter(|_| has_answer) {
+        let again = command(&format!("{} --seed {}", prepared.command, prepared.seed));
+        let replay = saved.as_ref().map_or(&again, |saved| &saved.replay);
+        let mut out = args.output.answer((&prepared.run_setup(), outcome, &verdict), (answer, replay), format);
+        saved.iter().for_each(|saved| out.row_to_copy("reproducer", &saved.path));
+        console.print(&out.into_text());
+    } else {
+        if let Some(recording) = &recording {
+            console.print(&args.output.story(recording, outcome, explanation, &prepared.request().names(), format));
+        }
+        console.print(&after);
     }
-    console.print(after);
     let page = || prepared.page(&args.output, (outcome, &verdict), (recording.as_ref(), saved.as_ref()), explanation);
     args.output.save_page(&prepared.run_setup(), page, console)?;
-    if let Some(saved) = &saved {
+    if let Some(saved) = saved.as_ref().filter(|_| !has_answer) {
         console.print(&saved.text(format));
     } else if outcome.is_endless() {
         console.print_note("use --keep to write a reproducer, and --trace to see the events");
@@ -284,7 +313,7 @@ fn report(
     if console.is_json() {
         let mut document = RunDocument::new(&prepared.run_setup(), &verdict, exit.code(), outcome);
         document.story = recording.as_ref().map_or(&[], |recording| &recording.excerpt.lines);
-        document.explanation = explanation;
+        (document.explanation, document.diagnosis) = (explanation, answer);
         document.notes = &notes;
         (document.reproducer, document.replay) = saved.map(|saved| (saved.path, saved.replay)).unzip();
         console.print_json(&document);

@@ -14,18 +14,22 @@ use super::interrupt;
 use super::recording::Recording;
 use super::reproducer_file::FAILURES;
 use super::run_page::{self, Extras, ReplayCommands};
+use super::run_request::RunRequest;
 use super::scenario_campaign::all_cores;
 use super::spinner::Spinner;
 use crate::report::TextFormat;
 use crate::report::files::{self, JsonLines, TraceFormat, TraceWriter};
 use crate::report::perfetto::Perfetto;
-use crate::report::run::excerpt;
-use crate::report::run::setup::RunSetup;
-use crate::report::run::verdict::RunVerdict;
+use crate::report::run::first_screen::{self, REPLAY_IT};
+use crate::report::run::setup::{self, RunSetup};
+use crate::report::run::verdict::{self, RunVerdict};
+use crate::report::run::{brief, excerpt, summary};
 use crate::report::shiviz::ShiViz;
-use crate::report::terminal::visible;
+use crate::report::terminal::{TextReport, TextStyle, visible};
 use seedstorm_base::atomic_file::{parent_directory, write_atomically};
 use seedstorm_base::ids::NodeNames;
+use seedstorm_base::time::Time;
+use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::FailedRun;
 use seedstorm_campaign::runner::{RunOptions, RunResult, Runner};
 use seedstorm_history::{Event, Format, Kind, Value};
@@ -201,6 +205,32 @@ impl RunOutput {
         !self.verbose
     }
 
+    /// Whether the report of a failure of this protocol begins with its answer, which takes further runs.
+    pub(super) fn begins_with_answer(&self, runner: &dyn Runner) -> bool {
+        runner.capabilities().has_requests_and_logs && !self.segments
+    }
+
+    /// The report of a failed run of programs or services: the first screen, and then the details.
+    pub(super) fn answer(
+        &self,
+        (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
+        (answer, replay): (&Answer, &str),
+        format: TextFormat,
+    ) -> TextReport {
+        let mut out = TextReport::new(format);
+        let seed = run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
+        out.line(TextStyle::Heading, &format!("{}{seed}", run.source));
+        out.append(&verdict::with_answer((verdict, outcome), answer, &[(REPLAY_IT, replay)], format));
+        if self.verbose {
+            first_screen::add_story(&mut out, answer);
+            out.raw("");
+            out.raw(&(setup::text(run, format) + &summary::text(run.runner, run.scenario, outcome, format)));
+        } else {
+            brief::add_after_answer(&mut out, run, outcome);
+        }
+        out
+    }
+
     /// What has led to the violation, if there is one.
     pub(super) fn story(
         &self,
@@ -219,13 +249,13 @@ impl RunOutput {
         }
     }
 
-    /// The HTML report of a run. `rerun` runs it again.
+    /// The HTML report of a run, which was stopped at `until` if that is given.
     pub(super) fn page(
         &self,
         (run, outcome, verdict): (&RunSetup<'_>, &Outcome, &RunVerdict),
         (commands, recording): (&ReplayCommands<'_>, Option<&Recording>),
         explanation: Option<&Explanation>,
-        rerun: impl FnOnce(RunOptions<'_>) -> Result<RunResult, CliError>,
+        until: Option<Time>,
     ) -> Result<String, CliError> {
         let failed = FailedRun { runner: run.runner, scenario: run.scenario, plan: run.plan, outcome };
         let measure = |runs| {
@@ -233,7 +263,16 @@ impl RunOutput {
             failed.chances(runs, all_cores(), interrupt::stop_flag())
         };
         let chances = self.chances.map(measure).unwrap_or_default();
-        let extras = Extras { recording, explanation, chances: &chances, why: "", has_segments: self.segments };
+        let extras = Extras {
+            recording,
+            explanation,
+            chances: &chances,
+            has_segments: self.segments,
+            until,
+            ..Extras::default()
+        };
+        let request = RunRequest { runner: run.runner, scenario: run.scenario, plan: run.plan };
+        let rerun = |options: RunOptions<'_>| request.run(RunOptions { until, ..options });
         run_page::page((run, outcome, verdict), commands, extras, rerun)
     }
 

@@ -6,13 +6,14 @@ use std::rc::Rc;
 use super::error::CliError;
 use super::recording::Recording;
 use super::run_request::{RunRequest, nondeterminism_error};
-use crate::report::run::account_page::{AccountPage, LONG};
+use crate::report::run::account_page::AccountPage;
 use crate::report::run::excerpt::{Excerpt, ExcerptRecorder};
 use crate::report::run::page::{Page, Recorder};
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::RunVerdict;
-use seedstorm_account::Story;
-use seedstorm_campaign::chances::{Chance, FailedRun};
+use seedstorm_base::time::Time;
+use seedstorm_campaign::chances::Chance;
+use seedstorm_campaign::diagnosis::SharedRuns;
 use seedstorm_campaign::runner::{RunOptions, RunResult, StateObserver};
 use seedstorm_kernel::sim::{Outcome, Record, RecordKind, Tracer};
 use seedstorm_model::explain::Explanation;
@@ -36,6 +37,10 @@ pub(super) struct Extras<'a> {
     pub(super) why: &'a str,
     /// Whether programs and services get the page of state machines.
     pub(super) has_segments: bool,
+    /// The time at which the run was stopped on request.
+    pub(super) until: Option<Time>,
+    /// The passing runs that other findings have been compared with.
+    pub(super) shared: Option<&'a SharedRuns>,
 }
 
 /// The page of the run that had this outcome. `rerun` runs it again, once at most.
@@ -53,14 +58,12 @@ pub(super) fn page(
     if has_segments || !runner.capabilities().has_requests_and_logs {
         return page_of_events(page, extras, rerun);
     }
-    let own = match recording.filter(|it| it.account.is_some()) {
+    let own = match recording {
         Some(_) => None,
-        None => Recording::of(&RunRequest { runner, scenario, plan }, outcome, rerun)?,
+        None => RunRequest { runner, scenario, plan }.rerun_to_record(outcome, extras.until)?,
     };
-    let account = own.as_ref().or(recording).and_then(|it| it.account.as_ref()).ok_or_else(nondeterminism_error)?;
-    let failed = FailedRun { runner, scenario, plan, outcome };
-    let story = outcome.violation.as_ref().map(|it| Story::of(account, it, failed.decisive_fault(chances), LONG));
-    Ok(AccountPage { account, story: story.as_ref(), chances, why }.html(&page))
+    let diagnosis = own.as_ref().or(recording).and_then(|it| it.diagnosis.as_ref()).ok_or_else(nondeterminism_error)?;
+    Ok(AccountPage { diagnosis, chances, why }.html(&page))
 }
 
 /// The page that has each message, timer and state.

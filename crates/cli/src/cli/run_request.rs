@@ -12,6 +12,8 @@ use super::spinner::Spinner;
 use crate::report::terminal::count;
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::suggest::unknown_name;
+use seedstorm_base::time::Time;
+use seedstorm_campaign::diagnosis;
 use seedstorm_campaign::runner::{FirstDifference, RunOptions, RunResult, Runner};
 use seedstorm_kernel::panics::{catch_and_print_panic, catch_panic};
 use seedstorm_kernel::scenario::Scenario;
@@ -54,11 +56,13 @@ impl RunRequest<'_> {
 
     /// Runs it. An interrupt is an error.
     pub(super) fn run(&self, options: RunOptions<'_>) -> Result<RunResult, CliError> {
-        let options = RunOptions { stop: Some(interrupt::stop_flag()), ..options };
-        let spinner = logs::reader().is_none().then(|| Spinner::start(&format!("running {}", self.scenario.protocol)));
-        let result = self.runner.run(self.scenario, self.plan.clone(), options);
-        drop(spinner);
-        let result = result?;
+        let _spinner = logs::reader().is_none().then(|| Spinner::start(&format!("running {}", self.scenario.protocol)));
+        self.run_until(options, interrupt::stop_flag())
+    }
+
+    /// Runs it without a spinner. It is an error if `stop` ends the run.
+    pub(super) fn run_until(&self, options: RunOptions<'_>, stop: &AtomicBool) -> Result<RunResult, CliError> {
+        let result = self.runner.run(self.scenario, self.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
         if result.interrupted {
             let outcome = &result.outcome;
             let message =
@@ -105,8 +109,13 @@ impl RunRequest<'_> {
     }
 
     /// Runs it again to record what leads to the violation in `outcome`. Returns `None` if the digest differs.
-    pub(super) fn rerun_to_record(&self, outcome: &Outcome) -> Result<Option<Recording>, CliError> {
-        Recording::of(self, outcome, |options| self.run(options))
+    pub(super) fn rerun_to_record(
+        &self,
+        outcome: &Outcome,
+        until: Option<Time>,
+    ) -> Result<Option<Recording>, CliError> {
+        let _spinner = Spinner::start("recording the run");
+        Recording::of(self, outcome, diagnosis::Options { until, ..Default::default() }, interrupt::stop_flag())
     }
 }
 

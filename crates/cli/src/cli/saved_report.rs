@@ -6,20 +6,22 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use super::error::CliError;
-use super::exit::Exit;
 use super::failure_files::save_text;
 use super::recording::Recording;
 use super::run_page::{self, Extras, ReplayCommands};
 use super::run_request::{RunRequest, nondeterminism_error};
 use super::shell::{command, quote};
 use super::shrink::with_ending;
-use crate::report::TextFormat;
+use crate::report::run::first_screen;
 use crate::report::run::setup::RunSetup;
 use crate::report::run::verdict::run_verdict;
 use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::Artifacts;
+use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::{Chance, FailedRun};
+use seedstorm_campaign::diagnosis;
 use seedstorm_campaign::formats;
-use seedstorm_campaign::runner::{RunOptions, RunResult, Runner, prepare};
+use seedstorm_campaign::runner::{RunOptions, Runner, prepare};
 use seedstorm_kernel::scenario::Expect;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::explain::Explanation;
@@ -27,15 +29,10 @@ use seedstorm_model::explain::Explanation;
 /// A report in its file.
 pub(super) struct SavedReport {
     pub(super) path: String,
-    /// The story of programs or services, as lines of text.
-    pub(super) story: Vec<String>,
+    /// The answer to a failure of programs or services.
+    pub(super) answer: Option<Answer>,
     pub(super) explanation: Option<Explanation>,
     pub(super) chances: Vec<Chance>,
-}
-
-fn run_unless_stopped(run: &RunSetup<'_>, options: RunOptions<'_>, stop: &AtomicBool) -> Result<RunResult, CliError> {
-    let result = run.runner.run(run.scenario, run.plan.clone(), RunOptions { stop: Some(stop), ..options })?;
-    if result.interrupted { Err(CliError::new(Exit::Interrupted, "interrupted")) } else { Ok(result) }
 }
 
 impl SavedReport {
@@ -46,12 +43,10 @@ impl SavedReport {
         extras: Extras<'_>,
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
-        let (request, rerun) =
-            (RunRequest { runner: run.runner, scenario: run.scenario, plan: run.plan }, |options: RunOptions<'_>| {
-                run_unless_stopped(run, options, stop)
-            });
+        let request = RunRequest { runner: run.runner, scenario: run.scenario, plan: run.plan };
+        let options = diagnosis::Options { shared: extras.shared, ..Default::default() };
         let own = (extras.recording.is_none() && run.runner.capabilities().has_requests_and_logs)
-            .then(|| Recording::of(&request, outcome, rerun)?.ok_or_else(nondeterminism_error))
+            .then(|| Recording::of(&request, outcome, options, stop)?.ok_or_else(nondeterminism_error))
             .transpose()?;
         let recording = own.as_ref().or(extras.recording);
         let expect = if extras.why.is_empty() { &run.scenario.expect } else { &Expect::Holds };
@@ -60,12 +55,12 @@ impl SavedReport {
             (run, outcome, &run_verdict(expect, outcome)),
             commands,
             Extras { recording, explanation: explanation.as_ref(), ..extras },
-            rerun,
+            |options| request.run_until(options, stop),
         )?;
-        let story = recording.map(|it| it.text(outcome, &run.names(), TextFormat::PLAIN)).unwrap_or_default();
+
         Ok(Self {
             path: save_text(&with_ending(beside, ".report.html"), &page)?.display().to_string(),
-            story: story.trim_start().lines().map(str::to_owned).collect(),
+            answer: recording.and_then(|it| it.answer.clone()),
             explanation,
             chances: extras.chances.to_vec(),
         })
@@ -82,12 +77,11 @@ impl SavedReport {
         let (scenario, plan) = prepare(runner, &formats::load_written(file)?, Seed(0))?;
         let (source, open) = (file.display().to_string(), BTreeSet::new());
         let run = RunSetup { runner, scenario: &scenario, plan: &plan, seed: None, source: &source, open: &open };
-        let outcome = run_unless_stopped(&run, RunOptions::default(), stop)?.outcome;
+        let request = RunRequest { runner, scenario: &scenario, plan: &plan };
+        let outcome = request.run_until(RunOptions::default(), stop)?.outcome;
         let replay = command(&format!("run {}", quote(&source)));
         // The curve may use up the time, so the run is recorded first.
-        let recording = Recording::of(&RunRequest { runner, scenario: &scenario, plan: &plan }, &outcome, |options| {
-            run_unless_stopped(&run, options, stop)
-        })?;
+        let recording = Recording::of(&request, &outcome, diagnosis::Options::default(), stop)?;
         let failed = FailedRun { runner, scenario: &scenario, plan: &plan, outcome: &outcome };
         let chances = if runs == 0 { Vec::new() } else { failed.chances(runs, jobs, stop) };
         let extras = Extras {
@@ -102,7 +96,19 @@ impl SavedReport {
             extras,
             &AtomicBool::new(false),
         )?;
-        saved.story.retain(|_| runner.capabilities().has_requests_and_logs);
+        saved.answer.iter_mut().for_each(|answer| answer.is_shrunk = true);
         Ok(saved)
+    }
+
+    /// Notes the report among the files of a finding. The answer of a shrunk scenario replaces that of the reproducer.
+    pub(super) fn add_to(self, kept: &mut Artifacts) {
+        if self.answer.as_ref().is_some_and(|answer| answer.is_shrunk) {
+            kept.shrunk_report = Some(self.path);
+        } else {
+            (kept.report, kept.explanation) = (Some(self.path), self.explanation);
+        }
+        kept.story =
+            self.answer.as_ref().map(first_screen::plain).unwrap_or_default().lines().map(str::to_owned).collect();
+        kept.diagnosis = self.answer;
     }
 }

@@ -100,10 +100,12 @@ impl ScenarioCampaign<'_> {
         saved.iter_mut().flatten().for_each(|it| it.is_new |= early.has_written(&it.path));
         early.remove_replaced(&results);
         found(&results);
+        let stop = limit.map_or(interrupt, TimeLimit::final_flag);
         if !interrupted {
+            errors.extend(enumeration.and_then(|it| it.explain(&mut results, stop).err()));
             errors.extend(self.follow_up(job, &mut results, &saved.unwrap_or_default(), limit, progress));
         }
-        results.apply_accepted(!interrupted && !limit.map_or(interrupt, TimeLimit::final_flag).load(Ordering::Relaxed));
+        results.apply_accepted(!interrupted && !stop.load(Ordering::Relaxed));
         // Those of shrinking say nothing about the next scenario.
         job.runner.take_slowdowns();
         interrupted |= interrupt.load(Ordering::Relaxed);

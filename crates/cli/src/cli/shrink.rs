@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use seedstorm_campaign::campaign::answer::Answer;
 use serde::Serialize;
 
 use super::console::Console;
@@ -63,6 +64,9 @@ pub(super) struct Args {
     /// Do not write an HTML report next to the shrunk scenario
     #[arg(long, conflicts_with = "chances")]
     no_report: bool,
+    /// For programs and services, also print the whole story and each part that is required
+    #[arg(long, short)]
+    verbose: bool,
     /// Overwrite an existing file
     #[arg(long)]
     force: bool,
@@ -85,6 +89,9 @@ struct ShrinkDocument<'a> {
     /// The HTML report of its run.
     #[serde(skip_serializing_if = "Option::is_none")]
     report: Option<&'a str>,
+    /// For programs and services: the cause, and how its run differs from a passing one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    diagnosis: Option<&'a Answer>,
     /// The chance of failure over time.
     #[serde(skip_serializing_if = "<[Chance]>::is_empty")]
     chances: &'a [Chance],
@@ -141,30 +148,36 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             run: &run,
             report: report.as_ref().map(|report| &*report.path),
             chances: report.as_ref().map_or(&[], |report| &report.chances),
+            diagnosis: report.as_ref().and_then(|report| report.answer.as_ref()),
             shrunk: &shrunk,
             notes: &notes,
         });
         return Ok(exit);
     }
-    print_result((runner, &shrunk), (&file, &run), report.as_ref(), console);
+    print_result((runner, &shrunk), (&file, &run), (report.as_ref(), args.verbose), console);
     Ok(exit)
 }
 
 fn print_result(
     (runner, shrunk): (&dyn Runner, &ShrunkScenario),
     (file, run): (&str, &str),
-    report: Option<&SavedReport>,
+    (report, is_verbose): (Option<&SavedReport>, bool),
     console: &mut Console,
 ) {
     let format = console.format();
-    console.print(&report::campaign::shrink::named_text(shrunk, &runner.node_names(&shrunk.scenario), format));
+    let names = runner.node_names(&shrunk.scenario);
+    console.print(&if runner.capabilities().has_requests_and_logs {
+        let answer = report.and_then(|report| report.answer.as_ref());
+        report::campaign::shrink::with_answer((shrunk, &names), (answer, run), is_verbose, format)
+    } else {
+        report::campaign::shrink::named_text(shrunk, &names, format)
+    });
     let mut out = TextReport::new(format);
     if let Some(report) = report {
         out.row(
             "chance",
             &if report.chances.is_empty() { String::new() } else { chance_chart::summary(&report.chances) },
         );
-        out.raw_lines(&report.story);
     }
     console.print(&out.into_text());
     let label = |label: &str| format.paint(TextStyle::Aside, &format!("{label:<11}"));

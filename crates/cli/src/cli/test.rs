@@ -2,6 +2,7 @@
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
+use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -96,7 +97,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         if !interrupted {
             errors.extend(args.accept.write(&mut results, console).err());
         }
-        console.print(&text::scenario_details(&results, console.format()));
+        console.print(&text::details(&results, args.outputs.verbose, console.format()));
         let unusable = errors.into_iter().map(|error| UnusableFile { file: scenario_path(&job), error: error.message });
         Results::new(vec![results], unusable.collect(), interrupted)
     };
@@ -205,6 +206,7 @@ impl Args {
             accepted,
             files: &self.failure_args,
             progress: &progress,
+            saved: Mutex::default(),
         };
         let mut of_seeds = job.clone();
         if self.has_only_calls() {

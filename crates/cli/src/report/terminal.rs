@@ -82,6 +82,20 @@ impl TextReport {
         self.text
     }
 
+    pub(crate) fn format(&self) -> TextFormat {
+        self.format
+    }
+
+    /// How many lines of a terminal the text since the last empty line takes.
+    pub(crate) fn height(&self) -> usize {
+        let lines = self.text.lines().rev().take_while(|line| !line.is_empty());
+        lines.map(|line| without_colours(line).chars().count().div_ceil(self.format.width.max(1))).sum()
+    }
+
+    pub(crate) fn append(&mut self, other: &Self) {
+        self.text.push_str(&other.text);
+    }
+
     /// Adds a heading, after an empty line unless it comes first.
     pub(crate) fn heading(&mut self, text: &str) {
         if !self.text.is_empty() {
@@ -401,6 +415,26 @@ pub fn clipped(text: &str, width: usize) -> String {
     }
     let kept: String = text.chars().take(width.saturating_sub(3)).collect();
     format!("{}...", kept.trim_end())
+}
+
+/// Cuts the middle out of a text that has more than `most` characters.
+pub(crate) fn without_middle(text: &str, most: usize) -> String {
+    let Some(omitted @ 1..) = text.chars().count().checked_sub(most) else { return text.to_owned() };
+    let (start, end): (String, String) =
+        (text.chars().take(most / 4).collect(), text.chars().skip(most / 4 + omitted).collect());
+    format!("{start} [{} more characters] {end}", count(omitted as u64))
+}
+
+/// Removes the escape sequences with which a program has coloured its output.
+pub(crate) fn without_colours(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|it: char| it.is_ascii_digit() || ";:?".contains(it));
+        plain += rest.strip_prefix(|it: char| it.is_ascii_alphabetic()).unwrap_or(rest);
+    }
+    // `tput sgr0` also selects the character set.
+    plain.replace("\x1b(B", "")
 }
 
 /// Formats a number and its noun, which gets an `s` unless the number is one.

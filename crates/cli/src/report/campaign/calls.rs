@@ -1,12 +1,14 @@
 //! The findings of broken calls as text, and the sentences about them that all reports share.
 
 use seedstorm_campaign::accept::AcceptState;
+use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::campaign::call_summary::{CallCounts, FindingGroup, INTENDED, REPLAY, has_no_point};
-use seedstorm_campaign::campaign::{CoverageGap, ScenarioResults};
+use seedstorm_campaign::campaign::{Artifacts, CoverageGap, ScenarioResults};
 use seedstorm_oracle::results::{CallResults, Gap, Rule};
 
 use crate::report::TextFormat;
-use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible};
+use crate::report::run::first_screen;
+use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible, without_colours};
 
 const MORE_TIME: &str = "allow more time with --for, or divide the work with --shard";
 
@@ -62,18 +64,54 @@ fn add_rows(out: &mut TextReport, rows: &[(String, String)]) {
         }
         let mut label = &*visible(label);
         for line in text.trim().lines() {
-            out.row(std::mem::take(&mut label), &clipped(line, 600));
+            out.row(std::mem::take(&mut label), &clipped(&without_colours(line), 600));
         }
     }
 }
 
-/// Adds the violations, the warnings and the notes. Their first lines are not wrapped, so that `grep` finds them.
-pub(super) fn add_findings(out: &mut TextReport, scenario: &ScenarioResults, format: TextFormat) {
+/// The report of a violation, if it is among the first few.
+pub(super) fn report<'a>(group: &FindingGroup<'_>, scenario: &'a ScenarioResults) -> Option<&'a Artifacts> {
+    scenario.call_report(group.0[0].reproducer.as_deref())
+}
+
+/// The answer for a violation, and the rows that follow it. The first of these has the command that replays it.
+pub(super) fn answer(group: &FindingGroup<'_>, scenario: &ScenarioResults) -> (Answer, Vec<(String, String)>) {
+    let mut answer = report(group, scenario).and_then(|kept| kept.diagnosis.clone()).unwrap_or_default();
+    answer.messages = group.rows();
+    answer.messages.iter_mut().for_each(|(_, text)| *text = without_colours(text));
+    let commands = answer.messages.iter().position(|(label, _)| label == REPLAY || label == INTENDED);
+    let rest = answer.messages.split_off(commands.unwrap_or_default());
+    (answer, rest)
+}
+
+/// A violation as plain text, for the reports of CI systems.
+pub(super) fn plain(group: &FindingGroup<'_>, scenario: &ScenarioResults) -> String {
+    let mut text = without_colours(&group.text());
+    if let Some(Artifacts { diagnosis: Some(answer), report: Some(page), .. }) = report(group, scenario) {
+        text +=
+            &format!("\n{}\nreport: {page}", first_screen::plain(&Answer { messages: Vec::new(), ..answer.clone() }));
+    }
+    text
+}
+
+/// Adds the violations. Their first lines are not wrapped, so that `grep` finds them.
+pub(super) fn add_violations(out: &mut TextReport, scenario: &ScenarioResults, is_verbose: bool) {
     for group in &violations(scenario) {
         out.raw("");
-        out.raw(&format.paint(TextStyle::Bad, &format!("VIOLATED: {}", visible(&group.title()))));
-        add_rows(out, &group.rows());
+        out.raw(&out.format().paint(TextStyle::Bad, &format!("VIOLATED: {}", visible(&group.title()))));
+        let (answer, rows) = answer(group, scenario);
+        let Some(((label, command), rest)) = rows.split_first() else { continue };
+        first_screen::add(out, &answer, &[(label, command)]);
+        report(group, scenario).and_then(|kept| kept.report.as_ref()).inspect(|page| out.row_to_copy("report", page));
+        add_rows(out, rest);
+        if is_verbose {
+            first_screen::add_story(out, &answer);
+        }
     }
+}
+
+/// Adds the warnings and the notes, which are not wrapped either.
+pub(super) fn add_warnings(out: &mut TextReport, scenario: &ScenarioResults, format: TextFormat) {
     let (warnings, mut notes) = (warnings(scenario), notes(scenario));
     if !warnings.is_empty() {
         notes.insert(0, "the page that --report FILE.html writes has the details of each finding".to_owned());

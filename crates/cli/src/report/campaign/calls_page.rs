@@ -7,6 +7,7 @@ use seedstorm_oracle::results::{AttemptEnd, CallResults, Injection, PointResult}
 use super::calls;
 use super::page::Locate;
 use crate::report::html::Escaped;
+use crate::report::run::answer_page;
 use crate::report::terminal::clipped;
 
 const FAULTS: [(Injection, &str); 6] = [
@@ -36,15 +37,18 @@ fn badge(end: AttemptEnd) -> &'static str {
     }
 }
 
-fn details(group: &FindingGroup<'_>, locate: Locate<'_>) -> String {
-    let mut html = "<dl class=\"lines\">\n".to_owned();
-    for (label, text) in &group.rows() {
-        html += &format!("<dt>{}</dt><dd>{}</dd>\n", Escaped(label), Escaped(text));
+fn details(group: &FindingGroup<'_>, scenario: &ScenarioResults, locate: Locate<'_>) -> String {
+    let (answer, rest) = calls::answer(group, scenario);
+    let mut html = format!("<dl>\n{}", answer_page::summary(&answer));
+    for (label, text) in &rest {
+        html += &answer_page::row(label, text);
     }
-    if let Some(path) = &group.0[0].reproducer {
-        html += &format!("<dt>reproducer</dt><dd><a href=\"{}\">{}</a></dd>\n", Escaped(locate(path)), Escaped(path));
+    let report = calls::report(group, scenario).and_then(|kept| kept.report.as_ref());
+    for (label, path) in [("report", report), ("reproducer", group.0[0].reproducer.as_ref())] {
+        let Some(path) = path else { continue };
+        html += &format!("<dt>{label}</dt><dd><a href=\"{}\">{}</a></dd>\n", Escaped(locate(path)), Escaped(path));
     }
-    html + "</dl>\n"
+    html + "</dl>\n" + &answer_page::differences(&answer, "h4", &[])
 }
 
 /// The notes, the violations, the warnings and the accepted findings.
@@ -56,7 +60,7 @@ pub(super) fn findings(scenario: &ScenarioResults, locate: Locate<'_>) -> String
     for group in &calls::violations(scenario) {
         let (title, summary) = (Escaped(group.title()), Escaped(&group.0[0].summary));
         html += &format!("<div class=\"finding\"><h3 class=\"bad\">Violated: {title}</h3>\n<p>{summary}</p>\n");
-        html += &(details(group, locate) + "</div>\n");
+        html += &(details(group, scenario, locate) + "</div>\n");
     }
     for group in &calls::warnings(scenario) {
         html +=
@@ -64,7 +68,7 @@ pub(super) fn findings(scenario: &ScenarioResults, locate: Locate<'_>) -> String
         for &finding in &group.0 {
             let (route, summary) = (Escaped(&finding.route), Escaped(&finding.summary));
             html += &format!("<details><summary><code>{route}</code>: {summary}</summary>\n");
-            html += &(details(&FindingGroup(vec![finding]), locate) + "</details>\n");
+            html += &(details(&FindingGroup(vec![finding]), scenario, locate) + "</details>\n");
         }
         html += "</div>\n";
     }

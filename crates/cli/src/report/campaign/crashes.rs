@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::findings::add_artifacts;
+use super::findings::add_answer;
 use crate::report::TextFormat;
-use crate::report::run::verdict::with_names;
+use crate::report::run::message;
+use crate::report::run::verdict::subtitle;
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::Artifacts;
@@ -77,17 +78,12 @@ pub(crate) fn text(results: &CrashResults, names: &NodeNames, format: TextFormat
         out.row("", &format!("and {}; --json has all", plural(more as u64, "more site")));
     }
     for CrashFinding { failure, count, kept } in findings {
+        let bare = || message::of_evidence(&failure.property, &failure.evidence, names);
+        let answer = kept.diagnosis.clone().unwrap_or_else(bare);
         out.raw("");
-        out.row_in(
-            TextStyle::Bad,
-            "found",
-            &format!("VIOLATED: {}, after {count} of {crashes} crashes", failure.property),
-        );
-        out.row("", &failure.evidence.kind);
-        for (name, value) in &with_names(&failure.evidence, names).values {
-            out.row("", &format!("{name} {}", clipped(value, 200)));
-        }
-        add_artifacts(&mut out, kept);
+        out.row_in(TextStyle::Bad, "found", &format!("VIOLATED: {}, after {count} of {crashes} crashes", answer.title));
+        out.row("", subtitle(&failure.evidence));
+        add_answer(&mut out, &answer, Some(kept));
     }
     let (failing, untried) =
         (sum(|tried| usize::from(tried.failures > 0)), sum(|tried| usize::from(tried.crashes == 0)));

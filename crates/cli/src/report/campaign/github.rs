@@ -3,6 +3,8 @@
 use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use super::{calls, suite};
+use crate::report::run::first_screen;
+use crate::report::terminal::without_colours;
 use seedstorm_campaign::campaign::CorpusCase;
 use seedstorm_campaign::campaign::Finding;
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
@@ -23,7 +25,7 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
     let (mut lines, mut gaps) = (Vec::new(), Vec::new());
     for scenario in &results.scenarios {
         for group in &calls::violations(scenario) {
-            lines.push(command("error", &scenario.file, &group.title(), &group.text()));
+            lines.push(command("error", &scenario.file, &group.title(), &calls::plain(group, scenario)));
         }
         lines.extend(scenario.tally.findings.iter().map(|finding| {
             let artifacts = finding.kept.as_ref();
@@ -32,13 +34,14 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
             let replay =
                 artifacts.map_or_else(String::new, |artifacts| format!("\nreplay it: {}{page}", artifacts.replay));
             let first = &finding.first;
+            let evidence =
+                finding.answer().map_or_else(|| without_colours(&first.evidence.to_string()), first_screen::plain);
             let seed =
                 scenario.explored.as_ref().map_or_else(|| format!("; first {}", first.name()), |_| String::new());
             let text = format!(
-                "{} in {}{seed}: {}{replay}",
+                "{} in {}{seed}: {evidence}{replay}",
                 finding.shape.kind,
-                how_often([finding.count, finding.branches], scenario),
-                first.evidence
+                how_often([finding.count, finding.branches], scenario)
             );
             command("error", &scenario.file, &finding_title(finding), &text)
         }));
@@ -88,6 +91,7 @@ fn lesser_annotations(results: &Results, in_repository: &dyn Fn(&str) -> String)
 
 fn finding_title(finding: &Finding) -> String {
     match finding.shape.fault {
+        _ if finding.title() != finding.name() => finding.title().to_owned(),
         FailureKind::Safety | FailureKind::Liveness => format!("{} violated", finding.shape.property),
         FailureKind::Panic => "a run panicked".to_owned(),
         FailureKind::Endless => "a run did not end".to_owned(),
@@ -174,7 +178,7 @@ fn problems(scenario: &ScenarioResults) -> String {
     let mut text = format!("\n### {}\n\n{}\n", escape(&scenario_name(scenario)), escape(&proven(scenario)));
     for group in &calls::violations(scenario) {
         text += &format!("\n- **{}**: {}\n", escape(&group.title()), escape(&group.0[0].summary));
-        text += &code_block(&group.text());
+        text += &code_block(&calls::plain(group, scenario));
     }
     for finding in &scenario.tally.findings {
         text += &format!(
@@ -187,6 +191,7 @@ fn problems(scenario: &ScenarioResults) -> String {
             text.extend(
                 artifacts.disturbance.and(artifacts.why.as_ref()).map(|why| format!("\n  It {}.\n", escape(why))),
             );
+            text.extend(finding.answer().map(|answer| code_block(&first_screen::plain(answer))));
             text += &code_block(&artifacts.replay);
             text +=
                 &artifacts.report.as_ref().map_or_else(String::new, |page| format!("\n  Report: {}\n", escape(page)));

@@ -8,6 +8,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use super::caveats::warning_text;
 use super::text::{how_often, proven};
 use super::{calls, suite};
+use crate::report::run::first_screen;
 use seedstorm_campaign::campaign::call_summary::{routes, worst_end};
 use seedstorm_campaign::campaign::{CampaignVerdict, Results, ScenarioResults};
 use seedstorm_campaign::campaign::{CorpusCase, CorpusStatus};
@@ -114,7 +115,7 @@ fn route_cases(scenario: &ScenarioResults) -> Vec<TestCase> {
         let (mut headlines, mut texts) = (Vec::new(), Vec::new());
         for group in violations.iter().filter(|group| group.0[0].route == *route) {
             headlines.push(group.headline());
-            texts.push(format!("{}\n{}", group.headline(), group.text()));
+            texts.push(format!("{}\n{}", group.headline(), calls::plain(group, scenario)));
         }
         let status = match headlines.first() {
             Some(message) => failure_status(NonSuccessKind::Failure, "safety", message, &texts.join("\n\n")),
@@ -192,6 +193,7 @@ fn finding_text(scenario: &ScenarioResults, finding: &Finding) -> String {
     let first = &finding.first;
     let mut lines =
         vec![format!("{} in {}", finding.shape.kind, how_often([finding.count, finding.branches], scenario))];
+    lines.extend(finding.answer().map(first_screen::plain));
     match &scenario.explored {
         Some(model) => {
             lines.extend(model.story.iter().map(|step| step.what.clone()).chain([first.evidence.to_string()]));

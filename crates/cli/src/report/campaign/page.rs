@@ -3,9 +3,9 @@
 use super::calls_page;
 use super::text::{campaign_verdict, how_often, scenario_title, scenario_verdict};
 use crate::report::html::{Escaped, THEME};
-use crate::report::run::explanation;
 use crate::report::run::verdict::with_names;
-use crate::report::terminal::{TextStyle, clipped, count, plural, short_duration};
+use crate::report::run::{answer_page, explanation};
+use crate::report::terminal::{TextStyle, clipped, count, plural, short_duration, without_colours};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::{Finding, Results, ScenarioResults, Tally};
 
@@ -78,18 +78,20 @@ fn activity(tally: &Tally) -> String {
 fn finding(finding: &Finding, scenario: &ScenarioResults, locate: Locate<'_>) -> String {
     let (often, names) =
         (how_often([finding.count, finding.branches], scenario), NodeNames(scenario.node_names.clone()));
-    let mut html = format!("<div class=\"finding\"><h3 class=\"bad\">{}, in {often}</h3>\n", Escaped(finding.name()));
+    let mut html = format!("<div class=\"finding\"><h3 class=\"bad\">{}, in {often}</h3>\n", Escaped(finding.title()));
     if let Some(explanation) = finding.explanation() {
         html += &format!("<p class=\"dim\">This is what happened with {}:</p>\n", finding.cheapest.name());
         html += &explanation::html(explanation);
     }
     html += "<dl>\n";
+    html.extend(finding.answer().map(answer_page::summary));
     let mut row = |name: &str, value: String| html += &format!("<dt>{}</dt><dd>{value}</dd>\n", Escaped(name));
     row("violation", Escaped(&finding.shape.kind).to_string());
     row("first", format!("{}, at {}", finding.first.name(), finding.first.at));
     with_names(&finding.first.evidence, &names)
         .values
         .iter()
+        .filter(|_| finding.answer().is_none())
         .for_each(|(name, value)| row(name, Escaped(clipped(value, 400)).to_string()));
     let mut story = String::new();
     if let Some(kept) = &finding.kept {
@@ -109,13 +111,15 @@ fn finding(finding: &Finding, scenario: &ScenarioResults, locate: Locate<'_>) ->
         story = kept.story.join("\n");
     }
     html += "</dl>\n";
-    if !story.is_empty() {
+    if let Some(answer) = finding.answer() {
+        html += &answer_page::differences(answer, "h4", &[]);
+    } else if !story.is_empty() {
         html += &format!("<details open><summary>Story</summary><pre>{}</pre></details>\n", Escaped(story));
     }
     let seeds: Vec<String> = finding
         .failing_seeds
         .iter()
-        .map(|it| format!("<dt>seed {}</dt><dd>{}</dd>", it.seed, Escaped(&it.reason)))
+        .map(|it| format!("<dt>seed {}</dt><dd>{}</dd>", it.seed, Escaped(without_colours(&it.reason))))
         .collect();
     if !seeds.is_empty() {
         html += &format!(
@@ -193,9 +197,10 @@ pub(crate) fn html(results: &Results, locate: Locate<'_>) -> String {
     format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n\
-         <title>{}</title>\n<style>\n{THEME}{}{}</style>\n{body}</html>\n",
+         <title>{}</title>\n<style>\n{THEME}{}{}{}</style>\n{body}</html>\n",
         Escaped(verdict),
         include_str!("page.css"),
+        answer_page::STYLE,
         explanation::STYLE
     )
 }

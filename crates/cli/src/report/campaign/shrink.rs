@@ -1,8 +1,11 @@
 //! The result of shrinking as text.
 
 use crate::report::TextFormat;
+use crate::report::run::verdict::subtitle;
+use crate::report::run::{first_screen, message};
 use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, short_duration};
 use seedstorm_base::ids::NodeNames;
+use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::shrink::{Element, RequiredPart, ShrunkScenario, Size};
 use seedstorm_kernel::sim::Failure;
 
@@ -14,12 +17,44 @@ pub fn text(shrunk: &ShrunkScenario, format: TextFormat) -> String {
 
 pub(crate) fn named_text(shrunk: &ShrunkScenario, names: &NodeNames, format: TextFormat) -> String {
     let mut out = TextReport::new(format);
+    add_result(&mut out, shrunk, names, true);
+    out.heading("Failure");
+    let Failure { property, at, evidence, .. } = &shrunk.failure;
+    out.row("failure", &format!("{property} at {at}: {}", evidence.kind));
+    out.row("cause", &shrunk.why);
+    out.into_text()
+}
+
+/// The result for programs or services. It begins with the answer, which `run` is the command for.
+pub(crate) fn with_answer(
+    (shrunk, names): (&ShrunkScenario, &NodeNames),
+    (answer, run): (Option<&Answer>, &str),
+    is_verbose: bool,
+    format: TextFormat,
+) -> String {
+    let (mut out, Failure { property, at, evidence, .. }) = (TextReport::new(format), &shrunk.failure);
+    let bare = Answer { cause: shrunk.why.clone(), ..message::of_evidence(property, evidence, names) };
+    let shown = answer.unwrap_or(&bare);
+    out.line(TextStyle::Bad, &format!("VIOLATED: {}, at {at}", shown.title));
+    out.row_in(TextStyle::Bad, "violation", subtitle(evidence));
+    first_screen::add(&mut out, shown, &[(first_screen::REPLAY_IT, run)]);
+    if is_verbose {
+        first_screen::add_story(&mut out, shown);
+    }
+    add_result(&mut out, shrunk, names, is_verbose);
+    out.row("why", answer.map_or("", |_| &shrunk.why));
+    out.into_text()
+}
+
+fn add_result(out: &mut TextReport, shrunk: &ShrunkScenario, names: &NodeNames, has_parts: bool) {
     out.heading("Shrunk scenario");
     out.table("", &size_table(&shrunk.before, &shrunk.after));
     out.row("search", &format!("{}, {}", plural(shrunk.runs, "run"), plural(shrunk.events, "event")));
-    out.heading("Required parts");
-    for part in &shrunk.needed {
-        out.row(part.what.kind(), &names.replace_in(&required_part_text(part)));
+    if has_parts {
+        out.heading("Required parts");
+        for part in &shrunk.needed {
+            out.row(part.what.kind(), &names.replace_in(&required_part_text(part)));
+        }
     }
     let has_single_runs = shrunk.needed.iter().any(|part| part.runs == 1);
     let minimality = match (shrunk.is_certified, shrunk.interrupted) {
@@ -35,11 +70,6 @@ pub(crate) fn named_text(shrunk: &ShrunkScenario, names: &NodeNames, format: Tex
     };
     let style = if shrunk.is_certified { TextStyle::Good } else { TextStyle::Warning };
     out.row_in(style, "minimality", minimality);
-    out.heading("Failure");
-    let Failure { property, at, evidence, .. } = &shrunk.failure;
-    out.row("failure", &format!("{property} at {at}: {}", evidence.kind));
-    out.row("cause", &shrunk.why);
-    out.into_text()
 }
 
 fn size_table(before: &Size, after: &Size) -> Table {

@@ -2,20 +2,18 @@
 
 use std::slice::from_ref;
 
-use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::suite::{Disturbance, SuiteTally};
 use seedstorm_campaign::campaign::{Finding, ScenarioResults, Tally};
 use seedstorm_model::failure::{FailureCause, REASON};
 use seedstorm_model::orchestrator::{Assertion, AssertionKind, Assertions};
 
-use super::text::{add_determinism, add_runs, scenario_verdict};
+use super::findings::seed_list;
+use super::text::{MORE, add_determinism, add_runs, scenario_verdict};
 use super::{calls, caveats};
-use crate::report::run::verdict::with_names;
-use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible};
+use crate::report::run::verdict::subtitle;
+use crate::report::run::{first_screen, message};
+use crate::report::terminal::{TextReport, TextStyle, count, plural, visible};
 use crate::report::{TextFormat, assertions, ledger};
-
-/// How many failing seeds of a test are listed.
-const MOST_SEEDS: usize = 8;
 
 /// The sections for findings, each with its heading and its word in the verdict.
 const SECTIONS: [(Section, &str, &str); 3] = [
@@ -73,20 +71,33 @@ pub(super) fn warnings(scenario: &ScenarioResults) -> Vec<String> {
     obstacles(scenario).cloned().chain(injected).collect()
 }
 
-pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: TextFormat) -> String {
-    let (mut out, tally) = (TextReport::new(format), &scenario.tally);
+/// Adds what has run, and with `has_tables` the counts of faults and assertions.
+fn add_statistics(out: &mut TextReport, scenario: &ScenarioResults, has_tables: bool) {
+    let tally = &scenario.tally;
     out.heading(&tally.commands().collect::<Vec<_>>().join("; "));
-    add_runs(&mut out, scenario);
+    add_runs(out, scenario);
     out.row("tests", &test_counts(tally));
-    if scenario.calls.is_none() || tally.ledger.used().next().is_some() {
-        ledger::add_faults(&mut out, tally.ledger.used());
+    if has_tables {
+        if scenario.calls.is_none() || tally.ledger.used().next().is_some() {
+            ledger::add_faults(out, tally.ledger.used());
+        }
+        let mut others: Assertions = tally.assertions.clone();
+        others.retain(|_, it| !matches!(it.kind, AssertionKind::Test | AssertionKind::TestCase));
+        assertions::add_counts(out, &others);
     }
-    let mut others: Assertions = tally.assertions.clone();
-    others.retain(|_, it| !matches!(it.kind, AssertionKind::Test | AssertionKind::TestCase));
-    assertions::add_counts(&mut out, &others);
-    add_determinism(&mut out, scenario);
+    add_determinism(out, scenario);
     scenario.missing.iter().for_each(|gap| out.row_in(TextStyle::Warning, "vacuous", &gap.to_string()));
-    caveats::add_notes(&mut out, from_ref(scenario));
+    caveats::add_notes(out, from_ref(scenario));
+    out.row_in(TextStyle::Aside, "more", if has_tables { "" } else { MORE });
+}
+
+pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, is_verbose: bool, format: TextFormat) -> String {
+    let (mut out, tally) = (TextReport::new(format), &scenario.tally);
+    let has_failed = !tally.findings.is_empty() || !calls::violations(scenario).is_empty();
+    if !has_failed {
+        add_statistics(&mut out, scenario, true);
+    }
+    calls::add_violations(&mut out, scenario, is_verbose);
     let mut add_section = |heading: &str, (style, word): (TextStyle, &str), findings: Vec<&Finding>| {
         if !findings.is_empty() {
             out.heading(heading);
@@ -94,8 +105,8 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: Te
         for finding in findings {
             let often = format!("{} of {}", count(finding.count), plural(tally.runs, "seed"));
             out.raw("");
-            out.raw(&format.paint(style, &format!("{word}: {}, in {often}", visible(finding.name()))));
-            add_finding(&mut out, finding, scenario);
+            out.raw(&format.paint(style, &format!("{word}: {}, in {often}", visible(finding.title()))));
+            add_finding(&mut out, finding, scenario, is_verbose);
         }
     };
     for (section, heading, _) in SECTIONS {
@@ -109,7 +120,10 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, format: Te
         }
         out.paragraph(TextStyle::Warning, obstacle);
     }
-    calls::add_findings(&mut out, scenario, format);
+    calls::add_warnings(&mut out, scenario, format);
+    if has_failed {
+        add_statistics(&mut out, scenario, is_verbose);
+    }
     let (style, line) = scenario_verdict(scenario);
     out.raw("");
     out.line(style, &line);
@@ -130,21 +144,26 @@ fn test_counts(tally: &Tally) -> String {
     format!("{}: {}", count(all as u64), parts.collect::<Vec<_>>().join(", "))
 }
 
-fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults) {
-    let evidence = with_names(&finding.cheapest.evidence, &NodeNames(scenario.node_names.clone()));
-    match evidence.get(REASON).filter(|_| is_test(&finding)) {
-        Some(reason) => out.row(REASON, &clipped(reason, 600)),
-        None => out.row(REASON, &clipped(&evidence.to_string(), 600)),
+fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResults, is_verbose: bool) {
+    let (mut answer, kept) = (message::of_finding(finding, &scenario.node_names), finding.kept.as_ref());
+    let can_pass = finding.disturbance() != Some(Disturbance::AlwaysFails);
+    out.row("violation", subtitle(&finding.cheapest.evidence));
+    let mut label = "cause";
+    // The least disturbance is the cause, and was established with more runs than a diagnosis makes.
+    if let Some(why) = kept.and_then(|kept| kept.why.clone()) {
+        (label, answer.cause) = ("why", why);
     }
-    if finding.disturbance() != Some(Disturbance::AlwaysFails) {
-        out.row("why", finding.kept.as_ref().and_then(|kept| kept.why.as_deref()).unwrap_or_default());
-        let seeds: Vec<String> = finding.failing_seeds.iter().take(MOST_SEEDS).map(|it| it.seed.to_string()).collect();
-        let more = if finding.count > MOST_SEEDS as u64 { ", …" } else { "" };
-        out.row("seeds", &format!("{}{more}; `--seed {}` repeats the first", seeds.join(", "), finding.first.seed));
+    first_screen::add_labelled(
+        out,
+        (&answer, label),
+        kept.map(|kept| (first_screen::REPLAY_IT, &*kept.replay)).as_slice(),
+    );
+    kept.and_then(|kept| kept.report.as_ref()).inspect(|report| out.row_to_copy("report", report));
+    if can_pass {
+        out.row("seeds", &format!("{}; `--seed {}` repeats the first", seed_list(finding), finding.first.seed));
     }
-    if let Some(kept) = &finding.kept {
-        out.row_to_copy("replay it:", &kept.replay);
-        kept.report.iter().for_each(|report| out.row_to_copy("report", report));
+    if is_verbose {
+        first_screen::add_story(out, &answer);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::slice::from_ref;
 
-use super::findings::add_findings;
+use super::findings::{add_findings, has_answers};
 use super::{calls, caveats, explored, suite};
 use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural, short_duration, unknown_note};
 use crate::report::{TextFormat, assertions, ledger};
@@ -15,24 +15,43 @@ use seedstorm_kernel::sim::FailureKind;
 /// Formats the results of one scenario in full: faults, checks, determinism, coverage gaps and findings.
 #[must_use]
 pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> String {
+    details(scenario, true, format)
+}
+
+/// What is said in place of the tables that follow a failure of programs or services.
+pub(super) const MORE: &str = "--verbose shows whole stories, and tables of faults and checks";
+
+/// As [`scenario_details`]. After a failure of programs or services, the tables need `is_verbose`.
+pub(crate) fn details(scenario: &ScenarioResults, is_verbose: bool, format: TextFormat) -> String {
     if let Some(tests) = &scenario.tally.suite {
-        return suite::details(scenario, tests, format);
+        return suite::details(scenario, tests, is_verbose, format);
     }
     if let Some(model) = &scenario.explored {
         return explored::details(scenario, model, format);
     }
     let mut out = TextReport::new(format);
     out.heading(&scenario_title(scenario));
+    let begins_with_findings = has_answers(scenario);
+    if begins_with_findings {
+        add_findings(&mut out, scenario, is_verbose);
+        out.raw("");
+    }
     add_runs(&mut out, scenario);
-    ledger::add_faults(&mut out, scenario.tally.ledger.used());
-    ledger::add_points(&mut out, &scenario.tally.points);
-    add_operations(&mut out, scenario);
-    add_checks(&mut out, scenario);
+    if is_verbose || !begins_with_findings {
+        ledger::add_faults(&mut out, scenario.tally.ledger.used());
+        ledger::add_points(&mut out, &scenario.tally.points);
+        add_operations(&mut out, scenario);
+        add_checks(&mut out, scenario);
+    }
     add_determinism(&mut out, scenario);
     scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
     scenario.too_few.iter().for_each(|few| out.row_in(TextStyle::Aside, "too few seeds", &few.to_string()));
     caveats::add_notes(&mut out, from_ref(scenario));
-    add_findings(&mut out, scenario);
+    if !begins_with_findings {
+        add_findings(&mut out, scenario, is_verbose);
+    } else if !is_verbose {
+        out.row_in(TextStyle::Aside, "more", MORE);
+    }
     let (style, line) = scenario_verdict(scenario);
     out.raw("");
     out.line(style, &line);
@@ -42,6 +61,11 @@ pub fn scenario_details(scenario: &ScenarioResults, format: TextFormat) -> Strin
 /// Formats only the problems of a scenario: nondeterminism, coverage gaps and findings.
 #[must_use]
 pub fn scenario_summary(scenario: &ScenarioResults, format: TextFormat) -> String {
+    summary(scenario, false, format)
+}
+
+/// As [`scenario_summary`]. With `is_verbose`, the findings of programs or services have their whole stories.
+pub(crate) fn summary(scenario: &ScenarioResults, is_verbose: bool, format: TextFormat) -> String {
     if let Some(model) = &scenario.explored {
         return explored::details(scenario, model, format);
     }
@@ -54,7 +78,7 @@ pub fn scenario_summary(scenario: &ScenarioResults, format: TextFormat) -> Strin
         add_operations(&mut out, scenario);
     }
     scenario.missing.iter().for_each(|missing| out.row_in(TextStyle::Warning, "vacuous", &missing.to_string()));
-    add_findings(&mut out, scenario);
+    add_findings(&mut out, scenario, is_verbose);
     out.into_text()
 }
 

@@ -1,24 +1,21 @@
 //! The HTML report of a run of programs or services: one file that needs neither a network nor a server.
 //!
-//! The verdict, the story and the chance of failure are plain HTML. A script draws the diagram of requests and the
-//! merged log from the account.
+//! The answer, the comparison with a passing run and the chance of failure are plain HTML. A script draws the diagram
+//! of requests and the merged log from the account.
 
 use std::collections::BTreeSet;
 
 use serde_json::json;
 
-use super::chance_chart;
-use super::excerpt::format_instant;
+use super::answer_page::{self, row};
 use super::page::{MAX_PAGE_BYTES, Page};
-use super::story::Telling;
+use super::{chance_chart, story, verdict};
 use crate::report::html::{Escaped, THEME, filled};
-use seedstorm_account::{Account, Kind, Story};
+use seedstorm_account::difference::{Difference, StoryLine};
 use seedstorm_base::ids::NodeId;
+use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::chances::Chance;
-
-/// About how many entries its story has without those for each fault, and how many unsynced changes of a node.
-pub(crate) const LONG: usize = 24;
-const SHOWN_CHANGES: usize = 200;
+use seedstorm_campaign::diagnosis::Diagnosis;
 
 /// The parts of the script, in order.
 const SCRIPT: [&str; 4] = [
@@ -28,79 +25,51 @@ const SCRIPT: [&str; 4] = [
     include_str!("account_page/main.js"),
 ];
 
-fn faults(telling: Telling<'_>, why: &str) -> String {
-    let mut html = format!("<h2>{}</h2>\n", Escaped(telling.faults_heading()));
-    if !why.is_empty() {
-        html += &format!("<p class=\"dim\">Result of shrinking: {}.</p>\n", Escaped(why));
-    }
-    for fault in &telling.story.faults {
-        let entry = &telling.account.entries[fault.index];
-        let (id, at) = (Escaped(entry.impact.as_ref().map_or("", |impact| &impact.id)), format_instant(entry.at));
-        html += &format!(
-            "<div class=\"fault\"><p><a href=\"#e={}\"><b>{id}</b> at {at}</a>: {}</p><dl>\n",
-            fault.index,
-            Escaped(&entry.text)
-        );
-        for (label, text) in telling.effects(fault, SHOWN_CHANGES) {
-            html += &format!("<dt class=\"{label}\">{label}</dt><dd>{}</dd>\n", Escaped(text));
-        }
-        html += "</dl></div>\n";
-    }
-    html
-}
-
-fn events(telling: Telling<'_>) -> String {
-    let mut html = format!("<h2>{}</h2>\n<ol id=\"story\">\n", Escaped(telling.events_heading()));
-    for line in &telling.story.lines {
-        let entry = &telling.account.entries[line.index];
-        let class = if entry.kind == Kind::Fault {
-            "warning"
-        } else if entry.is_bad {
-            "bad"
-        } else {
-            ""
-        };
-        let (at, who) = (format_instant(entry.at), Escaped(telling.who(entry).replace(" -> ", " → ")));
-        let text = [telling.line(line, 200)].into_iter().chain(entry.details.iter().map(|frame| format!("  {frame}")));
-        let text = Escaped(text.collect::<Vec<_>>().join("\n"));
-        html += &format!(
-            "<li class=\"{class}\"><a href=\"#e={}\">{at}</a><span><b>{who}</b> {text}</span></li>\n",
-            line.index
-        );
-    }
-    html + "</ol>\n"
-}
-
 /// What a report has besides the parts of any [`Page`].
 #[derive(Clone, Copy)]
 pub(crate) struct AccountPage<'a> {
-    pub(crate) account: &'a Account,
-    /// That of the violation, if there is one.
-    pub(crate) story: Option<&'a Story>,
+    pub(crate) diagnosis: &'a Diagnosis,
     pub(crate) chances: &'a [Chance],
     /// What shrinking has found out, if this is the run of its result.
     pub(crate) why: &'a str,
 }
 
 impl AccountPage<'_> {
+    /// What the first screen of a terminal has, except for the differences.
+    fn header(&self, answer: &Answer, page: &Page<'_>) -> String {
+        let kind = page.outcome.violation.as_ref().map_or("", |it| verdict::subtitle(&it.evidence));
+        let replay = page.save_command.map_or_else(String::new, |save| format!("{save}\n")) + page.replay;
+        let rows =
+            [row("violation", kind), answer_page::summary(answer), row("why", self.why), row("replay it", &replay)];
+        format!("<dl id=\"evidence\">\n{}</dl>\n", rows.concat())
+    }
+
     pub(crate) fn html(&self, page: &Page<'_>) -> String {
-        let (Self { account, story, chances, why }, names, outcome) = (*self, page.run.names(), page.outcome);
-        let told = story.map(|story| Telling { account, story, names: &names }).map(|it| faults(it, why) + &events(it));
-        let kept: BTreeSet<usize> = story.iter().flat_map(|story| &story.lines).map(|line| line.index).collect();
+        let (Self { diagnosis, chances, .. }, names, outcome) = (*self, page.run.names(), page.outcome);
+        let (story, answer) = (diagnosis.story.as_ref(), story::answer(diagnosis, outcome, &names, story::LONG));
+        let mut parts = page.common_parts(chances, answer.as_ref().map(|answer| &*answer.title));
+        let mut kept = BTreeSet::new();
+        if let Some((story, answer)) = story.zip(answer) {
+            let in_log = |line: &StoryLine| (line.difference != Difference::Missing).then_some(line.index);
+            let entries: Vec<Option<usize>> = story.lines.iter().map(in_log).collect();
+            kept.extend(entries.iter().copied().chain(story.rows.iter().map(|row| row.failing)).flatten());
+            parts.push(("evidence", self.header(&answer, page)));
+            parts.push(("story", answer_page::differences(&answer, "h2", &entries)));
+            parts.push(("runs", answer_page::side_by_side(diagnosis, story, &names)));
+        }
         let facts = json!({
             "names": (0..page.layout.len()).map(|node| names.of(NodeId(node))).collect::<Vec<_>>(),
             "end": outcome.ended_at.0,
             "violation": outcome.violation.as_ref().map(|violation| violation.at.0),
-            "decisive": story.and_then(|story| story.decisive),
+            "decisive": story.and_then(|story| story.faults().first()).map(|fault| fault.index),
             "replay": page.replay,
             "has_programs": page.run.runner.environment(&[]).is_some(),
         });
-        let mut parts = page.common_parts(chances);
+
         parts.extend([
-            ("style", [THEME, include_str!("account_page/page.css"), chance_chart::STYLE].concat()),
-            ("story", told.unwrap_or_default()),
+            ("style", [THEME, include_str!("account_page/page.css"), answer_page::STYLE, chance_chart::STYLE].concat()),
             ("facts", Escaped(facts).to_string()),
-            ("account", account.packed(&kept, MAX_PAGE_BYTES - (1 << 20))),
+            ("account", diagnosis.failing.packed(&kept, MAX_PAGE_BYTES - (2 << 20))),
             ("script", SCRIPT.concat()),
         ]);
         filled(include_str!("account_page/page.html"), &parts)

@@ -2,8 +2,10 @@
 
 use super::setup::{RunSetup, layout_text};
 use super::summary;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count};
+use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::Outcome;
+use seedstorm_model::orchestrator::AssertionKind;
 
 /// What ran, which faults it met, what its clients saw, and what was checked.
 pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) -> String {
@@ -11,16 +13,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     let mut out = TextReport::new(format);
     out.raw("");
     out.row("nodes", &layout_text(&scenario.nodes.layout(runner.groups()).unwrap_or_default(), &run.names()));
-    out.row_in(TextStyle::Warning, "injected bug", scenario.bug.as_deref().unwrap_or_default());
-    let faults = outcome.ledger.used().filter(|line| line.took_effect > 0);
-    let faults = faults.map(|line| format!("{} {}", line.kind, count(line.took_effect)));
-    let points = outcome.points.iter().filter(|(_, point)| point.hit > 0);
-    let faults: Vec<String> =
-        faults.chain(points.map(|(name, point)| format!("{name:?} {}", count(point.hit)))).collect();
-    out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
-    if scenario.params.contains_key("stepping") {
-        out.row("steps", "the test is frozen between its requests, and the times of its answers include that");
-    }
+    add_faults(&mut out, scenario, outcome);
     run.add_single_members(&mut out);
     summary::add_operations(&mut out, &outcome.clients);
     super::losses::add(&mut out, outcome);
@@ -33,6 +26,37 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
     summary::add_ending(&mut out, runner, scenario, outcome);
     out.row_in(TextStyle::Aside, "more", "--verbose shows all settings and metrics, --open a diagram");
     out.into_text()
+}
+
+/// Adds the little that follows the answer to a failure of programs or services.
+pub(crate) fn add_after_answer(out: &mut TextReport, run: &RunSetup<'_>, outcome: &Outcome) {
+    let RunSetup { runner, scenario, .. } = *run;
+    let Some(violation) = &outcome.violation else { return };
+    out.raw("");
+    let names = run.names();
+    out.row("nodes", &violation.evidence.nodes.iter().map(|&node| names.of(node)).collect::<Vec<_>>().join(" "));
+    add_faults(out, scenario, outcome);
+    super::losses::add(out, outcome);
+    let others = outcome.assertions.iter().filter(|(name, it)| it.failed > 0 && **name != violation.property);
+    let others = others.filter(|(_, it)| it.kind != AssertionKind::Test || outcome.failed_tests.is_empty());
+    out.row("also failed", &clipped(&others.map(|(name, _)| &**name).collect::<Vec<_>>().join("; "), 300));
+    out.row("digest", &outcome.digest.to_string());
+    summary::add_notes(out, runner, scenario, outcome);
+    runner.given_up(scenario).iter().for_each(|it| out.row_in(TextStyle::Warning, "note", &it.to_string()));
+    out.row_in(TextStyle::Aside, "more", "--verbose shows the whole story and all metrics, --open a report");
+}
+
+fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
+    out.row_in(TextStyle::Warning, "injected bug", scenario.bug.as_deref().unwrap_or_default());
+    let faults = outcome.ledger.used().filter(|line| line.took_effect > 0);
+    let faults = faults.map(|line| format!("{} {}", line.kind, count(line.took_effect)));
+    let points = outcome.points.iter().filter(|(_, point)| point.hit > 0);
+    let faults: Vec<String> =
+        faults.chain(points.map(|(name, point)| format!("{name:?} {}", count(point.hit)))).collect();
+    out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
+    if scenario.params.contains_key("stepping") {
+        out.row("steps", "the test is frozen between its requests, and the times of its answers include that");
+    }
 }
 
 fn add_invariants(out: &mut TextReport, outcome: &Outcome) {

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, wrapped};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Time;
+use seedstorm_campaign::campaign::answer::failure_title;
 #[doc(inline)]
 pub use seedstorm_campaign::recording::excerpt::{Excerpt, ExcerptLine, ExcerptRecorder};
 use seedstorm_kernel::sim::RecordKind;
@@ -87,7 +88,7 @@ fn list_text(events: &EventList<'_>, violation: &Violation, names: &NodeNames, f
     }
     let nodes = &violation.evidence.nodes;
     let node = if nodes.len() == 1 { nodes[0].to_string() } else { String::new() };
-    let last = format!("VIOLATED: {}", violation.property);
+    let last = format!("VIOLATED: {}", failure_title(&violation.property, &violation.evidence));
     add_record(&mut out, TextStyle::Bad, (violation.at, &name(&node)), &last, false, format);
     out.into_text()
 }

@@ -11,6 +11,7 @@ use super::setup::RunSetup;
 use super::verdict::RunVerdict;
 use seedstorm_base::json;
 use seedstorm_base::rng::Seed;
+use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::runner::NodeDump;
 use seedstorm_history::ReadError;
 use seedstorm_kernel::scenario::{FORMAT, Scenario, ScenarioError};
@@ -51,6 +52,9 @@ pub struct RunDocument<'a> {
     /// The protocol's explanation of a violation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub explanation: Option<&'a Explanation>,
+    /// For programs and services: the cause of a violation, and how the run differs from a passing one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<&'a Answer>,
     /// The events that led to a violation.
     #[serde(skip_serializing_if = "<[ExcerptLine]>::is_empty")]
     pub story: &'a [ExcerptLine],
@@ -88,6 +92,7 @@ impl<'a> RunDocument<'a> {
             open: run.open,
             outcome,
             explanation: None,
+            diagnosis: None,
             story: &[],
             comparison: None,
             nodes: &[],

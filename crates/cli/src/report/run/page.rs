@@ -67,14 +67,13 @@ impl Page<'_> {
         recorded.render(recorder, MAX_PAGE_BYTES, &|packed| self.filled(packed, chances, explanation))
     }
 
-    /// The parts that the report of programs has too.
-    pub(super) fn common_parts(&self, chances: &[Chance]) -> Vec<(&'static str, String)> {
+    /// The parts that the report of programs has too. `title` replaces the name of the violated property.
+    pub(super) fn common_parts(&self, chances: &[Chance], title: Option<&str>) -> Vec<(&'static str, String)> {
         let before = |command: &str| format!("Write the reproducer first: <code>{}</code>", Escaped(command));
         vec![
-            ("title", Escaped(self.title()).to_string()),
+            ("title", Escaped(self.title(title)).to_string()),
             ("source", Escaped(self.source()).to_string()),
-            ("headline", self.headline()),
-            ("evidence", write_to_string(|page| self.write_evidence(page))),
+            ("headline", self.headline(title)),
             ("chances", chance_chart::section(chances, self.outcome)),
             ("before", self.save_command.map(before).unwrap_or_default()),
             ("text_report", Escaped(self.text_report()).to_string()),
@@ -82,8 +81,9 @@ impl Page<'_> {
     }
 
     fn filled(&self, packed: &str, chances: &[Chance], explanation: Option<&Explanation>) -> String {
-        let mut parts = self.common_parts(chances);
+        let mut parts = self.common_parts(chances, None);
         parts.extend([
+            ("evidence", write_to_string(|page| self.write_evidence(page))),
             ("style", [THEME, include_str!("page/page.css"), chance_chart::STYLE, explanation::STYLE].concat()),
             ("explanation", explanation.map(explanation::html).unwrap_or_default()),
             ("excerpt", write_to_string(|page| self.write_excerpt(page))),
@@ -94,9 +94,9 @@ impl Page<'_> {
         filled(include_str!("page/page.html"), &parts)
     }
 
-    fn title(&self) -> String {
+    fn title(&self, title: Option<&str>) -> String {
         let seed = self.run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
-        let what = self.outcome.violation.as_ref().map_or("holds", |violation| &violation.property);
+        let what = title.or(verdict::title(self.outcome)).unwrap_or("holds");
         format!("{what}: {}{seed}", self.run.source)
     }
 
@@ -105,9 +105,9 @@ impl Page<'_> {
         format!("{}{seed}", self.run.source)
     }
 
-    fn headline(&self) -> String {
+    fn headline(&self, title: Option<&str>) -> String {
         let absences = verdict::absences(self.run.runner, self.run.scenario);
-        let (style, line) = verdict::headline(&absences, self.verdict, self.outcome);
+        let (style, line) = verdict::headline(&absences, self.verdict, self.outcome, title);
         format!("<h1 class=\"{}\">{}</h1>", format!("{style:?}").to_lowercase(), Escaped(line))
     }
 

@@ -1,9 +1,10 @@
 //! Comparison of a replay with what its reproducer recorded.
 
+use seedstorm_campaign::campaign::answer::failure_title;
 use serde::Serialize;
 
 use super::changes::Changes;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural};
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, plural, without_colours};
 use seedstorm_campaign::revision::revision;
 use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::{Failure, FailureKind, Outcome};
@@ -95,7 +96,10 @@ fn failure_text(failure: Option<&Failure>) -> String {
         None => "no failure".to_owned(),
         Some(Failure { kind: FailureKind::Panic, at, evidence, .. }) => format!("panic at {at} ({evidence})"),
         Some(Failure { kind: FailureKind::Endless, at, .. }) => format!("event limit reached at {at}"),
-        Some(Failure { property, at, evidence, .. }) => format!("{property} violated at {at} ({evidence})"),
+        Some(Failure { property, at, evidence, .. }) => match without_colours(&evidence.to_string()) {
+            text if failure_title(property, evidence) == property => format!("{property} violated at {at} ({text})"),
+            text => format!("a violation at {at} ({text})"),
+        },
     }
 }
 

@@ -1,148 +1,219 @@
-//! The short story of a violation in a run of programs or services, as rows for the terminal and for the HTML report.
+//! Puts the diagnosis of a failed run of programs or services into words.
 
-use super::excerpt::format_instant;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, count, plural, short_duration, wrapped};
-use seedstorm_account::{Account, Entry, FaultStory, Kind, Story, StoryLine};
+use super::message;
+use crate::report::terminal::{clipped, count, plural, short_duration};
+use seedstorm_account::difference::{Cause, Difference, FaultStory, Story, StoryLine};
+use seedstorm_account::{Entry, Kind};
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Span;
+use seedstorm_campaign::campaign::answer::{Answer, AnswerLine};
+use seedstorm_campaign::diagnosis::Diagnosis;
+use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
 
-/// About how many entries a story has in the terminal, without those for each fault.
-pub(crate) const SHORT: usize = 16;
+/// How much an answer has of a story.
+#[derive(Clone, Copy)]
+pub(crate) struct Extent {
+    /// The number of characters of a request or a response.
+    characters: usize,
+    /// The number of unsynced changes of a node.
+    changes: usize,
+}
 
-/// How many unsynced changes of a node and how many frames of a stack the terminal shows.
-const SHOWN_CHANGES: usize = 6;
-const SHOWN_FRAMES: usize = 12;
+/// The extents for the terminal and for the HTML report.
+pub(crate) const SHORT: Extent = Extent { characters: 90, changes: 6 };
+pub(crate) const LONG: Extent = Extent { characters: 240, changes: 200 };
+
+/// How many frames of a stack an answer has.
+const MOST_FRAMES: usize = 24;
+/// How many faults the cause describes.
+const NAMED_FAULTS: usize = 2;
 
 /// A request or a call that has taken longer says how long.
 const SLOW: Span = Span::ms(25);
 
-/// A story with all that its rows need.
-#[derive(Clone, Copy)]
-pub(crate) struct Telling<'a> {
-    pub(crate) account: &'a Account,
-    pub(crate) story: &'a Story,
-    pub(crate) names: &'a NodeNames,
+/// The kinds of lines that are shown in a style of their own.
+pub(super) const FAULT: &str = "fault";
+pub(super) const CONTEXT: &str = "context";
+/// The text of a line of a log begins with this.
+pub(super) const LOGS: &str = "logs: ";
+
+/// Where an entry happened, such as `api`, `api -> db` or `test/curl -> test/server.py`.
+pub(super) fn who(entry: &Entry, names: &NodeNames) -> String {
+    let nodes = entry.node.into_iter().chain(entry.peer()).filter(|_| entry.kind != Kind::Fault);
+    let processes = entry.exchange.as_ref().and_then(|exchange| exchange.processes.as_ref());
+    let name = |(side, node): (usize, NodeId)| match processes.map_or("", |names| &*names[side]) {
+        "" => names.of(node),
+        process => format!("{}/{process}", names.of(node)),
+    };
+    nodes.enumerate().map(name).collect::<Vec<_>>().join(" -> ")
+}
+
+/// What happened and what came of it.
+pub(super) fn what(entry: &Entry, Extent { characters: most, .. }: Extent) -> String {
+    let mut text = match &entry.impact {
+        Some(impact) => return format!("FAULT {}: {}", impact.id, entry.text),
+        None if entry.kind == Kind::Log => return format!("{LOGS}{}", clipped(entry.text.trim(), 2 * most)),
+        None => clipped(&entry.text, if entry.outcome.is_empty() { 2 * most } else { most }),
+    };
+    if !entry.outcome.is_empty() {
+        text += &format!(" => {}", clipped(&entry.outcome, most));
+    }
+    let took =
+        entry.until.map(|until| until.since(entry.at)).filter(|&took| took >= SLOW && entry.kind != Kind::Connection);
+    text + &took.map(|took| format!(" (after {})", short_duration(took))).unwrap_or_default()
+}
+
+/// The answer for the run that had this outcome, if it has failed.
+pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames, extent: Extent) -> Option<Answer> {
+    let (story, violation) = (diagnosis.story.as_ref()?, outcome.violation.as_ref()?);
+    let telling = Telling { diagnosis, story, names, extent };
+    let mut answer = message::of_evidence(&violation.property, &violation.evidence, names);
+    message::complete(&mut answer, violation, &diagnosis.failing, story.test.as_ref());
+    // The evidence of a tokio service has no exit status.
+    if let ("clean_boot", [node, ..]) = (&*answer.title, &violation.evidence.nodes[..]) {
+        answer.title = format!("{} stopped with an error", names.of(*node));
+    }
+    answer.cause = telling.cause();
+    answer.has_passing_run = diagnosis.passing.is_some();
+    for obstacle in outcome.obstacles.iter().filter(|_| !outcome.has_faults()) {
+        answer.effects.push(("likely cause".to_owned(), obstacle.clone()));
+    }
+    for fault in story.faults() {
+        answer.faults.push(telling.id(fault).to_owned());
+        telling.add_losses(fault, &mut answer.effects);
+    }
+    let best = story.best(usize::MAX);
+    for line in &story.lines {
+        answer.differences.push(telling.line(line, !best.contains(line)));
+    }
+    Some(answer)
+}
+
+/// A story with all that its sentences need.
+struct Telling<'a> {
+    diagnosis: &'a Diagnosis,
+    story: &'a Story,
+    names: &'a NodeNames,
+    extent: Extent,
 }
 
 impl Telling<'_> {
-    /// Where an entry happened, such as `api`, `api -> db` or `test/curl -> test/server.py`.
-    pub(crate) fn who(&self, entry: &Entry) -> String {
-        let nodes = entry.node.into_iter().chain(entry.peer()).filter(|_| entry.kind != Kind::Fault);
-        let processes = entry.exchange.as_ref().and_then(|exchange| exchange.processes.as_ref());
-        let name = |(side, node): (usize, NodeId)| match processes.map_or("", |names| &*names[side]) {
-            "" => self.names.of(node),
-            process => format!("{}/{process}", self.names.of(node)),
-        };
-        nodes.enumerate().map(name).collect::<Vec<_>>().join(" -> ")
+    fn entry(&self, index: usize) -> &Entry {
+        &self.diagnosis.failing.entries[index]
     }
 
-    /// What happened and what came of it, each in at most this many characters.
-    pub(crate) fn what(entry: &Entry, most: usize) -> String {
-        let mut text = match &entry.impact {
-            Some(impact) => return format!("FAULT {}: {}", impact.id, entry.text),
-            None if entry.kind == Kind::Log => return format!("logs: {}", clipped(entry.text.trim(), 2 * most)),
-            None => clipped(&entry.text, if entry.outcome.is_empty() { 2 * most } else { most }),
-        };
-        if !entry.outcome.is_empty() {
-            text += &format!(" => {}", clipped(&entry.outcome, most));
-        }
-        let took = entry
-            .until
-            .map(|until| until.since(entry.at))
-            .filter(|&took| took >= SLOW && entry.kind != Kind::Connection);
-        text + &took.map(|took| format!(" (after {})", short_duration(took))).unwrap_or_default()
+    fn id(&self, fault: &FaultStory) -> &str {
+        self.entry(fault.index).impact.as_ref().map_or("", |impact| &impact.id)
     }
 
-    /// The same for a line of the story.
-    pub(crate) fn line(&self, line: &StoryLine, most: usize) -> String {
-        let more = if line.repeats == 0 {
-            String::new()
-        } else {
-            format!(" (and {} more like it)", count(line.repeats as u64))
-        };
-        Self::what(&self.account.entries[line.index], most) + &more
+    /// A request in a few words.
+    fn mention(&self, index: usize) -> String {
+        let entry = self.entry(index);
+        format!("{}: {}", who(entry, self.names), clipped(&entry.text, self.extent.characters / 2))
     }
 
-    pub(crate) fn faults_heading(&self) -> String {
-        match (self.story.faults.len(), self.story.all_faults) {
-            (_, 0) => "No fault had taken effect".to_owned(),
-            (1, 1) => "The fault".to_owned(),
-            (shown, all) if shown == all => format!("The {all} faults"),
-            (shown, all) => format!(
-                "The {}most suspicious of {} faults; `shrink` finds those that are needed",
-                if shown == 1 { String::new() } else { format!("{shown} ") },
-                count(all as u64)
-            ),
+    fn cause(&self) -> String {
+        match &self.story.cause {
+            Cause::Faults { faults, is_confirmed } => {
+                let mut clauses: Vec<String> = faults.iter().take(NAMED_FAULTS).map(|it| self.clause(it)).collect();
+                let more = faults.len() - clauses.len();
+                clauses.extend((more > 0).then(|| plural(more as u64, "more fault")));
+                let text = clauses.join(", and ");
+                if *is_confirmed { text } else { format!("probably {text}") }
+            }
+            Cause::FaultPoints => "the program's own fault points; the run passes if none of them is hit".to_owned(),
+            Cause::Race => "timing or random numbers: it needs no fault, and another seed passes".to_owned(),
+            Cause::AlwaysFails { runs: 0 | 1 } => "it fails without any fault".to_owned(),
+            Cause::AlwaysFails { runs } => format!("it fails without any fault, in {runs} of {runs} runs"),
+            Cause::Unknown if self.story.all_faults == 0 => "not known; no fault had taken effect".to_owned(),
+            Cause::Unknown => {
+                let faults = plural(self.story.all_faults as u64, "fault");
+                format!("not known; {faults} had taken effect, and `shrink` finds those that are needed")
+            }
         }
     }
 
-    pub(crate) fn events_heading(&self) -> String {
-        let all = plural(self.account.entries.len() as u64 + self.account.omitted, "event");
-        format!("What happened ({} of {all})", self.story.lines.len())
+    fn clause(&self, fault: &FaultStory) -> String {
+        let text = format!("{} (fault {})", self.entry(fault.delay.unwrap_or(fault.index)).text, self.id(fault));
+        match fault.interrupted[..] {
+            [] => text,
+            [only] => format!("{text}, which interrupted {}", self.mention(only)),
+            [first, ref more @ ..] => {
+                format!("{text}, which interrupted {} and {} more", self.mention(first), more.len())
+            }
+        }
     }
 
-    /// What a fault has interrupted and lost, each with its label. Of each node, this many changes are listed.
-    pub(crate) fn effects(&self, fault: &FaultStory, most_changes: usize) -> Vec<(String, String)> {
-        let interrupted = fault.interrupted.iter().map(|&index| &self.account.entries[index]);
-        let mut rows: Vec<_> = interrupted
-            .map(|it| ("interrupted".to_owned(), format!("{}: {}", self.who(it), Self::what(it, 100))))
-            .collect();
-        let unsynced = self.account.entries[fault.index].impact.as_ref().map_or(&[][..], |impact| &impact.unsynced);
+    /// Adds what a power failure has done to the changes that were not synced.
+    fn add_losses(&self, fault: &FaultStory, rows: &mut Vec<(String, String)>) {
+        let unsynced = self.entry(fault.index).impact.as_ref().map_or(&[][..], |impact| &impact.unsynced);
+        let (most, is_ambiguous) = (self.extent.changes, unsynced.len() > 1 || self.story.faults().len() > 1);
         for (node, changes) in unsynced {
-            let on = if unsynced.len() > 1 { format!("{}: ", self.names.of(*node)) } else { String::new() };
+            let on = if is_ambiguous { format!("{}: ", self.names.of(*node)) } else { String::new() };
             // If there are many, those that were kept matter least.
-            let is_shown =
-                |change: &&UnsyncedChange| changes.len() <= most_changes || change.survival != Survival::Kept;
-            let shown: Vec<&UnsyncedChange> = changes.iter().filter(is_shown).take(most_changes).collect();
+            let is_shown = |change: &&UnsyncedChange| changes.len() <= most || change.survival != Survival::Kept;
+            let shown: Vec<&UnsyncedChange> = changes.iter().filter(is_shown).take(most).collect();
             rows.extend(shown.iter().map(|change| (change.survival.to_string(), format!("{on}{change}"))));
             match changes.len() - shown.len() {
                 0 if changes.is_empty() => {
                     rows.push(("lost".to_owned(), format!("{on}nothing; all its files were synced")));
                 }
                 0 => {}
-                more => rows.push((
-                    String::new(),
-                    format!("{on}and {} that had not been synced", plural(more as u64, "more change")),
-                )),
+                more => rows.push(("not synced".to_owned(), format!("{on}{}", plural(more as u64, "more change")))),
             }
         }
-        rows
     }
 
-    pub(crate) fn text(&self, format: TextFormat) -> String {
-        let mut out = TextReport::new(format);
-        out.raw("");
-        out.line(TextStyle::Heading, &self.faults_heading());
-        for fault in &self.story.faults {
-            let entry = &self.account.entries[fault.index];
-            let id = entry.impact.as_ref().map_or("", |impact| &impact.id);
-            out.row_in(
-                TextStyle::Warning,
-                &clipped(id, 24),
-                &format!("at {}: {}", format_instant(entry.at), entry.text),
-            );
-            self.effects(fault, SHOWN_CHANGES).iter().for_each(|(label, text)| out.row(&format!(" {label}"), text));
-        }
-        out.heading(&self.events_heading());
-        for line in &self.story.lines {
-            let entry = &self.account.entries[line.index];
-            let style = if entry.kind == Kind::Fault || entry.is_bad { TextStyle::Warning } else { TextStyle::Plain };
-            let text = match &entry.impact {
-                Some(impact) => format!("FAULT {}", impact.id),
-                None => format!("{}: {}", self.who(entry), self.line(line, 90)).trim_start_matches(": ").to_owned(),
-            };
-            for (n, part) in wrapped(&text, out.room().saturating_sub(2)).iter().enumerate() {
-                let (label, indent) =
-                    if n == 0 { (format!("{:>11}", format_instant(entry.at)), "") } else { (String::new(), "  ") };
-                out.row_raw(&label, &format.paint(style, &format!("{indent}{part}")));
+    /// The name of a difference, and how it compares with the passing run.
+    fn contrast(&self, difference: Difference) -> (&'static str, String) {
+        let other = if self.diagnosis.passing.is_some() { "passing run" } else { "at other times" };
+        match difference {
+            Difference::Fault | Difference::Delay => (FAULT, String::new()),
+            Difference::Answer { usual } => {
+                let usual = &self.diagnosis.usual().entries[usual].outcome;
+                let usual = if usual.is_empty() { "succeeds" } else { usual };
+                ("answer", format!("{other}: {}", clipped(usual, self.extent.characters)))
             }
-            entry
-                .details
-                .iter()
-                .take(SHOWN_FRAMES)
-                .for_each(|frame| out.detail(TextStyle::Plain, &clipped(frame, 200)));
+            Difference::Failed => ("failed", String::new()),
+            Difference::Slow { took, usually } if took < SLOW => {
+                ("slow", format!("took {}; {other}: {}", short_duration(took), short_duration(usually)))
+            }
+            Difference::Slow { usually, .. } => ("slow", format!("{other}: after {}", short_duration(usually))),
+            Difference::Missing => ("missing", "only in the passing run".to_owned()),
+            Difference::Repeated { .. } => ("repeated", "sent again, although the first had arrived".to_owned()),
+            Difference::New => ("new", String::new()),
+            Difference::Overlap { with } => ("overlap", format!("only here, it overlaps {}", self.mention(with))),
+            Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
+            Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
+            Difference::Exit => ("exit", String::new()),
+            Difference::Context => (CONTEXT, String::new()),
         }
-        out.into_text()
+    }
+
+    fn line(&self, line: &StoryLine, is_background: bool) -> AnswerLine {
+        let (entry, (kind, contrast)) = (self.diagnosis.entry(line), self.contrast(line.difference));
+        let in_cause = self.story.faults().iter().take(NAMED_FAULTS).find(|fault| fault.index == line.index);
+        let mut text = match (line.difference, in_cause) {
+            (Difference::Fault, Some(fault)) => format!("FAULT {}", self.id(fault)),
+            (Difference::Missing, _) => format!("MISSING {}", clipped(&entry.text, self.extent.characters)),
+            _ => what(entry, self.extent),
+        };
+        if line.repeats > 0 {
+            text += &format!(" (and {} more like it)", count(line.repeats as u64));
+        }
+        let details = entry.details.iter().take(MOST_FRAMES).map(|frame| clipped(frame, 200)).collect();
+        let StoryLine { at, depth, rank, .. } = *line;
+        AnswerLine {
+            at,
+            kind: kind.to_owned(),
+            who: who(entry, self.names),
+            text,
+            contrast,
+            details,
+            depth,
+            rank,
+            is_background,
+        }
     }
 }

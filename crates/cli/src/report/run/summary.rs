@@ -54,6 +54,10 @@ pub(super) fn add_ending(out: &mut TextReport, runner: &dyn Runner, scenario: &S
     out.row_in(style, "liveness", &runner.node_names(scenario).replace_in(&line));
     out.row("length", &format!("{} of virtual time, {}", outcome.ended_at, plural(outcome.events, "event")));
     out.row("digest", &outcome.digest.to_string());
+    add_notes(out, runner, scenario, outcome);
+}
+
+pub(super) fn add_notes(out: &mut TextReport, runner: &dyn Runner, scenario: &Scenario, outcome: &Outcome) {
     for note in notes(outcome).into_iter().chain(runner.doubts(scenario)).chain(scenario.warning().map(str::to_owned)) {
         out.row_in(TextStyle::Warning, "note", &note);
     }

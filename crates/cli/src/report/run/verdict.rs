@@ -1,13 +1,15 @@
 //! The verdict of a run: a value, a headline, and the evidence of a violation.
 
-use seedstorm_model::failure::FAILED_TEST;
+use seedstorm_model::failure::{FAILED_TEST, FailureCause};
 use serde::Serialize;
 
 use super::explanation;
+use super::first_screen::{self, LONGEST_VALUE};
 use crate::report::phrases;
-use crate::report::terminal::{TextFormat, TextReport, TextStyle, count};
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, without_colours, without_middle};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
+use seedstorm_campaign::campaign::answer::{Answer, failure_title};
 use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
 use seedstorm_kernel::scenario::{Expect, Scenario};
@@ -117,7 +119,7 @@ fn text_with(
 ) -> String {
     let mut out = TextReport::new(format);
     out.raw("");
-    let (style, line) = headline(absences, verdict, outcome);
+    let (style, line) = headline(absences, verdict, outcome, None);
     out.line(style, &line);
     if let Some(explanation) = explanation {
         explanation::add_text(&mut out, explanation);
@@ -132,17 +134,55 @@ fn text_with(
     out.into_text()
 }
 
+/// The name of a run's failure for people.
+pub(super) fn title(outcome: &Outcome) -> Option<&str> {
+    outcome.violation.as_ref().map(|it| failure_title(&it.property, &it.evidence))
+}
+
+/// The kind of the evidence, or an empty string if the title of the answer says as much.
+pub(crate) fn subtitle(evidence: &Evidence) -> &str {
+    match FailureCause::of(evidence) {
+        FailureCause::Exit { .. } | FailureCause::SuiteTest { .. } => "",
+        _ => &evidence.kind,
+    }
+}
+
+/// The first screen of a failed run of programs or services, which ends with these labelled commands.
+pub(crate) fn with_answer(
+    (verdict, outcome): (&RunVerdict, &Outcome),
+    answer: &Answer,
+    commands: &[(&str, &str)],
+    format: TextFormat,
+) -> TextReport {
+    let mut out = TextReport::new(format);
+    out.raw("");
+    let (style, line) = headline(&[], verdict, outcome, Some(&answer.title));
+    out.line(style, &line);
+    out.row_in(TextStyle::Bad, "violation", outcome.violation.as_ref().map_or("", |it| subtitle(&it.evidence)));
+    first_screen::add(&mut out, answer, commands);
+    out
+}
+
 /// Events in a second of virtual time that are more than in most clusters.
 const BUSY: u64 = 2_000;
 
-/// Returns the verdict in one line, and its style.
-pub(in crate::report) fn headline(absences: &[String], verdict: &RunVerdict, outcome: &Outcome) -> (TextStyle, String) {
+/// Returns the verdict in one line, and its style. `name` replaces that of the violated property.
+pub(in crate::report) fn headline(
+    absences: &[String],
+    verdict: &RunVerdict,
+    outcome: &Outcome,
+    name: Option<&str>,
+) -> (TextStyle, String) {
+    let name = name.or(title(outcome));
     let at = outcome.violation.as_ref().map_or(outcome.ended_at, |violation| violation.at);
     match verdict {
         RunVerdict::Holds if outcome.empty.is_some() => {
             (TextStyle::Warning, "HOLDS VACUOUSLY: nothing happened before the faults stopped".to_owned())
         }
         RunVerdict::Holds => passing_headline(absences, outcome),
+        RunVerdict::Broke { kind: FailureKind::Safety, property } if name.is_some_and(|name| name != property) => {
+            (TextStyle::Bad, format!("VIOLATED: {}, at {at}", name.unwrap_or(property)))
+        }
         RunVerdict::Broke { kind: FailureKind::Safety, property } => {
             (TextStyle::Bad, format!("VIOLATED: {property}, a safety property, at {at}"))
         }
@@ -165,7 +205,9 @@ pub(in crate::report) fn headline(absences: &[String], verdict: &RunVerdict, out
             );
             (TextStyle::Warning, line)
         }
-        RunVerdict::AsExpected { property } => (TextStyle::Good, format!("VIOLATED AS EXPECTED: {property}, at {at}")),
+        RunVerdict::AsExpected { property } => {
+            (TextStyle::Good, format!("VIOLATED AS EXPECTED: {}, at {at}", name.unwrap_or(property)))
+        }
         RunVerdict::NotShown { property } => {
             let line =
                 format!("NOT REPRODUCED: {property} was expected to fail, but this seed passes; try other seeds");
@@ -230,8 +272,10 @@ fn passing_headline(absences: &[String], outcome: &Outcome) -> (TextStyle, Strin
 const MAX_LISTED_NODES: usize = 24;
 
 /// Evidence as reports show it: the values that seedstorm has written itself have the names of nodes, and plain labels.
+/// The output of programs has no colour codes.
 pub(in crate::report) fn with_names(evidence: &Evidence, names: &NodeNames) -> Evidence {
     let mut evidence = Evidence { values: evidence.details().cloned().collect(), ..evidence.clone() };
+    evidence.values.iter_mut().for_each(|(_, text)| *text = without_colours(text));
     let [_, since_faults, _] = DIAGNOSIS;
     for (name, text) in evidence.values.iter_mut().filter(|(name, _)| DIAGNOSIS.contains(&name.as_str())) {
         *text = names.replace_in(text);
@@ -253,14 +297,4 @@ fn add_evidence(out: &mut TextReport, description: &str, (violation, most): (&Vi
     for (name, value) in &evidence.values {
         out.row(name, &without_middle(value, if name == FAILED_TEST { usize::MAX } else { most }));
     }
-}
-
-/// How many characters of a value are printed before a story. `--json` and the HTML report have all.
-const LONGEST_VALUE: usize = 500;
-
-fn without_middle(text: &str, most: usize) -> String {
-    let Some(omitted @ 1..) = text.chars().count().checked_sub(most) else { return text.to_owned() };
-    let (start, end): (String, String) =
-        (text.chars().take(most / 4).collect(), text.chars().skip(most / 4 + omitted).collect());
-    format!("{start} [{} more characters] {end}", count(omitted as u64))
 }

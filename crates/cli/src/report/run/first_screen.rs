@@ -1,0 +1,207 @@
+//! Lays out the answer to a failure so that it fits on the first screen of a terminal.
+//!
+//! The cause and the commands always get their lines. The test's own message comes next, and the differences fill the
+//! rest by their ranks. A message that does not fit follows the commands in full.
+
+use seedstorm_campaign::campaign::answer::{Answer, AnswerLine};
+use seedstorm_model::failure::{FAILED_TEST, LAST_OUTPUT, REASON};
+
+use super::excerpt::format_instant;
+use super::story::{CONTEXT, FAULT, LOGS};
+use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, without_middle, wrapped};
+
+/// The number of lines of an answer with its headline. A title and a note precede it on a screen of 25 lines.
+const HEIGHT: usize = 22;
+/// How many lines the test's message leaves to the differences, and how many the other rows do.
+const LEFT_BY_MESSAGE: usize = 5;
+const LEFT_BY_OTHERS: usize = 9;
+/// How many frames of a stack the first screen has.
+const SHOWN_FRAMES: usize = 6;
+/// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
+pub(super) const LONGEST_VALUE: usize = 500;
+
+/// The labels of the rows that name a test or quote it.
+const OWN_WORDS: [&str; 5] = [REASON, FAILED_TEST, LAST_OUTPUT, "test", "fails with"];
+
+/// The label of the command that replays a run.
+pub(crate) const REPLAY_IT: &str = "replay it:";
+
+/// A labelled text, which keeps its line breaks.
+fn row(label: &str, text: &str, format: TextFormat) -> TextReport {
+    let (mut out, mut label) = (TextReport::new(format), &*visible(label));
+    for line in text.trim().lines() {
+        out.row(std::mem::take(&mut label), &line.replace('\t', "    "));
+    }
+    out
+}
+
+/// A difference in one line, without its time.
+fn sentence(AnswerLine { who, text, contrast, .. }: &AnswerLine) -> String {
+    let text = if who.is_empty() { text.clone() } else { format!("{who}: {text}") };
+    if contrast.is_empty() { text } else { format!("{text} [{contrast}]") }
+}
+
+fn difference(line: &AnswerLine, frames: usize, format: TextFormat) -> TextReport {
+    let (mut out, indent) = (TextReport::new(format), "  ".repeat(line.depth.min(3)));
+    let style = match &*line.kind {
+        FAULT => TextStyle::Warning,
+        CONTEXT => TextStyle::Aside,
+        _ => TextStyle::Plain,
+    };
+    let (mut label, mut hanging) = (format!("{:>11}", format_instant(line.at)), "");
+    for part in wrapped(&sentence(line).replace('\t', " "), out.room().saturating_sub(indent.len() + 2)) {
+        out.row_raw(&std::mem::take(&mut label), &format.paint(style, &format!("{indent}{hanging}{part}")));
+        hanging = "  ";
+    }
+    line.details.iter().take(frames).for_each(|frame| out.detail(TextStyle::Plain, frame));
+    out
+}
+
+/// What the list of differences is.
+pub(super) fn heading(answer: &Answer) -> String {
+    let what = if answer.has_passing_run { "What differs from a passing run" } else { "What happened" };
+    format!("{what}{}", if answer.is_shrunk { ", in the shrunk scenario" } else { "" })
+}
+
+/// Whether a line of a log says no more than a message does.
+fn is_quoted(line: &AnswerLine, answer: &Answer) -> bool {
+    let logged = line.text.strip_prefix(LOGS).filter(|_| line.details.is_empty()).map(|it| it.trim_end_matches("..."));
+    logged.is_some_and(|logged| answer.messages.iter().any(|(_, message)| message.contains(logged)))
+}
+
+/// The differences with the best ranks that fit into this many lines, and at least one.
+fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport {
+    let (lines, mut out) = (&answer.differences, TextReport::new(format));
+    let mut waiting: Vec<usize> =
+        (0..lines.len()).filter(|&place| !lines[place].is_background && !is_quoted(&lines[place], answer)).collect();
+    if waiting.is_empty() {
+        return out;
+    }
+    out.paragraph(TextStyle::Heading, &format!("{}:", heading(answer)));
+    let (mut left, mut shown) = (height.saturating_sub(out.height()), vec![None; lines.len()]);
+    let mut is_first = true;
+    while let Some(best) = (0..waiting.len()).min_by_key(|&at| lines[waiting[at]].rank) {
+        let place = waiting.remove(best);
+        let needs = |frames| difference(&lines[place], frames, format).height();
+        let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) <= left);
+        let Some(frames) = fitting.or(is_first.then_some(0)) else { break };
+        (left, shown[place], is_first) = (left.saturating_sub(needs(frames)), Some(frames), false);
+    }
+    for (line, frames) in lines.iter().zip(shown) {
+        frames.inspect(|&frames| out.append(&difference(line, frames, format)));
+    }
+    out
+}
+
+/// Divides the messages and the effects into those that fit into `height` lines, and the rest.
+fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3] {
+    let rows: Vec<&(String, String)> = answer.messages.iter().chain(&answer.effects).collect();
+    let needed = differences(answer, HEIGHT, format).height();
+    let (mut used, mut shown, mut rest) = (0, vec![String::new(); rows.len()], TextReport::new(format));
+    for (is_own, reserved) in [(true, LEFT_BY_MESSAGE), (false, LEFT_BY_OTHERS)] {
+        for (place, (label, text)) in rows.iter().enumerate().filter(|(_, it)| OWN_WORDS.contains(&&*it.0) == is_own) {
+            let text = if is_own { text.clone() } else { without_middle(text, LONGEST_VALUE) };
+            let (whole, left) = (row(label, &text, format), height.saturating_sub(used + reserved.min(needed)));
+            if whole.height() <= left {
+                shown[place] = text;
+            } else {
+                rest.append(&whole);
+                if is_own && (used == 0 || left > 1) {
+                    // The end of an output says most, and the start of any other message.
+                    let part = if label == LAST_OUTPUT { text.lines().last() } else { text.lines().next() };
+                    let room = left.clamp(1, 6) * rest.room() * 2 / 3;
+                    shown[place] = format!("{} (in full below)", clipped(part.unwrap_or_default(), room));
+                }
+            }
+            used += row(label, &shown[place], format).height();
+        }
+    }
+    let (mut messages, mut effects) = (TextReport::new(format), TextReport::new(format));
+    for (place, text) in shown.iter().enumerate() {
+        let part = if place < answer.messages.len() { &mut messages } else { &mut effects };
+        part.append(&row(&rows[place].0, text, format));
+    }
+    [messages, effects, rest]
+}
+
+/// Adds an answer with these labelled commands. Its headline is what `out` has since the last empty line.
+pub(crate) fn add(out: &mut TextReport, answer: &Answer, commands: &[(&str, &str)]) {
+    add_labelled(out, (answer, "cause"), commands);
+}
+
+/// As [`add`], with another label for the cause.
+pub(crate) fn add_labelled(out: &mut TextReport, (answer, label): (&Answer, &str), commands: &[(&str, &str)]) {
+    let format = out.format();
+    let (mut cause, mut to_copy) = (TextReport::new(format), TextReport::new(format));
+    cause.row_in(TextStyle::Warning, label, &answer.cause);
+    commands.iter().for_each(|(label, command)| to_copy.row_to_copy(label, command));
+    let height = HEIGHT.saturating_sub(out.height() + cause.height() + to_copy.height());
+    let [messages, effects, rest] = divide(answer, height, format);
+    let differences = differences(answer, height.saturating_sub(messages.height() + effects.height()), format);
+    for part in [&messages, &cause, &effects, &differences, &to_copy, &rest] {
+        out.append(part);
+    }
+}
+
+/// Adds all differences with their context, which `--verbose` shows after the first screen.
+pub(crate) fn add_story(out: &mut TextReport, answer: &Answer) {
+    if !answer.differences.is_empty() {
+        out.heading("The whole story");
+    }
+    for line in &answer.differences {
+        out.append(&difference(line, usize::MAX, out.format()));
+    }
+}
+
+/// The answer without its title as plain text, for the reports of CI systems.
+pub(crate) fn plain(answer: &Answer) -> String {
+    let rows = |rows: &[(String, String)]| -> Vec<String> {
+        rows.iter().map(|(label, text)| format!("{label}: {}", without_middle(text, 8 * LONGEST_VALUE))).collect()
+    };
+    let mut lines = rows(&answer.messages);
+    lines.extend((!answer.cause.is_empty()).then(|| format!("cause: {}", answer.cause)));
+    lines.append(&mut rows(&answer.effects));
+    lines.push(differences(answer, HEIGHT / 2, TextFormat { width: 160, ..TextFormat::PLAIN }).into_text());
+    lines.join("\n").trim_end().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::time::Time;
+
+    use super::*;
+
+    #[test]
+    fn the_command_stays_on_the_first_screen_and_no_word_of_the_message_is_lost() {
+        let line = |rank: usize| {
+            let [kind, who, contrast] = ["answer", "api -> db", "passing run: 1"].map(str::to_owned);
+            let text = format!("GET k{rank} => 2");
+            AnswerLine {
+                at: Time::ZERO,
+                kind,
+                who,
+                text,
+                contrast,
+                details: Vec::new(),
+                depth: 0,
+                rank,
+                is_background: false,
+            }
+        };
+        for (words, width) in [(3, 80), (120, 80), (400, 80), (400, 40), (400, 100)] {
+            let answer = Answer {
+                messages: vec![(REASON.to_owned(), "word ".repeat(words) + "end")],
+                cause: "pause of db".to_owned(),
+                effects: vec![("lost".to_owned(), "a write".to_owned()); 20],
+                differences: (0..30).rev().map(line).collect(),
+                ..Answer::default()
+            };
+            let mut out = TextReport::new(TextFormat { width, ..TextFormat::PLAIN });
+            add(&mut out, &answer, &[(REPLAY_IT, "seedstorm replay r.json")]);
+            let text = out.into_text();
+            let screen: String = text.lines().take(HEIGHT).collect();
+            assert!(["word", "pause of db", "k0", REPLAY_IT].iter().all(|part| screen.contains(part)), "{text}");
+            assert!(text.matches("word").count() >= words && text.contains("end") && !text.contains("k29"), "{text}");
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! Makes the evidence of a failed program readable: its own message in full, and without colour codes.
+//!
+//! The evidence has only the end of a program's output, which is part of the digest and cannot change. The log of a
+//! recorded run has the whole error.
+
+use seedstorm_account::{Account, Kind, TestRun};
+use seedstorm_base::ids::NodeNames;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_campaign::campaign::Finding;
+use seedstorm_campaign::campaign::answer::{Answer, failure_title};
+use seedstorm_model::failure::{FAILED_TEST, FailureCause, LAST_OUTPUT, REASON};
+use seedstorm_model::property::{Evidence, Violation};
+use seedstorm_suite::Reason;
+
+use super::verdict::with_names;
+use crate::report::terminal::without_colours;
+
+/// For how long before its exit the log of a service may say why it exits.
+const DYING: Span = Span::secs(2);
+/// How many lines of a log are searched, and how many the last output has at most.
+const SEARCHED: usize = 200;
+const LAST_LINES: usize = 4;
+
+/// What the evidence alone says about a failure.
+pub(crate) fn of_evidence(property: &str, evidence: &Evidence, names: &NodeNames) -> Answer {
+    let mut messages = with_names(evidence, names).values;
+    // The last output of a test runner only repeats a part of these reasons.
+    if evidence.get(FAILED_TEST).is_some_and(|test| test.contains(": ")) {
+        messages.retain(|(label, _)| label != LAST_OUTPUT);
+    }
+    Answer { title: failure_title(property, evidence).to_owned(), messages, ..Answer::default() }
+}
+
+/// The stored answer of a finding, or else what its evidence says.
+pub(crate) fn of_finding(finding: &Finding, names: &[String]) -> Answer {
+    let bare = || of_evidence(finding.name(), &finding.cheapest.evidence, &NodeNames(names.to_vec()));
+    finding.answer().cloned().unwrap_or_else(bare)
+}
+
+/// Replaces the last output of a failed test or service with what its log says.
+pub(super) fn complete(answer: &mut Answer, violation: &Violation, account: &Account, test: Option<&TestRun>) {
+    let since = match FailureCause::of(&violation.evidence) {
+        FailureCause::Exit { .. } => Time(violation.at.0.saturating_sub(DYING.0)),
+        FailureCause::Test { status: Some(_), .. } => test.map_or(Time::ZERO, |test| test.began),
+        _ => return,
+    };
+    let Some(message) = answer.messages.iter_mut().find(|(label, _)| label == LAST_OUTPUT) else { return };
+    let (node, mut log) = (violation.evidence.nodes.first().copied(), Vec::new());
+    for entry in &account.entries {
+        if entry.kind == Kind::Log && entry.node == node && (since..=violation.at).contains(&entry.at) {
+            log.push(&*entry.text);
+        }
+    }
+    let log = without_colours(&log[log.len().saturating_sub(SEARCHED)..].join("\n"));
+    if let Some((label, text)) = in_log(&log, &message.1) {
+        *message = (label.to_owned(), text);
+    }
+}
+
+/// The uncaught error at the end of a log, or else the whole lines of which `last_output` is the end.
+fn in_log(log: &str, last_output: &str) -> Option<(&'static str, String)> {
+    // A test may share its log with a service, whose errors are not those of the test.
+    if !last_output.rsplit("; ").next().is_some_and(|last| log.contains(last)) {
+        return None;
+    }
+    let reason = Reason::of_output(log);
+    let is_error = ["Error", "Exception", "panic"].iter().any(|word| reason.message().contains(word));
+    if !reason.place().is_empty() || is_error && !last_output.contains(reason.message()) {
+        return Some((REASON, reason.to_string()));
+    }
+    let lines: Vec<&str> = log.lines().map(str::trim).collect();
+    let mut ends = (1..=LAST_LINES.min(lines.len())).map(|count| &lines[lines.len() - count..]);
+    ends.find(|end| end.join("; ").ends_with(last_output)).map(|end| (LAST_OUTPUT, end.join("\n")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_completes_the_last_output() {
+        let node = "Error: pool is closed\n    at run (/app/pool.js:3:9) {\n  code: 'E1'\n}\nNode.js v20.2.0";
+        let error = "Error: pool is closed (pool.js:3)".to_owned();
+        assert_eq!(in_log(node, "code: 'E1'; }; Node.js v20.2.0"), Some((REASON, error)));
+        assert_eq!(
+            in_log("up\nexpected 3\ngot 2", "ted 3; got 2"),
+            Some((LAST_OUTPUT, "expected 3\ngot 2".to_owned()))
+        );
+        assert_eq!(in_log(node, "the audit failed"), None);
+    }
+}
