@@ -36,6 +36,7 @@ mod pool;
 mod scenario_file;
 mod search;
 mod simplify;
+mod suite;
 mod ties;
 
 use std::num::NonZeroUsize;
@@ -60,6 +61,7 @@ use seedstorm_kernel::scenario::{Reproducer, Scenario};
 use seedstorm_kernel::sim::Failure;
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_search::explicit::with_explicit_plan;
+pub use suite::remaining_tests;
 
 /// The budget of a search.
 #[derive(Clone, Copy, Debug)]
@@ -182,6 +184,39 @@ pub fn shrink_with_jobs(
     shrunk
 }
 
+/// Makes a regression test of a suite's failure whose faults are reduced already: removes the tests that it does not
+/// need, and ties the faults to the others. `why` says what these faults do, if that is known.
+///
+/// # Errors
+/// As those of [`shrink`].
+pub fn shrink_tests(
+    runner: &dyn Runner,
+    (reproducer, why): (&Reproducer, Option<&str>),
+    deadline: Instant,
+    stop: &AtomicBool,
+) -> Result<ShrunkScenario, ShrinkError> {
+    /// Runs that are kept back to tie the faults, and to verify the file.
+    const LAST_RUNS: u64 = 4;
+    let failure = reproducer.verdict.as_ref().ok_or(ShrinkError::NoFailure)?;
+    let budget = ShrinkBudget { deadline: Some(deadline), events: u64::MAX, tries: 1, ..ShrinkBudget::default() };
+    let scenario = with_explicit_plan(&reproducer.scenario, &reproducer.plan);
+    let before = Size::of(&scenario, runner.groups());
+    let limits = Limits::new(&scenario, &reproducer.scenario.faults, runner.groups());
+    Pool::with(runner, NonZeroUsize::MIN, |pool| {
+        let mut search = Search::begin((runner, pool), scenario, limits, failure, budget, (stop, &NoListener))?;
+        search.reserve(LAST_RUNS);
+        search.drop_tests();
+        search.reserve(0);
+        search.drop_late_faults();
+        search.anchor_faults();
+        let mut shrunk = result_of(&mut search, reproducer, before, Conclusion::default());
+        if let Some(why) = why {
+            shrunk.scenario.about = scenario_file::about(&shrunk.scenario, &shrunk.failure, reproducer, why);
+        }
+        Ok(shrunk)
+    })
+}
+
 fn shrink_on(
     (runner, pool): (&dyn Runner, &Pool),
     reproducer: &Reproducer,
@@ -218,6 +253,9 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
     let mut scenario = search.best.scenario.clone();
     let why = why(&minimality, (scenario.faults.timeline.len(), is_faultless), doomed_from, &search.best.failure);
     let mut why = runner.node_names(&scenario).replace_in(&why);
+    if let Some(tests) = remaining_tests(&scenario) {
+        why += &format!("; {tests}");
+    }
     if seeds_changed {
         why += "; the shrunk scenario has other seeds than the original run";
     }
@@ -227,7 +265,8 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
     scenario.broke_in = broke_in;
     scenario.failure = Some(search.best.failure.identity());
     scenario.about = scenario_file::about(&scenario, &search.best.failure, reproducer, &why);
-    let after = Size::of(&scenario, runner.groups());
+    let (all, left) = search.test_counts().unzip();
+    let (before, after) = (Size { tests: all, ..before }, Size { tests: left, ..Size::of(&scenario, runner.groups()) });
     ShrunkScenario {
         seeds_changed,
         failure: search.best.failure.clone(),

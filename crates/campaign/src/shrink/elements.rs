@@ -54,6 +54,9 @@ pub struct Size {
     pub nodes: u32,
     /// Length of the safety phase.
     pub length: Span,
+    /// The tests that the test commands run, if these name them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tests: Option<usize>,
 }
 
 impl Size {
@@ -66,6 +69,7 @@ impl Size {
             clients: policy.clients,
             nodes: scenario.nodes.layout(groups).map_or(0, |layout| layout.len()),
             length: scenario.run_for,
+            tests: None,
         }
     }
 }

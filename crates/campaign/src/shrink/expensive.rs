@@ -115,7 +115,7 @@ impl Search<'_> {
             search.cut_at_violation();
             search.bisect_faults(1);
             search.reserve_also(0);
-            // CALL search.drop_tests();
+            search.drop_tests();
             // An anchor counts calls, so it would move with each operation that is removed.
             if search.fault_count() > 1 && search.best.operations().is_empty() {
                 search.tie_faults();

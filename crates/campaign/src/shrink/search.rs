@@ -47,7 +47,9 @@ pub(super) struct Search<'a> {
     /// How long the faults of the original last, if it violates safety and goes on beyond them, as until its history
     /// is judged. Then that is the limit, since the heal takes another time in each candidate.
     pub(super) longest_faults: Option<Span>,
-    stop: &'a AtomicBool,
+    /// How many tests the original runs, or zero if that is not known.
+    pub(super) test_count: usize,
+    pub(super) stop: &'a AtomicBool,
     listener: &'a dyn ShrinkListener,
     /// Whether an injected bug causes the failure. The correct code must then pass every candidate.
     pub(super) has_injected_bug: bool,
@@ -155,6 +157,7 @@ impl<'a> Search<'a> {
             until: Limit { time: budget.deadline, runs: budget.runs, events: budget.events },
             longest: Time::MAX,
             longest_faults: None,
+            test_count: 0,
             stop,
             listener,
             has_injected_bug: false,
@@ -351,7 +354,7 @@ impl<'a> Search<'a> {
         self.run(&correct).map_or_else(|| !self.is_spent(), |outcome| outcome.violation.is_none())
     }
 
-    fn set_best(&mut self, Finished { scenario, outcome, history, .. }: Finished) {
+    pub(super) fn set_best(&mut self, Finished { scenario, outcome, history, .. }: Finished) {
         let Some(failure) = outcome.failure() else { return };
         let hit = outcome.points.into_iter().filter(|(_, counts)| counts.hit > 0);
         let points = hit.map(|(name, _)| Element::Point(name)).collect();
@@ -444,7 +447,7 @@ pub(super) fn with_fresh_seeds(mut scenario: Scenario, used: u64, number: u32) -
 }
 
 /// As [`with_fresh_seeds`], but the boot stays. So do operations that have been picked from those of their seed.
-fn with_fresh_seeds_after_boot(scenario: Scenario, used: u64, number: u32) -> Scenario {
+pub(super) fn with_fresh_seeds_after_boot(scenario: Scenario, used: u64, number: u32) -> Scenario {
     let (boot, workload) = (scenario.boot, scenario.faults.seeds.workload);
     let mut scenario = Scenario { boot, ..with_fresh_seeds(scenario, used, number) };
     if !scenario.faults.omit.is_empty() {

@@ -87,6 +87,9 @@ fn size_table(before: &Size, after: &Size) -> Table {
             row(name, count(before), count(after));
         }
     }
+    if let Some((before, after)) = before.tests.zip(after.tests) {
+        row("tests", count(before as u64), count(after as u64));
+    }
     row("length", short_duration(before.length), short_duration(after.length));
     table
 }
