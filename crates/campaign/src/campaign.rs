@@ -28,7 +28,7 @@ mod tally;
 mod verdict;
 mod warnings;
 
-pub use corpus::{CorpusCase, CorpusStatus};
+pub use corpus::{CorpusCase, CorpusSearch, CorpusStatus};
 pub use coverage::{Coverage, CoverageGap, TooFewRuns, holds_unless_seen};
 pub use determinism::{DeterminismCheck, Nondeterminism, RecheckSample};
 pub use engine::{

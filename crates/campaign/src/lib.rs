@@ -6,6 +6,7 @@ pub mod anchoring;
 pub mod calls;
 pub mod campaign;
 pub mod chances;
+pub mod corpus;
 pub mod crash_points;
 pub mod diagnosis;
 pub mod disturbance;

@@ -343,7 +343,12 @@ impl Results {
         }
         self.scenarios.sort_by(|a, b| (&a.file, &a.bug).cmp(&(&b.file, &b.bug)));
         self.never_together = MissingPair::all(&self.scenarios);
-        add_new(&mut self.corpus, other.corpus);
+        // Each shard runs the whole corpus, and may save a failing run in a directory of its own.
+        for case in other.corpus {
+            if !self.corpus.iter().any(|known| known.file == case.file && known.now == case.now) {
+                self.corpus.push(case);
+            }
+        }
         add_new(&mut self.unusable, other.unusable);
         add_new(&mut self.skipped, other.skipped);
         self.all_skipped &= other.all_skipped;

@@ -187,8 +187,14 @@ fn renumber(faults: &mut Faults, old: &Nodes, new: &Nodes) -> Result<(), Scenari
             has_target &= !links.cut.is_empty();
         }
         if !has_target {
-            let message =
-                "the project no longer has the container that this fault strikes; remove the fault or this file";
+            let gone =
+                old.groups().iter().filter(|it| it.members.clone().any(|node| !numbers.contains_key(&NodeId(node))));
+            let names: Vec<&str> = gone.map(|group| group.name.as_str()).collect();
+            let message = format!(
+                "the project no longer has the container that this fault strikes ({}); if its service was renamed, \
+                 change the name in this file, and otherwise remove the fault or the file",
+                names.join(", ")
+            );
             return Err(ScenarioError::new(format!("faults.timeline[{index}]"), message));
         }
     }

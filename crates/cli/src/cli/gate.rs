@@ -172,7 +172,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
             console.print_note(&format!("{}: {note}", scenario_path(job)));
         }
     }
-    let corpus = args.corpus.as_deref().map(|folder| corpus::run(folder, runners, console)).transpose()?;
+    let corpus = args
+        .corpus
+        .as_deref()
+        .map(|folder| corpus::run(folder, (args.jobs, &args.failure_args), runners, console))
+        .transpose()?;
     let interrupted = interrupt::stop_flag().load(Ordering::Relaxed);
     let mut campaign = Campaign { args, started, scenarios: Vec::new(), unusable, interrupted };
     campaign.run_all(&jobs, console);

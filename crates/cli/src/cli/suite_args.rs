@@ -45,6 +45,12 @@ pub(super) struct SuiteArgs {
 }
 
 impl SuiteArgs {
+    /// Whether there is neither a command nor a file that could have one.
+    pub(super) fn names_nothing(&self) -> bool {
+        let has_file = !self.files.is_empty() || !self.no_compose && suite::default_file(&Suite::default()).is_some();
+        self.command.is_empty() && self.workflow.is_none() && !has_file
+    }
+
     /// Makes the scenario, and reads the setting `accept`. Tests in Go and Rust are compiled.
     pub(super) fn load(&self, console: &Console) -> Result<(Document, Vec<AcceptEntry>), CliError> {
         let suite = Suite {

@@ -76,9 +76,13 @@ pub(super) struct Args {
     faults: Option<String>,
     #[command(flatten)]
     accept: AcceptArgs,
-    /// Directory of saved reproducers. They run first, and the report shows which of them still fail
+    /// Directory of regression tests: saved reproducers and shrunk scenarios. They run first, and the report shows
+    /// which of them still fail
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
+    /// Run only the regression tests. Each has its own command and services
+    #[arg(long, requires = "corpus", conflicts_with_all = ["command", "seeds", "seed", "time", "faults", "accept_all"])]
+    corpus_only: bool,
     #[command(flatten)]
     failure_args: FailureArgs,
     #[command(flatten)]
@@ -88,11 +92,15 @@ pub(super) struct Args {
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
     let started = Instant::now();
     args.check()?;
-    let (job, accepted) = args.job(runners, console)?;
-    let corpus = args.corpus.as_deref().map(|folder| corpus::run(folder, runners, console)).transpose()?;
-    let mut results = if interrupt::stop_flag().load(Ordering::Relaxed) {
-        Results::new(Vec::new(), Vec::new(), true)
-    } else {
+    let has_only_corpus = args.corpus_only || args.corpus.is_some() && args.suite.names_nothing();
+    let job = if has_only_corpus { None } else { Some(args.job(runners, console)?) };
+    let corpus = args
+        .corpus
+        .as_deref()
+        .map(|folder| corpus::run(folder, (args.jobs, &args.failure_args), runners, console))
+        .transpose()?;
+    let is_stopped = interrupt::stop_flag().load(Ordering::Relaxed);
+    let mut results = if let Some((job, accepted)) = job.filter(|_| !is_stopped) {
         let Ended { mut results, mut errors, interrupted } = args.run(&job, &accepted, started);
         if !interrupted {
             errors.extend(args.accept.write(&mut results, console).err());
@@ -100,6 +108,8 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         console.print(&text::details(&results, args.outputs.verbose, console.format()));
         let unusable = errors.into_iter().map(|error| UnusableFile { file: scenario_path(&job), error: error.message });
         Results::new(vec![results], unusable.collect(), interrupted)
+    } else {
+        Results::new(Vec::new(), Vec::new(), is_stopped)
     };
     results.corpus = corpus.unwrap_or_default();
     gate::report(&args.outputs, results, console)

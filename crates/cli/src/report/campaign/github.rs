@@ -85,6 +85,9 @@ fn lesser_annotations(results: &Results, in_repository: &dyn Fn(&str) -> String)
             lines.push(command("notice", &in_repository(&scenario.file), "accept", text));
         }
     }
+    for case in results.corpus.iter().filter(|case| case.is_stale()) {
+        lines.push(command("warning", &in_repository(&case.file), "corpus case is stale", &case.to_string()));
+    }
     lines.truncate(MAX_ANNOTATIONS);
     lines.concat()
 }
@@ -144,6 +147,9 @@ pub fn summary(results: &Results) -> String {
     }
     for case in failing {
         text += &format!("\n- {}: {}\n", escape(&case.file), escape(&case.to_string()));
+    }
+    for case in results.corpus.iter().filter(|case| case.is_stale()) {
+        text += &format!("\n- {} is **stale**: {}\n", escape(&case.file), escape(&case.to_string()));
     }
     for unusable in &results.unusable {
         text += &format!("\n- {}\n", escape(&unusable.error));

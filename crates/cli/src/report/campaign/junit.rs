@@ -61,12 +61,17 @@ fn corpus_case_status(case: &CorpusCase) -> TestCaseStatus {
     let message = case.to_string();
     match &case.now {
         CorpusStatus::NotReproduced { .. } => TestCaseStatus::success(),
+        CorpusStatus::Stale { .. } => {
+            let mut status = TestCaseStatus::skipped();
+            status.set_message(format!("stale: {message}"));
+            status
+        }
         CorpusStatus::Broken { kind: FailureKind::Safety | FailureKind::Liveness, .. }
         | CorpusStatus::Other { kind: FailureKind::Safety | FailureKind::Liveness, .. } => {
-            failure_status(NonSuccessKind::Failure, "broken", &message, "")
+            failure_status(NonSuccessKind::Failure, "broken", &message, case.replay().unwrap_or_default())
         }
         CorpusStatus::Broken { .. } | CorpusStatus::Other { .. } => {
-            failure_status(NonSuccessKind::Error, "broken", &message, "")
+            failure_status(NonSuccessKind::Error, "broken", &message, case.replay().unwrap_or_default())
         }
         CorpusStatus::Unusable { .. } => failure_status(NonSuccessKind::Error, "unusable", &message, ""),
     }

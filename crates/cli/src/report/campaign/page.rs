@@ -171,10 +171,12 @@ pub(crate) fn html(results: &Results, locate: Locate<'_>) -> String {
     );
     body.extend(results.corpus.iter().map(|case| {
         format!(
-            "<p class=\"{}\">Corpus: {}: {}</p>\n",
+            "<p class=\"{}\">Corpus: {}: {}{}{}</p>\n",
             if case.is_bad() { "bad" } else { "dim" },
             Escaped(&case.file),
-            Escaped(case)
+            if case.is_stale() { "<strong>stale</strong>: " } else { "" },
+            Escaped(case),
+            case.replay().map(|command| format!("<br><code>{}</code>", Escaped(command))).unwrap_or_default()
         )
     }));
     // Those that fail come first.

@@ -155,11 +155,13 @@ pub fn corpus_table(cases: &[CorpusCase], format: TextFormat) -> String {
             CorpusStatus::Broken { kind, .. } | CorpusStatus::Other { kind, .. } => {
                 (TextStyle::Bad, status_text(*kind))
             }
+            CorpusStatus::Stale { .. } => (TextStyle::Warning, "stale"),
             CorpusStatus::Unusable { .. } => (TextStyle::Bad, "unusable"),
         };
-        table.row(style, vec![case.file.clone(), word.to_owned(), clipped(&case.to_string(), 200)]);
+        table.row(style, vec![case.file.clone(), word.to_owned(), clipped(&case.to_string(), 800)]);
     }
     out.table("", &table);
+    cases.iter().filter_map(CorpusCase::replay).for_each(|command| out.row_to_copy("replay", command));
     out.into_text()
 }
 
@@ -429,6 +431,8 @@ pub(super) fn campaign_verdict(results: &Results) -> (TextStyle, String) {
     }
     if !results.corpus.is_empty() {
         parts.push(format!("{} of {} failed", count(failing), plural(results.corpus.len() as u64, "corpus case")));
+        let stale = results.corpus.iter().filter(|case| case.is_stale()).count() as u64;
+        parts.extend((stale > 0).then(|| format!("{} stale", count(stale))));
     }
     let mut line = format!("{word}: {}", parts.join(", "));
     if results.all_skipped {
