@@ -21,6 +21,7 @@ mod obstacles;
 mod readiness;
 mod request_faults;
 mod secrets;
+mod selection;
 mod services;
 pub(crate) mod stories;
 mod suite_results;

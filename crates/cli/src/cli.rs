@@ -45,6 +45,7 @@ mod only;
 mod pack;
 mod progress;
 mod recording;
+mod regression_files;
 mod replay;
 mod reproducer_file;
 mod run;

@@ -44,8 +44,8 @@ pub(super) struct FailedTests<'a> {
 }
 
 impl FailedTests<'_> {
-    /// Gives each finding its least disturbance, a reproducer with only that, and a report. `saved` has the reproducer
-    /// of a seed for each finding.
+    /// Gives each finding its least disturbance, a reproducer with only that, a report and a shrunk scenario. `saved`
+    /// has the reproducer of a seed for each finding, and then those of the broken calls.
     pub(super) fn explain_all(
         &self,
         results: &mut ScenarioResults,
@@ -54,8 +54,13 @@ impl FailedTests<'_> {
     ) -> Result<(), CliError> {
         missing_variables::add_obstacles(self.job, results);
         let saved = &mut saved.to_vec();
-        let explained =
-            self.mark_broken(&mut results.tally, saved).and_then(|()| self.reduce_all(results, saved, deadline));
+        let explained = self.mark_broken(&mut results.tally, saved).and_then(|()| {
+            let (now, time) = (Instant::now(), self.files.shrink_time(self.job).unwrap_or_default());
+            let time = deadline.map_or(time, |deadline| time.min(deadline.saturating_duration_since(now)));
+            // The shrunk scenarios get at least a third of the time.
+            self.reduce_all(results, saved, now + time / 3 * 2)?;
+            if self.files.no_shrink { Ok(()) } else { self.shrink_all(results, saved, now + time) }
+        });
         Finding::sort_by_disturbance(&mut results.tally.findings);
         self.progress.show_activity("");
         explained.or_else(|error| if error.exit == Exit::Interrupted { Ok(()) } else { Err(error) })
@@ -131,10 +136,8 @@ impl FailedTests<'_> {
         &self,
         results: &mut ScenarioResults,
         saved: &mut [Saved],
-        deadline: Option<Instant>,
+        deadline: Instant,
     ) -> Result<(), CliError> {
-        let own_deadline = Instant::now() + self.files.shrink_time(self.job).unwrap_or_default();
-        let deadline = deadline.map_or(own_deadline, |deadline| deadline.min(own_deadline));
         let mut flaky: Vec<(&mut Finding, &mut Saved)> = results.tally.findings.iter_mut().zip(saved).collect();
         flaky.retain(|(finding, _)| finding.disturbance() != Some(Disturbance::AlwaysFails));
         flaky.sort_by_key(|(finding, _)| std::cmp::Reverse(finding.count));

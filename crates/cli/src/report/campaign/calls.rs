@@ -103,6 +103,7 @@ pub(super) fn add_violations(out: &mut TextReport, scenario: &ScenarioResults, i
         let Some(((label, command), rest)) = rows.split_first() else { continue };
         first_screen::add(out, &answer, &[(label, command)]);
         report(group, scenario).and_then(|kept| kept.report.as_ref()).inspect(|page| out.row_to_copy("report", page));
+        report(group, scenario).and_then(|kept| kept.shrunk.as_ref()).inspect(|file| out.row_to_copy("shrunk", file));
         add_rows(out, rest);
         if is_verbose {
             first_screen::add_story(out, &answer);

@@ -159,6 +159,7 @@ fn add_finding(out: &mut TextReport, finding: &Finding, scenario: &ScenarioResul
         kept.map(|kept| (first_screen::REPLAY_IT, &*kept.replay)).as_slice(),
     );
     kept.and_then(|kept| kept.report.as_ref()).inspect(|report| out.row_to_copy("report", report));
+    kept.and_then(|kept| kept.shrunk.as_ref()).inspect(|file| out.row_to_copy("shrunk", file));
     if can_pass {
         out.row("seeds", &format!("{}; `--seed {}` repeats the first", seed_list(finding), finding.first.seed));
     }
