@@ -23,6 +23,7 @@ mod request_faults;
 mod secrets;
 mod selection;
 mod services;
+mod shrinking;
 pub(crate) mod stories;
 mod suite_results;
 mod suite_setups;
