@@ -237,7 +237,7 @@ impl Search<'_> {
         });
         self.reserve(u64::from(self.has_injected_bug));
         self.drop_late_faults();
-        // CALL self.anchor_faults();
+        self.anchor_faults();
         self.checkpoint();
         minimality.update_faults(&self.best.scenario.faults.timeline);
         self.reserve(0);
