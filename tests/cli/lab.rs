@@ -160,6 +160,13 @@ impl ProgramOutput {
         serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error}:\n{}", self.out))
     }
 
+    /// The property of each reproducer that the output names.
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    pub(crate) fn violated_properties(&self, lab: &Sandbox) -> Vec<Value> {
+        let files = self.out.lines().filter_map(|line| line.strip_prefix("  reproducer "));
+        files.map(|file| lab.json(file.trim())["verdict"]["property"].take()).collect()
+    }
+
     /// The text after this label.
     pub(crate) fn row(&self, label: &str) -> &str {
         let line = self.out.lines().find(|line| line.trim_start().starts_with(label));

@@ -39,7 +39,7 @@ fn breaks(name: &str, bug: &str, seeds: Range<u32>, properties: &str) -> Option<
         )
     };
     let violates = |said: &ProgramOutput| {
-        said.code == 1 && properties.split(' ').any(|it| said.out.contains(&format!("VIOLATED: {it}")))
+        said.code == 1 && properties.split(' ').any(|it| said.violated_properties(&lab).contains(&it.into()))
     };
     let said = run(" --fail-fast").filter(violates).or_else(|| run(""))?;
     assert!(violates(&said), "{}{}", said.out, said.err);

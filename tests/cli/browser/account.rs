@@ -52,6 +52,12 @@ fn the_report_of_programs_opens_at_the_decisive_fault_and_its_log_can_be_searche
     assert_shows(&browser.text_of("detail"), &["cut: SIGKILL to shop"]);
     assert_shows(&browser.text_of("commands"), &["--at cut --exec shop", "--at cut --gdb shop"]);
     assert_eq!(browser.script("return document.images.length"), 0);
+    assert_shows(&browser.text_of("evidence"), &["order 72 is lost", "SIGKILL to shop", " replay failures/"]);
+    assert_shows(&browser.text_of("runs"), &["POST /72 => 201 Created", "POST /72 => no answer"]);
+    browser.emulate_width(1400);
+    let is_in_view = "const it = document.getElementById('parting');
+                      return it.checkVisibility() && it.getBoundingClientRect().bottom < innerHeight";
+    assert_eq!(browser.script(is_in_view), true);
     look_at(&browser, "account");
 
     assert_eq!(filtered(&browser, "kind", "requests").len(), 3);
@@ -75,7 +81,7 @@ fn the_report_of_a_gate_has_its_findings_with_links_and_what_was_reached() {
     assert_shows(
         &browser.text(),
         &[
-            "clean_boot",
+            "app crashed with SIGSEGV",
             "in 2 of 2 seeds",
             "#0 store at source.c:10",
             "leader_completeness",

@@ -24,7 +24,7 @@ fn each_failed_assertion_is_a_finding_of_its_own() {
            say '"unreachable": "a negative balance"'
            say '"always": "totals agree", "condition": true'"#,
     );
-    let said = expect(&lab, 1, "gate compose.yaml --seeds 12 --no-shrink --junit junit.xml");
+    let said = expect(&lab, 1, "gate compose.yaml --seeds 12 --no-shrink --verbose --junit junit.xml");
     assert_has(
         &said.out,
         &["VIOLATED: no order is lost", "location audit.py:9 details [4]", "VIOLATED: a negative balance"],

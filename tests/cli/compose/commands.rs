@@ -27,7 +27,7 @@ fn a_finding_replays_in_another_checkout_and_shrinks_to_its_fault() {
     assert_has(&gate.out, &["VIOLATED: worker: sh audit", "1 fault (kill-1 of worker", "identical"]);
     let (reproducer, other) = (gate.row("reproducer"), forgetful());
     other.write("r.reproducer.json", &lab.read(reproducer));
-    let replay = expect(&other, 1, "replay r.reproducer.json --node worker-2");
+    let replay = expect(&other, 1, "replay r.reproducer.json --node worker-2 --verbose");
     assert_has(&replay.out, &["worker-2 at", "worker-1: write /tmp/lives", "nodes worker-1", "digest"]);
     assert!(!replay.out.split([' ', '{', '}']).any(|word| ["n0", "n1", "n2"].contains(&word)), "{}", replay.out);
     assert_has(&expect(&other, 2, "replay r.reproducer.json --node wroker-2").err, &["did you mean \"worker-2\""]);

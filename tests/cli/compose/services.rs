@@ -167,7 +167,7 @@ fn a_restart_policy_decides_whether_an_exit_is_a_violation() {
     assert_eq!(log(&project(&compose("on-failure"), &files), ""), ["app start"; 3]);
     for policy in ["no", "on-failure:1"] {
         let said = expect(&project(&compose(policy), &files), 1, "run compose.yaml");
-        assert_has(&said.out, &["VIOLATED: clean_boot", "app exited with code 3", "nodes app"]);
+        assert_has(&said.out, &["VIOLATED: app exited with code 3", "nodes app"]);
     }
 }
 

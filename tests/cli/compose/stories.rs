@@ -2,13 +2,17 @@
 
 use std::process::Command;
 
-use super::{assert_has, expect, project};
+use super::{assert_has, expect, expect_with, project};
 use crate::lab::Sandbox;
 use crate::programs::compile;
 use crate::require::require;
 
 /// A line that would do harm in a terminal or in a page.
 pub(crate) const HOSTILE: &str = "</script><img src=x onerror=alert(1)>";
+
+fn first_screen(output: &str) -> String {
+    output.lines().take(25).collect::<Vec<_>>().join("\n")
+}
 
 /// A kill interrupts the second of three orders. The test then says that it is lost.
 pub(crate) fn shop() -> Option<Sandbox> {
@@ -72,20 +76,48 @@ fn a_file_that_was_not_synced_and_a_directory_that_was_not_synced_have_different
 }
 
 #[test]
-fn the_verdict_comes_first_and_then_the_fault_with_the_request_that_it_interrupted() {
+fn the_first_screen_of_each_command_has_the_answer() {
     let Some(lab) = shop() else { return };
-    let said = expect(&lab, 1, "run compose.yaml");
-    assert_has(
-        &said.out.lines().take(14).collect::<Vec<_>>().join("\n"),
-        &[
-            "VIOLATED: test: sh test.sh",
-            "order 72 is lost",
-            "SIGKILL to shop",
-            "interrupted test -> shop: POST /72 => no answer",
-        ],
-    );
-    assert_has(&said.out, &["test -> shop: POST /71 => 201 Created", "shop: logs: storing /72", "shop: starts again"]);
-    assert!(said.out.contains(r"\u{1b}[2J") && !said.out.contains('\x1b'), "{}", said.out);
+    let answer = [
+        "VIOLATED: test: sh test.sh",
+        "order 72 is lost",
+        "cause SIGKILL to shop",
+        "interrupted test -> shop: POST /72",
+        "test -> shop: POST /72 => no answer",
+        "[passing run: 201 Created]",
+        "replay it:",
+    ];
+    for (code, command) in [
+        (1, "run compose.yaml --out r.json"),
+        (1, "gate compose.yaml --seeds 1 --no-shrink --recheck-every 0 --results all.json --junit all.xml"),
+        (1, "merge all.json"),
+        (6, "shrink r.json --budget 1 --chances 0"),
+    ] {
+        let said = expect_with(&lab, &[("GITHUB_STEP_SUMMARY", "summary.md")], code, command).out;
+        assert_has(&first_screen(&said), &answer);
+        assert!(said.lines().count() < 50 && !said.contains("suppressed"), "{said}");
+    }
+    for file in ["all.xml", "summary.md"] {
+        assert_has(&lab.read(file), &["cause: SIGKILL to shop"]);
+    }
+    assert_eq!(lab.json("all.json")["scenarios"][0]["findings"][0]["kept"]["diagnosis"]["faults"][0], "cut");
+    assert_has(&expect(&lab, 1, "merge all.json --verbose").out, &["suppressed", "The whole story"]);
+    let said = expect(&lab, 1, "replay r.json --verbose").out;
+    assert_has(&first_screen(&said), &answer);
+    assert_has(&said, &["test -> shop: POST /71 => 201 Created", "shop: logs: storing /72", "shop: starts again"]);
+    assert!(said.contains(HOSTILE) && !said.contains('\x1b'), "{said}");
+}
+
+#[test]
+fn an_exit_names_its_service_and_its_error_without_colours() {
+    let script = r"sleep 2; printf '\033[31mError: pool is closed\033[0m\n  a\n  b\n  c\n}\nNode.js v20\n'; exit 1";
+    let lab = project("services: {app: {command: sh app}}", &[("app", script)]);
+    let said = expect(&lab, 1, "run compose.yaml --faults none");
+    assert_has(&first_screen(&said.out), &["VIOLATED: app exited with code 1", "reason Error: pool is closed;"]);
+    assert!(!said.out.contains("clean_boot") && !said.out.contains("[31m"), "{}", said.out);
+    let replayed = expect(&lab, 1, &format!("replay {} --json", said.row("reproducer"))).json();
+    assert_eq!(replayed["property"], "clean_boot");
+    assert_has(replayed["diagnosis"]["cause"].as_str().unwrap(), &["without any fault"]);
 }
 
 #[test]

@@ -76,7 +76,7 @@ fn a_failing_gate_costs_three_boots_and_init_one() {
 fn the_story_has_what_a_shared_boot_has_logged() {
     let compose =
         "services: {app: {command: sh -c 'echo error in the boot; sleep 3; exit 1'}, test: {command: sleep 5}}";
-    let said = expect(&project(compose, &[]), 1, "gate compose.yaml --faults none --seeds 1 --jobs 1 --no-shrink");
+    let said = expect(&project(compose, &[]), 1, "gate compose.yaml --faults none --seeds 1 --jobs 1 --no-shrink -v");
     assert_eq!(said.out.matches("app: logs: error in the boot").count(), 1, "{}", said.out);
 }
 

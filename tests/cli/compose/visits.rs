@@ -156,7 +156,7 @@ fn gdb_steps_goes_back_and_continues_to_the_same_failure() {
     );
     assert_has(
         &text,
-        &["received signal SIGSEGV", "store (place=0x0, value=17)", "in count (", "VIOLATED: clean_boot"],
+        &["received signal SIGSEGV", "store (place=0x0, value=17)", "in count (", "VIOLATED: app crashed"],
     );
 }
 

@@ -21,7 +21,7 @@ fn shrinking_keeps_the_last_node_of_a_group() {
         "params_of": { "queue": { "command": format!("{} -SI -c '{listens}'", super::PYTHON) } },
     }));
     expect(&lab, "run s.json --out r.json", 1, &[]);
-    expect(&lab, "shrink r.json --budget 150", 0, &["cause 1 fault (outage of queue)"]);
+    expect(&lab, "shrink r.json --budget 150", 0, &["why 1 fault (outage of queue)"]);
     assert_eq!(lab.json("r.shrunk.json")["nodes"], json!({ "client": 1, "queue": 1, "server": 1 }));
 }
 
@@ -59,7 +59,7 @@ fn findings_are_grouped_by_the_property_that_a_checker_names() {
     let seeds: Vec<_> = findings.iter().flat_map(|finding| finding["failing_seeds"].as_array().unwrap()).collect();
     assert_eq!(seeds.len(), 8);
     let reasons: Vec<&str> = seeds.iter().map(|failing| failing["reason"].as_str().unwrap()).collect();
-    expect(&lab, gate, 1, &reasons);
+    expect(&lab, &format!("{gate} --verbose"), 1, &reasons);
 }
 
 #[test]

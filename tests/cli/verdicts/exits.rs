@@ -31,9 +31,9 @@ fn neither_unrelated_faults_nor_a_datagram_hide_that_a_program_cannot_start() {
 #[test]
 fn a_signal_and_a_successful_exit_violate_clean_boot() {
     let crashes = with_worker("sh -c 'echo so far so good; kill -SEGV $$'");
-    let said =
-        expect(&crashes, "run s.json", 1, &["clean_boot", "worker0 crashed with SIGSEGV", "output so far so good"]);
+    let said = expect(&crashes, "run s.json", 1, &["VIOLATED: worker0 crashed with SIGSEGV", "output so far so good"]);
     assert!(!said.out.contains("damaged"), "{}", said.out);
+    assert_eq!(crashes.json(said.row("reproducer"))["verdict"]["property"], "clean_boot");
     let exits = with_scenario(&json!({ "params": { "command": "echo migrated" } }));
     expect(&exits, "run s.json", 1, &["server0 exited with code 0", "last output migrated"]);
 }

@@ -61,7 +61,8 @@ fn four_classic_mistakes_are_found_and_the_careful_store_holds() {
         [("retry", "linearizable"), ("bind", "clean_boot"), ("recv", "linearizable"), ("barrier", "linearizable")]
     {
         let gate = format!("gate s.json --bug {bug} --seeds 60 --fail-fast --no-shrink --no-reports");
-        expect(&lab, &gate, 1, &[&format!("VIOLATED: {property}")]);
+        let said = expect(&lab, &gate, 1, &["VIOLATED: "]);
+        assert!(said.violated_properties(&lab).contains(&property.into()), "{}", said.out);
     }
     expect(&lab, &format!("gate s.json --seeds {}", scaled(100)), 0, &[]);
 }

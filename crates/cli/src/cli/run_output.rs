@@ -221,6 +221,9 @@ impl RunOutput {
         let seed = run.seed.map_or_else(String::new, |seed| format!(", seed {seed}"));
         out.line(TextStyle::Heading, &format!("{}{seed}", run.source));
         out.append(&verdict::with_answer((verdict, outcome), answer, &[(REPLAY_IT, replay)], format));
+        let (names, nodes) = (run.names(), outcome.violation.iter().flat_map(|it| &it.evidence.nodes));
+        out.raw("");
+        out.row("nodes", &nodes.map(|&node| names.of(node)).collect::<Vec<_>>().join(" "));
         if self.verbose {
             first_screen::add_story(&mut out, answer);
             out.raw("");

@@ -8,7 +8,7 @@ use super::findings::add_answer;
 use crate::report::TextFormat;
 use crate::report::run::message;
 use crate::report::run::verdict::subtitle;
-use crate::report::terminal::{Table, TextReport, TextStyle, clipped, count, plural};
+use crate::report::terminal::{Table, TextReport, TextStyle, count, plural};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_campaign::campaign::Artifacts;
 use seedstorm_campaign::crash_points::CrashPoint;

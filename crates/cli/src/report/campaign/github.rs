@@ -34,12 +34,14 @@ pub(crate) fn annotations_with(results: &Results, in_repository: &dyn Fn(&str) -
             let replay =
                 artifacts.map_or_else(String::new, |artifacts| format!("\nreplay it: {}{page}", artifacts.replay));
             let first = &finding.first;
-            let evidence =
-                finding.answer().map_or_else(|| without_colours(&first.evidence.to_string()), first_screen::plain);
+            let evidence = match finding.answer() {
+                Some(answer) => format!("\n{}", first_screen::plain(answer)),
+                None => format!(" {}", without_colours(&first.evidence.to_string())),
+            };
             let seed =
                 scenario.explored.as_ref().map_or_else(|| format!("; first {}", first.name()), |_| String::new());
             let text = format!(
-                "{} in {}{seed}: {evidence}{replay}",
+                "{} in {}{seed}:{evidence}{replay}",
                 finding.shape.kind,
                 how_often([finding.count, finding.branches], scenario)
             );

@@ -32,9 +32,7 @@ pub(crate) fn text(run: &RunSetup<'_>, outcome: &Outcome, format: TextFormat) ->
 pub(crate) fn add_after_answer(out: &mut TextReport, run: &RunSetup<'_>, outcome: &Outcome) {
     let RunSetup { runner, scenario, .. } = *run;
     let Some(violation) = &outcome.violation else { return };
-    out.raw("");
-    let names = run.names();
-    out.row("nodes", &violation.evidence.nodes.iter().map(|&node| names.of(node)).collect::<Vec<_>>().join(" "));
+
     add_faults(out, scenario, outcome);
     super::losses::add(out, outcome);
     let others = outcome.assertions.iter().filter(|(name, it)| it.failed > 0 && **name != violation.property);

@@ -135,7 +135,7 @@ impl Telling<'_> {
     }
 
     fn clause(&self, fault: &FaultStory) -> String {
-        let text = format!("{} (fault {})", self.entry(fault.delay.unwrap_or(fault.index)).text, self.id(fault));
+        let text = format!("{} (fault `{}`)", self.entry(fault.delay.unwrap_or(fault.index)).text, self.id(fault));
         match fault.interrupted[..] {
             [] => text,
             [only] => format!("{text}, which interrupted {}", self.mention(only)),
