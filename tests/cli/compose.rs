@@ -32,6 +32,7 @@ mod tests;
 mod timing;
 mod traffic;
 mod trials;
+mod triggers;
 mod visits;
 mod volumes;
 

@@ -4,6 +4,7 @@ use seedstorm_base::distribution::Distribution;
 use seedstorm_base::ids::{NodeNames, NodeSet};
 use seedstorm_base::time::Span;
 use seedstorm_model::fault::request::RequestAction;
+use seedstorm_model::fault::trigger::{Trigger, TriggerEvent};
 use seedstorm_model::fault::{AfterFact, Fault, FaultEntry};
 use seedstorm_model::process::anchor::Anchor;
 
@@ -106,12 +107,21 @@ pub(crate) fn harm(fault: &Fault, stops_nodes: bool) -> Harm {
 
 fn place(AfterFact { fact, plus, .. }: &AfterFact) -> Option<String> {
     let after = if *plus < Span::us(1) { "right after".to_owned() } else { format!("{} after", rounded(*plus)) };
-    Some(match Anchor::parse(fact).ok()?? {
-        Anchor::Call(site) if *plus == Span::ZERO => format!("right before its call `{site}`"),
-        Anchor::Call(site) => format!("{after} its call `{site}` began"),
-        Anchor::Return(site) => format!("{after} its call `{site}`"),
-        Anchor::Line(text) => format!("{after} it logged `{text}`"),
-        Anchor::NewLine => format!("{after} a new kind of log line"),
+    let plain = || Some(Trigger { event: TriggerEvent::Anchor(Anchor::parse(fact).ok()??), ..Trigger::start_of(None) });
+    let Trigger { test, machine, event, .. } = Trigger::parse(fact).ok()?.or_else(plain)?;
+    let (who, whose) =
+        (machine.as_deref().unwrap_or("it"), machine.as_ref().map_or("its".to_owned(), |it| format!("{it}'s")));
+    Some(match event {
+        TriggerEvent::Start => format!("{after} the start of {}", test.as_deref().unwrap_or("the test command")),
+        TriggerEvent::Request(call) => format!("{after} the request `{call}`"),
+        TriggerEvent::Reply(call) => format!("{after} the reply to `{call}`"),
+        TriggerEvent::Anchor(Anchor::Call(site)) if *plus == Span::ZERO => {
+            format!("right before {whose} call `{site}`")
+        }
+        TriggerEvent::Anchor(Anchor::Call(site)) => format!("{after} {whose} call `{site}` began"),
+        TriggerEvent::Anchor(Anchor::Return(site)) => format!("{after} {whose} call `{site}`"),
+        TriggerEvent::Anchor(Anchor::Line(text)) => format!("{after} {who} logged `{text}`"),
+        TriggerEvent::Anchor(Anchor::NewLine) => format!("{after} a new kind of log line"),
     })
 }
 

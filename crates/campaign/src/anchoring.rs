@@ -6,16 +6,12 @@
 mod choices;
 pub(crate) mod visits;
 
-use std::sync::atomic::AtomicBool;
-
 use seedstorm_base::time::Span;
-use seedstorm_kernel::runner::{RunOptions, Runner};
+use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::trigger::Trigger;
-use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, FaultPlan, Target};
+use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, Target};
 
-use crate::campaign::stated::Stated;
-use crate::disturbance::FailingPlan;
 pub(crate) use choices::{Freedom, Recording};
 
 /// How many timelines are tried at most.
@@ -76,38 +72,6 @@ pub(crate) fn choose(faults: &[Versions], fails: &mut dyn FnMut(Vec<FaultEntry>)
             }
         }
     }
-}
-
-/// Ties the faults of a run to its tests and requests, as far as it then still fails in the same way.
-#[must_use]
-pub fn anchor_plan(
-    (runner, scenario): (&dyn Runner, &Scenario),
-    mut run: FailingPlan,
-    stop: &AtomicBool,
-) -> FailingPlan {
-    if !applies(runner, scenario, &run.plan.timeline) {
-        return run;
-    }
-    let options = || RunOptions { stop: Some(stop), ..RunOptions::default() };
-    let mut plan = run.plan.clone();
-    plan.timeline.push(recording_entry());
-    let Some((recorded, route)) = runner.run_with_route(scenario, plan, options()).ok().filter(|it| !it.0.interrupted)
-    else {
-        return run;
-    };
-    let (stated, failure) = (Stated::new(&scenario.faults), run.outcome.failure().map(|it| it.identity()));
-    let recording = Recording::new(&recorded.outcome, &route, runner.node_names(scenario));
-    choose(&recording.choices(&run.plan.timeline, &|entry| Freedom::of(entry, &stated)), &mut |timeline| {
-        let plan = FaultPlan { timeline, ..run.plan.clone() };
-        match runner.run(scenario, plan.clone(), options()) {
-            Ok(result) if !result.interrupted && result.outcome.failure().map(|it| it.identity()) == failure => {
-                run = FailingPlan { plan, outcome: result.outcome };
-                true
-            }
-            _ => false,
-        }
-    });
-    run
 }
 
 #[cfg(test)]

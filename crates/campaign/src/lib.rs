@@ -2,7 +2,7 @@
 //! calls it.
 
 pub mod accept;
-pub mod anchoring;
+mod anchoring;
 pub mod calls;
 pub mod campaign;
 pub mod chances;

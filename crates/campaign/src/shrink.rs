@@ -311,6 +311,10 @@ fn shrink_cheap(search: &mut Search<'_>) -> Conclusion {
         search.drop_late_faults();
         minimality.update_faults(&search.best.scenario.faults.timeline);
     }
+    if runner.has_anchors() {
+        search.anchor_faults();
+        minimality.update_faults(&search.best.scenario.faults.timeline);
+    }
     let has_no_fault = minimality.is_complete && !minimality.needed.iter().any(|part| part.what.is_fault());
     let is_faultless =
         has_no_fault.then(|| search.fails_without_faults(&original.scenario, &original.points, budget.tries)).flatten();

@@ -61,6 +61,7 @@ mod shell;
 mod shrink;
 mod spinner;
 mod stop_timer;
+mod stored_call;
 mod suite_args;
 mod sweep;
 mod sweep_files;

@@ -1,7 +1,7 @@
 //! Chooses from a recorded run what each fault could wait for.
 //!
 //! The best trigger is the last request or reply before the fault, counted within its test. Without one, it is a change
-//! of a file or a log line, and then the start of the test. A fault that was aimed at such a call or line stays there.
+//! of a file or a log line, and then the start of the test. A fault that needs its system call stays there.
 
 use std::sync::Arc;
 
@@ -152,18 +152,18 @@ impl<'a> Recording<'a> {
         let entry = &FaultEntry { lasts, ..entry.clone() };
         let own = self.own_visit(entry, began);
         let is_aimed = own.is_some_and(|index| self.route.visits[index].at == began);
-        let is_on_socket = own.and_then(|it| self.pattern_of(it).site()).is_some_and(|site| site.path().is_none());
         // The clients of a cluster follow the clock, so there an anchor is best found from a time.
         let at_own = own.filter(|_| self.tests_begin.is_some()).map(|index| self.event_of(index));
         let exactly = |event: &Occurrence| waiting_for(event, began.since(event.at), entry);
-        if freedom == Freedom::StatedTrigger || is_aimed && !(is_on_socket && at_own.is_some()) {
+        if freedom == Freedom::StatedTrigger || is_aimed && at_own.is_none() {
             return Vec::from_iter(at_own.as_ref().map(exactly));
         }
         let last = self.last_event(entry, began);
         let mut versions = Vec::new();
         if let Some(last) = last.as_ref().filter(|_| freedom == Freedom::Drawn) {
             versions.extend(self.at_first_request(entry, began, last));
-            if !is_aimed || last.nodes.is_some() {
+            // A delay would meet the window between two calls less reliably than the call itself.
+            if !is_aimed || last.nodes.is_some() && began.since(last.at) < NEGLIGIBLE {
                 versions.push(waiting_for(last, rounded(began.since(last.at)), entry));
             }
         }

@@ -296,7 +296,7 @@ pub(super) fn contains_link(cut: &Cut) -> bool {
 
 /// Describes an entry in a few words: its id and its target.
 pub(super) fn describe_entry(entry: &FaultEntry) -> String {
-    let anchor = entry.after.as_ref().filter(|after| Anchor::is_one(&after.fact));
+    let anchor = entry.after.as_ref().filter(|after| Anchor::is_one(&after.fact) || entry.trigger().is_some());
     match anchor {
         None => describe_target(entry),
         Some(after) if after.plus == Span::ZERO => format!("{} at {:?}", describe_target(entry), after.fact),

@@ -307,7 +307,7 @@ impl<'a> Search<'a> {
     }
 
     /// Whether a run may become the best case.
-    fn accepts(&mut self, Finished { scenario, outcome, .. }: &Finished) -> bool {
+    pub(super) fn accepts(&mut self, Finished { scenario, outcome, .. }: &Finished) -> bool {
         let is_longer =
             outcome.ended_at > self.longest && self.longest_faults.is_none_or(|longest| scenario.run_for > longest);
         if !self.reproduces(outcome)

@@ -110,11 +110,23 @@ impl Search<'_> {
     /// Ties the faults to tests, requests and anchors, so that they do not depend on when the tests start. Faults that
     /// have a trigger keep it. This usually takes two runs.
     pub(super) fn anchor_faults(&mut self) {
+        self.give_triggers();
+        // The programs of a cluster may have no requests, and those of tokio services are not decoded.
+        let follows_clock = |entry: &FaultEntry| {
+            let may_move = entry.at > Some(self.best.plan.start()) && self.limits.stated.may_move(entry);
+            entry.after.is_none() && may_move
+        };
+        if self.best.scenario.faults.timeline.iter().any(follows_clock) && !self.is_at_limit() {
+            self.tie_faults();
+        }
+    }
+
+    fn give_triggers(&mut self) {
         let mut recorded = self.best.scenario.clone();
         // A plan has this order, and its delays refer to their entries by index.
         recorded.faults.timeline.sort_by_key(|entry| entry.at.unwrap_or(Time::MAX));
         let timeline = recorded.faults.timeline.clone();
-        if !anchoring::applies(self.runner, &recorded, &timeline) {
+        if self.is_at_limit() || !anchoring::applies(self.runner, &recorded, &timeline) {
             return;
         }
         recorded.faults.timeline.push(anchoring::recording_entry());
@@ -133,16 +145,19 @@ impl Search<'_> {
     /// Tries a candidate that states the faults of the best case in other terms. The limits cannot compare such
     /// entries, so they only check when the faults begin. The run may be a little longer, as it waits for their ends.
     fn attempt_equivalent(&mut self, candidate: &Scenario) -> bool {
-        let former = std::mem::replace(&mut self.best.scenario, candidate.clone());
-        let longest = std::mem::replace(&mut self.longest, Time::MAX);
-        let is_reproduced = self.attempt(candidate, 1).is_reproduced();
-        self.longest = longest;
-        if is_reproduced {
-            self.longest = longest.max(self.best.failure.at);
-        } else {
-            self.best.scenario = former;
+        if self.is_at_limit() || self.tries_of(candidate) > 0 {
+            return false;
         }
-        is_reproduced
+        let Some(finished) = self.next_of(&mut Trials::new(0..1, |_| candidate.clone().into())) else { return false };
+        let longest = self.longest;
+        self.longest = longest.max(finished.outcome.ended_at);
+        let is_accepted = self.accepts(&finished);
+        if is_accepted {
+            self.set_best(finished);
+        } else {
+            self.longest = longest;
+        }
+        is_accepted
     }
 
     /// Ties all faults at once, or else each by itself.
@@ -184,7 +199,7 @@ impl Search<'_> {
     }
 
     /// Gives a fixed instant to each tied fault that does not depend on its anchor. `stated` are the entries as they
-    /// were before the search.
+    /// were before the search. Such a fault can then be moved and rounded, before it is tied again.
     pub(super) fn untie_faults(&mut self, stated: &[FaultEntry]) {
         let was_timed = |entry: &&FaultEntry| {
             stated.iter().any(|was| was.id == entry.id && (was.after.is_none() || was.follows_test()))

@@ -75,9 +75,15 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     if !args.ignore_unknown && !args.output.bisect {
         refuse_unknown(&args.file, runners)?;
     }
-    let (reproducer, runner, notes) = load_to_run(&args.file, runners, console)?;
-    let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
+    let (mut reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
     let changes = Changes::since(&reproducer, runner);
+    if !changes.likely.is_empty()
+        && let Some(note) = super::stored_call::renew(runner, &mut reproducer.scenario, &mut reproducer.plan)?
+    {
+        console.print_note(&note);
+        notes.push(note);
+    }
+    let request = RunRequest { runner, scenario: &reproducer.scenario, plan: &reproducer.plan };
     if args.visit.is_requested() {
         if !changes.likely.is_empty() {
             console.print_note(&format!("this run may differ from the recorded one: {}", changes.likely.join("; ")));

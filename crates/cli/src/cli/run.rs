@@ -120,7 +120,10 @@ pub(super) fn run(
     log: Option<Tracer>,
     console: &mut Console,
 ) -> Result<Exit, CliError> {
-    let prepared = prepare(runner, document, args, words)?;
+    let mut prepared = prepare(runner, document, args, words)?;
+    if let Some(note) = super::stored_call::renew(runner, &mut prepared.scenario, &mut prepared.plan)? {
+        console.print_note(&note);
+    }
     note_roles(document, &prepared.scenario, console);
     args.reproducer_args.check(args.output.force)?;
     let traces = args.output.open(args.reproducer_args.file())?;
