@@ -7,7 +7,7 @@ use seedstorm_campaign::campaign::{Artifacts, CoverageGap, ScenarioResults};
 use seedstorm_oracle::results::{CallResults, Gap, Rule};
 
 use crate::report::TextFormat;
-use crate::report::run::first_screen;
+use crate::report::run::{first_screen, message};
 use crate::report::terminal::{TextReport, TextStyle, clipped, count, plural, visible, without_colours};
 
 const MORE_TIME: &str = "allow more time with --for, or divide the work with --shard";
@@ -81,6 +81,7 @@ pub(super) fn answer(group: &FindingGroup<'_>, scenario: &ScenarioResults) -> (A
     answer.messages.iter_mut().for_each(|(_, text)| *text = without_colours(text));
     let commands = answer.messages.iter().position(|(label, _)| label == REPLAY || label == INTENDED);
     let rest = answer.messages.split_off(commands.unwrap_or_default());
+    message::take_fault_as_cause(&mut answer);
     (answer, rest)
 }
 

@@ -14,7 +14,7 @@ use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visibl
 const HEIGHT: usize = 22;
 /// How many lines the test's message leaves to the differences, and how many the other rows do.
 const LEFT_BY_MESSAGE: usize = 5;
-const LEFT_BY_OTHERS: usize = 9;
+const LEFT_BY_OTHERS: usize = 7;
 /// How many frames of a stack the first screen has.
 const SHOWN_FRAMES: usize = 6;
 /// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
@@ -98,8 +98,13 @@ fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3]
     let rows: Vec<&(String, String)> = answer.messages.iter().chain(&answer.effects).collect();
     let needed = differences(answer, HEIGHT, format).height();
     let (mut used, mut shown, mut rest) = (0, vec![String::new(); rows.len()], TextReport::new(format));
-    for (is_own, reserved) in [(true, LEFT_BY_MESSAGE), (false, LEFT_BY_OTHERS)] {
-        for (place, (label, text)) in rows.iter().enumerate().filter(|(_, it)| OWN_WORDS.contains(&&*it.0) == is_own) {
+    for (is_essential, reserved) in [(true, LEFT_BY_MESSAGE), (false, LEFT_BY_OTHERS)] {
+        for (place, (label, text)) in rows.iter().enumerate() {
+            let is_own = OWN_WORDS.contains(&label.as_str());
+            // The first effect is the one that explains most, such as a lost write.
+            if (is_own || place == answer.messages.len()) != is_essential {
+                continue;
+            }
             let text = if is_own { text.clone() } else { without_middle(text, LONGEST_VALUE) };
             let (whole, left) = (row(label, &text, format), height.saturating_sub(used + reserved.min(needed)));
             if whole.height() <= left {

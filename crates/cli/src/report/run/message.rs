@@ -37,6 +37,13 @@ pub(crate) fn of_finding(finding: &Finding, names: &[String]) -> Answer {
     finding.answer().cloned().unwrap_or_else(bare)
 }
 
+/// Makes the fault of a broken call its cause. The rule that has found it has already confirmed that.
+pub(crate) fn take_fault_as_cause(answer: &mut Answer) {
+    if let Some(place) = answer.messages.iter().position(|(label, _)| label == "fault") {
+        answer.cause = answer.messages.remove(place).1;
+    }
+}
+
 /// Replaces the last output of a failed test or service with what its log says.
 pub(super) fn complete(answer: &mut Answer, violation: &Violation, account: &Account, test: Option<&TestRun>) {
     let since = match FailureCause::of(&violation.evidence) {

@@ -10,6 +10,7 @@ use seedstorm_campaign::campaign::answer::{Answer, AnswerLine};
 use seedstorm_campaign::diagnosis::Diagnosis;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
+use seedstorm_oracle::results::Rule;
 
 /// How much an answer has of a story.
 #[derive(Clone, Copy)]
@@ -75,14 +76,19 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
         answer.title = format!("{} stopped with an error", names.of(*node));
     }
     answer.cause = telling.cause();
+    if Rule::ALL.iter().any(|rule| rule.name() == violation.property) {
+        message::take_fault_as_cause(&mut answer);
+    }
     answer.has_passing_run = diagnosis.passing.is_some();
     for obstacle in outcome.obstacles.iter().filter(|_| !outcome.has_faults()) {
         answer.effects.push(("likely cause".to_owned(), obstacle.clone()));
     }
+    let mut harmless = Vec::new();
     for fault in story.faults() {
         answer.faults.push(telling.id(fault).to_owned());
-        telling.add_losses(fault, &mut answer.effects);
+        telling.add_losses(fault, &mut answer.effects, &mut harmless);
     }
+    answer.effects.append(&mut harmless);
     let best = story.best(usize::MAX);
     for line in &story.lines {
         answer.differences.push(telling.line(line, !best.contains(line)));
@@ -145,8 +151,8 @@ impl Telling<'_> {
         }
     }
 
-    /// Adds what a power failure has done to the changes that were not synced.
-    fn add_losses(&self, fault: &FaultStory, rows: &mut Vec<(String, String)>) {
+    /// Adds what a power failure has done to the changes that were not synced. What it has spared goes to `harmless`.
+    fn add_losses(&self, fault: &FaultStory, rows: &mut Vec<(String, String)>, harmless: &mut Vec<(String, String)>) {
         let unsynced = self.entry(fault.index).impact.as_ref().map_or(&[][..], |impact| &impact.unsynced);
         let (most, is_ambiguous) = (self.extent.changes, unsynced.len() > 1 || self.story.faults().len() > 1);
         for (node, changes) in unsynced {
@@ -154,13 +160,16 @@ impl Telling<'_> {
             // If there are many, those that were kept matter least.
             let is_shown = |change: &&UnsyncedChange| changes.len() <= most || change.survival != Survival::Kept;
             let shown: Vec<&UnsyncedChange> = changes.iter().filter(is_shown).take(most).collect();
-            rows.extend(shown.iter().map(|change| (change.survival.to_string(), format!("{on}{change}"))));
+            for change in &shown {
+                let list = if change.survival == Survival::Kept { &mut *harmless } else { &mut *rows };
+                list.push((change.survival.to_string(), format!("{on}{change}")));
+            }
             match changes.len() - shown.len() {
                 0 if changes.is_empty() => {
-                    rows.push(("lost".to_owned(), format!("{on}nothing; all its files were synced")));
+                    harmless.push(("lost".to_owned(), format!("{on}nothing; all its files were synced")));
                 }
                 0 => {}
-                more => rows.push(("not synced".to_owned(), format!("{on}{}", plural(more as u64, "more change")))),
+                more => harmless.push(("not synced".to_owned(), format!("{on}{}", plural(more as u64, "more change")))),
             }
         }
     }
