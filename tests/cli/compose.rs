@@ -6,6 +6,7 @@ mod accept;
 mod assertions;
 mod calls;
 mod commands;
+mod corpus;
 mod files;
 mod identity;
 mod images;

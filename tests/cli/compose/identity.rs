@@ -117,7 +117,9 @@ fn a_stored_failure_is_recognized_after_an_edit_and_told_from_another() {
     expect(&lab, 1, "replay corpus/r.json");
 
     lab.write("client.py", &CLIENT.replace("assert not lost", "# assert not lost"));
-    assert_eq!(state(), "other");
+    let stale =
+        ["another failure comes first", "with another assertion or error", "0 of 1 corpus case failed, 1 stale"];
+    assert_has(&expect(&lab, 0, "gate --corpus corpus").out, &stale);
     assert_has(&expect(&lab, 4, "replay corpus/r.json --nearby 2").out, &["NOT REPRODUCED"]);
 
     // Version 0.4 did not store which assertion had failed.

@@ -16,6 +16,8 @@ use crate::selection::missing_tests;
 
 /// Maximum number of events in the runs of one case.
 const EVENTS: u64 = 20_000_000;
+/// The search ends if another failure has stopped this many runs, and no run has got further.
+const MOST_BLOCKED: u64 = 16;
 /// How many different other failures are mentioned.
 const MOST_OTHERS: usize = 3;
 
@@ -121,8 +123,15 @@ impl Tally {
     }
 
     pub(super) fn is_complete(&self) -> bool {
-        let lacks_test = !self.has_tested && matches!(self.first_obstacle, Some(Obstacle::MissingTest(_)));
-        self.failure.is_some() || self.error.is_some() || lacks_test || self.events >= EVENTS
+        let is_hopeless = match self.first_obstacle {
+            _ if self.has_tested => false,
+            Some(Obstacle::MissingTest(_)) => true,
+            Some(Obstacle::OtherFailure) => {
+                self.counts.runs >= MOST_BLOCKED && self.counts.failed_otherwise == self.counts.runs
+            }
+            _ => false,
+        };
+        self.failure.is_some() || self.error.is_some() || is_hopeless || self.events >= EVENTS
     }
 
     pub(super) fn next_number(&mut self) -> Option<u64> {
