@@ -206,11 +206,14 @@ pub fn shrink_tests(
         let mut search = Search::begin((runner, pool), scenario, limits, failure, budget, (stop, &NoListener))?;
         search.reserve(LAST_RUNS);
         search.drop_tests();
+        if search.best.scenario.params != reproducer.scenario.params {
+            search.bisect_faults(1);
+        }
         search.reserve(0);
         search.drop_late_faults();
         search.anchor_faults();
         let mut shrunk = result_of(&mut search, reproducer, before, Conclusion::default());
-        if let Some(why) = why {
+        if let Some(why) = why.or(search.is_stepped().then_some("one call is broken")) {
             shrunk.scenario.about = scenario_file::about(&shrunk.scenario, &shrunk.failure, reproducer, why);
         }
         Ok(shrunk)

@@ -33,7 +33,6 @@ struct Running {
     output: Vec<u8>,
     reader: Box<Reader>,
     is_runner: bool,
-    has_hooks: bool,
     /// When it has started, and what the wall clock showed then.
     since: u64,
     since_on_wall: u64,
@@ -94,7 +93,7 @@ impl Running {
         let (printed, exit) = machine.poll_command(self.helper);
         let boundaries = self.reader.boundaries();
         let world = &mut machine.world;
-        if world.runners.reports_progress && self.has_hooks {
+        if world.runners.reports_progress && matches!(self.task, Task::Suite(_)) {
             self.reader.follow_progress();
         }
         for report in world.runners.reports.extract_if(.., |report| report.command == self.id) {
@@ -186,8 +185,7 @@ impl Commands {
         if let Some(names) = selected {
             selection::add_filters(names, &command.program, &mut command.args, &mut command.env);
         }
-        let has_hooks = matches!(task, Task::Suite(_)) || selected.is_some();
-        if has_hooks {
+        if matches!(task, Task::Suite(_)) || selected.is_some() {
             machine.world.provide_hooks(selected.unwrap_or_default());
             hooks::add_variables(
                 &mut command.env,
@@ -213,7 +211,6 @@ impl Commands {
             output: Vec::new(),
             reader: Box::default(),
             is_runner: is_runner(&words),
-            has_hooks,
             since,
             since_on_wall,
             earlier_reports,

@@ -47,12 +47,22 @@ fn shards_give_the_findings_of_one_run_which_can_then_be_accepted() {
     assert_has(&said.out, &["seeds 4: 0 to 3", "VIOLATED: false_success in PUT /flag", "2 of 2 points tried"]);
     assert_has(&lab.read("r.html"), &["✗ violated", "failed cleanly", "api → store"]);
     assert_eq!(lab.read("r.xml").matches("<failure").count(), 1);
-    assert_eq!(lab.files_in("failures").len(), 2, "a reproducer and a report");
+    assert_eq!(lab.files_in("failures").len(), 3, "a reproducer, a report and a shrunk scenario");
     let first_screen = said.out.lines().take(25).collect::<Vec<_>>().join("\n");
     assert_has(&first_screen, &["fails with", "cause", "api -> store: PUT /flag", "passing run: 200", "replay it"]);
     assert_has(&lab.read(said.row("report")), &["The runs part here"]);
     for (shard, file) in [("1/2", "1.json"), ("2/2", "2.json")] {
-        lab.run(&["test", "--faults=calls", "--recheck-every=0", "--no-reports", "--shard", shard, "--results", file]);
+        lab.run(&[
+            "test",
+            "--faults=calls",
+            "--recheck-every=0",
+            "--no-shrink",
+            "--no-reports",
+            "--shard",
+            shard,
+            "--results",
+            file,
+        ]);
     }
     let merged = expect(&lab, 1, "merge 2.json 1.json --json").json();
     assert_eq!(merged["scenarios"][0]["calls"], lab.json("all.json")["scenarios"][0]["calls"]);

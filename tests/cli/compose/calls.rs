@@ -7,7 +7,7 @@ use crate::lab::Sandbox;
 use crate::require::require;
 
 const PYTHON: &str = "/usr/bin/python3";
-const TEST: &str = "test --faults calls --recheck-every 0 --no-reports --force --results results.json";
+const TEST: &str = "test --faults calls --recheck-every 0 --no-reports --no-shrink --force --results results.json";
 
 const FILES: &[(&str, &str)] = &[
     ("web.py", include_str!("calls/web.py")),

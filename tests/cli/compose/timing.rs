@@ -48,7 +48,7 @@ fn each_test_gets_its_least_delay_and_its_own_reproducer() {
     assert_has(&said.out, &["FAILS: 1 always failing test and 2 flaky tests", "-e DATABASE_URL=VALUE"]);
     assert_eq!(said.out.matches("VIOLATED: ").count(), 3);
     assert_eq!(lab.read("r.xml").matches("<failure").count(), 3);
-    assert_eq!(lab.files_in("failures").len(), 4);
+    assert_eq!(lab.files_in("failures").len(), 5, "three reproducers, and a shrunk scenario for each flaky test");
     let results = lab.json("r.json");
     let expected = [("test_d_broken", "without faults"), ("test_b_narrow", " 4 ms"), ("test_a_wide", "0 ms")];
     for (finding, (name, why)) in findings(&results).iter().zip(expected) {

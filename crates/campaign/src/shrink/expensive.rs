@@ -99,7 +99,7 @@ impl Search<'_> {
     }
 
     /// Removes halves of the faults, and then single ones, but not all.
-    fn bisect_faults(&mut self, tries: u32) {
+    pub(super) fn bisect_faults(&mut self, tries: u32) {
         let mut timeline = self.best.scenario.faults.timeline.clone();
         self.reduce(&mut timeline, |search, rest| {
             let mut candidate = search.best.scenario.clone();
