@@ -7,6 +7,7 @@ mod assertions;
 mod calls;
 mod commands;
 mod corpus;
+mod differences;
 mod files;
 mod identity;
 mod images;

@@ -98,11 +98,19 @@ impl<'a> Comparison<'a> {
             Some(CallKind::Pop | CallKind::Subscribe) => exchange.arrived.is_none() && has_waited,
             _ if entry.kind == Kind::Request => entry.is_unfinished && has_waited,
             _ if exchange.arrived.is_none() => has_waited,
+            _ if entry.ending() == Some(Ending::ClosedByServer) && self.has_ended_early(index) => true,
             _ => exchange.traffic.waits_since.is_some_and(|since| {
                 entry.ending() == Some(Ending::ClosedByServer) || since + PATIENCE <= entry.until.unwrap_or(self.end)
             }),
         };
         exchange.purpose != Purpose::Optional && (entry.is_bad || hangs)
+    }
+
+    /// Whether a connection stays open for much longer in the passing run.
+    fn has_ended_early(&self, index: usize) -> bool {
+        let length = |entry: &Entry| entry.until.unwrap_or(Time::MAX).since(entry.at);
+        self.partner(index)
+            .is_some_and(|it| length(&self.usual().entries[it]) > length(&self.entries[index]) + PATIENCE)
     }
 
     /// When an entry went wrong. A connection may have worked for a long time before.

@@ -364,7 +364,9 @@ impl Exchange {
             Some(ending @ (Ending::Refused | Ending::Unreachable)) => (ending.text().to_owned(), true),
             ending if self.arrived.is_none() => ("no answer".to_owned(), ending.is_some()),
             Some(Ending::Reset) => (format!("{counts}, then reset"), true),
-            Some(ending) if self.traffic.waits_since.is_some() => (format!("{counts}, then {}", ending.text()), false),
+            Some(ending) if self.traffic.waits_since.is_some() || ending == Ending::ClosedByServer => {
+                (format!("{counts}, then {}", ending.text()), false)
+            }
             None if self.traffic.waits_since.is_some() => (format!("{counts}, and nothing since it last sent"), false),
             _ => (counts, false),
         }

@@ -22,6 +22,7 @@ fn links_in_words(links: &[[NodeSet; 2]], names: &NodeNames) -> String {
     let describe = |(place, link): (usize, &[NodeSet; 2])| {
         let [from, to] = [&link[0], &link[1]].map(|nodes| listed(nodes, names));
         match is_mutual(link) {
+            Some(other) if other == place => Some(format!("among {from}")),
             Some(other) => (other >= place).then(|| format!("between {from} and {to}")),
             None => Some(format!("from {from} to {to}")),
         }

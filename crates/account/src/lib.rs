@@ -17,9 +17,10 @@ mod pcap;
 mod recorder;
 mod rows;
 mod selection;
-mod story;
 mod subject;
 mod test_runs;
+#[cfg(test)]
+mod tests;
 mod text;
 mod timeline;
 mod values;
@@ -29,4 +30,4 @@ pub use comparison::Comparison;
 pub use entry::{Account, Entry, Exchange, Impact, Kind, Response, TestRun};
 pub use pcap::Pcap;
 pub use recorder::Recorder;
-pub use story::{FaultStory, Story, StoryLine};
+

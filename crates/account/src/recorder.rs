@@ -30,7 +30,7 @@ const ERROR_WORDS: [&str; 9] =
     ["error:", "Error", "ERROR", "Exception", "panic", "PANIC", "fatal", "FATAL", "Traceback"];
 
 /// The text of the entry about a crash of a node.
-pub(crate) const IS_DOWN: &str = "is down";
+const IS_DOWN: &str = "is down";
 
 /// Reads or writes that follow each other, and that one entry stands for.
 struct Transfers {

@@ -8,8 +8,8 @@ use seedstorm_model::property::{Evidence, Violation};
 
 use crate::entry::{Entry, Kind};
 
-/// How many faults a story tells of.
-pub(crate) const MOST_FAULTS: usize = 4;
+/// A run with at most this many faults may need all of them.
+const MOST_FAULTS: usize = 4;
 
 /// A word that more entries have says nothing.
 const MOST_MENTIONS: usize = 24;
@@ -60,7 +60,7 @@ fn is_read(operation: &str) -> bool {
 /// The operations that reveal a lost write: the next successful ones with its key, up to the first read.
 ///
 /// The checker of linearizability names the write, so the fault that has lost it may come after the violation. If a run
-/// has so few faults that its story tells of all, the first such operation after the last fault counts too.
+/// has few faults, the first such operation after the last fault counts too.
 pub(crate) fn witnesses(violation: &Violation, entries: &[Entry]) -> Vec<usize> {
     let value = |wanted: &str| violation.evidence.values.iter().find(|(name, _)| name == wanted).map(|it| &it.1);
     let Some(key) = value("key").filter(|_| value("asked").is_some_and(|asked| !is_read(asked))) else {

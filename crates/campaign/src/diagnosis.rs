@@ -31,10 +31,6 @@ pub struct Options<'a> {
     pub tracer: Option<Tracer>,
     /// The instant at which the run was stopped, if it was.
     pub until: Option<Time>,
-    /// The id of the decisive fault, if that is known.
-    pub suspect: Option<&'a str>,
-    /// Whether shrinking has shown that the failure needs all of its faults.
-    pub is_shrunk: bool,
     /// The runs without faults that were made for other failures of the same job.
     pub shared: Option<&'a SharedRuns>,
 }
@@ -93,7 +89,7 @@ impl Diagnosis {
 /// # Errors
 /// The run could not be repeated.
 pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> Result<Diagnosis, DiagnosisError> {
-    let Options { tracer, until, suspect, is_shrunk, shared } = options;
+    let Options { tracer, until, shared } = options;
     let (again, failing) = record((run.runner, run.scenario, run.plan), (tracer, until), stop)?;
     if again.digest != run.outcome.digest {
         return Err(DiagnosisError::Nondeterministic);
@@ -105,17 +101,11 @@ pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> 
     let (passing, cause) = find_passing(run, &mut reruns);
     let comparison = Comparison::new(&failing, passing.as_ref().map(|it| &*it.account), violation);
     let cause = cause.unwrap_or_else(|| {
-        let mut suspects = comparison.suspects();
-        if let Some(place) = suspects.iter().position(|it| Some(&*it.id) == suspect) {
-            suspects[..=place].rotate_right(1);
-        }
-        let passes_without = passing.as_ref().is_some_and(|it| it.has_same_seeds);
-        if !passes_without {
-            confirmation::likely(&suspects)
-        } else if is_shrunk {
-            confirmation::blame(suspects.iter(), true)
-        } else {
+        let suspects = comparison.suspects();
+        if passing.as_ref().is_some_and(|it| it.has_same_seeds) {
             confirmation::cause(&suspects, &mut |check: Check<'_>| reruns.check(check))
+        } else {
+            confirmation::likely(&suspects)
         }
     });
     let (story, extra_runs) = (Some(comparison.story(cause)), reruns.count);

@@ -23,7 +23,7 @@ pub(super) enum Verdict {
     Unclear,
 }
 
-pub(super) fn blame<'a>(suspects: impl Iterator<Item = &'a Suspect>, is_confirmed: bool) -> Cause {
+fn blame<'a>(suspects: impl Iterator<Item = &'a Suspect>, is_confirmed: bool) -> Cause {
     let faults: Vec<_> = suspects.map(|suspect| suspect.story.clone()).collect();
     if faults.is_empty() { Cause::Unknown } else { Cause::Faults { faults, is_confirmed } }
 }

@@ -1,0 +1,165 @@
+//! Alignment, blame and selection on constructed accounts.
+
+use seedstorm_base::ids::NodeId;
+use seedstorm_base::rng::content_hash;
+use seedstorm_base::time::{Span, Time};
+use seedstorm_model::failure::FailedSuiteTest;
+use seedstorm_model::property::Violation;
+use seedstorm_wire::{Answer, CallKind};
+
+use crate::connections::new_entry;
+use crate::difference::{Cause, Difference};
+use crate::entry::{Ending, Harm, Meaning};
+use crate::values::{Renamings, pattern};
+use crate::{Account, Comparison, Entry, Impact, Kind, Response, TestRun};
+
+const TEST: NodeId = NodeId(0);
+const API: NodeId = NodeId(1);
+const DB: NodeId = NodeId(2);
+const END: u64 = 1_000_000;
+
+fn ms(count: u64) -> Time {
+    Time::ZERO + Span::ms(count)
+}
+
+/// A request to the next node. Without an answer, its connection is reset.
+fn request(from: NodeId, [at, until]: [u64; 2], text: &str, answer: &str) -> Entry {
+    let mut entry = new_entry(Kind::Request, (ms(at), [from, NodeId(from.0 + 1)]), ("HTTP", 80), None, text.into());
+    let exchange = entry.exchange.as_mut().unwrap();
+    let kind = Some(if text.starts_with("GET") { CallKind::Read } else { CallKind::Write });
+    let resource = text.split(' ').nth(1).map(content_hash);
+    exchange.meaning = Meaning { shape: pattern(text), resource, kind, ..Meaning::default() };
+    exchange.arrived = Some(ms(at));
+    if answer.is_empty() {
+        exchange.ending = Some((ms(until), Ending::Reset));
+    } else {
+        let (sent, text) = (ms(until), format!("200 OK {answer}"));
+        exchange.response = Some(Response { sent, arrived: Some(sent), text, is_complete: true, is_error: false });
+        exchange.meaning.answer = Answer::Ok;
+    }
+    entry.conclude();
+    entry
+}
+
+fn fault(id: &str, [at, until]: [u64; 2], harm: Harm) -> Entry {
+    let impact = Impact { id: id.into(), nodes: [DB].into_iter().collect(), harm, ..Impact::default() };
+    Entry {
+        until: Some(ms(until)),
+        impact: Some(Box::new(impact)),
+        ..Entry::new(Kind::Fault, (ms(at), None), id.into())
+    }
+}
+
+fn log(at: u64, text: &str) -> Entry {
+    Entry { is_bad: text.contains("Error"), ..Entry::new(Kind::Log, (ms(at), Some(API)), text.into()) }
+}
+
+fn account(mut entries: Vec<Entry>, has_failed: bool) -> Account {
+    entries.sort_by_key(|entry| entry.at);
+    let test =
+        TestRun { name: Some("it".into()), node: TEST, began: ms(0), ended: Some(ms(END)), is_exact: true, has_failed };
+    Account { entries, omitted: 0, tests: vec![test] }
+}
+
+fn violation() -> Violation {
+    let evidence = FailedSuiteTest { node: TEST, reason: "wrong", injected_error: None }.evidence();
+    Violation { property: "it".into(), at: ms(END), evidence }
+}
+
+/// The short story that blames the first suspect.
+fn story(failing: Vec<Entry>, passing: Vec<Entry>) -> Vec<String> {
+    let (failing, passing, violation) = (account(failing, true), account(passing, false), violation());
+    let comparison = Comparison::new(&failing, Some(&passing), &violation);
+    let blame = comparison.suspects().first().map(|it| vec![it.story.clone()]);
+    let story = comparison.story(blame.map_or(Cause::Race, |faults| Cause::Faults { faults, is_confirmed: true }));
+    assert!(story.rows[story.parting.unwrap()].differs);
+    let lines = story.best(10).into_iter().map(|line| {
+        let entry = &(if line.difference == Difference::Missing { &passing } else { &failing }).entries[line.index];
+        let name = format!("{:?}", line.difference);
+        format!("{}{}: {}", " ".repeat(line.depth), name.split(' ').next().unwrap(), entry.text)
+    });
+    lines.collect()
+}
+
+#[test]
+fn ids_and_times_are_no_difference() {
+    let mut renamings = Renamings::default();
+    renamings.learn("POST /users ann_x", "POST /users bob_y");
+    assert!(renamings.agree(r#"{"userId": 4, "name": "ann_x"}"#, r#"{"userId": 5, "name": "bob_y"}"#));
+    assert!(renamings.agree("(9f3c21ab77, 2027-01-01 10:00:01.25)", "(0b1d44e2c9, 2027-01-01 10:00:04.5)"));
+    assert!(!renamings.agree(r#"{"paid": 4}"#, r#"{"paid": 5}"#) && !renamings.agree("[1]", "[1, 1]"));
+}
+
+#[test]
+fn a_stale_answer_leads_to_the_write_and_to_its_missing_call() {
+    let run = |price: &str, more: Vec<Entry>| {
+        let mut all = vec![
+            request(TEST, [10, 19], "PUT /price 450", "saved"),
+            request(TEST, [20, 29], "GET /price", price),
+            request(API, [21, 22], "GET price", price),
+        ];
+        all.extend((1..20).map(|poll| request(API, [100 * poll; 2], "GET jobs", price)).chain(more));
+        all
+    };
+    let stack = ["Traceback (most recent call last):", "  File \"a.py\", line 3", "    raise OSError", "OSError: down"];
+    assert_eq!(
+        story(
+            run("500", stack.map(|line| log(11, line)).into()),
+            run("450", vec![request(API, [12, 13], "DEL price", "1")])
+        ),
+        [
+            "Acknowledged: PUT /price 450",
+            " New: OSError: down",
+            " Missing: DEL price",
+            "Answer: GET /price",
+            " Answer: GET price"
+        ]
+    );
+}
+
+#[test]
+fn only_the_fault_that_broke_a_request_has_interrupted_it() {
+    let failing = vec![
+        request(TEST, [10, 50], "POST /checkout", "paid"),
+        request(API, [11, 20], "POST /charges 7", ""),
+        fault("reset", [20, 20], Harm::Breaks),
+        request(API, [30, 40], "POST /charges 7", "done"),
+        fault("pause", [31, 39], Harm::Stalls),
+        fault("idle", [900, 900], Harm::Breaks),
+    ];
+    let passing =
+        vec![request(TEST, [10, 50], "POST /checkout", "paid"), request(API, [11, 20], "POST /charges 7", "done")];
+    let suspects =
+        Comparison::new(&account(failing.clone(), true), Some(&account(passing.clone(), false)), &violation())
+            .suspects();
+    let harm = Vec::from_iter(suspects.iter().map(|it| (&*it.id, it.weight > 0, it.story.interrupted.len())));
+    assert_eq!(harm, [("reset", true, 1), ("idle", false, 0), ("pause", false, 0)]);
+    assert_eq!(
+        story(failing, passing),
+        ["Context: POST /checkout", " Answer: POST /charges 7", "Fault: reset", " Repeated: POST /charges 7"]
+    );
+}
+
+#[test]
+fn a_read_that_overtakes_a_background_write_is_a_race() {
+    let run = |written: u64, state: &str| {
+        vec![
+            request(API, [written; 2], "SET job done", "stored"),
+            request(TEST, [20, 29], "GET /job", state),
+            request(API, [21, 22], "GET job", state),
+        ]
+    };
+    assert_eq!(
+        story(run(40, "new"), run(10, "done")),
+        ["Answer: GET /job", " Overtook: GET job", "Context: SET job done"]
+    );
+}
+
+#[test]
+fn one_difference_is_found_in_a_long_run() {
+    let run = |wrong: u64| {
+        let read = |n: u64| request(TEST, [2 * n; 2], &format!("GET /{n}"), if n == wrong { "gone" } else { "here" });
+        (1..10_000).map(read).collect()
+    };
+    assert!(story(run(777), run(0)).contains(&"Answer: GET /777".to_owned()));
+}
