@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{assert_has, expect, project};
+use super::{assert_has, expect};
 use crate::lab::{ProgramOutput, Sandbox};
 use crate::require::require;
 
@@ -20,21 +20,36 @@ fn fault_ids(scenario: &Value) -> Vec<&str> {
     scenario["faults"]["timeline"].as_array().into_iter().flatten().filter_map(|it| it["id"].as_str()).collect()
 }
 
-/// A server that runs `check` with the number of its starts in `$n`, once it has been up for a second. It is killed
-/// twice before that and once afterwards. The reproducer is `r.json`.
-fn killed_twice(check: &str, options: &str) -> Sandbox {
-    let fault = |id, at, kind: &str| json!({ "id": id, "at": at, "lasts": "1ms", "who": 1, "kind": { kind: {} } });
-    let script = format!("echo >>/tmp/starts; n=$(wc -l </tmp/starts); sleep 1; {check}; exec sleep 99");
+/// A server with this script, under these faults. It must never print `LOST`.
+fn server(script: &str, faults: &[[&str; 3]]) -> Sandbox {
+    let entry =
+        |&[id, at, kind]: &[&str; 3]| json!({ "id": id, "at": at, "lasts": "100ms", "who": 1, "kind": { kind: {} } });
     let scenario = json!({
         "seedstorm": 1, "protocol": "program", "nodes": { "client": 1, "server": 1 },
-        "params": { "command": "sh /script", "files": { "/script": script }, "facts": { "lost": "^LOST" },
+        "params": { "command": "sh /script", "files": { "/script": format!("{script}; exec sleep 99") },
+                    "port": 1, "facts": { "lost": "^LOST" },
                     "bugs": { "unsafe": { "env": { "UNSAFE": "1" } } } },
-        "faults": { "timeline": [fault("first", "200ms", "kill"), fault("second", "400ms", "kill"),
-                                 fault("harmless", "600ms", "pause"), fault("late", "1500ms", "kill")] },
+        "faults": { "timeline": faults.iter().map(entry).collect::<Vec<_>>() },
         "never": ["lost"], "run_for": "4s", "settle": "0s",
     });
     let lab = Sandbox::new();
     lab.write("s.json", &scenario.to_string());
+    lab
+}
+
+/// A server that runs `check` with the number of its starts in `$n`, once it has been up for a second. It is killed
+/// twice before that and once afterwards. The reproducer is `r.json`.
+fn killed_twice(check: &str, options: &str) -> Sandbox {
+    let script = format!("n=0; read n </tmp/starts; n=$((n + 1)); echo $n >/tmp/starts; sleep 1; {check}");
+    let lab = server(
+        &script,
+        &[
+            ["first", "200ms", "kill"],
+            ["second", "400ms", "kill"],
+            ["harmless", "600ms", "pause"],
+            ["late", "1700ms", "kill"],
+        ],
+    );
     expect(&lab, 1, &format!("run s.json --out r.json{options}"));
     lab
 }
@@ -62,13 +77,11 @@ fn a_result_passes_with_the_safe_setting_whenever_the_budget_ends() {
 
 #[test]
 fn a_fault_that_only_shifts_a_race_is_removed_under_other_seeds() {
-    let compose = "x-seedstorm: {faults: {timeline: [{id: shift, at: 1s, lasts: 3s, who: test, kind: {pause: {}}}]}}
-services: {test: {command: sh race}}";
-    let lab = project(compose, &[("race", "sleep 2; [ $(od -An -N1 -tu1 /dev/urandom) -ge 64 ]")]);
-    let fails = |seed: &u32| {
-        lab.run(&["run", "compose.yaml", "--seed", &seed.to_string(), "--out", "r.json", "--force"]).code == 1
-    };
-    let mut results = (0..60).filter(fails).map(|_| shrink(&lab, "--jobs 1"));
+    let lab =
+        server("sleep 1; [ $(od -An -N1 -tu1 /dev/urandom) -ge 80 ] || echo LOST", &[["shift", "950ms", "pause"]]);
+    let fails =
+        |seed: &u32| lab.run(&["run", "s.json", "--seed", &seed.to_string(), "--out", "r.json", "--force"]).code == 1;
+    let mut results = (0..20).filter(fails).map(|_| shrink(&lab, "--jobs 1"));
     let reseeded = results.find(|shrunk| shrunk["after"]["faults"] != 0 || shrunk["seeds_changed"] == true).unwrap();
     assert_has(reseeded["why"].as_str().unwrap(), &["no fault is needed", "has other seeds"]);
 }

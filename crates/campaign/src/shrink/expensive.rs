@@ -11,6 +11,7 @@ use super::elements::{equalise_operations, keep_clients};
 use super::minimality::Minimality;
 use super::passes::add_slack;
 use super::search::{Case, Search};
+use crate::anchoring;
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::scenario::Scenario;
@@ -76,7 +77,9 @@ impl Search<'_> {
 
     /// Keeps back the runs for the last steps and, if there are faults, this many more.
     fn reserve_also(&mut self, more: u64) {
-        self.reserve(FOR_CONTROLS + if self.has_faults() { FOR_ANCHORS + more } else { 0 });
+        let scenario = &self.best.scenario;
+        let needs_anchors = anchoring::applies(self.runner, scenario, &scenario.faults.timeline);
+        self.reserve(FOR_CONTROLS + FOR_ANCHORS * u64::from(needs_anchors) + more * u64::from(self.has_faults()));
     }
 
     /// Tries a scenario without its faults. Returns whether the best case has none afterwards.
