@@ -144,8 +144,7 @@ impl Story {
     /// At most this many lines with the best ranks, in the order of time. Mere background is left out.
     #[must_use]
     pub fn best(&self, count: usize) -> Vec<StoryLine> {
-        const FEWEST: usize = 3;
-        self.first_ranks(count.min(self.lines.iter().filter(|line| line.rank < BACKGROUND).count().max(FEWEST)))
+        self.first_ranks(count.min(self.lines.iter().filter(|line| line.rank < BACKGROUND).count()))
     }
 
     pub(crate) fn first_ranks(&self, count: usize) -> Vec<StoryLine> {

@@ -367,7 +367,9 @@ impl Exchange {
             Some(ending) if self.traffic.waits_since.is_some() || ending == Ending::ClosedByServer => {
                 (format!("{counts}, then {}", ending.text()), false)
             }
-            None if self.traffic.waits_since.is_some() => (format!("{counts}, and nothing since it last sent"), false),
+            None if self.traffic.waits_since.is_some() && self.bytes[1] > 0 => {
+                (format!("{counts}, and nothing since it last sent"), false)
+            }
             _ => (counts, false),
         }
     }

@@ -65,7 +65,7 @@ impl Selection<'_> {
         let (evidence, text) = (&self.of.violation.evidence, entry.text.trim());
         let is_last = |ended| entry.at + Span::ms(1) >= ended;
         match self.of.test.filter(|test| entry.node == Some(test.node)) {
-            Some(test) if test.ended.is_some_and(is_last) => true,
+            Some(test) if !test.is_exact || test.ended.is_some_and(is_last) => true,
             Some(test) if test.name.as_ref().is_some_and(|name| text.contains(name)) => true,
             _ => entry.at + DYING >= self.of.end && evidence.details().any(|(_, value)| value.contains(text)),
         }

@@ -74,7 +74,7 @@ impl Selection<'_> {
                 16
             };
             let is_shown = |&index: &usize| match entries[index].kind {
-                Kind::Operation => !has_request,
+                Kind::Operation => !has_request && operation != Some(*word),
                 _ => self.is_telling(index) && of.is_in_test(index),
             };
             let shown: Vec<usize> = all.iter().copied().filter(is_shown).take(MOST_OF_A_KIND).collect();
@@ -88,7 +88,8 @@ impl Selection<'_> {
             let until = entries[index].until;
             let mut later = (index..entries.len()).take_while(|&it| Some(entries[it].at) <= until);
             let request = later.find(|&it| entries[it].kind == Kind::Request && entries[it].until == until);
-            self.add(request.unwrap_or(index), Difference::Context, 2);
+            let is_lost = !of.witnesses.is_empty() && !of.witnesses.contains(&index) && !entries[index].is_bad;
+            self.add(request.unwrap_or(index), if is_lost { Difference::Acknowledged } else { Difference::Context }, 2);
         }
     }
 
@@ -156,7 +157,10 @@ impl Selection<'_> {
         let has_calls = of.test.is_none() && !of.has_clients || of.run.requests().next().is_none();
         let ranks =
             if of.symptom().is_some() || of.has_clients || nodes.is_empty() { Ranks(20, 2) } else { Ranks(7, 2) };
-        let mut last = (0..entries.len()).rev().filter(|&it| of.is_in_test(it));
+        // If a runner does not say when its test ran, its output and its files are mostly its own.
+        let is_vague = of.test.is_some_and(|test| !test.is_exact);
+        let mut last =
+            (0..entries.len()).rev().filter(|&it| of.is_in_test(it) && (!is_vague || entries[it].exchange.is_some()));
         self.add_first(&mut last, ranks, &|entry| is_named(entry) && (has_calls || entry.kind != Kind::Call));
     }
 }
