@@ -10,12 +10,14 @@ use seedstorm_base::time::Span;
 use seedstorm_kernel::runner::Runner;
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::trigger::Trigger;
-use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, Target};
+use seedstorm_model::fault::{AfterFact, Fault, FaultEntry, FaultPlan, Target};
 
 pub(crate) use choices::{Freedom, Recording};
 
 /// How many timelines are tried at most.
 const MOST_TRIES: usize = 8;
+/// By how much other latencies alone may postpone a trigger.
+const LEAST_SLACK: Span = Span::ms(5);
 
 /// The versions of one fault, the most stable first and the present one last. A version may have several entries.
 pub(crate) type Versions = Vec<Vec<FaultEntry>>;
@@ -41,6 +43,19 @@ pub(crate) fn recording_entry() -> FaultEntry {
         kind: Fault::Slow { by: Span::ZERO },
         who: Target::Any,
     }
+}
+
+/// Whether no fault with a trigger in this timeline has begun well after its end in an earlier run. Its count would
+/// then have slipped to another event, perhaps to the final checks of a test, which any fault can break.
+pub(crate) fn are_in_time(timeline: &[FaultEntry], executed: &FaultPlan, earlier: &FaultPlan) -> bool {
+    timeline.iter().filter(|entry| entry.trigger().is_some()).all(|entry| {
+        let [new, old] = [executed, earlier].map(|plan| plan.timeline.iter().find(|it| it.id == entry.id));
+        let Some((began, lasts)) = old.and_then(|old| Some((old.at?, old.lasts.unwrap_or_default()))) else {
+            return true;
+        };
+        let slack = LEAST_SLACK.max(Span(began.since(earlier.start()).0 / 4));
+        new.and_then(|new| new.at).is_none_or(|at| at <= began + lasts + slack)
+    })
 }
 
 /// Changes all faults at once, and then improves single ones. `fails` runs a timeline, and keeps it if it fails.

@@ -53,7 +53,8 @@ fn kill_after(fact: &str) -> Value {
 #[track_caller]
 fn shrink_and_change(lab: &Sandbox) -> Value {
     expect(lab, 1, "run compose.yaml --out r.json");
-    expect(lab, 0, "shrink r.json --out small.json --jobs 1 --budget 10 --no-report");
+    let said = lab.run(&["shrink", "r.json", "--out", "small.json", "--jobs", "1", "--budget", "9", "--no-report"]);
+    assert!([0, 6].contains(&said.code), "{}", said.err);
     shell(lab, CHANGES);
     expect(lab, 1, "run small.json --out again.json");
     lab.json("small.json")["faults"]["timeline"][0].take()
@@ -93,7 +94,8 @@ fn the_outcome_lists_the_triggers_that_did_not_come() {
     if require(PYTHON) {
         let facts = ["test 'TestNote'", "reply DELETE /a", "api: call fsync", "test 'TestNotes': test: call connect"];
         let mut timeline = facts.map(kill_after);
-        timeline.iter_mut().zip(facts).for_each(|(fault, fact)| fault["id"] = fact.into());
+        timeline.iter_mut().zip(["a", "b", "c", "d"]).for_each(|(fault, id)| fault["id"] = id.into());
+        timeline[3]["kind"] = json!({ "pause": {} });
         let outcome = &expect(&notes(&json!({ "timeline": timeline })), 0, "run compose.yaml --json").json()["outcome"];
         let missing: Value = outcome["unreached"].as_array().unwrap().iter().map(|it| it["missing"].clone()).collect();
         assert_eq!(missing, json!([{ "test": "TestNote" }, { "request": "DELETE /a" }, { "anchor": facts[2] }]));

@@ -221,7 +221,8 @@ impl<'a> Recording<'a> {
             };
             is_stable && is_telling(visit, route) && entry.watches(visit.node)
         };
-        let [first, end] = [last.at, began].map(|at| route.visits.partition_point(|visit| visit.at <= at));
+        // A visit at the very instant of the fault may be its effect, such as a call of the restarted program.
+        let [first, end] = [last.at, Time(began.0 - 1)].map(|at| route.visits.partition_point(|visit| visit.at <= at));
         Some(
             (first..end).rfind(|&it| is_better(&route.visits[it])).map_or_else(|| last.clone(), |it| self.event_of(it)),
         )
@@ -233,7 +234,10 @@ impl<'a> Recording<'a> {
         let (route, outcome) = (self.route, self.outcome);
         let failed = outcome.tests.iter().filter(|test| test.failure.is_some()).map(|test| test.name.as_str());
         let mut names = outcome.violation.iter().map(|it| it.property.as_str()).chain(failed);
-        let test = names.find(|name| route.tests.iter().any(|(.., test)| **test == **name));
+        // Go may name the package of a test only at its end.
+        let is_same =
+            |name: &str, test: &str| name.strip_suffix(test).is_some_and(|it| it.is_empty() || it.ends_with('.'));
+        let test = names.find_map(|name| route.tests.iter().map(|(.., test)| &**test).find(|test| is_same(name, test)));
         if self.tests_begin.is_none()
             || last.nodes.is_some() && (test.is_none() || test == last.trigger.test.as_deref())
         {

@@ -52,6 +52,7 @@ impl Limits {
     /// `executed` plan shows that.
     pub(super) fn allow_run(&self, executed: &FaultPlan, best: &Scenario, best_plan: &FaultPlan) -> bool {
         Timeline::new(best, best_plan, &self.stated).allows_times(&executed.timeline)
+            && crate::anchoring::are_in_time(&best.faults.timeline, executed, best_plan)
     }
 
     /// All clients together must not send more operations per second than in the original. The rate does not matter

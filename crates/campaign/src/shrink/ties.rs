@@ -27,7 +27,7 @@ fn is_anchored(entry: &FaultEntry) -> bool {
 fn tied(entry: &FaultEntry, began: Time, [route, named]: [&Route; 2], start: Time) -> Option<FaultEntry> {
     let awaited = entry.after.as_ref().filter(|_| !entry.follows_test());
     let anchor = awaited.map(|after| (Anchor::parse(&after.fact), after.nth));
-    let reached = awaited.map_or(began, |after| Time(began.0.saturating_sub(after.plus.0)));
+    let reached = awaited.map_or(Time(began.0.saturating_sub(1)), |after| Time(began.0.saturating_sub(after.plus.0)));
     let own = match anchor {
         _ if entry.who.is_late_bound() || entry.test().is_some() || entry.kind.request().is_some() => return None,
         None | Some((Ok(Some(Anchor::NewLine)), _)) => None,
@@ -151,7 +151,8 @@ impl Search<'_> {
         let Some(finished) = self.next_of(&mut Trials::new(0..1, |_| candidate.clone().into())) else { return false };
         let longest = self.longest;
         self.longest = longest.max(finished.outcome.ended_at);
-        let is_accepted = self.accepts(&finished);
+        let is_accepted = anchoring::are_in_time(&candidate.faults.timeline, &finished.outcome.plan, &self.best.plan)
+            && self.accepts(&finished);
         if is_accepted {
             self.set_best(finished);
         } else {
