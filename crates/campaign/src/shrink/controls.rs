@@ -43,6 +43,9 @@ impl Search<'_> {
             return true;
         }
         self.controls.is_eager = true;
+        if !self.is_spent() {
+            self.reject(&self.best.scenario.clone(), 1, true);
+        }
         cases.pop();
         while !cases.is_empty() {
             let mut later = cases.split_off(cases.len() / 2);

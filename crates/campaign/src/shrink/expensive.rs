@@ -18,7 +18,7 @@ use seedstorm_kernel::scenario::Scenario;
 
 /// Runs that are kept back for the last control runs, for anchoring faults, and for other seeds.
 const FOR_CONTROLS: u64 = 2;
-const FOR_ANCHORS: u64 = 4;
+const FOR_ANCHORS: u64 = 3;
 const FOR_OTHER_SEEDS: u64 = 12;
 /// Removed operations are put back only if this many runs are left, since they have to be removed again.
 const FOR_SECOND_ROUND: u64 = 30;
