@@ -24,7 +24,7 @@ use crate::campaign::{CorpusCase, CorpusStatus};
 use crate::runner::{RunOptions, Runner};
 use identity::StoredFailure;
 use tally::{Observation, Tally};
-use variations::{Variation, Variations};
+use variations::{Variation, Variations, follows_start};
 
 /// Maximum number of variations of a case.
 const TRIES: u64 = 200;
@@ -128,7 +128,7 @@ impl Search<'_> {
 
     fn most_tries(&self) -> u64 {
         let StoredCase { scenario, plan, .. } = self.stored;
-        let is_tied = plan.timeline.iter().all(|entry| entry.at.is_none());
+        let is_tied = plan.timeline.iter().all(|entry| entry.at.is_none() && !follows_start(entry));
         let is_frequent = scenario.broke_in.map_or(!plan.timeline.is_empty(), |share| share.as_fraction() >= 0.5);
         if self.stored.is_broken_call() {
             TRIES_OF_CALL

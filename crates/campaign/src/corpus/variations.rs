@@ -39,13 +39,13 @@ pub(super) struct Variations<'a> {
     period: Period,
     /// The indices of the faults that may move on the clock.
     timed: Vec<usize>,
-    /// The time of the first of them.
+    /// The time of the first of them, or else of the first fault that follows the start of a test.
     first: Time,
     /// The indices of the faults that only wait for a test, a request or an anchor.
     tied: Vec<usize>,
     /// Whether the user has chosen the times. Such faults only follow the start of the test.
     is_scripted: bool,
-    /// When the targets of the first timed fault are active.
+    /// When the targets of the fault at `first` are active.
     active: Vec<Time>,
     /// Whether a fault after the period could fail a correct test. A suite tells injected errors from failures.
     has_quiet_end: bool,
@@ -61,6 +61,11 @@ fn is_drawn(entry: &FaultEntry) -> bool {
 fn is_tied(entry: &FaultEntry) -> bool {
     let has_anchor = entry.after.as_ref().is_some_and(|after| Anchor::is_one(&after.fact));
     entry.at.is_none() && entry.kind.request().is_none() && (has_anchor || entry.trigger().is_some())
+}
+
+/// Whether a fault begins at some time after the start of a test, and so misses its place if the test gets a new step.
+pub(super) fn follows_start(entry: &FaultEntry) -> bool {
+    entry.kind.request().is_none() && entry.trigger().is_some_and(|trigger| trigger.event == TriggerEvent::Start)
 }
 
 /// The occurrences around `nth`, for the steps 0, 1, 2, …: the next one, the previous one, the second next one, ….
@@ -99,6 +104,9 @@ impl<'a> Variations<'a> {
         let needs_period = !timed.is_empty() || !tied.is_empty() && has_quiet_end;
         let period = needs_period.then(|| Period::of_today(search)).flatten().unwrap_or_else(|| Period::stored(search));
         let earliest = timed.iter().map(|&index| &timeline[index]).min_by_key(|entry| entry.at);
+        let is_after_start =
+            |id: &str| tied.iter().any(|&index| timeline[index].id == id && follows_start(&timeline[index]));
+        let earliest = earliest.or_else(|| as_stored.plan.timeline.iter().find(|entry| is_after_start(&entry.id)));
         let first = earliest.and_then(|entry| entry.at).unwrap_or(period.start);
         let active = match earliest {
             Some(entry) if !is_scripted && search.runner.has_anchors() => period.active_instants(search, entry),
@@ -133,7 +141,7 @@ impl<'a> Variations<'a> {
         }
         it.is_moved = it.plan.timeline != self.stored.plan.timeline;
         // The active instants are those of the stored seeds.
-        let keeps_seeds = it.is_moved && turn > 1 && !moves_tied && round < self.active.len() as u64;
+        let keeps_seeds = it.is_moved && turn > 1 && round < self.active.len() as u64;
         if !keeps_seeds {
             (it.plan.seeds.network, it.plan.seeds.node) = (Seed(number), Seed(number));
             if number.is_multiple_of(2) {
@@ -149,7 +157,7 @@ impl<'a> Variations<'a> {
         it
     }
 
-    /// Where the first timed fault moves.
+    /// Where the fault at `first` moves.
     fn new_time(&self, (round, turn): (u64, u64), rng: &mut Stream) -> Time {
         let Period { start, first_connection, end, .. } = self.period;
         // The file does not say when the test first connected. This is right if it did so at once.
@@ -211,21 +219,19 @@ impl<'a> Variations<'a> {
     /// Lets one or all tied faults wait for another occurrence of their trigger, or for another time after it.
     fn move_tied(&self, plan: &mut FaultPlan, (round, turn): (u64, u64), rng: &mut Stream) {
         let chosen = self.tied[rng.below(self.tied.len() as u64) as usize];
-        for &index in self.tied.iter().filter(|&&index| turn == 1 || index == chosen) {
+        let to = self.new_time((round, turn), rng);
+        for &index in &self.tied {
             let entry = &mut plan.timeline[index];
-            let occurs_once = entry.trigger().is_some_and(|trigger| trigger.event == TriggerEvent::Start);
+            let occurs_once = follows_start(entry);
             let Some(after) = &mut entry.after else { continue };
-            let takes_neighbour = turn == 1 && !occurs_once && round < NEIGHBOURS;
-            if self.is_scripted && !takes_neighbour {
-                continue;
-            }
-            if takes_neighbour {
+            let is_free = !self.is_scripted && (turn == 1 || index == chosen);
+            if occurs_once {
+                after.plus = (to + after.plus).since(self.first);
+            } else if turn == 1 && round < NEIGHBOURS {
                 after.nth = neighbour(after.nth, round);
-            } else if turn != 2 && !occurs_once {
+            } else if is_free && turn != 2 {
                 after.nth = around(after.nth, after.nth.min(1 << round.min(DOUBLINGS)) + round + 1, rng).max(1);
-            } else if occurs_once && turn == 1 && round == 0 {
-                after.plus += self.period.first_connection.since(self.period.start);
-            } else {
+            } else if is_free {
                 let widest = self.period.end.since(self.period.start).0 >> DOUBLINGS.saturating_sub(round + 1);
                 after.plus = Span(around(after.plus.0, widest.max(after.plus.0 / 2), rng));
             }

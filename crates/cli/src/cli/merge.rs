@@ -80,6 +80,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         scenario.find_missing_seeds();
     }
     let is_single = results.scenarios.len() == 1;
+    if !results.corpus.is_empty() {
+        console.print(&text::corpus_table(&results.corpus, console.format()));
+    }
     for scenario in &results.scenarios {
         let format = console.format();
         console.print(&if is_single || scenario.tally.suite.is_some() {
