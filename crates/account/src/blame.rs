@@ -45,7 +45,7 @@ impl Impact {
             || entry.exchange.is_some() && self.nodes.is_empty() && self.links.is_empty()
     }
 
-    fn has_lost_data(&self) -> bool {
+    pub(crate) fn has_lost_data(&self) -> bool {
         self.unsynced.iter().flat_map(|(_, changes)| changes).any(|change| change.survival != Survival::Kept)
     }
 }

@@ -61,12 +61,34 @@ pub struct Recorder {
     /// When the faults have stopped.
     healed: Option<Time>,
     tests: TestRuns,
+    /// The ids of faults that are longer than the first word of their records.
+    long_ids: Vec<String>,
 }
 
 impl Recorder {
+    /// A recorder for a run that is given this plan.
+    #[must_use]
+    pub fn for_plan(plan: &FaultPlan) -> Self {
+        let long_ids = plan.timeline.iter().filter(|it| it.id.contains(' ')).map(|it| it.id.clone()).collect();
+        Self { long_ids, ..Self::default() }
+    }
+
+    /// The id of the fault or the operation that a record is about.
+    fn id_in<'r>(&self, record: &'r Record) -> &'r str {
+        let is_start = |id: &&String| {
+            record.detail.strip_prefix(id.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+        };
+        self.long_ids
+            .iter()
+            .filter(is_start)
+            .map(String::len)
+            .max()
+            .map_or(record.subject().0, |end| &record.detail[..end])
+    }
+
     /// Records the next trace record.
     pub fn observe(&mut self, record: &Record) {
-        let (place, (id, _)) = ((record.at, record.node()), record.subject());
+        let (place, id) = ((record.at, record.node()), self.id_in(record));
         let lifecycle = |text: &str, topic, is_bad| Entry {
             topic,
             is_bad,

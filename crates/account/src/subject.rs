@@ -19,7 +19,7 @@ const IGNORED: [&str; 10] =
     ["last fault", "program", "exited", "location", "key", "command", "stack", "hint", "confirmed", FAILED_TEST];
 
 /// The words of a text that could identify something: those with a digit.
-fn identifiers(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn identifiers(text: &str) -> impl Iterator<Item = &str> {
     let words = text
         .split(|char: char| !char.is_alphanumeric() && !"#_-.:".contains(char))
         .map(|word| word.trim_matches(['.', ':', '-']));

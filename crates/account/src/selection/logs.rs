@@ -5,6 +5,8 @@ use seedstorm_base::time::Span;
 use super::{Ranks, Selection};
 use crate::difference::Difference;
 use crate::entry::{Entry, Kind, Topic};
+use crate::outline::Table;
+use crate::values::pattern;
 
 /// For how long before an exit, and after a failed test, the lines of a log belong to it.
 const DYING: Span = Span::ms(20);
@@ -21,9 +23,9 @@ const HEADINGS: [&str; 6] = [
 ];
 /// Parts of the lines that report trouble or a change of roles, in lower case.
 #[rustfmt::skip]
-const WARNINGS: [&str; 20] = [
+const WARNINGS: [&str; 21] = [
     "warn", "error", "fail", "timeout", "timed out", "lost", "refus", "corrupt", "truncat", "invalid", "cannot",
-    "unable", "retry", "reconnect", "disconnect", "expired", "discard", "leader", "elected", "switch",
+    "unable", "retry", "reconnect", "disconnect", "expired", "discard", "leader", "elected", "switch", "resync",
 ];
 
 /// Whether a log line says something, unlike a frame of a stack or a rule.
@@ -131,11 +133,17 @@ impl Selection<'_> {
 
     pub(super) fn add_logs(&mut self) {
         let (mut errors, mut within, mut warnings, mut others) = (vec![], vec![], vec![], vec![]);
+        let boots = self.select(&|_, entry| entry.topic == Topic::Boot);
         // A server may log an exception after it has sent its answer.
         let all = self.of.run.entries.iter().enumerate().take_while(|(_, entry)| entry.at <= self.of.end + DYING);
         for (index, entry) in all.filter(|(_, entry)| matches!(entry.kind, Kind::Log | Kind::Fact)) {
             let is_late = index >= self.entries.len() && !entry.is_bad;
-            if is_late || !self.is_new(index) || !is_message(entry) || self.is_in_verdict(entry) {
+            // A line of the start-up is news if it comes again, as when a replica copies all data once more.
+            let shape = self.of.run.places[index].shape;
+            let is_again = self.of.passing.as_ref().is_some_and(|it| it.count(shape) == 1)
+                && self.of.pairs.usual[index].is_none()
+                && !boots.iter().any(|&it| it < index && self.entries[it].node == entry.node);
+            if is_late || !(is_again || self.is_new(index)) || !is_message(entry) || self.is_in_verdict(entry) {
                 continue;
             }
             let text = entry.text.to_ascii_lowercase();
@@ -155,9 +163,17 @@ impl Selection<'_> {
         if let Some(last) = errors.iter().rposition(|&it| self.is_central(it)).filter(|&last| last > 1) {
             errors[1..=last].rotate_right(1);
         }
+        // One event often causes several lines at once, and the same line on several nodes.
+        warnings.dedup_by_key(|it| (self.entries[*it].kind, self.entries[*it].node, self.entries[*it].at));
+        let mut seen = Table::new();
+        warnings.retain(|&it| {
+            self.entries[it].kind == Kind::Fact
+                || !self.is_central(it)
+                || seen.insert(pattern(&self.entries[it].text), it).is_none()
+        });
         self.add_distinct(&errors, Difference::New, Ranks(3, 4));
         self.add_distinct(&within, Difference::New, Ranks(4, 4));
-        self.add_distinct(&warnings, Difference::New, Ranks(6, 3));
+        self.add_distinct(&warnings, Difference::New, Ranks(6, if self.of.has_clients { 1 } else { 3 }));
         self.add_distinct(&others, Difference::New, Ranks(10, 3));
     }
 }

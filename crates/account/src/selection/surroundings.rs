@@ -1,7 +1,7 @@
 //! Selects what is no difference, but explains one: the entries that the evidence names, what a node was doing when a
 //! fault struck and how it went on, and what happened last.
 
-use seedstorm_base::time::Time;
+use seedstorm_base::time::{Span, Time};
 
 use super::logs::is_message;
 use super::{MOST_OF_A_KIND, Ranks, Selection};
@@ -9,9 +9,11 @@ use crate::blame::{distance, end_of};
 use crate::difference::{Difference, FaultStory};
 use crate::entry::{Entry, Harm, Kind, Purpose, Topic};
 use crate::outline::Table;
+use crate::subject::identifiers;
 
 /// How many entries are looked at on either side of a fault.
 const REACH: usize = 3_000;
+const RECENTLY: Span = Span::ms(500);
 /// Parts of the paths of files that tools keep for their own speed, and of the hooks in test runners.
 const CACHES: [&str; 5] = ["/__pycache__", "/run/antithesis/", "_cache/", "/.cache/", "/hsperfdata_"];
 
@@ -66,8 +68,8 @@ impl Selection<'_> {
         for (place, (word, all)) in order.into_iter().take(3).map(|(_, it)| words[it]).enumerate() {
             // An operation says the same as its requests, and a single digit can be anything.
             let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
-            let first = if of.has_clients {
-                1
+            let first = if of.has_clients && operation.is_none() {
+                2
             } else if word.len() > 1 {
                 7
             } else {
@@ -75,6 +77,7 @@ impl Selection<'_> {
             };
             let is_shown = |&index: &usize| match entries[index].kind {
                 Kind::Operation => !has_request && operation != Some(*word),
+                Kind::Request if of.has_clients => true,
                 _ => self.is_telling(index) && of.is_in_test(index),
             };
             let shown: Vec<usize> = all.iter().copied().filter(is_shown).take(MOST_OF_A_KIND).collect();
@@ -82,14 +85,33 @@ impl Selection<'_> {
                 self.add(index, Difference::Context, first + 3 * place + 2 * nth);
             }
         }
-        let named = operation.and_then(|id| of.mentions.get(id)).into_iter().flatten();
-        for &index in named.chain(&of.witnesses).filter(|&&it| entries[it].kind == Kind::Operation) {
-            // The request whose response has ended an operation has its result.
+        self.add_operations(operation);
+    }
+
+    /// Adds the operation that a checker has rejected, and the write that was lost or the reads that reveal that.
+    fn add_operations(&mut self, rejected: Option<&str>) {
+        let (of, entries) = (self.of, self.entries);
+        let with_ids = |ids: &[&str]| {
+            self.select(&|_, it| {
+                it.kind == Kind::Operation && it.text.split(' ').next().is_some_and(|id| ids.contains(&id))
+            })
+        };
+        let Some(&rejected) = with_ids(rejected.as_slice()).first() else { return };
+        // A value of the key-value workload consists of the ids of the operations that have written it.
+        let ids_in = |name: &str| identifiers(of.violation.evidence.get(name).unwrap_or_default());
+        let expected: Vec<&str> =
+            ids_in("possible values").filter(|id| !ids_in("answered").any(|it| it == *id)).collect();
+        let is_acknowledged = |&it: &usize| !entries[it].is_bad && !entries[it].is_unfinished;
+        let candidates = if of.witnesses.is_empty() { with_ids(&expected) } else { vec![rejected] };
+        let lost = candidates.into_iter().rfind(is_acknowledged);
+        for index in lost.into_iter().chain([rejected]).chain(of.witnesses.iter().copied()) {
+            // A single request says more than its operation, but one of a pipeline says less.
             let until = entries[index].until;
-            let mut later = (index..entries.len()).take_while(|&it| Some(entries[it].at) <= until);
-            let request = later.find(|&it| entries[it].kind == Kind::Request && entries[it].until == until);
-            let is_lost = !of.witnesses.is_empty() && !of.witnesses.contains(&index) && !entries[index].is_bad;
-            self.add(request.unwrap_or(index), if is_lost { Difference::Acknowledged } else { Difference::Context }, 2);
+            let requests = self.select(&|it, entry| {
+                it > index && entry.kind == Kind::Request && until.is_some() && entry.until == until
+            });
+            let shown = if let [request] = requests[..] { request } else { index };
+            self.add(shown, if lost == Some(index) { Difference::Acknowledged } else { Difference::Context }, 1);
         }
     }
 
@@ -106,13 +128,15 @@ impl Selection<'_> {
             return self.add_first(&mut (end..entries.len()), Ranks(rank + 9, 4), &is_here);
         }
         if impact.stops_nodes || impact.harm == Harm::FailsCalls {
-            self.add_first(&mut (0..index).rev(), Ranks(rank + 5, 2), &is_call);
+            // What a node did long ago, and has synced, is not what the fault has struck.
+            let is_at_stake = |entry: &Entry| impact.has_lost_data() || distance(&entries[index], entry) < RECENTLY;
+            self.add_first(&mut (0..index).rev(), Ranks(rank + 5, 2), &|it| is_call(it) && is_at_stake(it));
             self.add_first(&mut (end..entries.len()), Ranks(rank + 12, 3), &is_call);
         }
         if let Some(boot) = (index..entries.len())
             .find(|&it| impact.stops_nodes && entries[it].topic == Topic::Boot && impact.concerns(&entries[it]))
         {
-            self.add(boot, Difference::Context, rank + 11);
+            self.add(boot, Difference::Context, rank + if self.of.has_clients { 5 } else { 11 });
         }
         if !self.of.has_clients {
             let since = self.of.test.map_or(Time::ZERO, |test| test.began).min(entries[index].at);

@@ -44,7 +44,7 @@ pub(super) fn record(
     (mut tracer, until): (Option<Tracer>, Option<Time>),
     stop: &AtomicBool,
 ) -> Result<(Outcome, Account), DiagnosisError> {
-    let recorder = Rc::new(RefCell::new(Recorder::default()));
+    let recorder = Rc::new(RefCell::new(Recorder::for_plan(plan)));
     let (traced, captured) = (Rc::clone(&recorder), Rc::clone(&recorder));
     let tracer: Tracer = Box::new(move |record| {
         traced.borrow_mut().observe(record);
