@@ -152,16 +152,6 @@ impl FailedRun<'_> {
         chances.retain(|chance| chance.runs > 0);
         chances
     }
-
-    /// The id of the fault at which the chance rises most, if it rises by a quarter or more.
-    #[must_use]
-    pub fn decisive_fault(&self, chances: &[Chance]) -> Option<&str> {
-        let rise = |at: Time| {
-            let pair = chances.windows(2).find(|pair| pair[1].at == at && pair[0].at.0 + 1 == at.0)?;
-            pair[1].per_mille().checked_sub(pair[0].per_mille()).filter(|&rise| rise >= 250)
-        };
-        self.onsets().into_iter().filter_map(|(id, at)| Some((rise(at)?, at, id))).max().map(|(.., id)| id)
-    }
 }
 
 #[cfg(test)]

@@ -105,7 +105,7 @@ fn the_first_screen_of_each_command_has_the_answer() {
     let said = expect(&lab, 1, "replay r.json --verbose").out;
     assert_has(&first_screen(&said), &answer);
     assert_has(&said, &["test -> shop: POST /71 => 201 Created", "shop: logs: storing /72", "shop: starts again"]);
-    assert!(said.contains(HOSTILE) && !said.contains('\x1b'), "{said}");
+    assert!(said.contains(r"\u{1b}[2J") && !said.contains('\x1b'), "{said}");
 }
 
 #[test]

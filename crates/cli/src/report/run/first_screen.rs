@@ -16,12 +16,15 @@ const HEIGHT: usize = 22;
 const LEFT_BY_MESSAGE: usize = 5;
 const LEFT_BY_OTHERS: usize = 7;
 /// How many frames of a stack the first screen has.
-const SHOWN_FRAMES: usize = 6;
+const SHOWN_FRAMES: usize = 5;
 /// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
 pub(super) const LONGEST_VALUE: usize = 500;
 
 /// The labels of the rows that name a test or quote it.
 const OWN_WORDS: [&str; 5] = [REASON, FAILED_TEST, LAST_OUTPUT, "test", "fails with"];
+
+/// The label of a row that is not worth a line of the first screen.
+const MINOR: &str = "program";
 
 /// The label of the command that replays a run.
 pub(crate) const REPLAY_IT: &str = "replay it:";
@@ -107,7 +110,7 @@ fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3]
             }
             let text = if is_own { text.clone() } else { without_middle(text, LONGEST_VALUE) };
             let (whole, left) = (row(label, &text, format), height.saturating_sub(used + reserved.min(needed)));
-            if whole.height() <= left {
+            if whole.height() <= left && label != MINOR {
                 shown[place] = text;
             } else {
                 rest.append(&whole);

@@ -60,8 +60,10 @@ pub(super) fn what(entry: &Entry, Extent { characters: most, .. }: Extent) -> St
     if !entry.outcome.is_empty() {
         text += &format!(" => {}", clipped(&entry.outcome, most));
     }
-    let took =
-        entry.until.map(|until| until.since(entry.at)).filter(|&took| took >= SLOW && entry.kind != Kind::Connection);
+    let took = entry
+        .until
+        .map(|until| until.since(entry.at))
+        .filter(|&took| took >= SLOW && !matches!(entry.kind, Kind::Connection | Kind::Lifecycle));
     text + &took.map(|took| format!(" (after {})", short_duration(took))).unwrap_or_default()
 }
 
@@ -91,7 +93,12 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     answer.effects.append(&mut harmless);
     let best = story.best(usize::MAX);
     for line in &story.lines {
-        answer.differences.push(telling.line(line, !best.contains(line)));
+        // The title already says how a program has ended, but it has no backtrace.
+        let entry = diagnosis.entry(line);
+        let is_in_title = answer.title != violation.property
+            && (line.difference, line.at) == (Difference::Exit, violation.at)
+            && entry.details.is_empty();
+        answer.differences.push(telling.line(line, is_in_title || !best.contains(line)));
     }
     Some(answer)
 }
