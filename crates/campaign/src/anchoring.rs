@@ -22,15 +22,11 @@ const LEAST_SLACK: Span = Span::ms(5);
 /// The versions of one fault, the most stable first and the present one last. A version may have several entries.
 pub(crate) type Versions = Vec<Vec<FaultEntry>>;
 
-fn is_tied(entry: &FaultEntry) -> bool {
-    entry.trigger().is_some() || entry.test().is_some()
-}
-
-/// Whether any of these faults could get a trigger. The step of a broken call is tied to its test already.
+/// Whether any of these faults could get a better trigger. The step of a broken call is tied to its test already.
 pub(crate) fn applies(runner: &dyn Runner, scenario: &Scenario, timeline: &[FaultEntry]) -> bool {
     runner.capabilities().has_requests_and_logs
         && !scenario.params.contains_key("stepping")
-        && !timeline.iter().all(is_tied)
+        && timeline.iter().any(|entry| entry.test().is_none())
 }
 
 /// The entry that makes a run record its tests and requests. It never begins.

@@ -83,7 +83,7 @@ fn the_delay_of_a_thread_is_counted_from_the_start_of_its_test() {
     if require(PYTHON) {
         let jitter = json!({ "point": "start", "threads": "background", "one_in": 1, "by": "50ms" });
         let faults = json!({ "timeline": [{ "id": "j", "at": "0s", "who": "test", "kind": { "jitter": jitter } }] });
-        let body = "done = []; _thread.start_new_thread(done.append, (1,)); time.sleep(0.01); fails = not done";
+        let body = "done = []; _thread.start_new_thread(done.append, (1,)); time.sleep(0.005); fails = not done";
         let jitter = &shrink_and_change(&application(&faults, &["test"], body))["kind"]["jitter"];
         assert!(jitter["test"] == "TestNotes" && jitter["only"][0]["new_thread"] == true, "{jitter}");
     }

@@ -15,8 +15,8 @@ use seedstorm_model::process::anchor::{Anchor, Route, Visit};
 use seedstorm_model::process::jitter::{DelayedThreads, FixedDelay, Jitter};
 use seedstorm_model::process::site::Call;
 
+use super::Versions;
 use super::visits::{is_telling, test_at, without_random_names};
-use super::{Versions, is_tied};
 use crate::campaign::stated::Stated;
 
 /// A shorter delay after a trigger is tried as none. Latencies vary by as much, so it could pass the next event.
@@ -87,7 +87,7 @@ impl<'a> Recording<'a> {
         let mut all = Vec::new();
         for (index, entry) in (0..).zip(timeline) {
             let mut versions: Versions = match &entry.kind {
-                _ if is_tied(entry) => Vec::new(),
+                _ if entry.test().is_some() || entry.trigger().is_some() && self.route.tests.is_empty() => Vec::new(),
                 Fault::Jitter(jitter) => Vec::from_iter(self.delays_in_tests(index, entry, jitter)),
                 Fault::Request(fault) => Vec::from_iter(self.request_in_test(entry, fault).map(|it| vec![it])),
                 _ => self.triggered(entry, freedom(entry)).into_iter().map(|it| vec![it]).collect(),
@@ -178,9 +178,13 @@ impl<'a> Recording<'a> {
     /// The visit at which an entry has reached the anchor that it has now.
     fn own_visit(&self, entry: &FaultEntry, began: Time) -> Option<usize> {
         let (after, visits) = (entry.after.as_ref()?, &self.route.visits);
-        let anchor = Anchor::parse(&after.fact).ok()??;
+        let (anchor, machine) = match entry.trigger() {
+            Some(Trigger { event: TriggerEvent::Anchor(anchor), machine, .. }) => (anchor, machine),
+            _ => (Anchor::parse(&after.fact).ok()??, None),
+        };
+        let watches = |node| machine.as_ref().map_or_else(|| entry.watches(node), |it| **it == self.names.of(node));
         let is_counted =
-            |it: &Visit| Some(it.at) >= entry.at && entry.watches(it.node) && anchor.matches(self.route.anchor_of(it));
+            |it: &Visit| Some(it.at) >= entry.at && anchor.matches(self.route.anchor_of(it)) && watches(it.node);
         let counted = (0..visits.len()).filter(|&index| is_counted(&visits[index]));
         let index =
             counted.skip(after.nth.saturating_sub(1) as usize).find(|&it| visits[it].at + after.plus == began)?;
@@ -219,7 +223,13 @@ impl<'a> Recording<'a> {
             } else {
                 is_unique || anchor.is_on_file() || route.spared.contains(visit.node) && *anchor != Anchor::NewLine
             };
-            is_stable && is_telling(visit, route) && entry.watches(visit.node)
+            // A request that is too short to show its protocol is seen only in the system calls of the test.
+            let is_of_test = || {
+                !has_request
+                    && route.spared.contains(visit.node)
+                    && anchor.site().is_some_and(|it| it.call.is_message())
+            };
+            is_stable && is_telling(visit, route) && (entry.watches(visit.node) || is_of_test())
         };
         // A visit at the very instant of the fault may be its effect, such as a call of the restarted program.
         let [first, end] = [last.at, Time(began.0 - 1)].map(|at| route.visits.partition_point(|visit| visit.at <= at));

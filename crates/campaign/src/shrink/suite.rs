@@ -54,8 +54,9 @@ impl Search<'_> {
             listing.case = self.best.clone();
             self.choose_tests(&mut listing);
         }
-        // The hooks are of no use to a gate that keeps all of its tests.
-        if selected(&self.best.scenario).is_some_and(|names| names.is_empty()) {
+        // The hooks are of no use to a gate that keeps all of its tests, unless a fault waits for one.
+        let names_test = self.best.scenario.faults.timeline.iter().any(|entry| entry.test().is_some());
+        if selected(&self.best.scenario).is_some_and(|names| names.is_empty()) && !names_test {
             self.go_back_to(whole);
         }
     }

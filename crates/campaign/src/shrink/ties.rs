@@ -4,9 +4,10 @@
 //! and the removed one seems to be needed. A tied fault moves along with its window.
 
 use super::pool::{Finished, Trial};
-use super::search::{Search, Trials, with_fresh_seeds};
+use super::search::{Search, Trials, with_fresh_seeds, with_fresh_seeds_after_boot};
 use crate::anchoring::visits::{is_telling, without_random_names};
 use crate::anchoring::{self, Freedom, Recording};
+use crate::selection::{selected, with_tests};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::{AfterFact, FaultEntry};
@@ -108,9 +109,10 @@ impl Search<'_> {
     }
 
     /// Ties the faults to tests, requests and anchors, so that they do not depend on when the tests start. Faults that
-    /// have a trigger keep it. This usually takes two runs.
+    /// are tied to a test stay as they are. This usually takes two runs.
     pub(super) fn anchor_faults(&mut self) {
         self.give_triggers();
+        self.count_within_tests();
         // The programs of a cluster may have no requests, and those of tokio services are not decoded.
         let follows_clock = |entry: &FaultEntry| {
             let may_move = entry.at > Some(self.best.plan.start()) && self.limits.stated.may_move(entry);
@@ -118,6 +120,27 @@ impl Search<'_> {
         };
         if self.best.scenario.faults.timeline.iter().any(follows_clock) && !self.is_at_limit() {
             self.tie_faults();
+        }
+    }
+
+    /// A gate sees the starts of its tests only with hooks in their runner. These change all times, so they are tried
+    /// once the faults have triggers.
+    fn count_within_tests(&mut self) {
+        let scenario = &self.best.scenario;
+        let has_hooks = scenario.params.get("suite").is_some_and(|it| it == true) || selected(scenario).is_some();
+        let names_test = |scenario: &Scenario| scenario.faults.timeline.iter().any(|entry| entry.test().is_some());
+        let has_trigger = scenario.faults.timeline.iter().any(|entry| entry.trigger().is_some());
+        if has_hooks || !has_trigger || names_test(scenario) || self.best.tests.is_empty() || !self.checkpoint() {
+            return;
+        }
+        let (plain, hooked) = (self.best.clone(), with_tests(&self.best.scenario, &[]));
+        if (0..DRAWS).any(|number| self.attempt_equivalent(&with_fresh_seeds_after_boot(hooked.clone(), 0, number))) {
+            self.give_triggers();
+            if names_test(&self.best.scenario) && self.checkpoint() {
+                self.drop_tests();
+            } else {
+                self.go_back_to(plain);
+            }
         }
     }
 
