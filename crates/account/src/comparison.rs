@@ -113,13 +113,14 @@ impl<'a> Comparison<'a> {
             .is_some_and(|it| length(&self.usual().entries[it]) > length(&self.entries[index]) + PATIENCE)
     }
 
-    /// When an entry went wrong. A connection may have worked for a long time before.
+    /// When an entry went wrong. A connection may have worked for a long time before, and a pop may have waited.
     pub(crate) fn moment(&self, index: usize) -> Time {
         let entry = &self.run.entries[index];
         let connection = entry.exchange.as_ref().filter(|it| entry.kind == Kind::Connection && it.arrived.is_some());
         match (connection, self.differences.get(index)) {
             (Some(_), Some(Some(Difference::Slow { .. }))) => entry.wait(self.end).1,
             (Some(it), Some(Some(Difference::Failed))) => it.traffic.waits_since.or(entry.until).unwrap_or(entry.at),
+            _ if entry.meaning().kind == Some(CallKind::Pop) => entry.until.unwrap_or(entry.at),
             _ => entry.at,
         }
     }

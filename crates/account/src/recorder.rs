@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedstorm_base::ids::{NodeId, NodeNames, NodeSet};
+use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Time;
 use seedstorm_history::operations::Answer;
 use seedstorm_kernel::sim::{Record, RecordKind, answer_name};
@@ -90,8 +90,8 @@ impl Recorder {
     pub fn observe(&mut self, record: &Record) {
         let (place, id) = ((record.at, record.node()), self.id_in(record));
         let lifecycle = |text: &str, topic, is_bad| Entry {
-            topic,
             is_bad,
+            topic,
             ..Entry::new(Kind::Lifecycle, place, clipped(text.to_owned(), LONGEST_LINE))
         };
         let entry = match record.what {
@@ -272,6 +272,12 @@ impl Recorder {
         };
     }
 
+    /// Ends the recording of a run whose tests are stepped. The time for which their requests and the answers were held
+    /// back is not the application's doing, so the account leaves it out.
+    pub fn remove_holds(&mut self) {
+        self.timeline.remove_holds(&self.tests.nodes());
+    }
+
     /// The account of a run that was given the first plan, and has carried it out as the second one.
     #[must_use]
     pub fn finish_run(mut self, [given, executed]: [&FaultPlan; 2], names: &NodeNames) -> Account {
@@ -301,26 +307,6 @@ impl Recorder {
 }
 
 impl Account {
-    /// For a run in which the tests are stepped: lets each of their requests begin when it was admitted, and removes
-    /// those that never were. The wait is not the application's doing.
-    pub fn remove_holds(&mut self) {
-        let testers: NodeSet = self.tests.iter().map(|test| test.node).collect();
-        let (mut all, mut order) = (Vec::new(), Vec::<(usize, usize)>::new());
-        for mut entry in std::mem::take(&mut self.entries) {
-            if entry.kind == Kind::Request && entry.node.is_some_and(|node| testers.contains(node)) {
-                match entry.arrived() {
-                    Some(arrived) => entry.at = arrived.min(entry.until.unwrap_or(arrived)),
-                    None if entry.is_unfinished => continue,
-                    None => {}
-                }
-            }
-            order.push((entry.at.0 as usize, all.len()));
-            all.push(Some(entry));
-        }
-        order.sort_unstable();
-        self.entries = order.into_iter().filter_map(|(_, index)| all[index].take()).collect();
-    }
-
     /// Adds the delays of threads in a run that was given this plan.
     pub fn add_delays(&mut self, delays: &[Delay], plan: &FaultPlan) {
         let mut others = std::mem::take(&mut self.entries).into_iter().peekable();

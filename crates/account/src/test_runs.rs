@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::Time;
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::process::capture::TestSpan;
@@ -17,6 +17,10 @@ pub(crate) struct TestRuns(BTreeMap<(u32, Option<String>), (NodeId, TestSpan)>);
 impl TestRuns {
     pub(crate) fn add(&mut self, node: NodeId, span: TestSpan) {
         self.0.insert((span.command, span.name.clone()), (node, span));
+    }
+
+    pub(crate) fn nodes(&self) -> NodeSet {
+        self.0.values().map(|&(node, _)| node).collect()
     }
 
     /// A test that was not announced has begun after the start of its command.

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use seedstorm_base::ids::NodeSet;
+
 use crate::entry::{Account, Entry, Kind};
 
 /// How many entries of each kind are kept. Beyond that, the oldest are dropped.
@@ -43,9 +45,26 @@ impl Timeline {
         self.entries.remove(&id);
     }
 
+    /// Lets the requests of these nodes last only from their arrival until their answer was sent, and removes those
+    /// that are still held back.
+    pub(crate) fn remove_holds(&mut self, testers: &NodeSet) {
+        self.entries.retain(|_, entry| {
+            let is_held = entry.kind == Kind::Request && entry.node.is_some_and(|node| testers.contains(node));
+            let Some(exchange) = entry.exchange.as_mut().filter(|it| is_held && it.ending.is_none()) else {
+                return true;
+            };
+            entry.at = exchange.arrived.unwrap_or(entry.at);
+            if let Some(response) = &mut exchange.response {
+                response.arrived = Some(response.sent.max(entry.at));
+            }
+            exchange.arrived.is_some()
+        });
+    }
+
     pub(crate) fn finish(self) -> Account {
         let mut entries: Vec<Entry> = self.entries.into_values().collect();
         entries.iter_mut().for_each(Entry::conclude);
+        entries.sort_by_cached_key(|entry| entry.at.0 as usize);
         Account { entries, omitted: self.omitted, tests: Vec::new() }
     }
 }

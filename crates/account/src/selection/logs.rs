@@ -64,12 +64,12 @@ impl Selection<'_> {
 
     /// Whether a log line is a part of the verdict, or of the report of a test runner.
     pub(super) fn is_in_verdict(&self, entry: &Entry) -> bool {
-        let (evidence, text) = (&self.of.violation.evidence, entry.text.trim());
+        let (evidence, line) = (&self.of.violation.evidence, entry.text.trim());
         let is_last = |ended| entry.at + Span::ms(1) >= ended;
         match self.of.test.filter(|test| entry.node == Some(test.node)) {
             Some(test) if !test.is_exact || test.ended.is_some_and(is_last) => true,
-            Some(test) if test.name.as_ref().is_some_and(|name| text.contains(name)) => true,
-            _ => entry.at + DYING >= self.of.end && evidence.details().any(|(_, value)| value.contains(text)),
+            Some(test) if test.name.as_ref().is_some_and(|name| line.contains(name)) => true,
+            _ => entry.at + DYING >= self.of.end && evidence.details().any(|(_, value)| value.contains(line)),
         }
     }
 
@@ -119,7 +119,7 @@ impl Selection<'_> {
         if let Some(&error) = last.iter().rfind(|&&it| entries[it].is_bad && is_message(&entries[it]))
             && !self.is_in_verdict(&entries[error])
         {
-            self.add(error, Difference::New, 3 + aside);
+            self.add(error, Difference::New, 5 + aside);
         }
         last.retain(|&it| is_frame(&entries[it]));
         // Python prints the innermost frame last, and others print it first.

@@ -46,7 +46,7 @@ impl Selection<'_> {
                 self.add(first, Difference::Context, line.rank);
             }
         }
-        self.add_missing();
+        self.add_missing(symptom);
     }
 
     /// Adds the request that the test has complained about, the calls within it that differ, and what it had written.
@@ -148,12 +148,26 @@ impl Selection<'_> {
             for &call in calls.iter().take(2 * MOST_OF_A_KIND) {
                 let meaning = self.entries[call].meaning();
                 let conflicts = written.contains(&meaning.resource) && meaning.kind != Some(CallKind::Commit);
-                self.add(call, Difference::Context, rank + if conflicts { 2 } else { 7 });
+                // A check just before a write is what the other request has made wrong.
+                let next =
+                    calls.iter().find(|&&it| it > call && of.run.places[it].parent == of.run.places[call].parent);
+                let is_check = !self.entries[call].is_write() && next.is_some_and(|&it| self.entries[it].is_write());
+                self.add(
+                    call,
+                    Difference::Context,
+                    rank + if is_check {
+                        0
+                    } else if conflicts {
+                        2
+                    } else {
+                        7
+                    },
+                );
             }
         }
     }
 
-    fn add_missing(&mut self) {
+    fn add_missing(&mut self, symptom: Option<usize>) {
         let (of, passing) = (self.of, self.of.usual());
         let (mut all, mut seen) = (of.missing(), Table::new());
         all.retain(|&(_, due)| due >= self.since);
@@ -164,7 +178,8 @@ impl Selection<'_> {
             (Some(parent), true) if of.has_failed(parent) => 9,
             (Some(parent), false) if of.has_failed(parent) => 20,
             (None, _) if passing.is_of_test(index) => 10,
-            (Some(_), false) => 10,
+            (Some(parent), is_write) if !is_write || Some(parent) == symptom => 10,
+            _ if passing.entries[index].meaning().kind == Some(CallKind::Commit) => 8,
             _ => 4,
         };
         let mut order: Vec<(usize, usize)> = all.iter().map(|&(index, _)| rank_of(index)).zip(0..).collect();

@@ -153,7 +153,7 @@ impl Selection<'_> {
         let parent = places[failed].parent;
         let mut earlier = (parent.unwrap_or(0)..failed).rev().filter(|&it| places[it].parent == parent);
         let ranks =
-            if self.of.run.is_of_test(failed) { Ranks(10, 4) } else { Ranks(5, if parent.is_some() { 2 } else { 8 }) };
+            if self.of.run.is_of_test(failed) { Ranks(10, 4) } else { Ranks(3, if parent.is_some() { 2 } else { 8 }) };
         self.add_first(&mut earlier, ranks, &|entry| entry.node == sender && entry.kind == Kind::Request);
     }
 

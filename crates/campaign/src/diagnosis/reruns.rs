@@ -59,10 +59,10 @@ pub(super) fn record(
     if result.interrupted {
         return Err(DiagnosisError::Interrupted);
     }
-    let mut account = recorder.take().finish_run([plan, &result.outcome.plan], &runner.node_names(scenario));
     if scenario.protocol == PROTOCOL && stored::read(&scenario.params).is_ok_and(|it| it.stepping.is_some()) {
-        account.remove_holds();
+        recorder.borrow_mut().remove_holds();
     }
+    let mut account = recorder.take().finish_run([plan, &result.outcome.plan], &runner.node_names(scenario));
     account.add_delays(&result.outcome.delays, plan);
     let secrets = Secrets::of_scenario(scenario);
     for entry in account.entries.iter_mut().filter(|_| !secrets.is_empty()) {
