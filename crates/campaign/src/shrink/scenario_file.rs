@@ -1,5 +1,6 @@
 //! Turns a shrunk case into a scenario file that people can read, edit, and use as a test.
 
+use crate::campaign::answer::failure_title;
 use serde_json::{Map, Value};
 
 use seedstorm_application::stored::unpin_images;
@@ -14,6 +15,7 @@ pub(super) fn about(scenario: &Scenario, failure: &Failure, reproducer: &Reprodu
     let bug = scenario.bug.as_ref().map_or_else(String::new, |bug| format!(" with the bug {bug} injected"));
     let Failure { property, evidence, .. } = failure;
     let what = match failure.kind {
+        FailureKind::Safety if failure_title(property, evidence) != property => format!("{}{bug}", evidence.kind),
         FailureKind::Safety => format!("{property} (safety) is violated{bug}: {}", evidence.kind),
         FailureKind::Liveness => format!("{property} (liveness) is violated{bug}: {}", evidence.kind),
         FailureKind::Panic => format!("{}{bug} {}", scenario.protocol, evidence.kind),

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use seedstorm_campaign::campaign::answer::Answer;
+use seedstorm_campaign::campaign::answer::{Answer, failure_title};
 use serde::Serialize;
 
 use super::console::Console;
@@ -265,10 +265,17 @@ fn shrink_error(file: &Path, reproducer: &Reproducer, error: &ShrinkError) -> Cl
             format!("{file}: interrupted before anything was found; nothing was written"),
         ),
         ShrinkError::NotReproduced(now) => {
-            let was = reproducer.verdict.as_ref().map_or("", |failure| failure.property.as_str());
-            let other = |now: &Failure| format!("{} is violated: {}", now.property, now.evidence);
+            let is_exit = |it: &Failure| failure_title(&it.property, &it.evidence) != it.property;
+            let was = match &reproducer.verdict {
+                Some(was) if is_exit(was) => format!("\"{}\" no longer occurs", was.evidence.kind),
+                was => format!("{} is no longer violated", was.as_ref().map_or("", |it| &it.property)),
+            };
+            let other = |now: &Failure| match is_exit(now) {
+                true => now.evidence.to_string(),
+                false => format!("{} is violated: {}", now.property, now.evidence),
+            };
             let now = now.as_ref().map_or_else(|| "no property is violated".to_owned(), other);
-            CliError::new(Exit::Nondeterministic, format!("{file}: {was} is no longer violated as recorded; now {now}"))
+            CliError::new(Exit::Nondeterministic, format!("{file}: {was} as recorded; now {now}"))
         }
     }
 }
