@@ -53,7 +53,7 @@ fn add_faults(out: &mut TextReport, scenario: &Scenario, outcome: &Outcome) {
         faults.chain(points.map(|(name, point)| format!("{name:?} {}", count(point.hit)))).collect();
     out.row("faults", &if faults.is_empty() { "none".to_owned() } else { faults.join(", ") });
     if scenario.params.contains_key("stepping") {
-        out.row("steps", "the test is frozen between its requests, and the times of its answers include that");
+        out.row("steps", "the test is frozen between its requests, which leaves gaps in time");
     }
 }
 
