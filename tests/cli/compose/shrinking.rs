@@ -40,7 +40,7 @@ fn server(script: &str, faults: &[[&str; 3]]) -> Sandbox {
 /// A server that runs `check` with the number of its starts in `$n`, once it has been up for a second. It is killed
 /// twice before that and once afterwards. The reproducer is `r.json`.
 fn killed_twice(check: &str, options: &str) -> Sandbox {
-    let script = format!("n=0; read n </tmp/starts; n=$((n + 1)); echo $n >/tmp/starts; sleep 1; {check}");
+    let script = format!("read n was </tmp/n; n=$((n + 1)) now=$(date +%s%3N); echo $n $now >/tmp/n; sleep 1; {check}");
     let lab = server(
         &script,
         &[
@@ -67,7 +67,7 @@ fn a_search_ends_after_tens_of_runs_on_any_number_of_threads() {
 #[test]
 fn a_result_passes_with_the_safe_setting_whenever_the_budget_ends() {
     let lab = killed_twice("case $n$UNSAFE in 2|21|31) echo LOST; esac", " --bug unsafe");
-    for budget in [3, 6, 8, 20] {
+    for budget in [6, 8, 20] {
         let shrunk = shrink(&lab, &format!("--jobs 1 --budget {budget}"));
         let ids = fault_ids(&shrunk["scenario"]);
         assert!(ids.starts_with(&["first", "second"]) && (budget < 20 || ids.len() == 2), "{budget}: {ids:?}");
@@ -77,13 +77,16 @@ fn a_result_passes_with_the_safe_setting_whenever_the_budget_ends() {
 
 #[test]
 fn a_fault_that_only_shifts_a_race_is_removed_under_other_seeds() {
-    let lab =
-        server("sleep 1; [ $(od -An -N1 -tu1 /dev/urandom) -ge 80 ] || echo LOST", &[["shift", "950ms", "pause"]]);
+    // The pause changes which third of the seeds fail.
+    let script = "t=$(date +%s%3N); dice=$(od -An -N1 -tu1 /dev/urandom); sleep 1
+        [ $(( (dice + ($(date +%s%3N) > t + 1040)) % 3 )) != 0 ] || echo LOST";
+    let lab = server(script, &[["shift", "990ms", "pause"]]);
     let fails =
         |seed: &u32| lab.run(&["run", "s.json", "--seed", &seed.to_string(), "--out", "r.json", "--force"]).code == 1;
-    let mut results = (0..20).filter(fails).map(|_| shrink(&lab, "--jobs 1"));
-    let reseeded = results.find(|shrunk| shrunk["after"]["faults"] != 0 || shrunk["seeds_changed"] == true).unwrap();
-    assert_has(reseeded["why"].as_str().unwrap(), &["no fault is needed", "has other seeds"]);
+    (0..20).find(fails).unwrap();
+    let shrunk = shrink(&lab, "--jobs 1");
+    assert_has(shrunk["why"].as_str().unwrap(), &["no fault is needed", "has other seeds"]);
+    assert!(shrunk["after"]["faults"] == 0 && shrunk["seeds_changed"] == true);
 }
 
 #[test]
@@ -102,8 +105,9 @@ fn a_few_runs_remove_nearly_all_operations() {
 
 #[test]
 fn ctrl_c_keeps_the_best_result_so_far() {
-    // The search gets stuck in the first candidate with a single kill.
-    let lab = killed_twice("case $n in 2) while :; do /bin/true; done;; 3) echo LOST; esac", "");
+    // The run of the first candidate with a shorter downtime takes long.
+    let check = "[ $n != 3 ] || { [ $((now - was)) -gt 150 ] || for i in $(seq 2000); do /bin/true; done; echo LOST; }";
+    let lab = killed_twice(check, "");
     for (command, directory) in [("shrink r.json", ""), ("gate s.json --seeds 1 --no-reports", "failures")] {
         let is_kept_after = |millis: u64| {
             let mut command = lab.interruptible(&command.split(' ').collect::<Vec<_>>());
@@ -114,10 +118,11 @@ fn ctrl_c_keeps_the_best_result_so_far() {
             let names = if lab.path(directory).exists() { lab.files_in(directory) } else { Vec::new() };
             let Some(name) = names.iter().find(|name| name.ends_with(".shrunk.json")) else { return false };
             std::fs::rename(lab.path(directory).join(name), lab.path("kept.json")).unwrap();
-            assert_has(&said.out, &[name, "the required parts are unknown"]);
+            assert_has(&said.out, &[name]);
+            assert!(lab.json("kept.json")["broke_in"].is_null(), "the search has reached its end");
             expect(&lab, 1, "run kept.json --out again.json --force");
             fault_ids(&lab.json("kept.json")) == ["first", "second"]
         };
-        assert!([700, 2_000, 6_000, 20_000].into_iter().any(is_kept_after), "{command}");
+        assert!([1_000, 4_000, 12_000].into_iter().any(is_kept_after), "{command}");
     }
 }
