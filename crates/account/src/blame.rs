@@ -121,7 +121,7 @@ impl<'a> Comparison<'a> {
     fn gravity(&self, index: usize, repeated: &[usize], symptom: Option<usize>) -> usize {
         let (root, is_named) = (self.run.root(index), self.test.is_some_and(|test| test.name.is_some()));
         let is_in_test = is_named && self.is_in_test(index);
-        if self.run.places[index].is_routine {
+        if self.run.places[index].is_routine && symptom != Some(root) {
             return 1;
         }
         if !self.has_failed(index) {

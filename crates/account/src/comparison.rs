@@ -57,7 +57,9 @@ impl<'a> Comparison<'a> {
                 renamings.learn(&run.entries[index].text, &passing.entries[usual].text);
             }
         }
-        let mentions = subject::mentions(&violation.evidence, entries);
+        let mut mentions = subject::mentions(&violation.evidence, entries);
+        // A small number that occurs often is an amount, and identifies nothing.
+        mentions.retain(|word, all| word.len() > 2 || all.len() <= 4);
         let (has_clients, differences) = (entries.iter().any(|entry| entry.kind == Kind::Operation), Vec::new());
         let mut comparison = Self {
             run,
@@ -228,13 +230,20 @@ impl<'a> Comparison<'a> {
     }
 
     /// The request of the failed test that most likely made it fail. Tests usually end at their first wrong answer, so
-    /// this is the last one that differs, unless the evidence names another.
+    /// this is the last one that differs, unless the evidence names another. If a service has failed instead,
+    /// its last failed request counts too.
     pub(crate) fn symptom(&self) -> Option<usize> {
+        let is_fatal = |index: usize| {
+            let entry = &self.entries[index];
+            self.test.is_none()
+                && self.has_failed(index)
+                && entry.node.is_some_and(|node| self.violation.evidence.nodes.contains(&node))
+                && entry.until.is_some_and(|until| until + PATIENCE >= self.end)
+        };
         let differs = |&index: &usize| {
             matches!(self.differences[index], Some(Difference::Answer { .. } | Difference::Failed))
                 && self.entries[index].exchange.is_some()
-                && self.run.is_of_test(index)
-                && self.is_in_test(index)
+                && (self.run.is_of_test(index) && self.is_in_test(index) || is_fatal(index))
         };
         let is_named = |index: usize| self.has_failed(index) && self.is_mentioned(index);
         (0..self.entries.len()).rev().filter(differs).take(1_000).max_by_key(|&index| (is_named(index), index))

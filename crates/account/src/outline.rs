@@ -159,7 +159,8 @@ impl<'a> Outline<'a> {
             let (entry, place) = (&self.entries[index], self.places[index]);
             let meaning = entry.meaning();
             if !self.is_of_test(index) && place.parent.is_none() {
-                let has_work = meaning.kind == Some(CallKind::Pop) && !meaning.is_empty && !entry.is_bad;
+                let has_work = meaning.kind == Some(CallKind::Pop) && !meaning.is_empty && !entry.is_bad
+                    || entry.is_write() && entry.is_bad;
                 let is_idle = meaning.is_empty || meaning.kind == Some(CallKind::Read);
                 let times = self.count(if is_idle { place.shape } else { place.content });
                 let is_poll = times >= POLLS && !has_work && meaning.kind != Some(CallKind::Commit);

@@ -4,7 +4,7 @@ use seedstorm_base::ids::NodeId;
 use seedstorm_base::rng::content_hash;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::failure::FailedSuiteTest;
-use seedstorm_model::property::Violation;
+use seedstorm_model::property::{Evidence, Violation};
 use seedstorm_wire::{Answer, CallKind};
 
 use crate::connections::new_entry;
@@ -162,4 +162,22 @@ fn one_difference_is_found_in_a_long_run() {
         (1..10_000).map(read).collect()
     };
     assert!(story(run(777), run(0)).contains(&"Answer: GET /777".to_owned()));
+}
+
+#[test]
+fn the_crash_of_a_periodic_worker_is_traced_to_its_last_failed_request() {
+    let rounds = || (1..9).map(|round| request(API, [100 * round; 2], "ADD money 30", "done"));
+    let last = [
+        fault("kill", [899, 2_000], Harm::Breaks),
+        request(API, [900, 2_200], "ADD money 30", ""),
+        fault("pause", [2_000, 4_000], Harm::Stalls),
+    ];
+    let [failing, passing] =
+        [rounds().chain(last).collect(), rounds().collect()].map(|entries| Account { entries, ..Account::default() });
+    let evidence = Evidence::new("api crashed").node(API).text("last output", "took 30".into());
+    let violation = Violation { property: "clean_boot".into(), at: ms(2_200), evidence };
+    let comparison = Comparison::new(&failing, Some(&passing), &violation);
+    let suspects = comparison.suspects();
+    assert_eq!((&*suspects[0].id, suspects[1].weight), ("kill", 0));
+    assert!(failing.entries[comparison.story(Cause::Unknown).best(1)[0].index].is_bad);
 }

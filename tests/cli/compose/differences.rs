@@ -20,7 +20,7 @@ services:
     let said = expect(&project(compose, &[("test.sh", test)]), 1, "run compose.yaml");
     assert_has(
         &said.out,
-        &["cause SIGKILL to db", "SET colour green => OK", "GET colour => (nil) [passing run: green]"],
+        &["cause SIGKILL to db", "SET colour green => OK", "GET colour => (nil)", "[passing run: green]"],
     );
     assert!(!said.out.contains("nap"), "{}", said.out);
 }

@@ -8,7 +8,7 @@ use seedstorm_account::difference::Cause;
 pub(super) enum Check<'a> {
     /// It has only the fault with this id.
     Only(&'a str),
-    /// It has all other faults.
+    /// It has the other faults that had taken effect.
     Without(&'a str),
     /// It has no fault, and the other seed with this number.
     OtherSeed(u64),

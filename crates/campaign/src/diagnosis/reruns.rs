@@ -171,7 +171,12 @@ impl<'a> Reruns<'a> {
         }
         let plan = match check {
             Check::Only(id) => self.with_faults(&|other| other == id),
-            Check::Without(id) => self.with_faults(&|other| other != id),
+            // A fault that the failed run never reached could cause the same failure in place of the removed one.
+            Check::Without(id) => {
+                let begun: Vec<&str> =
+                    self.failing.entries.iter().filter_map(|it| Some(&*it.impact.as_ref()?.id)).collect();
+                self.with_faults(&|other| other != id && begun.contains(&other))
+            }
             Check::OtherSeed(number) => self.without_faults(number),
         };
         let options = RunOptions { until: self.until(), stop: Some(self.stop), ..RunOptions::default() };
