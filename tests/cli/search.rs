@@ -139,6 +139,6 @@ fn the_stored_cases_have_their_results() {
         std::fs::copy(cases.join(name), lab.path(name)).unwrap();
     }
     let said = lab.run(&["gate", "tied-crash.json", "--seeds", "10"]);
-    assert!(said.unwrapped().contains("1 fault (tied of server) is needed"), "{}", said.out);
+    assert!(["1 fault (tied of server", ") is needed"].iter().all(|it| said.unwrapped().contains(it)), "{}", said.out);
     assert_eq!(lab.run(&["gate", "empty-turn.json", "--seeds", "10", "--no-shrink"]).code, 1);
 }

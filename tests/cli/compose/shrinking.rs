@@ -106,7 +106,8 @@ fn a_few_runs_remove_nearly_all_operations() {
 #[test]
 fn ctrl_c_keeps_the_best_result_so_far() {
     // The run of the first candidate with a shorter downtime takes long.
-    let check = "[ $n != 3 ] || { [ $((now - was)) -gt 150 ] || for i in $(seq 2000); do /bin/true; done; echo LOST; }";
+    let check =
+        "[ $n != 3 ] || { [ $((now - was)) -gt 150 ] || for i in $(seq 50000); do /bin/true; done; echo LOST; }";
     let lab = killed_twice(check, "");
     for (command, directory) in [("shrink r.json", ""), ("gate s.json --seeds 1 --no-reports", "failures")] {
         let is_kept_after = |millis: u64| {

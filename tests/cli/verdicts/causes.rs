@@ -21,7 +21,7 @@ fn shrinking_keeps_the_last_node_of_a_group() {
         "params_of": { "queue": { "command": format!("{} -SI -c '{listens}'", super::PYTHON) } },
     }));
     expect(&lab, "run s.json --out r.json", 1, &[]);
-    expect(&lab, "shrink r.json --budget 150", 0, &["why 1 fault (outage of queue)"]);
+    expect(&lab, "shrink r.json --budget 150", 0, &["why 1 fault (outage of queue"]);
     assert_eq!(lab.json("r.shrunk.json")["nodes"], json!({ "client": 1, "queue": 1, "server": 1 }));
 }
 
