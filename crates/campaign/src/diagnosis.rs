@@ -7,7 +7,10 @@ mod confirmation;
 mod reruns;
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use seedstorm_account::difference::{Cause, Difference, Story, StoryLine};
 use seedstorm_account::{Account, Comparison, Entry};
@@ -15,6 +18,7 @@ use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kernel::sim::Tracer;
+use seedstorm_model::property::Violation;
 
 use crate::chances::FailedRun;
 use confirmation::{Check, Verdict};
@@ -23,6 +27,10 @@ use reruns::{Reruns, record};
 
 /// How many other seeds are tried if a run fails without faults.
 const OTHER_SEEDS: u64 = 2;
+/// A program may loop forever only when a fault is removed. So the further runs together get this much real time, plus
+/// this multiple of the time of the recorded run.
+const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE_FACTOR: u32 = 20;
 
 /// What the caller knows or wants besides the run.
 #[derive(Default)]
@@ -90,6 +98,7 @@ impl Diagnosis {
 /// The run could not be repeated.
 pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> Result<Diagnosis, DiagnosisError> {
     let Options { tracer, until, shared } = options;
+    let began = Instant::now();
     let (again, failing) = record((run.runner, run.scenario, run.plan), (tracer, until), stop)?;
     if again.digest != run.outcome.digest {
         return Err(DiagnosisError::Nondeterministic);
@@ -97,6 +106,26 @@ pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> 
     let Some(violation) = &run.outcome.violation else {
         return Ok(Diagnosis { failing, passing: None, story: None, extra_runs: 0 });
     };
+    let deadline = Instant::now() + PATIENCE + began.elapsed() * PATIENCE_FACTOR;
+    let (is_over, (working, ended)) = (&AtomicBool::new(stop.load(Ordering::Relaxed)), mpsc::channel::<()>());
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            while ended.recv_timeout(Duration::from_millis(20)) == Err(RecvTimeoutError::Timeout) {
+                is_over.store(stop.load(Ordering::Relaxed) || Instant::now() >= deadline, Ordering::Relaxed);
+            }
+        });
+        let diagnosis = explain((run, violation), failing, shared, is_over);
+        drop(working);
+        Ok(diagnosis)
+    })
+}
+
+fn explain(
+    (run, violation): (FailedRun<'_>, &Violation),
+    failing: Account,
+    shared: Option<&SharedRuns>,
+    stop: &AtomicBool,
+) -> Diagnosis {
     let mut reruns = Reruns::new(run, &failing, shared, stop);
     let (passing, cause) = find_passing(run, &mut reruns);
     let comparison = Comparison::new(&failing, passing.as_ref().map(|it| &*it.account), violation);
@@ -109,7 +138,7 @@ pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> 
         }
     });
     let (story, extra_runs) = (Some(comparison.story(cause)), reruns.count);
-    Ok(Diagnosis { failing, passing, story, extra_runs })
+    Diagnosis { failing, passing, story, extra_runs }
 }
 
 /// Looks for a run that passes. Also returns the cause, if the failure needs no fault.

@@ -113,18 +113,12 @@ impl Selection<'_> {
             let is_related =
                 symptom.is_some_and(|it| self.entries[it].meaning().resource == self.entries[index].meaning().resource);
             if self.is_central(index) || self.is_central(other) {
-                races.push((
-                    if has_effect {
-                        3
-                    } else if is_related {
-                        6
-                    } else {
-                        11
-                    },
-                    index,
-                    other,
-                    difference,
-                ));
+                let rank = match (has_effect, is_related) {
+                    (true, _) => 3,
+                    (_, true) => 6,
+                    _ => 11,
+                };
+                races.push((rank, index, other, difference));
             }
         }
         let best = races.iter().map(|race| race.0).min();
@@ -134,36 +128,34 @@ impl Selection<'_> {
             let rank = rank + 6 * nth;
             self.add(index, difference, rank);
             self.add(other, Difference::Context, rank);
-            // The order of the calls within both shows what has gone wrong.
-            let roots = [index, other].map(|it| of.run.root(it));
-            let is_within = |it: usize| of.run.places[it].parent.is_some_and(|parent| roots.contains(&parent));
-            let calls = self.select(&|it, entry| entry.kind == Kind::Request && !entry.is_setup() && is_within(it));
-            let written: Vec<_> = calls
-                .iter()
-                .map(|&it| &self.entries[it])
-                .filter(|it| it.is_write())
-                .map(|it| it.meaning().resource)
-                .take(16)
-                .collect();
-            for &call in calls.iter().take(2 * MOST_OF_A_KIND) {
-                let meaning = self.entries[call].meaning();
-                let conflicts = written.contains(&meaning.resource) && meaning.kind != Some(CallKind::Commit);
-                // A check just before a write is what the other request has made wrong.
-                let next =
-                    calls.iter().find(|&&it| it > call && of.run.places[it].parent == of.run.places[call].parent);
-                let is_check = !self.entries[call].is_write() && next.is_some_and(|&it| self.entries[it].is_write());
-                self.add(
-                    call,
-                    Difference::Context,
-                    rank + if is_check {
-                        0
-                    } else if conflicts {
-                        2
-                    } else {
-                        7
-                    },
-                );
-            }
+            self.add_interleaving([index, other].map(|it| of.run.root(it)), rank);
+        }
+    }
+
+    /// Adds the calls within two requests that have raced. Their order shows what has gone wrong.
+    fn add_interleaving(&mut self, roots: [usize; 2], rank: usize) {
+        let of = self.of;
+        let is_within = |it: usize| of.run.places[it].parent.is_some_and(|parent| roots.contains(&parent));
+        let calls = self.select(&|it, entry| entry.kind == Kind::Request && !entry.is_setup() && is_within(it));
+        let written: Vec<_> = calls
+            .iter()
+            .map(|&it| &self.entries[it])
+            .filter(|it| it.is_write())
+            .map(|it| it.meaning().resource)
+            .take(16)
+            .collect();
+        for &call in calls.iter().take(2 * MOST_OF_A_KIND) {
+            let meaning = self.entries[call].meaning();
+            let conflicts = written.contains(&meaning.resource) && meaning.kind != Some(CallKind::Commit);
+            // A check just before a write is what the other request has made wrong.
+            let next = calls.iter().find(|&&it| it > call && of.run.places[it].parent == of.run.places[call].parent);
+            let is_check = !self.entries[call].is_write() && next.is_some_and(|&it| self.entries[it].is_write());
+            let worse = match (is_check, conflicts) {
+                (true, _) => 0,
+                (_, true) => 2,
+                _ => 7,
+            };
+            self.add(call, Difference::Context, rank + worse);
         }
     }
 
