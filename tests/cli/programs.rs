@@ -443,7 +443,9 @@ fn with_a_full_disk(program: &str) -> Option<String> {
 #[test]
 fn a_full_disk_refuses_writes_and_the_program_goes_on() {
     let Some(said) = with_a_full_disk(DIARY) else { return };
-    assert!(said.contains("exited with code 3 nodes server last output there is room again, after some"), "{said}");
+    for part in ["exited with code 3", "nodes server", "last output there is room again, after some"] {
+        assert!(said.contains(part), "{said}");
+    }
 }
 
 #[test]

@@ -92,7 +92,7 @@ services:
   test: {command: 'sh -c "redis-cli -h cache -a ${P} set k ${P}; redis-cli -h cache -a ${P} get k; false"'}
 "#;
     let lab = project(compose, &[(".env", "P=HIDDEN-1")]);
-    let said = all_output(&lab, &[], 1, "run compose.yaml --faults none --trace -");
+    let said = all_output(&lab, &[], 1, "run compose.yaml --faults none --verbose --trace -");
     assert_has(&said, &["set k [secret:P]", r"\\n[secret:P]\\r"]);
     assert!(!said.contains("HIDDEN"), "{said}");
 }

@@ -17,6 +17,7 @@ use seedstorm_kernel::scenario::Scenario;
 use seedstorm_kernel::sim::{Ending, Outcome, Tracer};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
+use seedstorm_model::orchestrator::AssertionKind;
 
 use super::DiagnosisError;
 use super::confirmation::{Check, Verdict};
@@ -197,6 +198,8 @@ impl<'a> Reruns<'a> {
         let has_only_failed_tests = other.violation.as_ref().is_none_or(|it| {
             matches!(FailureCause::of(&it.evidence), FailureCause::Test { .. } | FailureCause::SuiteTest { .. })
         });
+        // The failure of another command may have ended the run before this one had a result.
+        let command = other.assertions.get(violation.property.as_str()).filter(|it| it.kind == AssertionKind::Test);
         let passes = match other.tests.iter().find(|test| Some(&test.name) == name) {
             _ if self.is_stepped || other.violation.is_none() && other.failed_tests.is_empty() => true,
             Some(test) => test.failure.is_none(),
@@ -204,7 +207,7 @@ impl<'a> Reruns<'a> {
             None if name.is_some() => {
                 has_only_failed_tests && other.tests.iter().all(|it| it.failure.is_some()) && !other.tests.is_empty()
             }
-            None => has_only_failed_tests && alike.next().is_none(),
+            None => has_only_failed_tests && alike.next().is_none() && command.is_none_or(|it| it.passed > 0),
         };
         if passes { Verdict::Passes } else { Verdict::Unclear }
     }

@@ -219,7 +219,7 @@ impl FailureArgs {
             let why = artifacts.why.as_deref().unwrap_or_default();
             match SavedReport::of_shrunk(job.runner, (Path::new(shrunk), why), (0, control.2), control.0) {
                 Err(error) if error.exit == Exit::Interrupted => {}
-                report => report?.add_to(&mut artifacts),
+                report => report?.add_as_shrunk(&mut artifacts, control.0),
             }
         }
         Ok((artifacts, took))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::error::CliError;
 use super::failure_files::save_text;
@@ -100,15 +100,22 @@ impl SavedReport {
         Ok(saved)
     }
 
-    /// Notes the report among the files of a finding. The answer of a shrunk scenario replaces that of the reproducer.
+    /// Notes the report of a reproducer among the files of a finding.
     pub(super) fn add_to(self, kept: &mut Artifacts) {
-        if self.answer.as_ref().is_some_and(|answer| answer.is_shrunk) {
-            kept.shrunk_report = Some(self.path);
-        } else {
-            (kept.report, kept.explanation) = (Some(self.path), self.explanation);
-        }
-        kept.story =
-            self.answer.as_ref().map(first_screen::plain).unwrap_or_default().lines().map(str::to_owned).collect();
-        kept.diagnosis = self.answer;
+        (kept.report, kept.explanation) = (Some(self.path), self.explanation);
+        store_answer(self.answer, kept);
+    }
+
+    /// The same for a shrunk scenario. Its answer replaces that of the reproducer, unless `stop` has cut it short.
+    pub(super) fn add_as_shrunk(self, kept: &mut Artifacts, stop: &AtomicBool) {
+        kept.shrunk_report = Some(self.path);
+        store_answer(self.answer.filter(|_| !stop.load(Ordering::Relaxed)), kept);
+    }
+}
+
+fn store_answer(answer: Option<Answer>, kept: &mut Artifacts) {
+    if let Some(answer) = answer {
+        kept.story = first_screen::plain(&answer).lines().map(str::to_owned).collect();
+        kept.diagnosis = Some(answer);
     }
 }

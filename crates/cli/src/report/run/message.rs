@@ -51,7 +51,7 @@ pub(super) fn complete(answer: &mut Answer, violation: &Violation, account: &Acc
         FailureCause::Test { status: Some(_), .. } => test.map_or(Time::ZERO, |test| test.began),
         _ => return,
     };
-    let Some(message) = answer.messages.iter_mut().find(|(label, _)| label == LAST_OUTPUT) else { return };
+    let Some(place) = answer.messages.iter().position(|(label, _)| label == LAST_OUTPUT) else { return };
     let (node, mut log) = (violation.evidence.nodes.first().copied(), Vec::new());
     for entry in &account.entries {
         if entry.kind == Kind::Log && entry.node == node && (since..=violation.at).contains(&entry.at) {
@@ -59,15 +59,26 @@ pub(super) fn complete(answer: &mut Answer, violation: &Violation, account: &Acc
         }
     }
     let log = without_colours(&log[log.len().saturating_sub(SEARCHED)..].join("\n"));
-    if let Some((label, text)) = in_log(&log, &message.1) {
-        *message = (label.to_owned(), text);
+    let last_output = &answer.messages[place].1;
+    let Some((label, text)) = in_log(&log, last_output) else { return };
+    if label == REASON && says_more(&log, last_output, &text) {
+        answer.messages.insert(place, (label.to_owned(), text));
+    } else {
+        answer.messages[place] = (label.to_owned(), text);
     }
+}
+
+/// Whether the last output has more than this error: a later message, or the end of a line that the log has shortened.
+fn says_more(log: &str, last_output: &str, error: &str) -> bool {
+    let last = Reason::of_output(&last_output.replace("; ", "\n"));
+    let is_message = |line: &str| !line.starts_with([' ', '\t']) && line.trim_end().ends_with(last.message());
+    log.ends_with('…') || !error.contains(last.message()) && log.lines().any(is_message)
 }
 
 /// The uncaught error at the end of a log, or else the whole lines of which `last_output` is the end.
 fn in_log(log: &str, last_output: &str) -> Option<(&'static str, String)> {
     // A test may share its log with a service, whose errors are not those of the test.
-    if !last_output.rsplit("; ").next().is_some_and(|last| log.contains(last)) {
+    if !last_output.rsplit("; ").next().is_some_and(|last| log.contains(last) || log.ends_with('…')) {
         return None;
     }
     let reason = Reason::of_output(log);
@@ -94,5 +105,12 @@ mod tests {
             Some((LAST_OUTPUT, "expected 3\ngot 2".to_owned()))
         );
         assert_eq!(in_log(node, "the audit failed"), None);
+    }
+
+    #[test]
+    fn a_panic_that_the_program_has_survived_does_not_hide_its_last_message() {
+        let log = "thread 'a' panicked at a.rs:1:1:\nclosed\nnote: run with a backtrace\norder 7 is lost";
+        assert!(says_more(log, "closed; note: run with a backtrace; order 7 is lost", "closed (a.rs:1)"));
+        assert!(!says_more("Error: closed\n  code: 1\n}", "code: 1; }", "Error: closed"));
     }
 }
