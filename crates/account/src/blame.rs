@@ -28,6 +28,8 @@ pub struct Suspect {
     pub id: String,
     /// How much speaks against it. It is 0 if the account shows no harm.
     pub weight: usize,
+    /// Whether it has stopped a node, but has harmed no request and lost no data.
+    pub is_silent_restart: bool,
     /// The ids of the faults that were holding up the requests which it has broken.
     pub accomplices: Vec<String>,
     /// What a story says if it is blamed.
@@ -166,7 +168,8 @@ impl<'a> Comparison<'a> {
         let is_named = self.violation.evidence.nodes.iter().any(|&node| impact.nodes.contains(node));
         weight += 4 * usize::from(is_named && self.test.is_none() && impact.stops_nodes);
         let story = FaultStory { index, interrupted: Vec::new(), delay };
-        Some(Suspect { id: impact.id.clone(), weight, accomplices: Vec::new(), story })
+        let is_silent_restart = impact.stops_nodes && !impact.has_lost_data() && !impact.is_at_request;
+        Some(Suspect { id: impact.id.clone(), weight, is_silent_restart, accomplices: Vec::new(), story })
     }
 
     /// The faults that may have caused the failure. The most suspicious comes first, and among equals the latest.
@@ -182,6 +185,7 @@ impl<'a> Comparison<'a> {
         for suspect in &mut all {
             let Some(victims) = victims.get(&(suspect.story.index as u64)) else { continue };
             let began = self.entries[suspect.story.index].at;
+            suspect.is_silent_restart &= victims.iter().all(|&it| self.run.places[it].is_routine);
             suspect.weight += victims.iter().map(|&it| self.gravity(it, &repeated, symptom)).max().unwrap_or(0);
             let is_cut_off = |&it: &usize| {
                 let entry = &self.entries[it];

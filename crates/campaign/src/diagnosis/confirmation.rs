@@ -44,7 +44,8 @@ pub(super) fn cause(suspects: &[Suspect], run: &mut dyn FnMut(Check<'_>) -> Verd
     if alone == Verdict::Fails {
         // Any fault changes the random numbers that follow it. One that shows no harm may have done only that.
         let seeds = if others.is_empty() { 2 } else { 1 };
-        if first.weight == 0 && (1..=seeds).any(|seed| run(Check::OtherSeed(seed)) == Verdict::Fails) {
+        let may_be_harmless = first.weight == 0 || first.is_silent_restart;
+        if may_be_harmless && (1..=seeds).any(|seed| run(Check::OtherSeed(seed)) == Verdict::Fails) {
             return Cause::Race;
         }
         return blame(suspects[..1].iter(), first.weight > 0);
@@ -71,7 +72,7 @@ mod tests {
     fn found(weights: &[usize], needed: &str, fails_with_other_seeds: bool) -> String {
         let suspect = |(index, &weight): (usize, &usize)| {
             let story = FaultStory { index, interrupted: Vec::new(), delay: None };
-            Suspect { id: index.to_string(), weight, accomplices: Vec::new(), story }
+            Suspect { id: index.to_string(), weight, is_silent_restart: weight == 2, accomplices: Vec::new(), story }
         };
         let mut runs = 0;
         let cause = cause(&Vec::from_iter(weights.iter().enumerate().map(suspect)), &mut |check| {
@@ -95,6 +96,12 @@ mod tests {
         assert_eq!(found(&[5, 3], "1", false), "[1] confirmed after 2");
         assert_eq!(found(&[5, 3], "01", false), "[0, 1] confirmed after 2");
         assert_eq!(found(&[5, 3, 0], "1", false), "[1] likely after 2");
+    }
+
+    #[test]
+    fn a_restart_that_only_shifts_a_race_is_not_blamed() {
+        assert_eq!(found(&[2], "0", true), "Race after 1");
+        assert_eq!(found(&[2], "0", false), "[0] confirmed after 2");
     }
 
     #[test]

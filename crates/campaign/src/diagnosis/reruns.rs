@@ -10,11 +10,11 @@ use seedstorm_application::secrets::Secrets;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_application::stored;
 use seedstorm_base::rng::{Seed, Seeds};
-use seedstorm_base::time::{Span, Time};
+use seedstorm_base::time::Time;
 use seedstorm_kernel::logs;
 use seedstorm_kernel::panics::catch_panic;
 use seedstorm_kernel::scenario::Scenario;
-use seedstorm_kernel::sim::{Ending, Outcome, Tracer};
+use seedstorm_kernel::sim::{Outcome, Tracer};
 use seedstorm_model::failure::FailureCause;
 use seedstorm_model::fault::{Fault, FaultPlan};
 use seedstorm_model::orchestrator::AssertionKind;
@@ -26,11 +26,9 @@ use crate::runner::{RunOptions, Runner};
 
 /// How many recorded runs are kept for other failures.
 const MOST_SHARED: usize = 3;
-/// How much longer than the failed run a run of a cluster goes on.
-const MARGIN: Span = Span::secs(5);
 
 struct RecordedRun {
-    setup: (Scenario, FaultPlan, Option<Time>),
+    setup: (Scenario, FaultPlan),
     outcome: Outcome,
     account: Arc<Account>,
 }
@@ -135,21 +133,14 @@ impl<'a> Reruns<'a> {
         plan
     }
 
-    /// A run without tests can stop soon after the instant at which the failed one has ended.
-    fn until(&self) -> Option<Time> {
-        let is_bounded = self.failing.tests.is_empty() && self.run.outcome.ending == Ending::Safety;
-        let has_ended_early = self.run.outcome.ended_at + MARGIN < Time::ZERO + self.run.scenario.run_for;
-        (is_bounded && has_ended_early).then(|| self.run.outcome.ended_at + MARGIN)
-    }
-
     /// Records a run without faults. Returns `None` if it has no result.
     pub(super) fn recorded(&mut self, plan: &FaultPlan) -> Option<(Verdict, Arc<Account>)> {
-        let (setup, shared) = ((self.undisturbed.clone(), plan.clone(), self.until()), self.shared);
+        let (setup, shared) = ((self.undisturbed.clone(), plan.clone()), self.shared);
         let shared = || shared?.0.lock().ok();
         let known = shared().and_then(|all| all.iter().find(|it| it.setup == setup).cloned());
         let run = known.or_else(|| {
             self.begin()?;
-            let make = || record((self.run.runner, &setup.0, plan), (None, setup.2), self.stop);
+            let make = || record((self.run.runner, &setup.0, plan), (None, None), self.stop);
             let (outcome, account) = catch_panic(make).ok()?.ok()?;
             let run = Arc::new(RecordedRun { setup, outcome, account: Arc::new(account) });
             if let Some(mut all) = shared() {
@@ -180,7 +171,7 @@ impl<'a> Reruns<'a> {
             }
             Check::OtherSeed(number) => self.without_faults(number),
         };
-        let options = RunOptions { until: self.until(), stop: Some(self.stop), ..RunOptions::default() };
+        let options = RunOptions { stop: Some(self.stop), ..RunOptions::default() };
         match logs::read_during(None, || catch_panic(|| self.run.runner.run(self.run.scenario, plan, options))) {
             Ok(Ok(result)) if !result.interrupted => self.verdict(&result.outcome),
             _ => Verdict::Unclear,
