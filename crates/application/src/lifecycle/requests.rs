@@ -25,6 +25,8 @@ pub(super) struct Requests {
     /// Only runs that await, hold or break calls have one.
     pub(super) proxy: Option<Proxy>,
     pub(super) faults_stopped: Option<Time>,
+    /// Whether a fault at a request names a test or the test command, so that the fault period may wait for it.
+    has_tied_fault: bool,
     /// The deliveries that wait until the lifecycle has frozen the tests, and those that may follow now.
     deferred: Vec<Intervention<Segment>>,
     released: Vec<Intervention<Segment>>,
@@ -62,6 +64,7 @@ impl Requests {
         let mut requests = Self {
             proxy: (has_steps || plan.timeline.iter().any(waits_for_calls)).then(|| new_proxy(application)),
             faults_stopped: None,
+            has_tied_fault: false,
             deferred: Vec::new(),
             released: Vec::new(),
         };
@@ -73,6 +76,7 @@ impl Requests {
 
     fn add_fault(&mut self, application: &Application, index: u32, entry: &FaultEntry) {
         let Some(fault) = entry.kind.request() else { return };
+        self.has_tied_fault |= entry.after.is_some();
         let named = |name: &String| NodeSet::range(application.layout.nodes_named(name).unwrap_or_default());
         let may_strike = |service: &Service| {
             is_exposed(service, FaultKind::Request.name())
@@ -198,8 +202,8 @@ impl Lifecycle {
     /// The proxy, after it was told whether faults may strike now.
     fn proxy_at(&mut self, now: Time) -> Option<&mut Proxy> {
         let is_booting = now <= self.agenda.boot_ends;
-        let names_test = self.requests.proxy.as_ref()?.faults().iter().any(|aimed| aimed.test.is_some());
-        let objection = if names_test { self.holds_triggers_back(now) } else { self.holds_faults_back(now) };
+        let objection =
+            if self.requests.has_tied_fault { self.holds_triggers_back(now) } else { self.holds_faults_back(now) };
         let are_paused = is_booting || self.requests.faults_stopped.is_some() || objection.is_some();
         let proxy = self.requests.proxy.as_mut()?;
         self.agenda.now = now;

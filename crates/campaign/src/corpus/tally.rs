@@ -11,6 +11,7 @@ use seedstorm_model::fault::{FaultKind, FaultPlan};
 use super::Search;
 use super::identity::failures;
 use crate::campaign::answer::failure_title;
+use crate::campaign::suite::is_injected;
 use crate::campaign::{CorpusSearch, CorpusStatus};
 use crate::selection::missing_tests;
 
@@ -68,12 +69,19 @@ impl Observation {
         let idle = idle_fault(search, outcome);
         let has_struck = (!stored.plan.timeline.is_empty()).then_some(idle.is_none());
         let mut seen = Self { has_struck, events: outcome.events, ..Self::default() };
+        // A fix may report the injected error instead of a wrong result. A suite does not count that as a failure.
+        let mut is_excused = false;
         for failure in failures(outcome) {
             if wanted.recurs_as(&failure, outcome) {
                 seen.failure.get_or_insert(failure);
             } else if stored.scenario.expect != Expect::Violates(failure.property.clone()) {
                 let is_same_name = wanted.property() == Some(failure.property.as_str());
-                let difference = if is_same_name { ", with another assertion or error" } else { "" };
+                is_excused |= is_same_name && wanted.is_of_suite() && is_injected(&failure.evidence);
+                let difference = match (is_same_name, is_excused) {
+                    (false, _) => "",
+                    (true, true) => ", with the injected error",
+                    (true, false) => ", with another assertion or error",
+                };
                 seen.others.push(format!("{}{difference}", failure_title(&failure.property, &failure.evidence)));
             }
         }
@@ -84,7 +92,7 @@ impl Observation {
         }
         seen.obstacle = if let Some(test) = missing_tests(&stored.scenario, outcome).into_iter().next() {
             Some(Obstacle::MissingTest(test))
-        } else if !seen.others.is_empty() && !wanted.has_passed_in(outcome) {
+        } else if !seen.others.is_empty() && !is_excused && !wanted.has_passed_in(outcome) {
             Some(Obstacle::OtherFailure)
         } else if wanted.is_unchecked_in(outcome) {
             Some(Obstacle::Unchecked(property.to_owned()))

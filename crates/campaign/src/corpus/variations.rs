@@ -244,7 +244,14 @@ impl<'a> Variations<'a> {
             |entry: &&FaultEntry| self.tied.iter().any(|&index| self.stored.plan.timeline[index].id == entry.id);
         // The simulator extends the period for a tied fault, so nothing else keeps it away from the final checks.
         let first_tied = executed.timeline.iter().filter(is_tied).min_by_key(|entry| entry.at);
-        let is_late = first_tied.is_some_and(|entry| is_later(entry, self.executed, self.period.end));
+        let is_late = first_tied.is_some_and(|first| {
+            // The first fault may hold the test up, so the others may be late if they follow it as closely as before.
+            executed.timeline.iter().filter(is_tied).any(|entry| {
+                is_later(entry, self.executed, self.period.end)
+                    && (entry.id == first.id
+                        || !keeps_distance([&first.id, &entry.id], &executed.timeline, self.executed))
+            })
+        });
         !(self.has_quiet_end && is_late || has_new_overlap(&executed.timeline, self.executed))
     }
 }
@@ -260,6 +267,12 @@ fn is_later(entry: &FaultEntry, stored: &[FaultEntry], end: Time) -> bool {
     let Some(begins) = entry.at else { return false };
     let Some([began, ended]) = extent(stored, &entry.id) else { return begins > end };
     begins > end.max(began) || begins + entry.lasts.unwrap_or_default() > end && ended <= end
+}
+
+/// Whether the second fault follows the first one about as soon as in the run as stored, or sooner.
+fn keeps_distance([first, second]: [&str; 2], new: &[FaultEntry], stored: &[FaultEntry]) -> bool {
+    let distance = |run: &[FaultEntry]| Some(extent(run, second)?[0].since(extent(run, first)?[0]).0);
+    distance(new).zip(distance(stored)).is_some_and(|(new, old)| new <= old.saturating_add(old / 8))
 }
 
 /// Whether two faults of a sequence overlap only in the new run. A scenario draws them one after another.
@@ -319,6 +332,13 @@ mod tests {
         let [apart, together] = [20, 5].map(|at| [fault("slow-1", 0), fault("slow-2", at)]);
         assert!(has_new_overlap(&together, &apart));
         assert!(!has_new_overlap(&together, &together) && !has_new_overlap(&apart, &together));
+    }
+
+    #[test]
+    fn a_second_fault_may_move_along_with_the_first() {
+        let run = |first, second| [fault("a", first), fault("b", second)];
+        assert!(keeps_distance(["a", "b"], &run(50, 155), &run(0, 100)));
+        assert!(!keeps_distance(["a", "b"], &run(0, 155), &run(0, 100)));
     }
 
     #[test]
