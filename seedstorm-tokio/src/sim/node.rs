@@ -138,7 +138,7 @@ pub(crate) trait Resident {
     fn fingerprint(&self) -> Option<u64> {
         None
     }
-    /// How its program has ended, if it is an installed one.
+    /// How its program or its main function has ended, if it has.
     fn refusal(&self) -> Option<Evidence> {
         None
     }

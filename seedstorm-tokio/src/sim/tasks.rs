@@ -5,6 +5,7 @@ use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use seedstorm::campaign::answer::SERVICE_ENDED;
 use seedstorm::process::{DiskError, Io, NodeId, OpId, WriteId};
 use seedstorm::property::Evidence;
 use seedstorm::protocol::kv::{Op, Reply};
@@ -256,9 +257,13 @@ impl Resident for Tasks {
         // Writes that no task has waited for come last, so a kill can lose them although an answer has left.
         end_writes(&self.host);
         self.pass_on_changes(io);
-        if let Some(reason) = self.exit.take() {
+        if let Some(reason) = self.exit.clone() {
             io.refuse(reason);
         }
+    }
+
+    fn refusal(&self) -> Option<Evidence> {
+        self.exit.as_ref().map(|reason| Evidence::new(SERVICE_ENDED).value("reason", reason))
     }
 
     /// Its code still ends as if its sockets were open: what it does then has no effect.

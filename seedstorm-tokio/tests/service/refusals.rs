@@ -151,5 +151,6 @@ fn a_panic_and_an_error_are_told_with_their_place() {
     }
     let ends = failure(fails, "");
     assert_eq!(ends.property, "clean_boot");
+    assert_eq!(seedstorm::campaign::answer::failure_title(&ends.property, &ends.evidence), "a service has ended");
     assert!(ends.evidence.to_string().contains("the main function of the service failed"), "{ends:?}");
 }

@@ -55,10 +55,14 @@ pub struct AnswerLine {
     pub is_background: bool,
 }
 
-/// The name of a failure for people. It is the property, unless a program has ended: `api exited with code 1`.
+/// The kind of the evidence if the main function of a tokio service has returned. It has no exit status.
+pub const SERVICE_ENDED: &str = "a service has ended";
+
+/// The name of a failure for people. It is the property, unless a service has ended: `api exited with code 1`.
 #[must_use]
 pub fn failure_title<'a>(property: &'a str, evidence: &'a Evidence) -> &'a str {
-    if matches!(FailureCause::of(evidence), FailureCause::Exit { .. }) { &evidence.kind } else { property }
+    let has_ended = evidence.kind == SERVICE_ENDED || matches!(FailureCause::of(evidence), FailureCause::Exit { .. });
+    if has_ended { &evidence.kind } else { property }
 }
 
 impl Finding {

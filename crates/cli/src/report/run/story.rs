@@ -6,7 +6,7 @@ use seedstorm_account::difference::{Cause, Difference, FaultStory, Story, StoryL
 use seedstorm_account::{Entry, Kind};
 use seedstorm_base::ids::{NodeId, NodeNames};
 use seedstorm_base::time::Span;
-use seedstorm_campaign::campaign::answer::{Answer, AnswerLine};
+use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, SERVICE_ENDED};
 use seedstorm_campaign::diagnosis::Diagnosis;
 use seedstorm_kernel::sim::Outcome;
 use seedstorm_model::process::capture::{Survival, UnsyncedChange};
@@ -73,9 +73,9 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     let telling = Telling { diagnosis, story, names, extent };
     let mut answer = message::of_evidence(&violation.property, &violation.evidence, names);
     message::complete(&mut answer, violation, &diagnosis.failing, story.test.as_ref());
-    // The evidence of a tokio service has no exit status.
-    if let ("clean_boot", [node, ..]) = (&*answer.title, &violation.evidence.nodes[..]) {
-        answer.title = format!("{} stopped with an error", names.of(*node));
+    // The evidence of a tokio service does not have its name.
+    if let (SERVICE_ENDED, [node, ..]) = (&*answer.title, &violation.evidence.nodes[..]) {
+        answer.title = format!("{} has ended", names.of(*node));
     }
     answer.cause = telling.cause();
     if Rule::ALL.iter().any(|rule| rule.name() == violation.property) {

@@ -9,7 +9,7 @@ use crate::report::phrases;
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, count, without_colours, without_middle};
 use seedstorm_base::ids::NodeNames;
 use seedstorm_base::time::Span;
-use seedstorm_campaign::campaign::answer::{Answer, failure_title};
+use seedstorm_campaign::campaign::answer::{Answer, SERVICE_ENDED, failure_title};
 use seedstorm_campaign::campaign::holds_unless_seen;
 use seedstorm_campaign::runner::{KERNEL_PROPERTIES, Runner};
 use seedstorm_kernel::scenario::{Expect, Scenario};
@@ -143,6 +143,7 @@ pub(super) fn title(outcome: &Outcome) -> Option<&str> {
 pub(crate) fn subtitle(evidence: &Evidence) -> &str {
     match FailureCause::of(evidence) {
         FailureCause::Exit { .. } | FailureCause::SuiteTest { .. } => "",
+        _ if evidence.kind == SERVICE_ENDED => "",
         _ => &evidence.kind,
     }
 }
