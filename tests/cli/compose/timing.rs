@@ -131,7 +131,10 @@ fn the_name_of_a_test_stays_text() {
     let said = expect(&lab, 1, "test --seeds 1 --report r.html --junit r.xml -- sh run.sh");
     assert_has(&said.out, &["VIOLATED: ../<b>x</b> $(id), in 1 of 1 seed"]);
     assert!(lab.read("r.html").contains(name) && lab.read("r.xml").contains(name));
-    assert_eq!(lab.files_in("failures"), ["test-program-b-x-b-id.reproducer.json"]);
+    assert_eq!(
+        lab.files_in("failures"),
+        ["test-program-b-x-b-id.report.html", "test-program-b-x-b-id.reproducer.json"]
+    );
 }
 
 #[test]

@@ -33,7 +33,7 @@ const MORE_RUNS_WITHOUT_FAULTS: u64 = 8;
 const BOOT_STRIDE: u64 = 100;
 /// From how many further seeds the search for the least disturbance starts, as long as it is left with several delays.
 const MOST_OTHER_SEEDS: usize = 3;
-/// How many tests get an HTML report. Each report takes a run of the whole suite.
+/// How many flaky tests get an HTML report. Each report takes a run of the whole suite.
 const MOST_REPORTS: usize = 5;
 
 pub(super) struct FailedTests<'a> {
@@ -54,7 +54,10 @@ impl FailedTests<'_> {
     ) -> Result<(), CliError> {
         missing_variables::add_obstacles(self.job, results);
         let saved = &mut saved.to_vec();
-        let explained = self.mark_broken(&mut results.tally, saved).and_then(|()| {
+        let explained = self.mark_broken(&mut results.tally, saved).and_then(|undisturbed| {
+            if let Some(run) = undisturbed.filter(|_| !self.files.no_reports) {
+                self.explain_first_broken(results, saved, run)?;
+            }
             let (now, time) = (Instant::now(), self.files.shrink_time(self.job).unwrap_or_default());
             let time = deadline.map_or(time, |deadline| time.min(deadline.saturating_duration_since(now)));
             // The shrunk scenarios get at least a third of the time.
@@ -72,8 +75,8 @@ impl FailedTests<'_> {
         if result.interrupted { Err(CliError::new(Exit::Interrupted, "interrupted")) } else { Ok(result.outcome) }
     }
 
-    /// Marks the tests that fail in every run without faults, and those that fail in some.
-    fn mark_broken(&self, tally: &mut Tally, saved: &mut [Saved]) -> Result<(), CliError> {
+    /// Marks the tests that fail in every run without faults, and those that fail in some. Returns the first such run.
+    fn mark_broken(&self, tally: &mut Tally, saved: &mut [Saved]) -> Result<Option<FailingPlan>, CliError> {
         self.progress.show_activity("; running the tests without faults");
         let (runs, has_faults) = (tally.runs, tally.ledger.used().next().is_some());
         let mut suspects: Vec<(&mut Finding, &mut Saved)> = Vec::new();
@@ -84,7 +87,7 @@ impl FailedTests<'_> {
                 suspects.push((finding, saved));
             }
         }
-        let mut made = 0;
+        let (mut made, mut first) = (0, None);
         while !suspects.is_empty() {
             let (scenario, mut plan) = self.job.prepare(Seed(made * BOOT_STRIDE))?;
             plan.timeline.clear();
@@ -107,8 +110,41 @@ impl FailedTests<'_> {
                     set_cause(finding, Disturbance::AlwaysFails);
                 }
             }
+            first = first.or(Some(run));
         }
-        Ok(())
+        Ok(first)
+    }
+
+    /// Writes the report of the first test that always fails. The others often have the same cause. `run` is the run
+    /// of their reproducers.
+    fn explain_first_broken(
+        &self,
+        results: &mut ScenarioResults,
+        saved: &[Saved],
+        mut run: FailingPlan,
+    ) -> Result<(), CliError> {
+        let all = results.tally.findings.iter_mut().zip(saved);
+        let broken = all.filter(|(finding, _)| finding.disturbance() == Some(Disturbance::AlwaysFails));
+        let Some((finding, saved)) = broken.min_by_key(|(finding, _)| std::cmp::Reverse(finding.count)) else {
+            return Ok(());
+        };
+        self.progress.show_activity("; explaining a test that always fails");
+        let Reproducer { scenario, plan, verdict, .. } = &saved.reproducer;
+        // If several tests have failed, the violation of the run may be that of another one.
+        if run.outcome.failure() != *verdict {
+            run.outcome = self.run(scenario, plan)?;
+        }
+        let Some(kept) = &mut finding.kept else { return Ok(()) };
+        match self.add_report(kept, scenario, &run) {
+            Err(error) if error.exit == Exit::Nondeterministic => {
+                let what = "without its faults it failed, but gave a different result when run again".to_owned();
+                let parting = RunRequest { runner: self.job.runner, scenario, plan }.first_difference(self.stop);
+                results.recheck.differed.push(Nondeterminism { seed: Seed(0), what, parting });
+                results.recheck.name_sources(self.job.runner);
+                Ok(())
+            }
+            added => added,
+        }
     }
 
     /// Gives a finding the reason and the reproducer of another run.
