@@ -20,6 +20,7 @@ mod loopback;
 mod loops;
 mod networks;
 mod obstacles;
+mod outputs;
 mod readiness;
 mod request_faults;
 mod secrets;

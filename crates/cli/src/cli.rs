@@ -43,6 +43,7 @@ mod new;
 mod only;
 #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
 mod pack;
+mod pending_files;
 mod progress;
 mod recording;
 mod regression_files;

@@ -9,6 +9,7 @@ use tempfile::NamedTempFile;
 
 use super::console::Console;
 use super::error::CliError;
+use super::pending_files;
 use super::shell::quote;
 use seedstorm_account::Pcap;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in};
@@ -61,7 +62,7 @@ impl Captures {
             capture: self.pcap.as_ref().or(self.core.as_ref()).and(Some(capture)),
             ..Inspection::default()
         };
-        inspection.settings.core_file.clone_from(&self.core);
+        inspection.settings.core_file = self.core.as_deref().map(pending_files::place);
         inspection
     }
 
@@ -70,7 +71,7 @@ impl Captures {
         let Captured { packets, last_crash } = self.captured.take();
         if let Some((path, packets)) = self.pcap.zip(packets) {
             let file = packets.and_then(|it| it.finish().into_inner().map_err(io::IntoInnerError::into_error));
-            file.and_then(|file| file.persist(&path).map_err(|it| it.error))
+            file.and_then(|file| file.persist(pending_files::place(&path)).map_err(|it| it.error))
                 .map_err(|it| CliError::unwritable(&path, &it))?;
         }
         let Some(path) = self.core.map(|path| path.display().to_string()) else { return Ok(()) };

@@ -10,6 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::exit::Exit;
+use super::pending_files;
 use super::ticker::Ticker;
 
 static STOP: AtomicBool = AtomicBool::new(false);
@@ -27,6 +28,7 @@ pub(super) fn install() -> Ticker {
     let mut stopped_at = None;
     Ticker::start(POLL_INTERVAL, move || {
         if STOP.load(Ordering::Relaxed) && stopped_at.get_or_insert_with(Instant::now).elapsed() >= GRACE {
+            pending_files::publish_before_exit();
             std::process::exit(Exit::Interrupted.code().into());
         }
         POLL_INTERVAL

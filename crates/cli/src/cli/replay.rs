@@ -11,6 +11,7 @@ use super::error::{CliError, ErrorLocation};
 use super::exit::Exit;
 use super::interrupt;
 use super::nearby::NearbyArgs;
+use super::pending_files;
 use super::recording::Recording;
 use super::reproducer_file::{INSTALLED, create_reproducer};
 use super::run_output::RunOutput;
@@ -92,6 +93,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         return args.visit.execute(request, (&violation, reproducer.digest), &args.output, console);
     }
     let nodes = args.nodes.iter().map(|word| request.find_node("--node", word)).collect::<Result<_, _>>()?;
+    let _pending = pending_files::hold(runner);
     let (traces, captures) = (args.output.open(None)?, args.output.captures(runner)?);
     let options = RunOptions {
         until: args.until,

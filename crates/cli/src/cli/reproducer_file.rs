@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::console::Console;
 use super::error::CliError;
+use super::pending_files;
 use super::run_output::check_overwrite;
 use super::shell::{command, quote};
 use crate::report::TextFormat;
@@ -95,8 +96,9 @@ impl ReproducerArgs {
 
     /// Overwrites only a file given with `--out`. Otherwise, it writes to an unused path.
     fn save(&self, reproducer: &Reproducer, path: &Path) -> io::Result<PathBuf> {
-        if self.file().is_some() {
-            return reproducer.save(path).map(|()| path.to_owned());
+        // Even an empty directory matters: listings omit it once it has a reproducer.
+        if self.file().is_some() || self.out.is_some() && !path.exists() {
+            return reproducer.save(&pending_files::place(path)).map(|()| path.to_owned());
         }
         std::fs::create_dir_all(parent_directory(path))?;
         files::save_without_overwriting(reproducer, path)

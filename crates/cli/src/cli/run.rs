@@ -10,6 +10,7 @@ use super::exit::Exit;
 use super::fault_level::FaultLevelArgs;
 use super::interrupt;
 use super::only::OnlyArgs;
+use super::pending_files;
 use super::recording::Recording;
 use super::reproducer_file::{ReproducerArgs, SavedReproducer, create_reproducer};
 use super::run_output::RunOutput;
@@ -126,6 +127,7 @@ pub(super) fn run(
     }
     note_roles(document, &prepared.scenario, console);
     args.reproducer_args.check(args.output.force)?;
+    let _pending = pending_files::hold(runner);
     let traces = args.output.open(args.reproducer_args.file())?;
     if !args.output.begins_with_answer(runner) {
         console.print(&setup::heading(&prepared.run_setup(), console.format()));
@@ -263,7 +265,9 @@ fn save_and_verify(
         saved.iter().for_each(|saved| console.print_note(&format!("{} is written, but not verified", saved.path)));
     })?;
     if let Some(path) = saved.as_ref().map(|saved| Path::new(&saved.path)).filter(|_| plan != reproducer.plan) {
-        Reproducer { plan, ..reproducer }.save(path).map_err(|error| CliError::unwritable(path, &error))?;
+        Reproducer { plan, ..reproducer }
+            .save(&pending_files::place(path))
+            .map_err(|error| CliError::unwritable(path, &error))?;
     }
     Ok((Some(recording), saved))
 }

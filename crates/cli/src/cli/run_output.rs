@@ -11,6 +11,7 @@ use super::console::Console;
 use super::error::CliError;
 use super::failure_files::save_text;
 use super::interrupt;
+use super::pending_files;
 use super::recording::Recording;
 use super::reproducer_file::FAILURES;
 use super::run_page::{self, Extras, ReplayCommands};
@@ -145,7 +146,8 @@ impl RunOutput {
                 "--perfetto" => Box::new(Perfetto::default()),
                 _ => continue,
             };
-            let trace = TraceWriter::into_file(path, format).map_err(|error| CliError::unwritable(path, &error))?;
+            let trace = TraceWriter::into_file(&pending_files::place(path), format)
+                .map_err(|error| CliError::unwritable(path, &error))?;
             traces.push((path.to_owned(), trace));
         }
         Ok(Traces(traces))
@@ -279,7 +281,8 @@ impl RunOutput {
         run_page::page((run, outcome, verdict), commands, extras, rerun)
     }
 
-    /// Writes the HTML page and opens it, as far as that is requested.
+    /// Writes the HTML page and opens it, as far as that is requested. No run may follow, because it also
+    /// publishes the other files.
     pub(super) fn save_page(
         &self,
         run: &RunSetup<'_>,
@@ -296,8 +299,9 @@ impl RunOutput {
                 std::fs::create_dir_all(FAILURES).map_err(|error| CliError::unwritable(&place, &error))?;
                 save_text(&place, &page()?)?
             }
-            None => return Ok(()),
+            None => return pending_files::publish(),
         };
+        pending_files::publish()?;
         if self.open {
             browser::open(&path, console);
         }
@@ -311,7 +315,7 @@ impl RunOutput {
         let (process, value) = (Value::Keyword("nemesis".into()), "no client has invoked anything".into());
         let none =
             [Event { line: 1, process, kind: Kind::Info, f: "note".into(), key: None, value, error: None, time: None }];
-        files::save_history(if events.is_empty() { &none } else { events }, path, format)
+        files::save_history(if events.is_empty() { &none } else { events }, &pending_files::place(path), format)
             .map_err(|error| CliError::unwritable(path, &error))
     }
 

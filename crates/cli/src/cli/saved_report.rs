@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::error::CliError;
 use super::failure_files::save_text;
+use super::pending_files;
 use super::recording::Recording;
 use super::run_page::{self, Extras, ReplayCommands};
 use super::run_request::{RunRequest, nondeterminism_error};
@@ -74,7 +75,7 @@ impl SavedReport {
         (runs, jobs): (u64, NonZeroUsize),
         stop: &AtomicBool,
     ) -> Result<Self, CliError> {
-        let (scenario, plan) = prepare(runner, &formats::load_written(file)?, Seed(0))?;
+        let (scenario, plan) = prepare(runner, &formats::load_written(&pending_files::place(file))?, Seed(0))?;
         let (source, open) = (file.display().to_string(), BTreeSet::new());
         let run = RunSetup { runner, scenario: &scenario, plan: &plan, seed: None, source: &source, open: &open };
         let request = RunRequest { runner, scenario: &scenario, plan: &plan };

@@ -12,6 +12,7 @@ use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::interrupt;
+use super::pending_files;
 use super::replay;
 use super::run_output::check_overwrite;
 use super::saved_report::SavedReport;
@@ -123,10 +124,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
     if shrunk.interrupted {
         // The program ends soon after a signal, and loading a Compose project may take longer than that.
-        write_atomically(&out, shrink::text(&shrunk.scenario)).map_err(|error| CliError::unwritable(&out, &error))?;
+        save(&out, &shrink::text(&shrunk.scenario))?;
     }
     let written = shrink::scenario_file(runner, &shrunk, &out, stop);
-    write_atomically(&out, written.text).map_err(|error| CliError::unwritable(&out, &error))?;
+    let _pending = args.out.as_ref().map(|_| pending_files::hold(runner));
+    save(&out, &written.text)?;
     if let Some(note) = written.note {
         console.print_note(&note);
         notes.push(note);
@@ -135,6 +137,7 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
         verify_output(runner, &out, &shrunk, deadline)?;
     }
     let report = args.write_report((runner, &out), &shrunk, (deadline, jobs), console)?;
+    pending_files::publish()?;
     let exit = if shrunk.is_certified { Exit::Holds } else { Exit::Unknown };
     let file = out.display().to_string();
     let run = command(&format!("run {}", quote(&file)));
@@ -156,6 +159,10 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     print_result((runner, &shrunk), (&file, &run), (report.as_ref(), args.verbose), console);
     Ok(exit)
+}
+
+fn save(out: &Path, text: &str) -> Result<(), CliError> {
+    write_atomically(&pending_files::place(out), text).map_err(|error| CliError::unwritable(out, &error))
 }
 
 fn print_result(
@@ -290,7 +297,7 @@ fn verify_output(
 ) -> Result<(), CliError> {
     let timer = StopTimer::new(deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())));
     let _spinner = Spinner::start("verifying the shrunk scenario");
-    let document = formats::load_written(out)?;
+    let document = formats::load_written(&pending_files::place(out))?;
     runner_for(&[runner], &document)?;
     let (scenario, plan) = prepare(runner, &document, Seed(0))?;
     let options = RunOptions { stop: Some(timer.flag()), ..RunOptions::default() };
