@@ -18,7 +18,7 @@ fn with_test(command: &str, files: &[(&str, &str)]) -> Sandbox {
 /// Runs the suite, which must fail, and returns its reproducers.
 fn reproducers(lab: &Sandbox) -> Vec<Value> {
     let _ = fs::remove_dir_all(lab.path("failures"));
-    let said = expect(lab, 1, "test --seeds 1 --no-shrink --recheck-every 0 --faults none");
+    let said = expect(lab, 1, "test --seeds 1 --no-shrink --no-reports --recheck-every 0 --faults none");
     assert!(!(said.out + &said.err).contains("from scratch"));
     saved(lab)
 }
