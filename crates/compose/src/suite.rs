@@ -145,7 +145,7 @@ impl Suite {
         let mut project = loaded?;
         project.warnings.extend(report.warnings.take());
         if let Some(job) = &mut plan.job {
-            plan.variables = std::mem::take(&mut job.variables);
+            plan.named = std::mem::replace(&mut plan.variables, std::mem::take(&mut job.variables));
         }
         plan.compare_credentials(self, &mut project, secrets);
         Ok((project, plan))

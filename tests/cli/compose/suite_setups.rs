@@ -182,9 +182,12 @@ fn secrets_in_expressions_arguments_and_outer_files_are_noticed() {
     let workflow = "jobs: {test: {strategy: {matrix: {port: [70]}}}}";
     let lab = without_compose(&[(".git/HEAD", ""), (".env", "API_TOKEN=hush-4711"), ("api/ci.yml", workflow)]);
     let url = "-eURL=pg://u:hush-0815@localhost:${{ matrix.port }}/d";
-    let mut command = once(&lab, &["--workflow=ci.yml", url, "--", "sh", "-c", "echo $URL $(cat ../.env); exit 1"]);
+    let mut command = once(
+        &lab,
+        &["--workflow=ci.yml", "-ematrix.port=70", url, "--", "sh", "-c", "echo $URL $(cat ../.env); exit 1"],
+    );
     let said = exits(1, command.current_dir(lab.path("api"))) + &shell(&lab, "cat api/failures/*");
-    assert_has(&said, &["URL is a secret", "@localhost:70/d", "[secret:API_TOKEN]"]);
+    assert_has(&said, &["URL is a secret", "@localhost:70/d", "[secret:API_TOKEN]", r#""matrix.port=70""#]);
     assert!(!said.contains("hush-"), "{said}");
     let said = exits(0, &mut once(&lab, &["-eR=redis://:hush-42@localhost", "--", "true", "-a", "hush-42"]));
     assert_has(&said, &["seems to have a password"]);

@@ -55,7 +55,7 @@ impl Suite {
         for assignment in &self.env {
             let name = name_of(assignment);
             env.retain(|earlier| name_of(earlier) != name);
-            if plan.variables.get(name).is_none_or(|stored| has_placeholder(stored)) {
+            if plan.variables.get(name).or(plan.named.get(name)).is_none_or(|stored| has_placeholder(stored)) {
                 GIVEN.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), assignment.clone());
                 env.push(name.to_owned());
             } else {

@@ -40,6 +40,8 @@ pub(super) struct Plan {
     pub(super) start: Vec<Command>,
     /// The variables of all these commands, with placeholders for secrets.
     pub(super) variables: Variables,
+    /// With a workflow, what the user has named. Unlike `variables`, this has properties such as `matrix.postgres`.
+    pub(super) named: Variables,
     /// The services that the user has selected.
     pub(super) only: Vec<String>,
     pub(super) job: Option<Job>,
@@ -86,6 +88,7 @@ impl Sources<'_> {
             setup: self.commands("setup", &suite.setup),
             start: self.commands("start", &suite.start),
             variables,
+            named: Variables::new(),
             only: Vec::new(),
             job: None,
             is_stored: suite.stored_in.is_some(),
