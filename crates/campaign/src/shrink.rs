@@ -262,7 +262,9 @@ fn result_of(search: &mut Search<'_>, reproducer: &Reproducer, before: Size, con
     if seeds_changed {
         why += "; the shrunk scenario has other seeds than the original run";
     }
-    if search.is_expensive && broke_in.is_some_and(|share| share.is_never()) && !scenario.faults.timeline.is_empty() {
+    // A broken call is the only difference from a run that has passed.
+    let may_shift_timing = search.is_expensive && !search.is_stepped() && !scenario.faults.timeline.is_empty();
+    if may_shift_timing && broke_in.is_some_and(|share| share.is_never()) {
         why += "; it passed under all other seeds that were tried, so its faults may only shift the timing";
     }
     scenario.broke_in = broke_in;

@@ -122,12 +122,12 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let shrunk = shrunk.map_err(|why| shrink_error(&args.file, &reproducer, &why))?;
     let took = start.elapsed().as_secs_f64();
     console.print_note(&format!("{} in {took:.1} s", plural(shrunk.runs, "run")));
-    if shrunk.interrupted {
+    let _pending = args.out.as_ref().filter(|_| !shrunk.interrupted).map(|_| pending_files::hold(runner));
+    if runner.capabilities().has_expensive_runs {
         // The program ends soon after a signal, and loading a Compose project may take longer than that.
         save(&out, &shrink::text(&shrunk.scenario))?;
     }
     let written = shrink::scenario_file(runner, &shrunk, &out, stop);
-    let _pending = args.out.as_ref().map(|_| pending_files::hold(runner));
     save(&out, &written.text)?;
     if let Some(note) = written.note {
         console.print_note(&note);
