@@ -79,7 +79,8 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     let (mut reproducer, runner, mut notes) = load_to_run(&args.file, runners, console)?;
     let changes = Changes::since(&reproducer, runner);
     if !changes.likely.is_empty()
-        && let Some(note) = super::stored_call::renew(runner, &mut reproducer.scenario, &mut reproducer.plan)?
+        && let Some(note) =
+            super::stored_call::renew(runner, &mut reproducer.scenario, &mut reproducer.plan, args.output.bisect)?
     {
         console.print_note(&note);
         notes.push(note);

@@ -122,7 +122,9 @@ pub(super) fn run(
     console: &mut Console,
 ) -> Result<Exit, CliError> {
     let mut prepared = prepare(runner, document, args, words)?;
-    if let Some(note) = super::stored_call::renew(runner, &mut prepared.scenario, &mut prepared.plan)? {
+    if let Some(note) =
+        super::stored_call::renew(runner, &mut prepared.scenario, &mut prepared.plan, args.output.bisect)?
+    {
         console.print_note(&note);
     }
     note_roles(document, &prepared.scenario, console);

@@ -37,8 +37,8 @@ use seedstorm_kernel::sim::{Failure, FailureKind};
 
 /// Minimize a failure: find the smallest scenario that still reproduces it
 ///
-/// seedstorm removes faults, clients, operations and nodes, and shortens the run, as long as the same property is
-/// violated with the same kind of evidence. The result is a scenario with an explicit timeline of faults, which you can
+/// seedstorm removes faults, tests, clients, operations and nodes, and shortens the run, as long as the same property
+/// is violated in the same way. The result is a scenario with an explicit timeline of faults, which you can
 /// read, edit and keep as a regression test. Exits with 0 if every remaining part was shown to be necessary, with 6 if
 /// there was no time to show that, and with 4 if the reproducer no longer fails as recorded.
 #[derive(Debug, clap::Args)]

@@ -7,14 +7,19 @@ use seedstorm_model::fault::FaultPlan;
 
 use super::interrupt;
 
-/// Renews the comparison of a broken call, if the scenario has one. Returns a note if the call is gone.
+/// Renews the comparison of a broken call, if the scenario has one. Returns a note if the call is gone, or an
+/// error for `git bisect`, which must skip such a revision.
 pub(super) fn renew(
     runner: &dyn Runner,
     scenario: &mut Scenario,
     plan: &mut FaultPlan,
+    is_bisecting: bool,
 ) -> Result<Option<String>, ScenarioError> {
     match reaim(runner, scenario, plan, interrupt::stop_flag())? {
         Reaimed::Aimed(run) => (*scenario, *plan) = *run,
+        Reaimed::Gone(gone) if is_bisecting => {
+            return Err(ScenarioError::new("", format!("no call can be broken, because {gone}")));
+        }
         Reaimed::Gone(gone) => {
             plan.timeline.clear();
             return Ok(Some(format!("no call is broken in this run, because {gone}")));
