@@ -137,8 +137,11 @@ impl<'a> Toolchain<'a> {
         }
         listed.extend(["/usr/local/bin", "/usr/bin", "/bin"].map(PathBuf::from));
         let mut toolchain = Self { tree, search_path: Vec::new(), visible: Vec::new(), visited: Vec::new() };
+        // A version manager runs on the host, and a stated path may come from a stranger's file.
+        let own_path = path_variable("PATH").unwrap_or_default();
         for directory in listed.iter().filter(|directory| directory.is_dir()) {
-            match shims::resolve(directory, &names, &tree.directory) {
+            let is_trusted = std::env::split_paths(&own_path).any(|own| own == *directory);
+            match is_trusted.then(|| shims::resolve(directory, &names, &tree.directory)).flatten() {
                 // A version manager may select the system's program, whose directory keeps its place.
                 Some(found) => found.iter().filter(|it| !listed.contains(it)).for_each(|it| toolchain.search_in(it)),
                 None => toolchain.search_in(directory),

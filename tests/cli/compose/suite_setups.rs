@@ -178,6 +178,17 @@ fn the_machine_has_the_toolchain_but_not_the_home_directory() {
 }
 
 #[test]
+fn a_stated_path_starts_no_version_manager_on_the_host() {
+    let lab = without_compose(&[
+        ("pyenv/bin/pyenv", "#!/bin/sh\n: >$PYENV_ROOT/ran"),
+        ("pyenv/shims/tool", "#!/bin/sh\nexit 42"),
+    ]);
+    let path = format!("-ePATH={}", lab.path("pyenv/shims").display());
+    assert_has(&exits(1, &mut once(&lab, &[&path, "--", "tool"])), &["code 42"]);
+    assert!(!lab.path("pyenv/ran").exists());
+}
+
+#[test]
 fn secrets_in_expressions_arguments_and_outer_files_are_noticed() {
     let workflow = "jobs: {test: {strategy: {matrix: {port: [70]}}}}";
     let lab = without_compose(&[(".git/HEAD", ""), (".env", "API_TOKEN=hush-4711"), ("api/ci.yml", workflow)]);
