@@ -30,4 +30,3 @@ pub use comparison::Comparison;
 pub use entry::{Account, Entry, Exchange, Impact, Kind, Response, TestRun};
 pub use pcap::Pcap;
 pub use recorder::Recorder;
-

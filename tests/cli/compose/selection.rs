@@ -58,7 +58,7 @@ fn the_shrunk_file_of_a_flaky_test_moves_with_its_project() {
     let (lab, token) = (project("", &[("test_queue.py", HASTY)]), [("API_TOKEN", "Zx81kQ7pLm42")]);
     let options = "--no-compose --seeds 30 --fail-fast --jobs 1 --no-reports --recheck-every 0";
     let said = expect(&lab, 1, &format!("test {options} -e API_TOKEN=Zx81kQ7pLm42 -- {PYTHON} -m unittest"));
-    let shrunk = read(&lab, &said.row("shrunk"));
+    let shrunk = read(&lab, said.row("shrunk"));
     assert_eq!(shrunk["run_tests"], json!(["test_queue.Queue.test_b"]));
     assert_eq!(shrunk["suite"], json!({ "command": [PYTHON, "-m", "unittest"], "env": ["API_TOKEN"] }));
     assert_eq!(shell(&lab, "grep -rl Zx81kQ7pLm42 failures || true"), "");
