@@ -231,10 +231,14 @@ fn run_pages(slow: bool) {
         assert!(!pages.is_empty(), "GUIDE_PAGE must name a page, such as tutorials/application.md");
     }
     pages.retain(|page| is_slow(page) == slow && !is_missing(page));
-    let wrong: Vec<String> = thread::scope(|scope| {
+    // `seedstorm test` stops after five minutes, which is not enough for an application on a fraction of a core.
+    let (alone, pages): (Vec<Page>, Vec<Page>) =
+        pages.into_iter().partition(|page| slow && page.text.contains("$ seedstorm test"));
+    let mut wrong: Vec<String> = thread::scope(|scope| {
         let running: Vec<_> = pages.into_iter().map(|page| scope.spawn(move || run_page(page, slow))).collect();
         running.into_iter().flat_map(|page| page.join().expect("a page can be run")).collect()
     });
+    wrong.extend(alone.into_iter().flat_map(|page| run_page(page, slow)));
     assert!(wrong.is_empty(), "\n{}", wrong.join("\n"));
 }
 
