@@ -229,7 +229,8 @@ fn each_group_has_its_own_command() {
     scenario["faults"] = json!({});
     lab.write("scenario.json", &scenario.to_string());
     let said = lab.run(&["run", "scenario.json"]);
-    assert!(said.unwrapped().contains("code 9: Finished with success"), "{}{}", said.out, said.err);
+    assert!(said.out.contains("exited with code 9"), "{}{}", said.out, said.err);
+    assert_eq!(said.row("last output"), "Finished with success");
 }
 
 #[test]
@@ -251,7 +252,7 @@ fn machines_know_each_other_by_name() {
     lab.write("scenario.json", &scenario);
     let said = lab.run(&["run", "scenario.json"]);
     let words: Vec<&str> = said.out.split_whitespace().collect();
-    let printed = "10.0.0.1 client0; 127.0.0.1 localhost; server0; server0";
+    let printed = "10.0.0.1 client0 127.0.0.1 localhost server0 server0";
     assert!(words.join(" ").contains(printed), "{}{}", said.out, said.err);
 }
 

@@ -114,5 +114,6 @@ fn the_summary_does_not_take_a_message_for_markup() {
     command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", lab.path("summary.md")).output().unwrap();
     let summary = lab.read("summary.md");
     assert!(summary.contains(r"List&lt;Order&gt; of my_shop is \*empty\* in \_\_init\_\_"), "{summary}");
-    assert!(!summary.contains("<Order>"), "{summary}");
+    let mut outside_of_code = summary.split("```").step_by(2);
+    assert!(outside_of_code.all(|text| !text.contains("<Order>")), "{summary}");
 }

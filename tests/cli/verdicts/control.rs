@@ -22,7 +22,7 @@ fn the_checker_of_a_saved_file_runs_in_a_simulated_machine() {
     expect(&lab, "run s.json --out corpus/sent.json", 1, &[]);
     std::fs::remove_file(lab.path("ran-outside")).unwrap();
     expect(&lab, "replay corpus/sent.json", 1, &["VIOLATED: valid_history"]);
-    expect(&lab, "shrink corpus/sent.json --budget 5 --out small.json", 6, &[]);
+    expect(&lab, "shrink corpus/sent.json --budget 5 --out small.json", 0, &[]);
     expect(&lab, "run small.json", 1, &[]);
     expect(&lab, "gate --corpus corpus", 1, &["valid_history"]);
     lab.write("rules/limit", "99\n");

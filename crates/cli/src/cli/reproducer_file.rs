@@ -96,9 +96,13 @@ impl ReproducerArgs {
 
     /// Overwrites only a file given with `--out`. Otherwise, it writes to an unused path.
     fn save(&self, reproducer: &Reproducer, path: &Path) -> io::Result<PathBuf> {
-        // Even an empty directory matters: listings omit it once it has a reproducer.
-        if self.file().is_some() || self.out.is_some() && !path.exists() {
+        // Listings omit reproducers and their directories, so an existing file or an empty directory would vanish.
+        let is_first = std::fs::read_dir(parent_directory(path)).is_ok_and(|mut entries| entries.next().is_none());
+        if self.file().is_some() && path.exists() || self.out.is_some() && is_first {
             return reproducer.save(&pending_files::place(path)).map(|()| path.to_owned());
+        }
+        if self.file().is_some() {
+            return reproducer.save(path).map(|()| path.to_owned());
         }
         std::fs::create_dir_all(parent_directory(path))?;
         files::save_without_overwriting(reproducer, path)
