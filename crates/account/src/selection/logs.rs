@@ -101,7 +101,9 @@ impl Selection<'_> {
         let is_telling = |&it: &usize| self.is_in_bad_request(it) || of.passing.is_some() && !of.run.is_of_test(it);
         let (telling, others): (Vec<usize>, Vec<usize>) = children.into_iter().partition(is_telling);
         self.add_distinct(&telling, Difference::Exit, Ranks(3, 5));
-        self.add_distinct(&others, Difference::Exit, Ranks(15, 5));
+        // The binary of a failed test exits with an error, which says nothing new.
+        let is_named = of.test.is_some_and(|test| test.name.is_some());
+        self.add_distinct(&others, Difference::Exit, Ranks(if is_named { super::ASIDE } else { 15 }, 5));
         let points = self.select(&|it, entry| entry.topic == Topic::FaultPoint && of.pairs.usual[it].is_none());
         self.add_distinct(&points, Difference::New, Ranks(6, 3));
         if let Some(&exit) = exits.last().filter(|&&it| entries[it].is_bad) {

@@ -13,7 +13,7 @@ use crate::subject::identifiers;
 
 /// How many entries are looked at on either side of a fault.
 const REACH: usize = 3_000;
-const RECENTLY: Span = Span::ms(500);
+const RECENTLY: Span = Span::ms(100);
 /// Parts of the paths of files that tools keep for their own speed, and of the hooks in test runners.
 const CACHES: [&str; 5] = ["/__pycache__", "/run/antithesis/", "_cache/", "/.cache/", "/hsperfdata_"];
 
@@ -30,7 +30,13 @@ impl Selection<'_> {
             Some(_) if self.of.has_failed(index) => false,
             Some(exchange) if entry.kind == Kind::Request => exchange.purpose == Purpose::Work,
             Some(exchange) => exchange.bytes != [0; 2],
-            None if entry.kind == Kind::Log => is_message(entry) && !self.is_in_verdict(entry),
+            None if entry.kind == Kind::Log => {
+                let is_of_runner =
+                    self.of.test.is_some_and(|test| test.name.is_some() && entry.node == Some(test.node));
+                is_message(entry)
+                    && !self.is_in_verdict(entry)
+                    && !(is_of_runner && self.of.pairs.usual[index].is_some())
+            }
             None => matches!(entry.kind, Kind::Call | Kind::Fact) && !is_cache(entry),
         }
     }
@@ -68,7 +74,7 @@ impl Selection<'_> {
         for (place, (word, all)) in order.into_iter().take(3).map(|(_, it)| words[it]).enumerate() {
             // An operation says the same as its requests, and a single digit can be anything.
             let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
-            let first = if of.has_clients && operation.is_none() {
+            let first = if of.has_clients && operation.is_none() && word.len() > 1 {
                 2
             } else if word.len() > 1 {
                 7
@@ -157,6 +163,24 @@ impl Selection<'_> {
         self.add_first(&mut earlier, ranks, &|entry| entry.node == sender && entry.kind == Kind::Request);
     }
 
+    /// Adds what a client has sent just before a request of it broke, and how it went on. A library may send the
+    /// request again, or continue a transaction on a new connection.
+    fn add_conversation(&mut self, failed: usize) {
+        let (entries, broken) = (self.entries, &self.entries[failed]);
+        let is_same_link = |&it: &usize| {
+            let entry = &entries[it];
+            entry.kind == Kind::Request
+                && !entry.is_setup()
+                && (entry.node, entry.peer()) == (broken.node, broken.peer())
+        };
+        let before = (0..failed).rev().take(REACH).filter(is_same_link);
+        let after = (failed + 1..entries.len()).take(REACH).filter(is_same_link);
+        self.add(failed, Difference::Context, 3);
+        for (index, rank) in before.zip([4, 4, 7]).chain(after.zip([3, 4, 5, 7])) {
+            self.add(index, Difference::Context, rank);
+        }
+    }
+
     pub(super) fn add_surroundings(&mut self) {
         let (of, entries) = (self.of, self.entries);
         for (place, fault) in self.blamed.iter().enumerate().take(3) {
@@ -172,6 +196,13 @@ impl Selection<'_> {
             failed.iter().find(|&&it| !of.run.is_of_test(it)).or(failed.first()).filter(|_| !of.has_clients)
         {
             self.add_work_before(first);
+        }
+        // Clients whose evidence names no single operation are programs, and have libraries of their own.
+        if of.has_clients
+            && of.violation.evidence.get("operation").is_none()
+            && let Some(&first) = failed.iter().find(|&&it| entries[it].kind == Kind::Request)
+        {
+            self.add_conversation(first);
         }
         let nodes = &of.violation.evidence.nodes;
         let is_named = |entry: &Entry| {
