@@ -60,7 +60,8 @@ struct Connection {
     /// read them, unless it answers with a reset.
     late: Vec<(EntryId, Time)>,
     is_accepted: bool,
-    has_ended: bool,
+    /// How it has ended for the client, if it has.
+    ending: Option<Ending>,
 }
 
 fn exchange_of(timeline: &mut Timeline, id: EntryId) -> Option<&mut Exchange> {
@@ -237,6 +238,10 @@ impl Connection {
             PacketContent::Data(number, ref bytes) if number == direction.sent => {
                 direction.sent += 1;
                 self.send_data((at, side), (number, bytes), routes, timeline);
+                // The client has not read the end of the connection yet, and can get no answer.
+                if (side, self.ending) == (Side::Client, Some(Ending::ClosedByServer)) {
+                    self.end(at, Ending::ClosedByServer, timeline);
+                }
             }
             PacketContent::End(number) if direction.end.is_none() => {
                 direction.end = Some(number);
@@ -315,7 +320,7 @@ impl Connection {
                 .filter(|_| !is_half_close)
                 .for_each(|it| _ = it.ending.get_or_insert((at, ending)));
         }
-        self.has_ended = true;
+        self.ending.get_or_insert(ending);
     }
 }
 
@@ -347,17 +352,17 @@ impl Connections {
             PacketContent::Open(ports) if is_sent => self.open((at, nodes), (packet.connection, ports), timeline),
             ref content => {
                 let Some(connection) = self.all.get_mut(&packet.connection) else { return };
-                let had_ended = connection.has_ended;
+                let had_ended = connection.ending.is_some();
                 if is_sent {
                     connection.send((at, side), content, &mut self.routes, timeline);
                 } else {
                     connection.receive((at, side), content, timeline);
                 }
-                self.ended.extend((connection.has_ended && !had_ended).then_some(packet.connection));
+                self.ended.extend((connection.ending.is_some() && !had_ended).then_some(packet.connection));
             }
         }
         if let Some(oldest) = (self.ended.len() > MOST_ENDED).then(|| self.ended.pop_front()).flatten()
-            && self.all.get(&oldest).is_some_and(|connection| connection.has_ended)
+            && self.all.get(&oldest).is_some_and(|connection| connection.ending.is_some())
         {
             self.all.remove(&oldest);
         }
@@ -365,10 +370,11 @@ impl Connections {
 
     fn open(&mut self, (at, nodes): (Time, [NodeId; 2]), (id, ports): (u64, [u16; 2]), timeline: &mut Timeline) {
         // It may be sent again.
-        if self.all.get(&id).is_some_and(|known| (known.nodes, known.ports) == (nodes, ports) && !known.has_ended) {
+        if self.all.get(&id).is_some_and(|known| (known.nodes, known.ports) == (nodes, ports) && known.ending.is_none())
+        {
             return;
         }
-        let (decoder, directions, summary, open, last_request, late, is_accepted, has_ended) = Default::default();
+        let (decoder, directions, summary, open, last_request, late, is_accepted, ending) = Default::default();
         let processes = self.announced.remove(&id);
         let mut connection = Connection {
             nodes,
@@ -382,7 +388,7 @@ impl Connections {
             last_request,
             late,
             is_accepted,
-            has_ended,
+            ending,
         };
         connection.add_summary(at, timeline);
         self.all.insert(id, connection);

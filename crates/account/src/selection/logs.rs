@@ -111,7 +111,7 @@ impl Selection<'_> {
         }
     }
 
-    /// Adds the last error of a program that has ended, and the innermost frames of its own code.
+    /// Adds the last error and failed request of a program that has ended, and the innermost frames of its own code.
     fn add_last_words(&mut self, exit: usize) {
         let (entries, end) = (self.entries, &self.entries[exit]);
         let mut last = self.select(&|it, entry| {
@@ -122,6 +122,17 @@ impl Selection<'_> {
             && !self.is_in_verdict(&entries[error])
         {
             self.add(error, Difference::New, 5 + aside);
+        }
+        // Even a poll matters if the program has ended because it failed.
+        let failed = self.select(&|it, entry| {
+            entry.exchange.is_some()
+                && entry.node == end.node
+                && self.of.differences[it].is_some()
+                && entry.is_bad
+                && entry.until.is_some_and(|until| until <= end.at && until + DYING >= end.at)
+        });
+        if let Some(&request) = failed.last() {
+            self.add(request, Difference::Context, 2 + aside);
         }
         last.retain(|&it| is_frame(&entries[it]));
         // Python prints the innermost frame last, and others print it first.
