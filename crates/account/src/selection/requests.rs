@@ -30,6 +30,15 @@ impl Selection<'_> {
             }
         }
         failed.retain(|&index| !super::surroundings::is_cache(&self.entries[index]));
+        // Servers look for files all the time. That is no news on a machine that the blamed faults have spared.
+        failed.retain(|&index| {
+            let entry = &self.entries[index];
+            let mut impacts = self.blamed.iter().filter_map(|fault| self.entries[fault.index].impact.as_ref());
+            entry.kind != Kind::Call
+                || self.blamed.is_empty()
+                || of.run.places[index].parent.is_some()
+                || impacts.any(|it| it.concerns(entry))
+        });
         // A random workload has many failed requests under any fault, and its checker tolerates them.
         self.add_distinct(&failed, Difference::Context, if of.has_clients { Ranks(8, 4) } else { Ranks(2, 3) });
         self.add_distinct(&repeated, Difference::Context, Ranks(2, 1));
