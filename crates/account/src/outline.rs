@@ -159,7 +159,10 @@ impl<'a> Outline<'a> {
             let (entry, place) = (&self.entries[index], self.places[index]);
             let meaning = entry.meaning();
             if !self.is_of_test(index) && place.parent.is_none() {
-                let has_work = meaning.kind == Some(CallKind::Pop) && !meaning.is_empty && !entry.is_bad
+                // A pop has taken its job even if the answer is lost.
+                let response = entry.exchange.as_ref().and_then(|it| it.response.as_ref());
+                let has_succeeded = !entry.is_bad || response.is_some_and(|it| !it.is_error);
+                let has_work = meaning.kind == Some(CallKind::Pop) && !meaning.is_empty && has_succeeded
                     || entry.is_write() && entry.is_bad;
                 let is_idle = meaning.is_empty || meaning.kind == Some(CallKind::Read);
                 let times = self.count(if is_idle { place.shape } else { place.content });
