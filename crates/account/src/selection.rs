@@ -156,7 +156,10 @@ impl Selection<'_> {
     }
 
     fn in_order(&self) -> Vec<StoryLine> {
-        let key = |line: &StoryLine| (line.at, line.difference == Difference::Missing, line.index);
+        // Packets leave at the end of a turn, so a crash is recorded before the requests that have preceded it.
+        let key = |line: &StoryLine| {
+            (line.at, line.difference == Difference::Exit, line.difference == Difference::Missing, line.index)
+        };
         let mut lines: Vec<StoryLine> = Vec::new();
         for line in &self.lines {
             lines.insert(lines.partition_point(|other| key(other) < key(line)), *line);
