@@ -35,6 +35,8 @@ pub struct TestRun {
     pub is_exact: bool,
     /// Whether it has failed or was cut off.
     pub has_failed: bool,
+    /// Where it has failed, such as `test_orders.py:7`, or an empty string.
+    pub place: String,
 }
 
 /// What an entry is.

@@ -26,10 +26,10 @@ impl TestRuns {
     /// A test that was not announced has begun after the start of its command.
     pub(crate) fn finish(self) -> Vec<TestRun> {
         let (mut all, mut command_began) = (Vec::new(), Time::ZERO);
-        for (node, TestSpan { name, began, ended, has_failed, .. }) in self.0.into_values() {
+        for (node, TestSpan { name, began, ended, has_failed, place, .. }) in self.0.into_values() {
             command_began = began.filter(|_| name.is_none()).unwrap_or(command_began);
-            let is_exact = began.is_some();
-            all.push(TestRun { name, node, began: began.unwrap_or(command_began), ended, is_exact, has_failed });
+            let (is_exact, began) = (began.is_some(), began.unwrap_or(command_began));
+            all.push(TestRun { name, node, began, ended, is_exact, has_failed, place });
         }
         let mut order: Vec<(usize, usize)> = all.iter().map(|test| test.began.0 as usize).zip(0..).collect();
         order.sort_unstable();

@@ -5,6 +5,7 @@
 
 mod confirmation;
 mod reruns;
+mod source;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,6 +21,7 @@ use seedstorm_kernel::scenario::ScenarioError;
 use seedstorm_kernel::sim::Tracer;
 use seedstorm_model::property::Violation;
 
+use crate::campaign::answer::SourceExcerpt;
 use crate::chances::FailedRun;
 use confirmation::{Check, Verdict};
 pub use reruns::SharedRuns;
@@ -72,6 +74,8 @@ pub struct Diagnosis {
     pub passing: Option<PassingRun>,
     /// The story of its violation, if it has one.
     pub story: Option<Story>,
+    /// The code of the failed test, if the project has it.
+    pub source: Option<SourceExcerpt>,
     /// How many runs were made besides the recorded one.
     pub extra_runs: usize,
 }
@@ -104,7 +108,7 @@ pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> 
         return Err(DiagnosisError::Nondeterministic);
     }
     let Some(violation) = &run.outcome.violation else {
-        return Ok(Diagnosis { failing, passing: None, story: None, extra_runs: 0 });
+        return Ok(Diagnosis { failing, passing: None, story: None, source: None, extra_runs: 0 });
     };
     let deadline = Instant::now() + PATIENCE + began.elapsed() * PATIENCE_FACTOR;
     let (is_over, (working, ended)) = (&AtomicBool::new(stop.load(Ordering::Relaxed)), mpsc::channel::<()>());
@@ -137,8 +141,9 @@ fn explain(
             confirmation::likely(&suspects)
         }
     });
-    let (story, extra_runs) = (Some(comparison.story(cause)), reruns.count);
-    Diagnosis { failing, passing, story, extra_runs }
+    let (story, extra_runs) = (comparison.story(cause), reruns.count);
+    let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test));
+    Diagnosis { failing, passing, story: Some(story), source, extra_runs }
 }
 
 /// Looks for a run that passes. Also returns the cause, if the failure needs no fault.

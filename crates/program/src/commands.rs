@@ -75,7 +75,8 @@ fn capture_result(command: u32, test: &TestResult) {
     if test.status != Status::Skipped {
         let (began, ended, has_failed) = (test.began.map(Time), Some(Time(test.ended)), test.status != Status::Passed);
         boot_events::report(|| {
-            NodeEvent::Test(TestSpan { command, name: Some(test.name.clone()), began, ended, has_failed })
+            let (name, place) = (Some(test.name.clone()), test.reason.place().to_owned());
+            NodeEvent::Test(TestSpan { command, name, began, ended, has_failed, place })
         });
     }
 }
@@ -83,7 +84,14 @@ fn capture_result(command: u32, test: &TestResult) {
 /// The same for the start of a test command, or for its end.
 fn capture_command(command: u32, began: u64, ended: Option<Time>, has_failed: bool) {
     boot_events::report(|| {
-        NodeEvent::Test(TestSpan { command, name: None, began: Some(Time(began)), ended, has_failed })
+        NodeEvent::Test(TestSpan {
+            command,
+            name: None,
+            began: Some(Time(began)),
+            ended,
+            has_failed,
+            place: String::new(),
+        })
     });
 }
 

@@ -30,6 +30,18 @@ pub struct Answer {
     pub is_shrunk: bool,
     /// The differences with their context, in the order of time.
     pub differences: Vec<AnswerLine>,
+    /// The code of the failed test, if the project has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<SourceExcerpt>,
+}
+
+/// The code that leads up to the line at which a test has failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceExcerpt {
+    /// The path of the file within the project.
+    pub file: String,
+    /// The lines with their numbers, except for empty ones and closing brackets. The last one has failed.
+    pub lines: Vec<(usize, String)>,
 }
 
 /// One difference between the failing run and the passing one, or an event that helps to understand one.

@@ -78,6 +78,8 @@ pub struct TestSpan {
     pub ended: Option<Time>,
     /// Whether it has failed or was cut off.
     pub has_failed: bool,
+    /// Where it has failed, such as `test_orders.py:7`, or an empty string.
+    pub place: String,
 }
 
 /// What a machine tells the orchestrator of an application.

@@ -48,10 +48,17 @@ fn event(at: &str, entry: Option<usize>, who: &str, html: &str) -> String {
     format!("<a{link}>{at}</a> <span><b>{}</b> {html}</span>", Escaped(who.replace(" -> ", " → ")))
 }
 
-/// The differences under a heading with this tag. `entries` has the entry in the log for each of them.
+/// The code of the failed test under a heading with this tag.
+fn code(answer: &Answer, tag: &str) -> String {
+    let Some(source) = &answer.source else { return String::new() };
+    let (file, lines) = (Escaped(&source.file), Escaped(first_screen::numbered(source, usize::MAX).join("\n")));
+    format!("<{tag}>The code up to the failure, in {file}</{tag}>\n<pre class=\"story\" tabindex=\"0\">{lines}</pre>\n")
+}
+
+/// The differences and the test's code, under headings with this tag. `entries` has each difference's entry in the log.
 pub(crate) fn differences(answer: &Answer, tag: &str, entries: &[Option<usize>]) -> String {
     if answer.differences.is_empty() {
-        return String::new();
+        return code(answer, tag);
     }
     let mut html = format!("<{tag}>{}</{tag}>\n<ol class=\"story\">\n", first_screen::heading(answer));
     for (place, line) in answer.differences.iter().enumerate() {
@@ -69,7 +76,7 @@ pub(crate) fn differences(answer: &Answer, tag: &str, entries: &[Option<usize>])
             line.depth.min(3)
         );
     }
-    html + "</ol>\n"
+    html + "</ol>\n" + &code(answer, tag)
 }
 
 fn pair(row: &Row, diagnosis: &Diagnosis, names: &NodeNames) -> String {

@@ -1,9 +1,9 @@
 //! Lays out the answer to a failure so that it fits on the first screen of a terminal.
 //!
 //! The cause and the commands always get their lines. The test's own message comes next, and the differences fill the
-//! rest by their ranks. A message that does not fit follows the commands in full.
+//! rest by their ranks. The test's code gets what they leave. A message that does not fit follows the commands in full.
 
-use seedstorm_campaign::campaign::answer::{Answer, AnswerLine};
+use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, SourceExcerpt};
 use seedstorm_model::failure::{FAILED_TEST, LAST_OUTPUT, REASON};
 
 use super::excerpt::format_instant;
@@ -17,6 +17,8 @@ const LEFT_BY_MESSAGE: usize = 5;
 const LEFT_BY_OTHERS: usize = 7;
 /// How many frames of a stack the first screen has.
 const SHOWN_FRAMES: usize = 5;
+/// Fewer lines of a test's code say no more than its message.
+const FEWEST_CODE_LINES: usize = 3;
 /// How many characters of a value are printed, unless it is a test's message. JSON and the HTML report have all.
 pub(super) const LONGEST_VALUE: usize = 500;
 
@@ -96,6 +98,25 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     out
 }
 
+/// The last lines of an excerpt with their numbers, and without the indentation that they share.
+pub(super) fn numbered(source: &SourceExcerpt, count: usize) -> Vec<String> {
+    let lines = &source.lines[source.lines.len().saturating_sub(count)..];
+    let indent = lines.iter().map(|(_, line)| line.len() - line.trim_start_matches(' ').len()).min().unwrap_or(0);
+    lines.iter().map(|(number, line)| format!("{number:>5}  {}", &line[indent..])).collect()
+}
+
+/// As much of the failed test's code as fits into this many lines.
+fn code(answer: &Answer, height: usize, format: TextFormat) -> TextReport {
+    let mut out = TextReport::new(format);
+    let Some(source) = &answer.source else { return out };
+    out.paragraph(TextStyle::Heading, &format!("The code up to the failure, in {}:", source.file));
+    let count = height.saturating_sub(out.height());
+    for line in numbered(source, count) {
+        out.raw(&format!("  {}", clipped(&visible(&line), format.width.saturating_sub(2))));
+    }
+    if count < FEWEST_CODE_LINES { TextReport::new(format) } else { out }
+}
+
 /// Divides the messages and the effects into those that fit into `height` lines, and the rest.
 fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3] {
     let rows: Vec<&(String, String)> = answer.messages.iter().chain(&answer.effects).collect();
@@ -145,8 +166,10 @@ pub(crate) fn add_labelled(out: &mut TextReport, (answer, label): (&Answer, &str
     commands.iter().for_each(|(label, command)| to_copy.row_to_copy(label, command));
     let height = HEIGHT.saturating_sub(out.height() + cause.height() + to_copy.height());
     let [messages, effects, rest] = divide(answer, height, format);
-    let differences = differences(answer, height.saturating_sub(messages.height() + effects.height()), format);
-    for part in [&messages, &cause, &effects, &differences, &to_copy, &rest] {
+    let height = height.saturating_sub(messages.height() + effects.height());
+    let differences = differences(answer, height, format);
+    let code = code(answer, height.saturating_sub(differences.height()), format);
+    for part in [&messages, &cause, &effects, &differences, &code, &to_copy, &rest] {
         out.append(part);
     }
 }

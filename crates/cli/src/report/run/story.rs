@@ -82,6 +82,7 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
         message::take_fault_as_cause(&mut answer);
     }
     answer.has_passing_run = diagnosis.passing.is_some();
+    answer.source.clone_from(&diagnosis.source);
     for obstacle in outcome.obstacles.iter().filter(|_| !outcome.has_faults()) {
         answer.effects.push(("likely cause".to_owned(), obstacle.clone()));
     }
