@@ -37,7 +37,8 @@ impl Likeness {
         let (entry, place) = (&run.entries[index], run.places[index]);
         // The moment at which a line is logged says little about the request that it belongs to.
         let (depth, parent) = if entry.exchange.is_some() { (place.depth, parent) } else { (0, None) };
-        let is_paired = !matches!(entry.kind, Kind::Fault | Kind::Call | Kind::Operation) && place.retries.is_none();
+        let is_paired =
+            !matches!(entry.kind, Kind::Fault | Kind::Call | Kind::Operation | Kind::Data) && place.retries.is_none();
         if !is_paired || depth != self.depth || depth > 0 && parent.is_none() {
             return None;
         }

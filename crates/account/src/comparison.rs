@@ -92,7 +92,7 @@ impl<'a> Comparison<'a> {
     /// Whether a request, a connection or a system call has ended with an error, or hangs.
     pub(crate) fn has_failed(&self, index: usize) -> bool {
         let entry = &self.entries[index];
-        let Some(exchange) = &entry.exchange else {
+        let Some(exchange) = entry.exchange.as_ref().filter(|_| entry.kind != Kind::Data) else {
             return entry.kind == Kind::Call && (entry.is_bad || entry.is_unfinished && entry.until.is_some());
         };
         let has_waited = entry.wait(self.end).0 >= PATIENCE;
@@ -206,7 +206,7 @@ impl<'a> Comparison<'a> {
             let is_refused = is_answered && entry.meaning().answer.blames_client() && self.is_in_test(index);
             return earlier.filter(|_| is_refused).map(|usual| Difference::Answer { usual });
         };
-        if entry.exchange.is_none() || place.is_routine && !self.run.is_of_test(index) {
+        if entry.exchange.is_none() || entry.kind == Kind::Data || place.is_routine && !self.run.is_of_test(index) {
             return None;
         }
         let is_compared = is_answered && !self.has_clients && !place.is_routine && !entry.is_setup();

@@ -13,7 +13,7 @@ use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::{self as wire, CallTracker, Message, Protocol, Routes, Side, Undecoded};
 
 use crate::entry::{Ending, Entry, Exchange, Kind, Purpose, Response};
-use crate::text::{LONGEST, clipped};
+use crate::text::{LONGEST, clipped, decompressed, dump};
 use crate::timeline::{EntryId, Timeline};
 
 /// How many connections that have ended are still followed, since a response may come late.
@@ -42,6 +42,7 @@ impl Default for Direction {
 }
 
 struct Connection {
+    id: u64,
     /// The client and the server, and their ports.
     nodes: [NodeId; 2],
     ports: [u16; 2],
@@ -87,6 +88,8 @@ pub(crate) fn new_entry(
         bytes,
         ending,
         is_one_way,
+        connection: 0,
+        is_from_server: false,
         meaning,
         traffic,
     };
@@ -107,16 +110,25 @@ fn resource_of<'a>(request: &'a wire::Request, call: &'a wire::Call) -> Option<&
 }
 
 impl Connection {
+    /// The entry of something that one side sends.
+    fn entry(&self, kind: Kind, (at, side): (Time, Side), text: String) -> Entry {
+        let (mut nodes, mut processes, is_from_server) = (self.nodes, self.processes.clone(), side == Side::Server);
+        if is_from_server {
+            nodes.reverse();
+            processes.iter_mut().for_each(|names| names.reverse());
+        }
+        let protocol = self.decoder.protocol().filter(|_| kind == Kind::Request).map_or("TCP", Protocol::name);
+        let mut entry = new_entry(kind, (at, nodes), (protocol, self.ports[1]), processes, text);
+        if let Some(exchange) = &mut entry.exchange {
+            (exchange.connection, exchange.is_from_server) = (self.id, is_from_server);
+            exchange.is_one_way = is_from_server || kind == Kind::Data;
+        }
+        entry
+    }
+
     fn add_summary(&mut self, at: Time, timeline: &mut Timeline) -> EntryId {
-        let mut entry = new_entry(
-            Kind::Connection,
-            (at, self.nodes),
-            ("TCP", self.ports[1]),
-            self.processes.clone(),
-            String::new(),
-        );
+        let mut entry = self.entry(Kind::Connection, (at, Side::Client), format!("connect to port {}", self.ports[1]));
         entry.exchange.iter_mut().for_each(|exchange| exchange.arrived = self.is_accepted.then_some(at));
-        entry.text = format!("connect to port {}", self.ports[1]);
         *self.summary.insert(timeline.add(entry))
     }
 
@@ -131,6 +143,10 @@ impl Connection {
         if messages.is_empty() {
             if self.decoder.undecoded().is_some() && self.summary.is_none() {
                 self.add_summary(at, timeline);
+            }
+            if self.decoder.undecoded().is_some_and(|why| why != Undecoded::Tls) {
+                let id = timeline.add(self.entry(Kind::Data, (at, side), dump(bytes)));
+                self.directions[side as usize].under_way.push_back((number, id));
             }
         } else if let Some(id) = self.summary.take() {
             timeline.remove(id);
@@ -170,9 +186,10 @@ impl Connection {
         }
         self.last_request = self.last_request.max(Some(request.id));
         let protocol = self.decoder.protocol();
-        let service = (protocol.map_or("TCP", Protocol::name), self.ports[1]);
-        let new = || new_entry(Kind::Request, (at, self.nodes), service, self.processes.clone(), String::new());
-        let id = *self.open.entry(request.id).or_insert_with(|| timeline.add(new()));
+        if is_new {
+            self.open.insert(request.id, timeline.add(self.entry(Kind::Request, (at, Side::Client), String::new())));
+        }
+        let id = self.open[&request.id];
         if let Some(Entry { text, exchange: Some(exchange), .. }) = timeline.get(id) {
             *text = clipped(request.to_string(), LONGEST);
             (exchange.purpose, exchange.arrived) = (Purpose::of(&request.operations), None);
@@ -187,8 +204,6 @@ impl Connection {
 
     /// Adds a message that ends in the segment with this number.
     fn add(&mut self, at: Time, number: u32, message: Message, routes: &mut Routes, timeline: &mut Timeline) {
-        let [client, server] = self.nodes;
-        let service = (self.decoder.protocol().map_or("TCP", Protocol::name), self.ports[1]);
         let (side, id) = match message {
             Message::Request(request) => {
                 let Some(id) = self.add_request(at, &request, routes, timeline) else { return };
@@ -197,7 +212,7 @@ impl Connection {
             Message::Response(ref response @ wire::Response { request: Some(request), is_complete, .. }) => {
                 let Some(&id) = self.open.get(&request) else { return };
                 if let Some(exchange) = exchange_of(timeline, id) {
-                    let text = clipped(response.to_string(), LONGEST);
+                    let text = clipped(decompressed(response).to_string(), LONGEST);
                     let is_error = response.is_error();
                     if let Some(reply) = is_complete.then(|| self.tracker.reply(response)).flatten() {
                         (exchange.meaning.answer, exchange.meaning.is_empty) = (reply.answer, reply.is_empty);
@@ -211,10 +226,7 @@ impl Connection {
             }
             Message::Response(pushed) if pushed.is_complete => {
                 let text = clipped(pushed.to_string(), LONGEST);
-                let processes = self.processes.clone().map(|[client, server]| [server, client]);
-                let mut entry = new_entry(Kind::Request, (at, [server, client]), service, processes, text);
-                entry.exchange.iter_mut().for_each(|exchange| exchange.is_one_way = true);
-                (Side::Server, timeline.add(entry))
+                (Side::Server, timeline.add(self.entry(Kind::Request, (at, Side::Server), text)))
             }
             Message::Response(_) => return,
         };
@@ -377,6 +389,7 @@ impl Connections {
         let (decoder, directions, summary, open, last_request, late, is_accepted, ending) = Default::default();
         let processes = self.announced.remove(&id);
         let mut connection = Connection {
+            id,
             nodes,
             ports,
             processes,
@@ -421,61 +434,4 @@ impl Connections {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The entries of one connection whose packets are a millisecond apart, and arrive at once.
-    fn entries(packets: Vec<(Side, PacketContent)>) -> Vec<Entry> {
-        let (mut connections, mut timeline) = (Connections::default(), Timeline::default());
-        let opening = [(Side::Client, PacketContent::Open([9, 80])), (Side::Server, PacketContent::Acknowledgement)];
-        for (at, (side, content)) in (0..).step_by(1_000_000).zip(opening.into_iter().chain(packets)) {
-            let packet = Packet { connection: 1, is_from_server: side == Side::Server, acknowledges: 0, content };
-            for is_sent in [true, false] {
-                connections.observe((Time(at), [NodeId(0), NodeId(1)]), (&packet, is_sent), &mut timeline);
-            }
-        }
-        timeline.finish().entries
-    }
-
-    fn requests(packets: Vec<(Side, PacketContent)>) -> Vec<String> {
-        entries(packets).iter().map(|entry| format!("{} => {}", entry.text, entry.outcome)).collect()
-    }
-
-    fn data(side: Side, number: u32, text: &str) -> (Side, PacketContent) {
-        (side, PacketContent::Data(number, text.as_bytes().into()))
-    }
-
-    const ANSWER: &str = "HTTP/1.1 204 Done\r\n\r\n";
-
-    #[test]
-    fn an_answer_after_a_fin_is_too_late_only_if_the_client_resets() {
-        let request = data(Side::Client, 1, "GET / HTTP/1.1\r\n\r\n");
-        let mut packets = vec![request, (Side::Client, PacketContent::End(2)), data(Side::Server, 1, ANSWER)];
-        assert_eq!(requests(packets.clone()), ["GET / => 204 Done"]);
-        packets.push((Side::Client, PacketContent::Reset));
-        assert_eq!(requests(packets), ["GET / => answer came too late (204 Done): the client closed the connection"]);
-    }
-
-    #[test]
-    fn a_redis_command_is_recognised_in_any_case() {
-        let entries = entries(vec![data(Side::Client, 1, "*2\r\n$6\r\nclient\r\n$2\r\nid\r\n")]);
-        assert_eq!(entries[0].text, "client id");
-        assert_eq!(entries[0].exchange.as_ref().unwrap().purpose, Purpose::Optional);
-    }
-
-    #[test]
-    fn undecoded_bytes_are_counted_and_are_no_error() {
-        let entries = entries(vec![data(Side::Client, 1, "\x16\x03\x01")]);
-        assert_eq!(entries[0].text, "TLS connection to port 80");
-        assert_eq!((entries[0].outcome.as_str(), entries[0].is_bad), ("3 bytes sent, 0 received", false));
-    }
-
-    #[test]
-    fn a_request_that_is_answered_early_counts_once() {
-        let start = data(Side::Client, 1, "PUT / HTTP/1.1\r\nContent-Length: 4\r\n\r\nab");
-        assert_eq!(
-            requests(vec![start, data(Side::Server, 1, ANSWER), data(Side::Client, 2, "cd")]),
-            ["PUT / ab => 204 Done"]
-        );
-    }
-}
+mod tests;

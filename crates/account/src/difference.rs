@@ -119,6 +119,8 @@ pub enum Difference {
         /// The other request, which is in the story too.
         other: usize,
     },
+    /// It is the first of the story on a connection that has replaced a broken one.
+    Reconnected,
     /// A write was acknowledged, and a later answer does not have its value.
     Acknowledged,
     /// A program or a child process has exited or crashed.

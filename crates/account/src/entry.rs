@@ -59,11 +59,13 @@ pub enum Kind {
     Fault,
     /// A node or its program starts or ends.
     Lifecycle,
+    /// A segment of a connection that is neither decoded nor encrypted.
+    Data,
 }
 
 impl Kind {
     /// All kinds, by their numbers.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Request,
         Self::Connection,
         Self::Log,
@@ -72,6 +74,7 @@ impl Kind {
         Self::Fact,
         Self::Fault,
         Self::Lifecycle,
+        Self::Data,
     ];
 }
 
@@ -176,6 +179,9 @@ pub struct Exchange {
     pub(crate) ending: Option<(Time, Ending)>,
     /// Whether no response is expected.
     pub(crate) is_one_way: bool,
+    /// Of a request or of data: the id of its connection, and whether the server has sent it.
+    pub(crate) connection: u64,
+    pub(crate) is_from_server: bool,
     pub(crate) meaning: Meaning,
     /// Of a connection that is not decoded.
     pub(crate) traffic: Traffic,
@@ -328,7 +334,7 @@ impl Entry {
     pub(crate) fn conclude(&mut self) {
         let Some(exchange) = &mut self.exchange else { return };
         (self.outcome, self.is_bad) =
-            if self.kind == Kind::Request { exchange.of_request() } else { exchange.of_connection() };
+            if self.kind == Kind::Connection { exchange.of_connection() } else { exchange.of_request() };
         let answered = exchange.response.as_ref().filter(|it| it.is_complete).and_then(|it| it.arrived);
         self.until =
             answered.or(exchange.ending.map(|(at, _)| at)).or(exchange.arrived.filter(|_| exchange.is_one_way));

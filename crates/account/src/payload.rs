@@ -97,16 +97,17 @@ impl<'a> Columns<'a> {
 
 impl Account {
     /// Encodes the entries as deflated JSON in base 64. If that would have more than `most_bytes`, early entries are
-    /// left out, except for faults and for those with these indices.
+    /// left out, except for faults and for those with these indices. Data of other protocols needs such an index.
     #[must_use]
     pub fn packed(&self, kept: &BTreeSet<usize>, most_bytes: usize) -> String {
         let mut first = 0;
         loop {
             let is_kept = |&(index, entry): &(usize, &Entry)| {
-                index >= first || entry.kind == Kind::Fault || kept.contains(&index)
+                index >= first && entry.kind != Kind::Data || entry.kind == Kind::Fault || kept.contains(&index)
             };
             let mut columns = Columns::of(self.entries.iter().enumerate().filter(is_kept));
-            columns.omitted = self.omitted + (self.entries.len() - columns.id.len()) as u64;
+            let is_omitted = |it: &(usize, &Entry)| !is_kept(it) && it.1.kind != Kind::Data;
+            columns.omitted = self.omitted + self.entries.iter().enumerate().filter(is_omitted).count() as u64;
             let mut deflate = DeflateEncoder::new(Vec::new(), Compression::new(3));
             let written = deflate.write_all(json::to_string(&columns).as_bytes()).and_then(|()| deflate.finish());
             let text = STANDARD.encode(written.unwrap_or_default());

@@ -11,7 +11,7 @@ const AROUND: usize = 8;
 pub(crate) const DECISIVE: usize = 10;
 
 fn is_shown(run: &Outline<'_>, index: usize) -> bool {
-    !run.places[index].is_routine && !matches!(run.entries[index].kind, Kind::Call | Kind::Operation)
+    !run.places[index].is_routine && !matches!(run.entries[index].kind, Kind::Call | Kind::Operation | Kind::Data)
 }
 
 impl Row {

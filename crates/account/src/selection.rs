@@ -5,6 +5,7 @@
 //! cause, and those from 16 on only fill a long story.
 
 mod logs;
+mod reconnects;
 mod requests;
 mod surroundings;
 
@@ -56,6 +57,7 @@ impl Comparison<'_> {
             Selection { of: self, entries, blamed, culprits: self.culprits(), disturbances, since, lines: Vec::new() };
         selection.add_faults();
         selection.add_requests();
+        selection.add_reconnects();
         selection.add_exits();
         selection.add_logs();
         selection.add_subject();

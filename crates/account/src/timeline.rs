@@ -25,7 +25,8 @@ impl Timeline {
         let (id, of_kind) = (self.next, &mut self.by_kind[entry.kind as usize]);
         of_kind.push_back(id);
         if of_kind.len() > MOST_OF_A_KIND {
-            self.omitted += u64::from(of_kind.pop_front().and_then(|oldest| self.entries.remove(&oldest)).is_some());
+            let dropped = of_kind.pop_front().and_then(|oldest| self.entries.remove(&oldest));
+            self.omitted += u64::from(dropped.is_some_and(|it| it.kind != Kind::Data));
         }
         self.entries.insert(id, entry);
         self.next += 1;

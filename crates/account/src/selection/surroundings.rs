@@ -163,24 +163,6 @@ impl Selection<'_> {
         self.add_first(&mut earlier, ranks, &|entry| entry.node == sender && entry.kind == Kind::Request);
     }
 
-    /// Adds what a client has sent just before a request of it broke, and how it went on. A library may send the
-    /// request again, or continue a transaction on a new connection.
-    fn add_conversation(&mut self, failed: usize) {
-        let (entries, broken) = (self.entries, &self.entries[failed]);
-        let is_same_link = |&it: &usize| {
-            let entry = &entries[it];
-            entry.kind == Kind::Request
-                && !entry.is_setup()
-                && (entry.node, entry.peer()) == (broken.node, broken.peer())
-        };
-        let before = (0..failed).rev().take(REACH).filter(is_same_link);
-        let after = (failed + 1..entries.len()).take(REACH).filter(is_same_link);
-        self.add(failed, Difference::Context, 3);
-        for (index, rank) in before.zip([4, 4, 7]).chain(after.zip([3, 4, 5, 7])) {
-            self.add(index, Difference::Context, rank);
-        }
-    }
-
     pub(super) fn add_surroundings(&mut self) {
         let (of, entries) = (self.of, self.entries);
         for (place, fault) in self.blamed.iter().enumerate().take(3) {
@@ -196,13 +178,6 @@ impl Selection<'_> {
             failed.iter().find(|&&it| !of.run.is_of_test(it)).or(failed.first()).filter(|_| !of.has_clients)
         {
             self.add_work_before(first);
-        }
-        // Clients whose evidence names no single operation are programs, and have libraries of their own.
-        if of.has_clients
-            && of.violation.evidence.get("operation").is_none()
-            && let Some(&first) = failed.iter().find(|&&it| entries[it].kind == Kind::Request)
-        {
-            self.add_conversation(first);
         }
         let nodes = &of.violation.evidence.nodes;
         let is_named = |entry: &Entry| {

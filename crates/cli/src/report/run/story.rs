@@ -203,6 +203,7 @@ impl Telling<'_> {
             Difference::Overlap { with } => ("overlap", format!("only here, it overlaps {}", self.mention(with))),
             Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
             Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
+            Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
             Difference::Exit => ("exit", String::new()),
             Difference::Context => (CONTEXT, String::new()),
         }

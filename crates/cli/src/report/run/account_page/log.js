@@ -2,7 +2,7 @@
 
 const ROW = 20;
 const KIND_NAMES = { request: "requests", connection: "connections", log: "log lines", call: "file system calls",
-  operation: "client operations", fact: "facts", fault: "faults", lifecycle: "starts and exits" };
+  operation: "client operations", fact: "facts", fault: "faults", lifecycle: "starts and exits", data: "data in the story" };
 
 class Log {
   constructor(account) {

@@ -1,0 +1,72 @@
+//! Selects how a client has gone on after a fault broke its connection.
+//!
+//! A library may send a request again, continue a transaction on the new connection, or forget a subscription. No
+//! request has to fail for that.
+
+use std::collections::BTreeMap;
+
+use seedstorm_base::ids::NodeId;
+
+use super::Selection;
+use crate::difference::{Difference, FaultStory};
+use crate::entry::{Entry, Harm, Kind, Purpose};
+
+/// The requests or the data of one connection, without its login.
+struct Conversation {
+    /// The client, the server and its port.
+    link: (NodeId, NodeId, u16),
+    messages: Vec<usize>,
+}
+
+/// The conversations, in the order in which they began.
+fn conversations(entries: &[Entry]) -> Vec<Conversation> {
+    let (mut all, mut positions) = (Vec::new(), BTreeMap::new());
+    for (index, entry) in entries.iter().enumerate().filter(|(_, it)| it.kind != Kind::Connection) {
+        let Some((node, exchange)) = entry.node.zip(entry.exchange.as_deref()) else { continue };
+        let [client, server] = if exchange.is_from_server { [exchange.peer, node] } else { [node, exchange.peer] };
+        if exchange.purpose == Purpose::Work {
+            let position = *positions.entry(exchange.connection).or_insert(all.len());
+            if position == all.len() {
+                all.push(Conversation { link: (client, server, exchange.port), messages: Vec::new() });
+            }
+            all[position].messages.push(index);
+        }
+    }
+    all
+}
+
+impl Selection<'_> {
+    pub(super) fn add_reconnects(&mut self) {
+        // Clients whose evidence names no single operation are programs, and have libraries of their own.
+        if self.of.has_clients && self.of.violation.evidence.get("operation").is_none() {
+            let all = conversations(self.entries);
+            for (place, fault) in self.blamed.iter().enumerate().take(2) {
+                self.add_reconnect(&all, fault, 3 + place);
+            }
+        }
+    }
+
+    fn add_reconnect(&mut self, all: &[Conversation], fault: &FaultStory, rank: usize) -> Option<()> {
+        let entries = self.entries;
+        let impact =
+            entries[fault.index].impact.as_ref().filter(|it| matches!(it.harm, Harm::Breaks | Harm::Stalls))?;
+        let (earlier, later) = all.split_at(all.partition_point(|it| it.messages[0] < fault.index));
+        let is_lost = |index: usize| self.of.has_failed(index) || entries[index].arrived().is_none();
+        // The last message before the fault, or the first that was lost.
+        let break_of = |old: &Conversation| {
+            let last = old.messages.partition_point(|&it| it < fault.index) - 1;
+            (last.saturating_sub(8)..old.messages.len()).find(|&it| is_lost(old.messages[it])).unwrap_or(last)
+        };
+        let struck = earlier.iter().filter(|old| impact.concerns(&entries[old.messages[0]]));
+        let old = struck.max_by_key(|old| Some(old.messages[break_of(old)]).map(|it| (is_lost(it), it)))?;
+        let new = later.iter().find(|new| new.link == old.link && !is_lost(new.messages[0]))?;
+        for (&index, worse) in old.messages[..=break_of(old)].iter().rev().zip([0, 1, 1, 4]) {
+            self.add(index, Difference::Context, rank + worse);
+        }
+        self.add(new.messages[0], Difference::Reconnected, rank);
+        for (&index, worse) in new.messages[1..].iter().zip([1, 1, 2, 4, 6]) {
+            self.add(index, Difference::Context, rank + worse);
+        }
+        Some(())
+    }
+}
