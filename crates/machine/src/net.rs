@@ -202,7 +202,8 @@ impl Sockets {
             return self.receive_open(Ends { peer: from, place, is_own, ports: [here, there], way }, link, progress);
         }
         let Some(connection) = self.connections.get_mut(&key).filter(|connection| connection.owns(from, link)) else {
-            if !matches!(segment, Segment::Reset { .. } | Segment::HostUnreachable { .. }) {
+            let is_taken = segment.is_bare_acknowledgement() && self.is_orphan(link.connection);
+            if !is_taken && !matches!(segment, Segment::Reset { .. } | Segment::HostUnreachable { .. }) {
                 self.sent.push((from, Segment::Reset { link: link.reverse() }));
             }
             return;

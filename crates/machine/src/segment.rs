@@ -183,6 +183,12 @@ impl Segment {
     pub const KINDS: &'static [&'static str] =
         &["open", "data", "end", "read", "reset", "datagram", "unreachable", "host_unreachable", "echo"];
 
+    /// Whether it only acknowledges data or a FIN. A connection that a killed process has left takes that silently.
+    pub(crate) fn is_bare_acknowledgement(&self) -> bool {
+        // The handshake has the number 0.
+        matches!(self, Self::Read { progress, .. } if progress.next > 1)
+    }
+
     /// What a machine sends back if the process that this is for has ended.
     #[must_use]
     pub fn answer_for_dead(&self) -> Option<Self> {
@@ -190,6 +196,7 @@ impl Segment {
             Self::Reset { .. } | Self::Unreachable { .. } | Self::HostUnreachable { .. } => None,
             Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
             Self::Echo { way, ref bytes } => icmp::reply(way, &bytes.0),
+            _ if self.is_bare_acknowledgement() => None,
             _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
         }
     }

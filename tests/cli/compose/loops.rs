@@ -41,6 +41,20 @@ x-seedstorm:
 }
 
 #[test]
+fn the_first_write_to_a_killed_server_succeeds_as_on_linux() {
+    if !require("/usr/bin/python3") {
+        return;
+    }
+    let code = "time.sleep(0.5); print('got', link.send(b'x'), link.recv(1), flush=True); os._exit(0)";
+    let lab = after_kill(code, true, "");
+    // The acknowledgement of the FIN finds the server down, or else running again.
+    for lasts in ["100ms", "1us"] {
+        lab.write("compose.yaml", &lab.read("compose.yaml").replace("100ms", lasts));
+        assert_has(&expect(&lab, 0, "run compose.yaml --logs").out, &["got 1 b''"]);
+    }
+}
+
+#[test]
 fn each_kind_of_loop_is_a_finding_that_replays() {
     if !require("/usr/bin/python3") {
         return;

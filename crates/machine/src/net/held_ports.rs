@@ -19,25 +19,35 @@ pub(super) struct Holder {
     pub(super) reuses: [bool; 2],
 }
 
-/// The connections in `TIME_WAIT`, with the time at which the last of each kind ends.
+/// What the kernel keeps of connections that no process has any more.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct HeldPorts(BTreeMap<Holder, u64>);
+pub struct HeldPorts {
+    /// The connections in `TIME_WAIT`, with the time at which the last of each kind ends.
+    waiting: BTreeMap<Holder, u64>,
+    /// The connections that killed processes have left in `FIN_WAIT2`, which lasts as long, with the time of its end.
+    orphans: BTreeMap<u64, u64>,
+}
 
 impl HeldPorts {
     pub(super) fn add(&mut self, holder: Holder, now: u64) {
-        self.0.insert(holder, now + TIME_WAIT);
+        self.waiting.insert(holder, now + TIME_WAIT);
     }
 }
 
 impl Sockets {
     /// Whether a connection keeps a socket from binding this port at this address.
     pub(super) fn is_held(&self, port: u16, socket: &Socket, address: Option<IpAddr>) -> bool {
-        let waiting = self.held_ports.0.iter().filter(|&(_, &until)| self.now < until).map(|(&holder, _)| holder);
+        let waiting = self.held_ports.waiting.iter().filter(|&(_, &until)| self.now < until).map(|(&holder, _)| holder);
         let open = self.connections.values().filter_map(|connection| connection.holder());
         waiting.chain(open).any(|holder| {
             let may_share = holder.reuses.into_iter().zip(socket.options.reuses()).any(|(old, new)| old && new);
             holder.port == port && socket.would_hear(address, holder.way) && !may_share
         })
+    }
+
+    /// Whether an earlier process has left this connection behind.
+    pub(super) fn is_orphan(&self, connection: u64) -> bool {
+        self.held_ports.orphans.get(&connection).is_some_and(|&until| self.now < until)
     }
 
     /// The ports that stay in use if all sockets are closed at this time.
@@ -46,6 +56,8 @@ impl Sockets {
         let mut held = self.held_ports.clone();
         let waits = self.connections.values().filter(|connection| connection.would_close_first());
         waits.filter_map(|connection| connection.holder()).for_each(|holder| held.add(holder, now));
+        held.orphans.retain(|_, until| now < *until);
+        held.orphans.extend(self.connections.keys().map(|&(connection, _)| (connection, now + TIME_WAIT)));
         held
     }
 }
