@@ -13,7 +13,7 @@ use seedstorm_model::process::capture::{Packet, PacketContent};
 use seedstorm_wire::{self as wire, CallTracker, Message, Protocol, Routes, Side, Undecoded};
 
 use crate::entry::{Ending, Entry, Exchange, Kind, Purpose, Response};
-use crate::text::{LONGEST, clipped, decompressed, dump};
+use crate::text::{LONGEST, clipped, decompressed, dump, is_text};
 use crate::timeline::{EntryId, Timeline};
 
 /// How many connections that have ended are still followed, since a response may come late.
@@ -21,6 +21,9 @@ const MOST_ENDED: usize = 10_000;
 
 /// A client that closes its side within this time of a request only says that it sends no more.
 const HALF_CLOSE: Span = Span::us(100);
+
+/// Binary protocols have their length, flags and sequence number within this many bytes.
+const HEADER: usize = 8;
 
 /// One direction of a connection.
 struct Direction {
@@ -140,13 +143,20 @@ impl Connection {
         timeline: &mut Timeline,
     ) {
         let messages = self.decoder.push(side, bytes);
+        // A short line may be too little to rule out the known protocols.
+        let is_line = self.decoder.protocol().is_none() && bytes.ends_with(b"\n");
+        let has_data = self.decoder.undecoded().map_or(is_line, |why| why != Undecoded::Tls);
         if messages.is_empty() {
             if self.decoder.undecoded().is_some() && self.summary.is_none() {
                 self.add_summary(at, timeline);
             }
-            if self.decoder.undecoded().is_some_and(|why| why != Undecoded::Tls) {
-                let id = timeline.add(self.entry(Kind::Data, (at, side), dump(bytes)));
-                self.directions[side as usize].under_way.push_back((number, id));
+            if has_data {
+                let mut entry = self.entry(Kind::Data, (at, side), dump(bytes));
+                if let Some(Exchange { traffic, .. }) = entry.exchange.as_deref_mut() {
+                    traffic.is_text = is_text(bytes);
+                    traffic.payload = bytes.get(HEADER..).filter(|rest| rest.len() > HEADER / 2).map(content_hash);
+                }
+                self.directions[side as usize].under_way.push_back((number, timeline.add(entry)));
             }
         } else if let Some(id) = self.summary.take() {
             timeline.remove(id);
@@ -166,6 +176,7 @@ impl Connection {
             entry.text = format!("{protocol} connection to port {}", exchange.port);
         }
         exchange.bytes[side as usize] += bytes.len() as u64;
+        exchange.traffic.is_text = has_data && is_text(bytes);
         if side == Side::Client {
             exchange.traffic.waits_since.get_or_insert(at);
         }

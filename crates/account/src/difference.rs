@@ -121,6 +121,11 @@ pub enum Difference {
     },
     /// It is the first of the story on a connection that has replaced a broken one.
     Reconnected,
+    /// Apart from its first bytes, this data equals what had arrived on a connection that broke.
+    Resembles {
+        /// That earlier data.
+        first: usize,
+    },
     /// A write was acknowledged, and a later answer does not have its value.
     Acknowledged,
     /// A program or a child process has exited or crashed.

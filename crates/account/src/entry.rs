@@ -106,7 +106,7 @@ pub struct Entry {
     pub(crate) topic: Topic,
 }
 
-/// What an entry of the kind [`Kind::Lifecycle`] is about.
+/// What an entry of the kind [`Kind::Lifecycle`] or [`Kind::Call`] is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Topic {
     #[default]
@@ -116,6 +116,8 @@ pub(crate) enum Topic {
     Exit,
     ChildExit,
     FaultPoint,
+    /// A file is renamed, removed or truncated.
+    Replacement,
     /// The fault with this id delays a thread.
     Delay(Box<str>),
 }
@@ -183,7 +185,7 @@ pub struct Exchange {
     pub(crate) connection: u64,
     pub(crate) is_from_server: bool,
     pub(crate) meaning: Meaning,
-    /// Of a connection that is not decoded.
+    /// Of a connection that is not decoded, and of its data.
     pub(crate) traffic: Traffic,
 }
 
@@ -203,6 +205,10 @@ pub(crate) struct Meaning {
 /// What can be said about bytes without decoding them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Traffic {
+    /// Whether the latest bytes were text.
+    pub(crate) is_text: bool,
+    /// Of data: the hash of what follows a header of the usual length, if there is enough of that.
+    pub(crate) payload: Option<u64>,
     /// Since when the client has sent bytes that none from the server have followed.
     pub(crate) waits_since: Option<Time>,
     /// The longest such wait that has ended, and when it began.
@@ -237,7 +243,7 @@ impl Purpose {
         match &operation.verb {
             Verb::Connect | Verb::Ping => Self::Setup,
             Verb::Execute if SQL_SETUP.iter().any(|start| operation.target.starts_with(start)) => Self::Setup,
-            Verb::Redis(command) if ["HELLO", "AUTH", "PING"].contains(&command.as_str()) => Self::Setup,
+            Verb::Redis(command) if ["HELLO", "AUTH", "PING", "INFO"].contains(&command.as_str()) => Self::Setup,
             Verb::Redis(command) if command == "CLIENT" || command == "QUIT" => Self::Optional,
             _ => Self::Work,
         }

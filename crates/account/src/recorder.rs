@@ -244,6 +244,7 @@ impl Recorder {
     fn add_call(&mut self, (at, node): (Time, NodeId), call: SystemCall) {
         let SystemCall { thread, caller, name, subject, arguments, result } = call;
         let is_transfer = matches!(Call::from_name(&name), Some(Call::Read | Call::Write));
+        let replaces = matches!(Call::from_name(&name), Some(Call::Rename | Call::Truncate | Call::Unlink));
         let transfer = (is_transfer && result == CallResult::Done).then(|| (thread, name.clone(), subject.clone()));
         if self.join_transfer((at, node), transfer.as_ref(), &arguments) {
             return;
@@ -261,6 +262,7 @@ impl Recorder {
         let id = waiting.unwrap_or_else(|| self.timeline.add(Entry::new(Kind::Call, (at, Some(node)), text)));
         self.transfers = transfer.map(|key| Transfers { entry: id, key, calls: 1, length: 0 });
         let Some(entry) = self.timeline.get(id) else { return };
+        entry.topic = if replaces { Topic::Replacement } else { Topic::Other };
         (entry.is_unfinished, entry.is_bad) = (result == CallResult::Waiting, matches!(result, CallResult::Failed(_)));
         (entry.until, entry.outcome) = match result {
             CallResult::Done => (Some(at), String::new()),

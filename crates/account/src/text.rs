@@ -44,6 +44,11 @@ pub(crate) fn decompressed(response: &Response) -> Cow<'_, Response> {
     response
 }
 
+/// Whether some bytes begin with ASCII text.
+pub(crate) fn is_text(bytes: &[u8]) -> bool {
+    bytes.iter().take(32).all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace())
+}
+
 /// The start of some bytes, such as `30 0c 00*4 "topic"`: text is in quotes, and the rest in hexadecimal.
 pub(crate) fn dump(bytes: &[u8]) -> String {
     /// Fewer printable bytes are more likely numbers, and fewer equal bytes are not worth a count.
@@ -53,7 +58,7 @@ pub(crate) fn dump(bytes: &[u8]) -> String {
         let text =
             chunk.valid().split(|it: char| it.is_control() && it != '\r' && it != '\n').next().unwrap_or_default();
         let (part, length) = match rest.iter().take_while(|&it| it == first).count() {
-            _ if text.len() >= SHORTEST => {
+            _ if text.len() >= SHORTEST.min(bytes.len()) => {
                 (format!("\"{}\"", text.replace('\r', "\\r").replace('\n', "\\n")), text.len())
             }
             equal @ SHORTEST.. => (format!("{first:02x}*{equal}"), equal),

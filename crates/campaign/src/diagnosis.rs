@@ -142,7 +142,7 @@ fn explain(
         }
     });
     let (story, extra_runs) = (comparison.story(cause), reruns.count);
-    let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test));
+    let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test, &failing));
     Diagnosis { failing, passing, story: Some(story), source, extra_runs }
 }
 

@@ -75,7 +75,7 @@ fn capture_result(command: u32, test: &TestResult) {
     if test.status != Status::Skipped {
         let (began, ended, has_failed) = (test.began.map(Time), Some(Time(test.ended)), test.status != Status::Passed);
         boot_events::report(|| {
-            let (name, place) = (Some(test.name.clone()), test.reason.place().to_owned());
+            let (name, place) = (Some(test.name.clone()), test.reason.place_in_test().to_owned());
             NodeEvent::Test(TestSpan { command, name, began, ended, has_failed, place })
         });
     }

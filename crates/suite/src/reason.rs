@@ -31,6 +31,8 @@ pub struct Reason {
     pub(crate) message: String,
     /// A place such as `test_orders.py:7`, or an empty string.
     pub(crate) place: String,
+    /// The same for the innermost frame in a file of tests.
+    place_in_test: String,
 }
 
 impl fmt::Display for Reason {
@@ -79,14 +81,18 @@ impl Reason {
             }
             joined += &line.replace('\t', " ");
         }
-        let mut place = String::new();
+        let (mut place, mut place_in_test) = (String::new(), String::new());
         for found in plain(stack).lines().filter(|frame| !contains_any(frame, &LIBRARIES)).filter_map(place_in) {
             // Only Python prints the innermost frame last.
-            if place.is_empty() || (place.contains(".py:") && found.contains(".py:")) {
+            let is_inner = |known: &str| known.is_empty() || (known.contains(".py:") && found.contains(".py:"));
+            if is_inner(&place_in_test) && contains_any(&found, &["test", "Test", "spec."]) {
+                place_in_test.clone_from(&found);
+            }
+            if is_inner(&place) {
                 place = found;
             }
         }
-        Self { message: clipped(&joined, KEPT), place }
+        Self { message: clipped(&joined, KEPT), place, place_in_test }
     }
 
     /// Reads what a runner has printed about one failed test.
@@ -142,6 +148,12 @@ impl Reason {
     #[must_use]
     pub fn place(&self) -> &str {
         &self.place
+    }
+
+    /// The innermost place in a file of tests, or else the [`place`](Self::place).
+    #[must_use]
+    pub fn place_in_test(&self) -> &str {
+        if self.place_in_test.is_empty() { &self.place } else { &self.place_in_test }
     }
 
     /// The message, without its place.

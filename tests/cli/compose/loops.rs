@@ -140,5 +140,5 @@ fn a_time_limit_cancels_a_run_that_does_not_end() {
     let first = (0..99).find(|&seed| !fails(seed) && fails(seed + 1)).unwrap();
     lab.write("client.py", &lab.read("client.py").replace("os._exit(1)", "sum(range(1 << 60))"));
     let gate = expect(&lab, 0, &format!("gate compose.yaml --from {first} --for 4s --jobs 1 --no-guided-search"));
-    assert_has(&gate.err, &["stopped after 1 seeds"]);
+    assert_has(&gate.err, &["stopped after 1 seed"]);
 }

@@ -23,9 +23,10 @@ const HEADINGS: [&str; 6] = [
 ];
 /// Parts of the lines that report trouble or a change of roles, in lower case.
 #[rustfmt::skip]
-const WARNINGS: [&str; 21] = [
+const WARNINGS: [&str; 23] = [
     "warn", "error", "fail", "timeout", "timed out", "lost", "refus", "corrupt", "truncat", "invalid", "cannot",
     "unable", "retry", "reconnect", "disconnect", "expired", "discard", "leader", "elected", "switch", "resync",
+    "[wrn]", "[err]",
 ];
 
 /// Whether a log line says something, unlike a frame of a stack or a rule.
@@ -118,10 +119,12 @@ impl Selection<'_> {
             it < exit && entry.kind == Kind::Log && entry.node == end.node && entry.at + DYING >= end.at
         });
         let aside = if self.is_central(exit) || end.at + DYING >= self.of.end { 0 } else { super::ASIDE };
-        if let Some(&error) = last.iter().rfind(|&&it| entries[it].is_bad && is_message(&entries[it]))
+        let mut messages = last.iter().rev().filter(|&&it| is_message(&entries[it]));
+        if let Some(&error) =
+            messages.clone().find(|&&it| entries[it].is_bad).or(messages.next().filter(|&&it| self.is_new(it)))
             && !self.is_in_verdict(&entries[error])
         {
-            self.add(error, Difference::New, 5 + aside);
+            self.add(error, Difference::New, aside + if self.of.has_clients { 2 } else { 5 });
         }
         // Even a poll matters if the program has ended because it failed.
         let failed = self.select(&|it, entry| {
@@ -186,7 +189,7 @@ impl Selection<'_> {
         });
         self.add_distinct(&errors, Difference::New, Ranks(3, 4));
         self.add_distinct(&within, Difference::New, Ranks(4, 4));
-        self.add_distinct(&warnings, Difference::New, Ranks(6, if self.of.has_clients { 1 } else { 3 }));
+        self.add_distinct(&warnings, Difference::New, if self.of.has_clients { Ranks(5, 1) } else { Ranks(6, 3) });
         self.add_distinct(&others, Difference::New, Ranks(10, 3));
     }
 }

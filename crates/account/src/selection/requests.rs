@@ -39,6 +39,14 @@ impl Selection<'_> {
                 || of.run.places[index].parent.is_some()
                 || impacts.any(|it| it.concerns(entry))
         });
+        // The first system call that a blamed fault has failed shows where it has struck.
+        for fault in self.blamed {
+            let is_struck =
+                |&&it: &&usize| self.entries[it].kind == Kind::Call && self.culprits[it] == Some(fault.index);
+            if let Some(&call) = failed.iter().find(is_struck) {
+                self.add(call, Difference::Context, 1);
+            }
+        }
         // A random workload has many failed requests under any fault, and its checker tolerates them.
         self.add_distinct(&failed, Difference::Context, if of.has_clients { Ranks(8, 4) } else { Ranks(2, 3) });
         self.add_distinct(&repeated, Difference::Context, Ranks(2, 1));

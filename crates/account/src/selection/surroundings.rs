@@ -29,7 +29,9 @@ impl Selection<'_> {
             _ if self.of.run.places[index].is_routine => false,
             Some(_) if self.of.has_failed(index) => false,
             Some(exchange) if entry.kind == Kind::Request => exchange.purpose == Purpose::Work,
-            Some(exchange) => exchange.bytes != [0; 2],
+            // Text says more than the number of its bytes, and other data says less.
+            Some(exchange) if entry.kind == Kind::Data => exchange.traffic.is_text,
+            Some(exchange) => exchange.bytes != [0; 2] && !exchange.traffic.is_text,
             None if entry.kind == Kind::Log => {
                 let is_of_runner =
                     self.of.test.is_some_and(|test| test.name.is_some() && entry.node == Some(test.node));
@@ -88,10 +90,23 @@ impl Selection<'_> {
             };
             let shown: Vec<usize> = all.iter().copied().filter(is_shown).take(MOST_OF_A_KIND).collect();
             for (nth, index) in shown.into_iter().enumerate() {
-                self.add(index, Difference::Context, first + 3 * place + 2 * nth);
+                let rank = first + 3 * place + 2 * nth;
+                if entries[index].kind == Kind::Operation && operation.is_none() {
+                    self.add_traffic_of(index, rank);
+                } else {
+                    self.add(index, Difference::Context, rank);
+                }
             }
         }
         self.add_operations(operation);
+    }
+
+    /// Adds an operation of a client program, which the evidence already describes, and what was sent meanwhile.
+    fn add_traffic_of(&mut self, operation: usize, rank: usize) {
+        let (entries, until) = (self.entries, self.entries[operation].until.unwrap_or(Time::ZERO));
+        let mut during = (operation..entries.len()).take_while(|&it| entries[it].at <= until);
+        self.add_first(&mut during, Ranks(rank + 4, 1), &|entry| entry.exchange.is_some());
+        self.add(operation, Difference::Context, rank + 7);
     }
 
     /// Adds the operation that a checker has rejected, and the write that was lost or the reads that reveal that.
@@ -138,6 +153,14 @@ impl Selection<'_> {
             let is_at_stake = |entry: &Entry| impact.has_lost_data() || distance(&entries[index], entry) < RECENTLY;
             self.add_first(&mut (0..index).rev(), Ranks(rank + 5, 2), &|it| is_call(it) && is_at_stake(it));
             self.add_first(&mut (end..entries.len()), Ranks(rank + 12, 3), &is_call);
+            // Most data is lost where files are replaced: just before a fault, or while a program recovers from it.
+            let replaces =
+                |it: &Entry| is_call(it) && it.topic == Topic::Replacement && distance(&entries[index], it) < RECENTLY;
+            let first = rank + if self.of.test.is_none() { 3 } else { 8 };
+            self.add_first(&mut (0..index).rev(), Ranks(first, 1), &replaces);
+            let mut later = (entries.partition_point(|it| it.at < entries[index].at)..entries.len())
+                .filter(|&it| it > index || !impact.stops_nodes);
+            self.add_first(&mut later, Ranks(first + 1, 3), &replaces);
         }
         if let Some(boot) = (index..entries.len())
             .find(|&it| impact.stops_nodes && entries[it].topic == Topic::Boot && impact.concerns(&entries[it]))

@@ -7,10 +7,11 @@ use std::collections::VecDeque;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use seedstorm_account::TestRun;
+use seedstorm_account::{Account, Entry, Kind, TestRun};
 use seedstorm_application::secrets::Secrets;
 use seedstorm_application::stored;
 use seedstorm_kernel::scenario::Scenario;
+use seedstorm_suite::Reason;
 
 use crate::campaign::answer::SourceExcerpt;
 
@@ -24,10 +25,20 @@ const LONGEST_LINE: usize = 200;
 const SKIPPED: [&str; 5] = ["node_modules", "site-packages", "target", "vendor", "__pycache__"];
 
 /// The code that leads up to the line at which a test has failed, without secrets.
-pub(super) fn of_test(scenario: &Scenario, test: &TestRun) -> Option<SourceExcerpt> {
+pub(super) fn of_test(scenario: &Scenario, test: &TestRun, account: &Account) -> Option<SourceExcerpt> {
     let project = stored::read(&scenario.params).ok()?.project?;
     let secrets = Secrets::of_scenario(scenario);
-    find(Path::new(&project), &test.place, test.name.as_deref().unwrap_or_default(), &|text| secrets.mask(text))
+    let place = if test.name.is_some() { test.place.clone() } else { place_in_output(test, account) };
+    find(Path::new(&project), &place, test.name.as_deref().unwrap_or_default(), &|text| secrets.mask(text))
+}
+
+/// Where a command has failed whose single tests are not known.
+fn place_in_output(command: &TestRun, account: &Account) -> String {
+    let is_own = |it: &&Entry| {
+        it.kind == Kind::Log && it.node == Some(command.node) && it.at >= command.began && Some(it.at) <= command.ended
+    };
+    let lines: Vec<&str> = account.entries.iter().filter(is_own).map(|entry| &*entry.text).collect();
+    Reason::of_output(&lines.join("\n")).place_in_test().to_owned()
 }
 
 /// The files with this name. Returns `None` if the project is too large. Symbolic links are not followed.
@@ -59,12 +70,18 @@ fn start_of(test: &str, lines: &[&str]) -> Option<usize> {
 /// have the test before that line.
 fn find(project: &Path, place: &str, test: &str, mask: &dyn Fn(&str) -> String) -> Option<SourceExcerpt> {
     let (name, line) = place.rsplit_once(':')?;
-    let (end, files) = (line.parse().ok().filter(|&line| line > 0)?, files_named(project, name)?);
+    let (end, mut files) = (line.parse().ok().filter(|&line| line > 0)?, files_named(project, name)?);
+    // The name of a test often has its directory or its package.
+    let likeness =
+        |file: &PathBuf| file.iter().filter(|&part| test.split(['.', '/', ':']).any(|it| it == part)).count();
+    let best = files.iter().map(likeness).max();
+    let has_namesakes = files.len() > 1;
+    files.retain(|file| Some(likeness(file)) == best);
     let mut excerpts = files.iter().filter_map(|file| {
         let text = fs::read_to_string(file).ok()?;
         let lines: Vec<&str> = text.lines().take(end).collect();
         let start = start_of(test, &lines);
-        if lines.len() < end || files.len() > 1 && start.is_none() {
+        if lines.len() < end || has_namesakes && start.is_none() {
             return None;
         }
         // Empty lines and closing brackets would take half of the room.
@@ -97,6 +114,7 @@ mod tests {
         let expected = [(2, "func TestPay() {"), (3, "  login(***)"), (6, "  check()")];
         assert_eq!(found.lines, expected.map(|(number, line)| (number, line.to_owned())));
         assert_eq!(find("x_test.go:6", "TestShip"), None);
+        assert!(find("x_test.go:6", "shop/c.TestShip").unwrap().file.starts_with('c'));
         for place in ["x_test.go:0", "x_test.go:8", "y_test.go:6", ""] {
             assert_eq!(find(place, "TestPay"), None, "{place}");
         }

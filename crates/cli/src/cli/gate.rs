@@ -499,8 +499,11 @@ impl Campaign<'_> {
         }
         let [runs, requested] = [results.tally.runs, seeds.end - seeds.start];
         if runs < requested {
-            let of = if results.asked.is_some() { format!(" of {}", count(requested)) } else { String::new() };
-            console.print_note(&format!("{}: stopped after {}{of} seeds", results.file, count(runs)));
+            let seeds = match results.asked {
+                Some(_) => format!("{} of {}", count(runs), plural(requested, "seed")),
+                None => plural(runs, "seed"),
+            };
+            console.print_note(&format!("{}: stopped after {seeds}", results.file));
         }
     }
 }

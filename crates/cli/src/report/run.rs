@@ -1,5 +1,6 @@
 //! Reports of a single run: its configuration, its results, its verdict, and the HTML page.
 
+mod abridged;
 pub(crate) mod account_page;
 pub(crate) mod answer_page;
 pub(crate) mod brief;

@@ -6,6 +6,7 @@
 use seedstorm_campaign::campaign::answer::{Answer, AnswerLine, SourceExcerpt};
 use seedstorm_model::failure::{FAILED_TEST, LAST_OUTPUT, REASON};
 
+use super::abridged::without_padding;
 use super::excerpt::format_instant;
 use super::story::{CONTEXT, FAULT, LOGS};
 use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visible, without_middle, wrapped};
@@ -14,7 +15,7 @@ use crate::report::terminal::{TextFormat, TextReport, TextStyle, clipped, visibl
 const HEIGHT: usize = 22;
 /// How many lines the test's message leaves to the differences, and how many the other rows do.
 const LEFT_BY_MESSAGE: usize = 5;
-const LEFT_BY_OTHERS: usize = 7;
+const LEFT_BY_OTHERS: usize = 9;
 /// How many frames of a stack the first screen has.
 const SHOWN_FRAMES: usize = 5;
 /// Fewer lines of a test's code say no more than its message.
@@ -25,8 +26,11 @@ pub(super) const LONGEST_VALUE: usize = 500;
 /// The labels of the rows that name a test or quote it.
 const OWN_WORDS: [&str; 5] = [REASON, FAILED_TEST, LAST_OUTPUT, "test", "fails with"];
 
-/// The label of a row that is not worth a line of the first screen.
-const MINOR: &str = "program";
+/// The label of the message of the user's own checker, and how many of its characters the first screen has.
+const WHY: (&str, usize) = ("why", 180);
+
+/// The labels of the rows that are not worth a line of the first screen.
+const MINOR: [&str; 3] = ["program", "anomaly", "last fault"];
 
 /// The label of the command that replays a run.
 pub(crate) const REPLAY_IT: &str = "replay it:";
@@ -79,7 +83,8 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     let (lines, mut out) = (&answer.differences, TextReport::new(format));
     let mut waiting: Vec<usize> =
         (0..lines.len()).filter(|&place| !lines[place].is_background && !is_quoted(&lines[place], answer)).collect();
-    if waiting.is_empty() {
+    // The cause already names the faults and the delays, so the test's code says more.
+    if waiting.iter().all(|&place| lines[place].kind == FAULT && answer.source.is_some()) {
         return out;
     }
     out.paragraph(TextStyle::Heading, &format!("{}:", heading(answer)));
@@ -117,6 +122,12 @@ fn code(answer: &Answer, height: usize, format: TextFormat) -> TextReport {
     if count < FEWEST_CODE_LINES { TextReport::new(format) } else { out }
 }
 
+/// Whether a row says too little for the first screen. All histories that are not linearizable have the same `because`.
+fn is_minor(label: &str, answer: &Answer) -> bool {
+    let is_general = |(name, value): &(String, String)| name == "anomaly" && value == "not-linearizable";
+    MINOR.contains(&label) || label == "because" && answer.messages.iter().any(is_general)
+}
+
 /// Divides the messages and the effects into those that fit into `height` lines, and the rest.
 fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3] {
     let rows: Vec<&(String, String)> = answer.messages.iter().chain(&answer.effects).collect();
@@ -126,12 +137,15 @@ fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3]
         for (place, (label, text)) in rows.iter().enumerate() {
             let is_own = OWN_WORDS.contains(&label.as_str());
             // The first effect is the one that explains most, such as a lost write.
-            if (is_own || place == answer.messages.len()) != is_essential {
+            if (is_own || label == WHY.0 || place == answer.messages.len()) != is_essential {
                 continue;
             }
-            let text = if is_own { text.clone() } else { without_middle(text, LONGEST_VALUE) };
+            let text = if is_own { text.clone() } else { without_middle(&without_padding(text), LONGEST_VALUE) };
             let (whole, left) = (row(label, &text, format), height.saturating_sub(used + reserved.min(needed)));
-            if whole.height() <= left && label != MINOR {
+            if label == WHY.0 && left > 2 && text.len() > 2 * WHY.1 {
+                rest.append(&whole);
+                shown[place] = without_middle(&text, WHY.1);
+            } else if whole.height() <= left && !is_minor(label, answer) {
                 shown[place] = text;
             } else {
                 rest.append(&whole);

@@ -1,5 +1,7 @@
 //! Puts the diagnosis of a failed run of programs or services into words.
 
+use super::abridged::{with_short_paths, without_padding, without_timestamp};
+use super::excerpt::format_instant;
 use super::message;
 use crate::report::terminal::{clipped, count, plural, short_duration};
 use seedstorm_account::difference::{Cause, Difference, FaultStory, Story, StoryLine};
@@ -19,11 +21,25 @@ pub(crate) struct Extent {
     characters: usize,
     /// The number of unsynced changes of a node.
     changes: usize,
+    /// Whether long paths, padding and the dates of log lines are left out.
+    is_abridged: bool,
+}
+
+impl Extent {
+    /// The text of an entry.
+    fn text(self, entry: &Entry) -> String {
+        match entry.kind {
+            _ if !self.is_abridged => entry.text.trim().to_owned(),
+            Kind::Log => without_padding(without_timestamp(entry.text.trim())),
+            Kind::Call => with_short_paths(&without_padding(&entry.text)),
+            _ => without_padding(&entry.text),
+        }
+    }
 }
 
 /// The extents for the terminal and for the HTML report.
-pub(crate) const SHORT: Extent = Extent { characters: 90, changes: 6 };
-pub(crate) const LONG: Extent = Extent { characters: 240, changes: 200 };
+pub(crate) const SHORT: Extent = Extent { characters: 90, changes: 6, is_abridged: true };
+pub(crate) const LONG: Extent = Extent { characters: 240, changes: 200, is_abridged: false };
 
 /// How many frames of a stack an answer has.
 const MOST_FRAMES: usize = 24;
@@ -31,7 +47,7 @@ const MOST_FRAMES: usize = 24;
 const NAMED_FAULTS: usize = 2;
 
 /// A request or a call that has taken longer says how long.
-const SLOW: Span = Span::ms(25);
+const SLOW: Span = Span::ms(100);
 
 /// The kinds of lines that are shown in a style of their own.
 pub(super) const FAULT: &str = "fault";
@@ -51,14 +67,15 @@ pub(super) fn who(entry: &Entry, names: &NodeNames) -> String {
 }
 
 /// What happened and what came of it.
-pub(super) fn what(entry: &Entry, Extent { characters: most, .. }: Extent) -> String {
+pub(super) fn what(entry: &Entry, extent: Extent) -> String {
+    let (most, own) = (extent.characters, extent.text(entry));
     let mut text = match &entry.impact {
         Some(impact) => return format!("FAULT {}: {}", impact.id, entry.text),
-        None if entry.kind == Kind::Log => return format!("{LOGS}{}", clipped(entry.text.trim(), 2 * most)),
-        None => clipped(&entry.text, if entry.outcome.is_empty() { 2 * most } else { most }),
+        None if entry.kind == Kind::Log => return format!("{LOGS}{}", clipped(&own, 2 * most)),
+        None => clipped(&own, if entry.outcome.is_empty() && entry.kind != Kind::Data { 2 * most } else { most }),
     };
     if !entry.outcome.is_empty() {
-        text += &format!(" => {}", clipped(&entry.outcome, most));
+        text += &format!(" => {}", clipped(&without_padding(&entry.outcome), most));
     }
     let took = entry
         .until
@@ -124,7 +141,7 @@ impl Telling<'_> {
     /// A request in a few words.
     fn mention(&self, index: usize) -> String {
         let entry = self.entry(index);
-        format!("{}: {}", who(entry, self.names), clipped(&entry.text, self.extent.characters / 2))
+        format!("{}: {}", who(entry, self.names), clipped(&self.extent.text(entry), self.extent.characters * 2 / 3))
     }
 
     fn cause(&self) -> String {
@@ -170,7 +187,11 @@ impl Telling<'_> {
             let shown: Vec<&UnsyncedChange> = changes.iter().filter(is_shown).take(most).collect();
             for change in &shown {
                 let list = if change.survival == Survival::Kept { &mut *harmless } else { &mut *rows };
-                list.push((change.survival.to_string(), format!("{on}{change}")));
+                let text = format!("{on}{change}");
+                list.push((
+                    change.survival.to_string(),
+                    if self.extent.is_abridged { with_short_paths(&text) } else { text },
+                ));
             }
             match changes.len() - shown.len() {
                 0 if changes.is_empty() => {
@@ -183,9 +204,9 @@ impl Telling<'_> {
     }
 
     /// The name of a difference, and how it compares with the passing run.
-    fn contrast(&self, difference: Difference) -> (&'static str, String) {
+    fn contrast(&self, line: &StoryLine) -> (&'static str, String) {
         let other = if self.diagnosis.passing.is_some() { "passing run" } else { "at other times" };
-        match difference {
+        match line.difference {
             Difference::Fault | Difference::Delay => (FAULT, String::new()),
             Difference::Answer { usual } => {
                 let usual = &self.diagnosis.usual().entries[usual].outcome;
@@ -193,7 +214,7 @@ impl Telling<'_> {
                 ("answer", format!("{other}: {}", clipped(usual, self.extent.characters)))
             }
             Difference::Failed => ("failed", String::new()),
-            Difference::Slow { took, usually } if took < SLOW => {
+            Difference::Slow { took, usually } if took < SLOW || self.entry(line.index).kind == Kind::Connection => {
                 ("slow", format!("took {}; {other}: {}", short_duration(took), short_duration(usually)))
             }
             Difference::Slow { usually, .. } => ("slow", format!("{other}: after {}", short_duration(usually))),
@@ -204,13 +225,17 @@ impl Telling<'_> {
             Difference::Overtook { other } => ("overtook", format!("only here, it precedes {}", self.mention(other))),
             Difference::Acknowledged => ("acknowledged", "acknowledged, but missing later".to_owned()),
             Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
+            Difference::Resembles { first } => (
+                "repeated",
+                format!("probably sent again; that of {} had arrived", format_instant(self.entry(first).at)),
+            ),
             Difference::Exit => ("exit", String::new()),
             Difference::Context => (CONTEXT, String::new()),
         }
     }
 
     fn line(&self, line: &StoryLine, is_background: bool) -> AnswerLine {
-        let (entry, (kind, contrast)) = (self.diagnosis.entry(line), self.contrast(line.difference));
+        let (entry, (kind, contrast)) = (self.diagnosis.entry(line), self.contrast(line));
         let in_cause = self.story.faults().iter().take(NAMED_FAULTS).find(|fault| fault.index == line.index);
         let mut text = match (line.difference, in_cause) {
             (Difference::Fault, Some(fault)) => format!("FAULT {}", self.id(fault)),

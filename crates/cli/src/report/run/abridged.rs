@@ -1,0 +1,67 @@
+//! Removes what takes room on the first screen and says little: long directories, padding and the dates of log lines.
+
+/// A longer path loses its first directories.
+const LONGEST_PATH: usize = 36;
+/// A character that is repeated more often is padding.
+const MOST_REPEATS: usize = 12;
+
+/// Shortens the long absolute paths in a text, as in `…/streams/orders/meta.sum`.
+pub(super) fn with_short_paths(text: &str) -> String {
+    let shorten = |word: &str| {
+        let slashes = || word.match_indices('/').map(|(at, _)| at).filter(|_| word.starts_with('/'));
+        match slashes().find(|at| word.len() - at <= LONGEST_PATH).or(slashes().next_back()) {
+            Some(at @ 1..) => format!("…{}", &word[at..]),
+            _ => word.to_owned(),
+        }
+    };
+    text.split(' ').map(shorten).collect::<Vec<_>>().join(" ")
+}
+
+/// Shortens long runs of one character, other than a digit or a space.
+pub(super) fn without_padding(text: &str) -> String {
+    let (mut short, mut rest) = (String::new(), text);
+    while let Some(first) = rest.chars().next() {
+        let (run, after) = rest.split_at(rest.len() - rest.trim_start_matches(first).len());
+        if run.len() > MOST_REPEATS * first.len_utf8() && !first.is_ascii_digit() && first != ' ' {
+            short.extend([first, first, first, '…']);
+        } else {
+            short += run;
+        }
+        rest = after;
+    }
+    short
+}
+
+/// A log line without the date, the time and the process id at its start.
+pub(super) fn without_timestamp(line: &str) -> &str {
+    const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
+    let mut rest = line;
+    while let Some((word, after)) = rest.split_once(' ') {
+        let is_numeric = word.bytes().filter(u8::is_ascii_alphabetic).count() <= 2 && word.contains(char::is_numeric);
+        if !is_numeric && !MONTHS.contains(&word) {
+            break;
+        }
+        rest = after.trim_start();
+        if word.split(':').skip(1).filter(|part| part.starts_with(char::is_numeric)).count() >= 2 {
+            return rest;
+        }
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_says_little_is_removed() {
+        let call = "rename /var/lib/nats/jetstream/$G/streams/log/meta.sum.tmp to /var/lib/meta.sum";
+        assert_eq!(with_short_paths(call), "rename …/$G/streams/log/meta.sum.tmp to /var/lib/meta.sum");
+        assert_eq!(without_padding("c0#1-------------------- 100000000000000000"), "c0#1---… 100000000000000000");
+        assert_eq!(without_timestamp("101:M 01 Jan 2026 00:00:01.392 # Bad file"), "# Bad file");
+        assert_eq!(without_timestamp("2026-01-01T00:00:02Z  7 orders are lost"), "7 orders are lost");
+        for line in ["ERROR 00:00:01 lost", "7 jobs were due at 10:00:00 today", "10.0.0.1:80: refused"] {
+            assert_eq!(without_timestamp(line), line);
+        }
+    }
+}
