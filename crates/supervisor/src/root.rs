@@ -464,8 +464,16 @@ fn is_own_output(path: &Path) -> bool {
         OUTPUTS.into_iter().any(has_suffix) || STARTS.into_iter().any(has_start)
     };
     let Ok(entries) = fs::read_dir(path) else { return is_output(path) };
-    let mut files = entries.flatten().filter(|it| !it.file_name().as_bytes().starts_with(b".")).peekable();
-    (files.peek().is_some() || path.ends_with("failures")) && files.all(|file| is_output(&file.path()))
+    let (mut is_marked, mut has_output) = (path.ends_with("failures"), false);
+    for entry in entries.flatten() {
+        match entry.file_name().as_bytes() {
+            // A command marks an empty directory to which it may write reproducers.
+            name @ [b'.', ..] => is_marked |= name.starts_with(b".seedstorm-out-"),
+            _ if is_output(&entry.path()) => has_output = true,
+            _ => return false,
+        }
+    }
+    is_marked || has_output
 }
 
 /// The names in a directory of the host, as a guest that may see all of it lists them.

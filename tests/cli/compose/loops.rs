@@ -50,7 +50,7 @@ fn the_first_write_to_a_killed_server_succeeds_as_on_linux() {
     // The acknowledgement of the FIN finds the server down, or else running again.
     for lasts in ["100ms", "1us"] {
         lab.write("compose.yaml", &lab.read("compose.yaml").replace("100ms", lasts));
-        assert_has(&expect(&lab, 0, "run compose.yaml --logs").out, &["got 1 b''"]);
+        assert_has(&log(&lab, "").join("\n"), &["got 1 b''"]);
     }
 }
 
@@ -68,6 +68,7 @@ fn each_kind_of_loop_is_a_finding_that_replays() {
         let lab = after_kill(code, true, settings);
         let gate = expect(&lab, 3, "gate compose.yaml --seeds 2 --jobs 1 --no-shrink --no-reports");
         assert_has(&gate.out, &["progress", "2 of 2 seeds", "python3 on test", symptom, "_PyEval_EvalFrameDefault"]);
+        assert_has(&gate.out, &["last faults f at 1s"]);
         let reproducer = &lab.files_in("failures")[0];
         assert_has(&expect(&lab, 3, &format!("replay failures/{reproducer}")).out, &["Replayed exactly"]);
     }

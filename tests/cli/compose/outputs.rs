@@ -19,6 +19,15 @@ fn outputs_do_not_change_the_runs_of_their_command() {
 }
 
 #[test]
+fn a_gate_can_write_into_an_empty_directory() {
+    let lab = project("services: {test: {command: sh t.sh}}", &[("t.sh", "echo *; exit 1")]);
+    std::fs::create_dir(lab.path("empty")).unwrap();
+    expect(&lab, 1, "gate compose.yaml --seeds 1 --no-shrink --no-reports --out empty");
+    let [reproducer] = &lab.files_in("empty")[..] else { panic!("{:?}", lab.files_in("empty")) };
+    assert_has(&expect(&lab, 1, &format!("replay empty/{reproducer}")).out, &["Replayed exactly"]);
+}
+
+#[test]
 fn only_the_first_test_that_always_fails_gets_a_report() {
     let cases = ["b", "a"].map(|name| format!(r#"<testcase name="{name}"><failure message="no"/></testcase>"#));
     let script = format!("echo '<testsuite>{}</testsuite>' >junit.xml; exit 1", cases.concat());

@@ -106,6 +106,9 @@ pub struct Artifacts {
     /// The cause of that run's failure, and how it differs from a passing run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Answer>,
+    /// For programs without that diagnosis: the last faults of the plan before the violation, each with its time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub last_faults: Vec<String>,
     /// Why the run fails, in a sentence, or why it could not be shrunk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,

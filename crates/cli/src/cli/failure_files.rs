@@ -2,6 +2,7 @@
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
@@ -20,14 +21,15 @@ use super::time_limit::Allowance;
 use crate::report::files::{save_if_new, unused_path};
 use crate::report::run::setup::{RunSetup, drawn_settings};
 use crate::report::terminal::plural;
+use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::suite::select_test;
 use seedstorm_campaign::campaign::{
     Artifacts, FailingRun, Finding, GuidedSearch, Job, Nondeterminism, ScenarioResults,
 };
-use seedstorm_campaign::runner::RunOptions;
-use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkListener};
+use seedstorm_campaign::runner::{RunOptions, Runner};
+use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkListener, ShrunkScenario};
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::{Failure, Outcome};
@@ -47,6 +49,9 @@ pub(super) struct FailureArgs {
     /// otherwise shrinking is limited by a number of events]
     #[arg(long, value_name = "TIME", value_parser = wall_time, conflicts_with = "no_shrink")]
     shrink_time: Option<Duration>,
+    /// The temporary file that marks an empty directory as one for reproducers.
+    #[arg(skip)]
+    marker: OnceLock<tempfile::NamedTempFile>,
 }
 
 /// The default of `--shrink-time` for protocols whose events take long.
@@ -70,7 +75,13 @@ pub(super) type Runs<'a> = (&'a Job<'a>, Option<&'a GuidedSearch>);
 impl FailureArgs {
     /// All files of each failure, in this directory, with this much time for shrinking.
     pub(super) fn all_in(folder: PathBuf, shrink: Duration) -> Self {
-        Self { out: folder, no_shrink: shrink.is_zero(), no_reports: false, shrink_time: Some(shrink) }
+        Self {
+            out: folder,
+            no_shrink: shrink.is_zero(),
+            no_reports: false,
+            shrink_time: Some(shrink),
+            marker: OnceLock::new(),
+        }
     }
 
     /// The time for shrinking all findings of this scenario, if it is limited.
@@ -98,6 +109,13 @@ impl FailureArgs {
             && let Some(existing) = self.out.ancestors().chain([Path::new(".")]).find(|folder| folder.is_dir())
         {
             temporary_file_in(existing).map_err(|error| CliError::unwritable(&self.out, &error))?;
+            // Programs do not see a directory of reproducers, so they must not see it before the first one either.
+            if self.out.read_dir().is_ok_and(|mut all| {
+                all.all(|it| it.is_ok_and(|it| it.file_name().as_encoded_bytes().starts_with(b".")))
+            }) && let Ok(marker) = tempfile::Builder::new().prefix(".seedstorm-out-").tempfile_in(&self.out)
+            {
+                _ = self.marker.set(marker);
+            }
         }
         Ok(())
     }
@@ -230,7 +248,17 @@ impl Saved {
     pub(super) fn artifacts(&self) -> Artifacts {
         let reproducer = self.path.display().to_string();
         let replay = command(&format!("replay {}", quote(&reproducer)));
-        Artifacts { reproducer, replay, ..Artifacts::default() }
+        Artifacts { reproducer, replay, last_faults: self.last_faults(), ..Artifacts::default() }
+    }
+
+    /// The last faults that the plan of programs has before the violation, such as `kill-1 at 1.2s`.
+    fn last_faults(&self) -> Vec<String> {
+        const SHOWN: usize = 3;
+        let Reproducer { scenario, plan, verdict, .. } = &self.reproducer;
+        let Some(failure) = verdict.as_ref().filter(|_| scenario.protocol == PROTOCOL) else { return Vec::new() };
+        let mut earlier: Vec<_> = plan.timeline.iter().filter(|it| it.at <= failure.at).collect();
+        earlier.sort_by_cached_key(|it| it.at.0 as usize);
+        earlier[earlier.len().saturating_sub(SHOWN)..].iter().map(|it| format!("{} at {}", it.id, it.at)).collect()
     }
 }
 
@@ -263,6 +291,22 @@ pub(super) fn save_text(place: &Path, text: &str) -> Result<PathBuf, CliError> {
     Ok(path)
 }
 
+/// Writes a shrunk scenario to this place or beside it. Returns its path, and a note if it cannot refer to its project.
+pub(super) fn save_shrunk(
+    runner: &dyn Runner,
+    shrunk: &ShrunkScenario,
+    place: &Path,
+    stop: &AtomicBool,
+) -> Result<(PathBuf, Option<String>), CliError> {
+    // The program ends soon after a signal, and loading a Compose project may take longer than that.
+    let unwritable = |error| CliError::unwritable(place, &error);
+    let (draft, _) = unused_path(place, |_| false).map_err(unwritable)?;
+    write_atomically(&draft, shrink::text(&shrunk.scenario)).map_err(unwritable)?;
+    let file = shrink::scenario_file(runner, shrunk, place, stop);
+    std::fs::remove_file(draft).map_err(unwritable)?;
+    Ok((save_text(place, &file.text)?, file.note))
+}
+
 /// Shrinks a failure and writes the scenario. Returns its path, and a sentence that says why it fails or why it was not
 /// shrunk.
 fn shrink_failure(
@@ -292,16 +336,9 @@ fn shrink_failure(
     let Ok(shrunk) = shrink::shrink_with_jobs(job.runner, reproducer, budget, jobs, (stop, listener)) else {
         return Ok((None, is_late().then(|| format!("not shrunk: {too_late}"))));
     };
-    let place = default_output(path);
-    // The program ends soon after a signal, and loading a Compose project may take longer than that.
-    let early = shrunk.interrupted.then(|| save_text(&place, &shrink::text(&shrunk.scenario))).transpose()?;
-    let file = shrink::scenario_file(job.runner, &shrunk, &place, stop);
-    if let Some(path) = &early {
-        write_atomically(path, file.text.clone()).map_err(|error| CliError::unwritable(path, &error))?;
-    }
-    let saved = early.map_or_else(|| save_text(&place, &file.text), Ok)?;
+    let (saved, note) = save_shrunk(job.runner, &shrunk, &default_output(path), stop)?;
     let mut why = shrunk.why;
-    if let Some(note) = file.note {
+    if let Some(note) = note {
         why += &format!("; {note}");
     }
     if !shrunk.is_certified && is_late() {

@@ -3,7 +3,6 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use seedstorm_base::atomic_file::write_atomically;
 use seedstorm_campaign::campaign::call_summary::FindingGroup;
 use seedstorm_campaign::campaign::suite::Disturbance;
 use seedstorm_campaign::campaign::{Artifacts, ScenarioResults};
@@ -11,7 +10,7 @@ use seedstorm_campaign::shrink::{self, ShrinkError};
 
 use super::error::CliError;
 use super::failed_tests::FailedTests;
-use super::failure_files::{Saved, save_text};
+use super::failure_files::{Saved, save_shrunk};
 use super::shell::{command, quote};
 use super::shrink::default_output;
 
@@ -59,15 +58,9 @@ impl FailedTests<'_> {
             Ok(shrunk) => shrunk,
             Err(error) => return Ok(error != ShrinkError::Interrupted),
         };
-        let place = default_output(&saved.path);
-        // The program ends soon after a signal, and loading the project may take longer than that.
-        let early = shrunk.interrupted.then(|| save_text(&place, &shrink::text(&shrunk.scenario))).transpose()?;
-        let file = shrink::scenario_file(runner, &shrunk, &place, self.stop);
-        if let Some(path) = &early {
-            write_atomically(path, file.text.clone()).map_err(|error| CliError::unwritable(path, &error))?;
-        }
-        let path = early.map_or_else(|| save_text(&place, &file.text), Ok)?.display().to_string();
-        if let Some(note) = file.note {
+        let (path, note) = save_shrunk(runner, &shrunk, &default_output(&saved.path), self.stop)?;
+        let path = path.display().to_string();
+        if let Some(note) = note {
             self.progress.print_line(&format!("{path}: {note}"));
         }
         if let Some((why, tests)) = kept.why.as_mut().zip(shrink::remaining_tests(&shrunk.scenario)) {

@@ -118,5 +118,6 @@ fn store_answer(answer: Option<Answer>, kept: &mut Artifacts) {
     if let Some(answer) = answer {
         kept.story = first_screen::plain(&answer).lines().map(str::to_owned).collect();
         kept.diagnosis = Some(answer);
+        kept.last_faults.clear();
     }
 }
