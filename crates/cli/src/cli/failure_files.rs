@@ -24,6 +24,7 @@ use crate::report::terminal::plural;
 use seedstorm_application::spec::PROTOCOL;
 use seedstorm_base::atomic_file::{parent_directory, temporary_file_in, write_atomically};
 use seedstorm_base::rng::Seed;
+use seedstorm_base::time::Time;
 use seedstorm_campaign::campaign::suite::select_test;
 use seedstorm_campaign::campaign::{
     Artifacts, FailingRun, Finding, GuidedSearch, Job, Nondeterminism, ScenarioResults,
@@ -33,6 +34,7 @@ use seedstorm_campaign::shrink::{self, ShrinkBudget, ShrinkListener, ShrunkScena
 use seedstorm_kernel::panics::{CaughtPanic, catch_panic};
 use seedstorm_kernel::scenario::Reproducer;
 use seedstorm_kernel::sim::{Failure, Outcome};
+use seedstorm_model::fault::FaultEntry;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct FailureArgs {
@@ -256,9 +258,13 @@ impl Saved {
         const SHOWN: usize = 3;
         let Reproducer { scenario, plan, verdict, .. } = &self.reproducer;
         let Some(failure) = verdict.as_ref().filter(|_| scenario.protocol == PROTOCOL) else { return Vec::new() };
-        let mut earlier: Vec<_> = plan.timeline.iter().filter(|it| it.at <= failure.at).collect();
-        earlier.sort_by_cached_key(|it| it.at.0 as usize);
-        earlier[earlier.len().saturating_sub(SHOWN)..].iter().map(|it| format!("{} at {}", it.id, it.at)).collect()
+        let mut earlier: Vec<_> = plan.timeline.iter().map(|it| (it.at.unwrap_or(Time::ZERO), it)).collect();
+        earlier.retain(|&(at, _)| at <= failure.at);
+        earlier.sort_by_cached_key(|(at, _)| at.0 as usize);
+        let describe = |(at, it): &(Time, &FaultEntry)| {
+            format!("{} {} {at}", it.id, if it.after.is_some() { "after" } else { "at" })
+        };
+        earlier[earlier.len().saturating_sub(SHOWN)..].iter().map(describe).collect()
     }
 }
 
