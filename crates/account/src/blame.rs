@@ -146,7 +146,7 @@ impl<'a> Comparison<'a> {
         let is_own = |&index: &usize| matches!(&self.entries[index].topic, Topic::Delay(fault) if **fault == *id);
         let length = |index: usize| if self.is_in_test(index) { self.entries[index].wait(self.end).0.0 } else { 0 };
         let mut all: Vec<(usize, usize)> =
-            (0..self.entries.len()).filter(is_own).map(|it| (length(it) as usize, it)).collect();
+            (0..self.decided).filter(is_own).map(|it| (length(it) as usize, it)).collect();
         all.sort_unstable();
         all.into_iter().rev().map(|(_, index)| index).collect()
     }

@@ -29,6 +29,8 @@ pub struct Comparison<'a> {
     /// When the failure had shown itself, and the entries up to then.
     pub(crate) end: Time,
     pub(crate) entries: &'a [Entry],
+    /// How many of these precede the error with which a test command has ended. Later delays only slow its exit.
+    pub(crate) decided: usize,
     /// How each of these differs, if it is a request, a connection or a system call.
     pub(crate) differences: Vec<Option<Difference>>,
     /// The operations that reveal a lost write.
@@ -38,6 +40,15 @@ pub struct Comparison<'a> {
     /// Whether the scenario's clients send random operations. Two correct runs then have different answers.
     pub(crate) has_clients: bool,
     renamings: Renamings,
+}
+
+/// The index after the last lines of a command whose single tests are not known, if they report an error.
+fn after_final_error(test: &TestRun, entries: &[Entry]) -> Option<usize> {
+    let mut own =
+        (0..entries.len()).rev().filter(|&it| entries[it].kind == Kind::Log && entries[it].node == Some(test.node));
+    let last = entries[own.clone().next().filter(|_| test.name.is_none())?].at;
+    let error = own.find(|&it| entries[it].is_bad).filter(|&it| entries[it].at == last && last >= test.began)?;
+    Some(error + entries[error..].partition_point(|it| it.at == last))
 }
 
 impl<'a> Comparison<'a> {
@@ -58,8 +69,14 @@ impl<'a> Comparison<'a> {
             }
         }
         let mut mentions = subject::mentions(&violation.evidence, entries);
-        // A small number that occurs often is an amount, and identifies nothing.
-        mentions.retain(|word, all| word.len() > 2 || all.len() <= 4);
+        // A small number that occurs often is an amount, and identifies nothing, except in facts.
+        mentions.retain(|word, all| {
+            let is_rare = |all: &[usize]| word.len() > 2 || (1..=4).contains(&all.len());
+            if !is_rare(all) {
+                all.retain(|&index| entries[index].kind == Kind::Fact);
+            }
+            is_rare(all)
+        });
         let (has_clients, differences) = (entries.iter().any(|entry| entry.kind == Kind::Operation), Vec::new());
         let mut comparison = Self {
             run,
@@ -69,6 +86,7 @@ impl<'a> Comparison<'a> {
             test,
             end,
             entries,
+            decided: test.and_then(|it| after_final_error(it, entries)).unwrap_or(entries.len()),
             differences,
             witnesses,
             mentions,

@@ -232,7 +232,9 @@ impl Recorder {
         };
         *length = if *calls == 1 { entry.text.len() } else { *length };
         entry.text.truncate(*length);
-        entry.text += &if *calls == 1 {
+        entry.text += &if arguments.is_empty() {
+            format!(", then {calls} more")
+        } else if *calls == 1 {
             format!(", then {arguments}")
         } else {
             format!(", then {calls} more, the last of {arguments}")

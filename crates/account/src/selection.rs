@@ -87,10 +87,11 @@ impl Selection<'_> {
                 line.difference = difference;
             }
         } else {
-            let at = self.of.moment(index);
-            self.lines.push(StoryLine { index, at, difference, depth: place.depth, rank, repeats: 0 });
+            let (at, depth) = (self.of.moment(index), if self.of.has_clients { 0 } else { place.depth });
+            self.lines.push(StoryLine { index, at, difference, depth, rank, repeats: 0 });
         }
-        if let Some(parent) = place.parent {
+        // The servers of a cluster mostly work on other things than the request that happens to be open.
+        if let Some(parent) = place.parent.filter(|_| !self.of.has_clients) {
             self.add(parent, Difference::Context, rank);
         }
     }
@@ -152,7 +153,10 @@ impl Selection<'_> {
                 None => self.add(fault.index, Difference::Fault, place),
             }
             for (nth, &index) in fault.interrupted.iter().enumerate() {
-                self.add(index, Difference::Context, 2 + place + 3 * nth);
+                // Any fault interrupts some requests of a random workload, and its checker tolerates that.
+                let is_usual =
+                    self.of.has_clients && self.entries[index].exchange.is_some() && !self.of.is_mentioned(index);
+                self.add(index, Difference::Context, 2 + place + 3 * nth + 5 * usize::from(is_usual));
             }
         }
     }

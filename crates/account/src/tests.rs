@@ -9,7 +9,7 @@ use seedstorm_wire::{Answer, CallKind};
 
 use crate::connections::new_entry;
 use crate::difference::{Cause, Difference};
-use crate::entry::{Ending, Harm, Meaning};
+use crate::entry::{Ending, Harm, Meaning, Topic};
 use crate::values::{Renamings, pattern};
 use crate::{Account, Comparison, Entry, Impact, Kind, Response, TestRun};
 
@@ -180,4 +180,67 @@ fn the_crash_of_a_periodic_worker_is_traced_to_its_last_failed_request() {
     let suspects = comparison.suspects();
     assert_eq!((&*suspects[0].id, suspects[1].weight), ("kill", 0));
     assert!(failing.entries[comparison.story(Cause::Unknown).best(1)[0].index].is_bad);
+}
+
+#[test]
+fn a_delay_after_the_last_error_of_a_command_is_not_suspected() {
+    let delay = |id: &str, at| Entry {
+        topic: Topic::Delay(id.into()),
+        ..Entry::new(Kind::Lifecycle, (ms(at), Some(TEST)), id.into())
+    };
+    let mut entries = Vec::from(["early", "late"].map(|id| fault(id, [0, 99], Harm::DelaysThreads)));
+    entries.extend([delay("early", 10), Entry { node: Some(TEST), ..log(20, "Error: too soon") }, delay("late", 21)]);
+    let mut failing = account(entries, true);
+    failing.tests[0].name = None;
+    let suspects = Comparison::new(&failing, None, &violation()).suspects();
+    assert_eq!(Vec::from_iter(suspects.iter().map(|it| &*it.id)), ["early"]);
+}
+
+/// The best lines for client programs whose history a checker rejects. All faults are blamed.
+fn story_of_clients(mut entries: Vec<Entry>, count: usize) -> Vec<(String, Difference)> {
+    entries.insert(0, Entry::new(Kind::Operation, (ms(0), None), "add".into()));
+    let (failing, passing) = (Account { entries, ..Account::default() }, Account::default());
+    let violation = Violation { evidence: Evidence::new("rejected"), ..violation() };
+    let comparison = Comparison::new(&failing, Some(&passing), &violation);
+    let faults = comparison.suspects().into_iter().map(|it| it.story).collect();
+    let lines = comparison.story(Cause::Faults { faults, is_confirmed: true }).best(count);
+    lines.iter().map(|line| (failing.entries[line.index].text.clone(), line.difference)).collect()
+}
+
+#[test]
+fn a_reconnect_is_shown_although_no_request_has_failed() {
+    let mut later = request(API, [30, 31], "EXEC", "done");
+    later.exchange.as_mut().unwrap().connection = 1;
+    let entries = vec![request(API, [10, 11], "WATCH n", "done"), fault("kill", [20, 20], Harm::Breaks), later];
+    let expected = [("WATCH n", Difference::Context), ("kill", Difference::Fault), ("EXEC", Difference::Reconnected)];
+    assert_eq!(story_of_clients(entries, 10), expected.map(|(text, difference)| (text.to_owned(), difference)));
+}
+
+#[test]
+fn data_that_comes_again_after_a_reconnect_is_marked() {
+    let data = |at, connection, text: &str| {
+        let mut entry = Entry { kind: Kind::Data, ..request(API, [at; 2], text, "none") };
+        let exchange = entry.exchange.as_mut().unwrap();
+        (exchange.connection, exchange.traffic.payload) = (connection, Some(content_hash(text)));
+        entry
+    };
+    let cut = fault("cut", [20, 25], Harm::Stalls);
+    let entries = vec![data(1, 0, "login"), data(2, 0, "add 7"), cut, data(30, 1, "login"), data(31, 1, "add 7")];
+    assert_eq!(story_of_clients(entries, 10)[4], ("add 7".to_owned(), Difference::Resembles { first: 2 }));
+}
+
+#[test]
+fn a_failed_call_and_a_removed_file_come_before_other_calls() {
+    let call = |at, text: &str| Entry::new(Kind::Call, (ms(at), Some(DB)), text.into());
+    let entries = vec![
+        call(9, "write /log"),
+        fault("eio", [10, 11], Harm::FailsCalls),
+        Entry { is_bad: true, ..call(10, "fsync /log") },
+        call(12, "open /other"),
+        Entry { topic: Topic::Replacement, ..call(13, "unlink /base") },
+    ];
+    assert_eq!(
+        Vec::from_iter(story_of_clients(entries, 3).into_iter().map(|it| it.0)),
+        ["eio", "fsync /log", "unlink /base"]
+    );
 }

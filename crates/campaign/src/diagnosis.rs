@@ -1,7 +1,7 @@
 //! Explains a failed run of programs or services by its differences from a run that passes.
 //!
 //! The failed run is recorded, and then the same seeds without faults. If those fail too, two other seeds follow on the
-//! same boot. If they pass, at most two more runs check which faults are to blame.
+//! same boot. If they pass, a few more runs check which faults are to blame.
 
 mod confirmation;
 mod reruns;

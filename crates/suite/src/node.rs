@@ -2,7 +2,7 @@
 
 use crate::reason::Reason;
 use crate::results::{Results, Status};
-use crate::text::{add_line, cut, number_at, without_duration};
+use crate::text::{add_line, cut, number_at, starts_with_any, without_duration};
 
 const DEEPEST: usize = 100;
 
@@ -25,6 +25,8 @@ pub(crate) struct Node {
     failure: Option<(String, String)>,
     /// The title of the assertion that has failed there, if the runner reports single assertions.
     assertion: String,
+    /// The indented lines that follow that test without a YAML block, as in Mocha.
+    diagnostic: String,
     /// The file of the next report of `spec`, once these have begun.
     file: Option<String>,
 }
@@ -75,6 +77,10 @@ impl Node {
         {
             return add_line(block, line);
         }
+        let is_point = starts_with_any(text, &["ok ", "not ok ", "# ", "1.."]);
+        if self.failure.as_ref().is_some_and(|(_, block)| block.is_empty()) && indent > 0 && !is_point {
+            return add_line(&mut self.diagnostic, text);
+        }
         self.finish(results);
         if let Some(title) = text.strip_prefix("# Subtest: ").filter(|_| self.open.len() < DEEPEST) {
             self.open.retain(|test| test.indent < indent);
@@ -115,6 +121,10 @@ impl Node {
 
     pub(crate) fn finish(&mut self, results: &mut Results) {
         let Some((name, block)) = self.failure.take() else { return };
+        let diagnostic = std::mem::take(&mut self.diagnostic);
+        if block.is_empty() && !diagnostic.trim().is_empty() {
+            return results.end(&name, Status::Failed, Reason::of_report(&diagnostic));
+        }
         let kind = field(&block, "name:").map(|kind| kind + ": ").unwrap_or_default();
         let message = field(&block, "error:").unwrap_or_else(|| self.assertion.clone());
         let stack = field(&block, "stack:").unwrap_or_default() + &block;

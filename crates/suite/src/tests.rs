@@ -112,6 +112,13 @@ fn errors_of_outages_differ_from_wrong_results() {
 }
 
 #[test]
+fn an_error_in_a_library_also_has_its_place_in_the_test() {
+    let frames = ["test_pay.py", "card.py"].map(|file| format!("  File \"{file}\", line 3, in f\n    f()\n"));
+    let reason = Reason::of_output(&format!("Traceback\n{}KeyError: 1", frames.concat()));
+    assert_eq!((reason.place(), reason.place_in_test()), ("card.py:3", "test_pay.py:3"));
+}
+
+#[test]
 fn long_and_shuffled_output_is_read() {
     let noise = format!("    {}\n", "é".repeat(9_000)).repeat(20);
     let output = format!("=== RUN   TestA\n{noise}    a_test.go:3: no\n--- FAIL: TestA (0.00s)");
@@ -142,6 +149,7 @@ fn failures_belong_to_the_right_test_or_binary() {
             "Running a.rs (/api-v1.test)\nrunning 1 test\ntest a ...\nAborted\nRunning b.rs (b)",
             "Failed api-v1::a | the test binary ended early; Aborted\n",
         ),
+        ("1..2\nnot ok 1 a\n  Error: no\n    at f (a.js:3:1)\nok 2 b", "Failed a | Error: no (a.js:3)\nPassed b\n"),
         ("running 1 test\ntest a ... child\nFAILED\nok\ntest result: ok. 1 passed", "Passed a\n"),
         (
             "1..4\nnot ok 1\nnot ok - b\nnot ok 3 # TODO\nBail out! down",

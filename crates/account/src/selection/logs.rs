@@ -85,7 +85,7 @@ impl Selection<'_> {
         let exits = self.select(&|it, entry| {
             entry.topic == Topic::Exit && of.pairs.usual[it].is_none() && (entry.is_bad || of.passing.is_some())
         });
-        self.add_distinct(&exits, Difference::Exit, Ranks(3, 3));
+        self.add_distinct(&exits, Difference::Exit, Ranks(1, 5));
         for &crash in exits.iter().rev().filter(|&&it| !entries[it].details.is_empty()).take(2) {
             self.add(crash, Difference::Exit, 0);
         }
@@ -174,6 +174,18 @@ impl Selection<'_> {
             } else if self.of.passing.is_some() {
                 others.push(index);
             }
+        }
+        // A fact comes from a line of the log, so what a node says at its violation often is the reason.
+        let is_final = |&&it: &&usize| {
+            let entry = &self.of.run.entries[it];
+            entry.kind == Kind::Log
+                && entry.at == self.of.end
+                && entry.node.is_some_and(|it| self.of.violation.evidence.nodes.contains(&it))
+        };
+        if let Some(&line) = [&errors, &warnings, &others].iter().find_map(|all| all.iter().rfind(is_final))
+            && self.of.test.is_none()
+        {
+            self.add(line, Difference::New, 1);
         }
         // Of a chain of exceptions, the first is the root and the last is what the program has seen.
         if let Some(last) = errors.iter().rposition(|&it| self.is_central(it)).filter(|&last| last > 1) {

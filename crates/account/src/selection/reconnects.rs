@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use seedstorm_base::ids::NodeId;
+use seedstorm_base::ids::{NodeId, NodeSet};
 
 use super::Selection;
 use crate::difference::{Difference, FaultStory};
@@ -46,9 +46,12 @@ fn is_resent(first: &Entry, again: &Entry) -> bool {
 
 impl Selection<'_> {
     pub(super) fn add_reconnects(&mut self) {
-        // Clients whose evidence names no single operation are programs, and have libraries of their own.
-        if self.of.has_clients && self.of.violation.evidence.get("operation").is_none() {
-            let all = conversations(self.entries);
+        // Clients whose evidence names no node or operation are programs, and have libraries of their own.
+        let evidence = &self.of.violation.evidence;
+        if self.of.has_clients && evidence.get("operation").is_none() && evidence.nodes.is_empty() {
+            let mut all = conversations(self.entries);
+            let servers: NodeSet = all.iter().map(|it| it.link.1).collect();
+            all.retain(|it| !servers.contains(it.link.0));
             for (place, fault) in self.blamed.iter().enumerate().take(2) {
                 self.add_reconnect(&all, fault, 3 + place);
             }
@@ -73,8 +76,10 @@ impl Selection<'_> {
         let struck = earlier.iter().filter(|old| impact.concerns(&entries[old.messages[0]]));
         let old = struck.max_by_key(|old| Some(old.messages[break_of(old)]).map(|it| (is_lost(it), it)))?;
         let new = later.iter().find(|new| new.link == old.link && !is_lost(new.messages[0]))?;
+        let is_unanswered = old.messages.last().is_some_and(|&it| entries[it].node == Some(old.link.0));
         let is_raw = entries[new.messages[0]].kind == Kind::Data;
-        let rank = rank + 3 * usize::from(is_raw && impact.stops_nodes);
+        let rank = rank
+            + 3 * usize::from(is_raw && impact.stops_nodes && !is_lost(old.messages[break_of(old)]) && !is_unanswered);
         for (&index, worse) in old.messages[..=break_of(old)].iter().rev().zip([0, 1, 2, 5]) {
             self.add(index, Difference::Context, rank + worse);
         }

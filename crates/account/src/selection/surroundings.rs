@@ -76,13 +76,14 @@ impl Selection<'_> {
         for (place, (word, all)) in order.into_iter().take(3).map(|(_, it)| words[it]).enumerate() {
             // An operation says the same as its requests, and a single digit can be anything.
             let has_request = all.iter().any(|&index| entries[index].kind == Kind::Request);
-            let first = if of.has_clients && operation.is_none() && word.len() > 1 {
-                2
-            } else if word.len() > 1 {
-                7
-            } else {
-                16
-            };
+            let first =
+                if of.has_clients && operation.is_none() && (word.len() > 1 || entries[all[0]].kind == Kind::Fact) {
+                    2
+                } else if word.len() > 1 {
+                    7
+                } else {
+                    16
+                };
             let is_shown = |&index: &usize| match entries[index].kind {
                 Kind::Operation => !has_request && operation != Some(*word),
                 Kind::Request if of.has_clients => true,
@@ -158,8 +159,10 @@ impl Selection<'_> {
                 |it: &Entry| is_call(it) && it.topic == Topic::Replacement && distance(&entries[index], it) < RECENTLY;
             let first = rank + if self.of.test.is_none() { 3 } else { 8 };
             self.add_first(&mut (0..index).rev(), Ranks(first, 1), &replaces);
+            // What a program replaces at each start is no news.
+            let of = self.of;
             let mut later = (entries.partition_point(|it| it.at < entries[index].at)..entries.len())
-                .filter(|&it| it > index || !impact.stops_nodes);
+                .filter(|&it| !impact.stops_nodes || it > index && of.usual().count(of.run.places[it].shape) == 0);
             self.add_first(&mut later, Ranks(first + 1, 3), &replaces);
         }
         if let Some(boot) = (index..entries.len())

@@ -35,12 +35,14 @@ pub struct Answer {
     pub source: Option<SourceExcerpt>,
 }
 
-/// The code that leads up to the line at which a test has failed.
+/// The code around the line at which a test has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceExcerpt {
     /// The path of the file within the project.
     pub file: String,
-    /// The lines with their numbers, except for empty ones and closing brackets. The last one has failed.
+    /// The number of the line that has failed.
+    pub failed: usize,
+    /// The lines with their numbers, except for empty ones and closing brackets.
     pub lines: Vec<(usize, String)>,
 }
 

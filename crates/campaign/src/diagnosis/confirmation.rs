@@ -1,7 +1,10 @@
-//! Decides with at most two runs which faults to blame for a failure that the same seeds do not have without faults.
+//! Decides with a few runs which faults to blame for a failure that the same seeds do not have without faults.
 
 use seedstorm_account::Suspect;
 use seedstorm_account::difference::Cause;
+
+/// How many other faults are tried alone, once the most suspicious one has been cleared.
+const FURTHER_SUSPECTS: usize = 3;
 
 /// A variation of the failed run.
 #[derive(Clone, Copy, Debug)]
@@ -37,22 +40,29 @@ pub(super) fn likely(suspects: &[Suspect]) -> Cause {
     if suspects.first().is_some_and(|first| first.weight > 0) { with_accomplices(suspects) } else { Cause::Unknown }
 }
 
+/// The cause if the run fails with only this fault.
+fn of_single(suspect: &Suspect, seeds: u64, run: &mut dyn FnMut(Check<'_>) -> Verdict) -> Cause {
+    // Any fault changes the random numbers that follow it. One that shows no harm may have done only that.
+    let may_be_harmless = suspect.weight == 0 || suspect.is_silent_restart;
+    if may_be_harmless && (1..=seeds).any(|seed| run(Check::OtherSeed(seed)) == Verdict::Fails) {
+        return Cause::Race;
+    }
+    blame([suspect].into_iter(), suspect.weight > 0)
+}
+
 /// `suspects` begins with the most suspicious fault.
 pub(super) fn cause(suspects: &[Suspect], run: &mut dyn FnMut(Check<'_>) -> Verdict) -> Cause {
     let Some((first, others)) = suspects.split_first() else { return Cause::Unknown };
     let alone = if others.is_empty() { Verdict::Fails } else { run(Check::Only(&first.id)) };
     if alone == Verdict::Fails {
-        // Any fault changes the random numbers that follow it. One that shows no harm may have done only that.
-        let seeds = if others.is_empty() { 2 } else { 1 };
-        let may_be_harmless = first.weight == 0 || first.is_silent_restart;
-        if may_be_harmless && (1..=seeds).any(|seed| run(Check::OtherSeed(seed)) == Verdict::Fails) {
-            return Cause::Race;
-        }
-        return blame(suspects[..1].iter(), first.weight > 0);
+        return of_single(first, if others.is_empty() { 2 } else { 1 }, run);
     }
     match (run(Check::Without(&first.id)), others) {
         (Verdict::Fails, [other]) => blame(others.iter(), other.weight > 0),
-        (Verdict::Fails, _) => likely(others),
+        (Verdict::Fails, _) => {
+            let sufficient = others.iter().take(FURTHER_SUSPECTS).find(|it| run(Check::Only(&it.id)) == Verdict::Fails);
+            sufficient.map_or_else(|| likely(others), |suspect| of_single(suspect, 1, run))
+        }
         (Verdict::Passes, [other])
             if alone == Verdict::Passes && (other.weight > 0 || !first.accomplices.is_empty()) =>
         {
@@ -90,12 +100,13 @@ mod tests {
     }
 
     #[test]
-    fn two_runs_confirm_or_clear_a_suspect() {
+    fn a_few_runs_confirm_or_clear_a_suspect() {
         assert_eq!(found(&[5], "0", false), "[0] confirmed after 0");
         assert_eq!(found(&[5, 3, 0], "0", false), "[0] confirmed after 1");
         assert_eq!(found(&[5, 3], "1", false), "[1] confirmed after 2");
         assert_eq!(found(&[5, 3], "01", false), "[0, 1] confirmed after 2");
-        assert_eq!(found(&[5, 3, 0], "1", false), "[1] likely after 2");
+        assert_eq!(found(&[5, 3, 0], "1", false), "[1] confirmed after 3");
+        assert_eq!(found(&[5, 3, 1], "2", false), "[2] confirmed after 4");
     }
 
     #[test]
@@ -108,6 +119,7 @@ mod tests {
     fn a_fault_that_shows_no_harm_is_never_confirmed() {
         assert_eq!(found(&[0], "0", true), "Race after 1");
         assert_eq!(found(&[0], "0", false), "[0] likely after 2");
-        assert_eq!(found(&[5, 0, 0], "2", false), "Unknown after 2");
+        assert_eq!(found(&[5, 0, 0], "2", false), "[2] likely after 5");
+        assert_eq!(found(&[5, 0, 0, 0, 0], "4", false), "Unknown after 5");
     }
 }

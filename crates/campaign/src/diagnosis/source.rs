@@ -24,7 +24,7 @@ const LONGEST_LINE: usize = 200;
 /// The directories of dependencies and of build results. Hidden ones are skipped too.
 const SKIPPED: [&str; 5] = ["node_modules", "site-packages", "target", "vendor", "__pycache__"];
 
-/// The code that leads up to the line at which a test has failed, without secrets.
+/// The code around the line at which a test has failed, without secrets.
 pub(super) fn of_test(scenario: &Scenario, test: &TestRun, account: &Account) -> Option<SourceExcerpt> {
     let project = stored::read(&scenario.params).ok()?.project?;
     let secrets = Secrets::of_scenario(scenario);
@@ -62,8 +62,22 @@ fn files_named(project: &Path, wanted: &str) -> Option<Vec<PathBuf>> {
 fn start_of(test: &str, lines: &[&str]) -> Option<usize> {
     let without_parameters = test.split('[').next().unwrap_or_default();
     let own = without_parameters.rsplit([':', '>', '.']).next()?.split('/').next()?.trim();
-    let forms = [format!(" {own}("), format!("'{own}'"), format!("\"{own}\"")];
-    lines.iter().rposition(|line| !own.is_empty() && forms.iter().any(|form| line.contains(form)))
+    let function = format!(" {own}(");
+    // Runners of JavaScript put the titles of groups before that of the test.
+    let has_title = |line: &str| {
+        let mut titles =
+            ["('", "(\""].into_iter().filter_map(|start| line.split_once(start)?.1.rsplit_once(&start[1..]));
+        titles.any(|(title, rest)| {
+            rest.starts_with(',') && (title == own || title.contains(' ') && test.ends_with(&title.replace('\\', "")))
+        })
+    };
+    lines.iter().rposition(|line| !own.is_empty() && (line.contains(&function) || has_title(line)))
+}
+
+/// The index after the last line of the block that begins at this one.
+fn end_of(lines: &[&str], start: usize) -> usize {
+    let indent = |index: usize| lines[index].find(|it: char| !it.is_whitespace()).unwrap_or(usize::MAX);
+    (start + 1..lines.len()).find(|&index| indent(index) <= indent(start)).unwrap_or(lines.len())
 }
 
 /// `place` is a file's name with a line, such as `test_orders.py:7`. Of several files with that name, exactly one must
@@ -79,19 +93,20 @@ fn find(project: &Path, place: &str, test: &str, mask: &dyn Fn(&str) -> String) 
     files.retain(|file| Some(likeness(file)) == best);
     let mut excerpts = files.iter().filter_map(|file| {
         let text = fs::read_to_string(file).ok()?;
-        let lines: Vec<&str> = text.lines().take(end).collect();
-        let start = start_of(test, &lines);
-        if lines.len() < end || has_namesakes && start.is_none() {
+        let lines: Vec<&str> = text.lines().collect();
+        let start = start_of(test, lines.get(..end)?);
+        if has_namesakes && start.is_none() {
             return None;
         }
         // Empty lines and closing brackets would take half of the room.
-        let mut kept: Vec<usize> = (start.unwrap_or(0)..end).collect();
+        let mut kept: Vec<usize> = (start.unwrap_or(0)..start.map_or(end, |it| end_of(&lines, it).max(end))).collect();
         kept.retain(|&index| index + 1 == end || lines[index].contains(char::is_alphanumeric));
         let shown = |&index: &usize| {
             (index + 1, mask(lines[index]).replace('\t', "  ").trim_end().chars().take(LONGEST_LINE).collect())
         };
-        let lines = kept[kept.len().saturating_sub(MOST_LINES)..].iter().map(shown).collect();
-        Some(SourceExcerpt { file: file.strip_prefix(project).ok()?.display().to_string(), lines })
+        let first = kept.partition_point(|&index| index < end).saturating_sub(MOST_LINES);
+        let lines = kept[first..].iter().take(MOST_LINES).map(shown).collect();
+        Some(SourceExcerpt { file: file.strip_prefix(project).ok()?.display().to_string(), failed: end, lines })
     });
     excerpts.next().filter(|_| excerpts.next().is_none())
 }
@@ -104,19 +119,25 @@ mod tests {
     fn an_excerpt_comes_only_from_the_one_file_that_has_the_test() {
         let project = tempfile::tempdir().unwrap();
         for (directory, test) in [("a", "Pay"), ("node_modules", "Pay"), ("b", "Ship"), ("c", "Ship")] {
-            let code = format!("package x\nfunc Test{test}() {{\n\tlogin(hunter2)\n\n\t}}\n\tcheck()\n\tlater()\n");
+            let code = format!("package x\nfunc Test{test}() {{\n\tlogin(hunter2)\n\n\t}}\n\tcheck()\n\tlater()\nx");
             fs::create_dir(project.path().join(directory)).unwrap();
             fs::write(project.path().join(directory).join("x_test.go"), code).unwrap();
         }
         let find = |place, test| find(project.path(), place, test, &|text| text.replace("hunter2", "***"));
         let found = find("x_test.go:6", "shop.TestPay/by_card").unwrap();
         assert_eq!(Path::new(&found.file), Path::new("a/x_test.go"));
-        let expected = [(2, "func TestPay() {"), (3, "  login(***)"), (6, "  check()")];
+        let expected = [(2, "func TestPay() {"), (3, "  login(***)"), (6, "  check()"), (7, "  later()")];
         assert_eq!(found.lines, expected.map(|(number, line)| (number, line.to_owned())));
         assert_eq!(find("x_test.go:6", "TestShip"), None);
         assert!(find("x_test.go:6", "shop/c.TestShip").unwrap().file.starts_with('c'));
-        for place in ["x_test.go:0", "x_test.go:8", "y_test.go:6", ""] {
+        for place in ["x_test.go:0", "x_test.go:9", "y_test.go:6", ""] {
             assert_eq!(find(place, "TestPay"), None, "{place}");
         }
+    }
+
+    #[test]
+    fn a_title_in_quotes_begins_a_test() {
+        let lines = ["describe('shop', () => {", r"  it('can\'t pay', () => {", "    on('pay', fail)"];
+        assert_eq!(start_of("shop can't pay", &lines), Some(1));
     }
 }

@@ -72,7 +72,10 @@ pub(super) fn add_answer(out: &mut TextReport, answer: &Answer, kept: Option<&Ar
         out.row_to_copy("reproducer", &kept.reproducer);
         add_later_files(out, kept);
         if !kept.last_faults.is_empty() && kept.why.is_none() {
-            out.row("last faults", &format!("{}; `replay` looks for the cause", kept.last_faults.join(", ")));
+            out.row(
+                "last faults",
+                &format!("{}, as planned; `replay` looks for the cause", kept.last_faults.join(", ")),
+            );
         }
     }
 }

@@ -52,7 +52,7 @@ fn event(at: &str, entry: Option<usize>, who: &str, html: &str) -> String {
 fn code(answer: &Answer, tag: &str) -> String {
     let Some(source) = &answer.source else { return String::new() };
     let (file, lines) = (Escaped(&source.file), Escaped(first_screen::numbered(source, usize::MAX).join("\n")));
-    format!("<{tag}>The code up to the failure, in {file}</{tag}>\n<pre class=\"story\" tabindex=\"0\">{lines}</pre>\n")
+    format!("<{tag}>Where it fails, in {file}</{tag}>\n<pre class=\"story\" tabindex=\"0\">{lines}</pre>\n")
 }
 
 /// The differences and the test's code, under headings with this tag. `entries` has each difference's entry in the log.

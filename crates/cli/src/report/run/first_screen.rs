@@ -16,6 +16,8 @@ const HEIGHT: usize = 22;
 /// How many lines the test's message leaves to the differences, and how many the other rows do.
 const LEFT_BY_MESSAGE: usize = 5;
 const LEFT_BY_OTHERS: usize = 9;
+/// The same for a row with the label of the row before it.
+const LEFT_BY_REPEATS: usize = 12;
 /// How many frames of a stack the first screen has.
 const SHOWN_FRAMES: usize = 5;
 /// Fewer lines of a test's code say no more than its message.
@@ -94,7 +96,11 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
         let place = waiting.remove(best);
         let needs = |frames| difference(&lines[place], frames, format).height();
         let fitting = (0..=SHOWN_FRAMES).rev().find(|&frames| needs(frames) <= left);
-        let Some(frames) = fitting.or(is_first.then_some(0)) else { break };
+        let Some(frames) = fitting.or(is_first.then_some(0)) else {
+            // A shorter line may still fit, unless it needs this one as its request.
+            waiting.retain(|&it| lines[it].depth == 0 && lines[it].kind != CONTEXT);
+            continue;
+        };
         (left, shown[place], is_first) = (left.saturating_sub(needs(frames)), Some(frames), false);
     }
     for (line, frames) in lines.iter().zip(shown) {
@@ -103,18 +109,20 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     out
 }
 
-/// The last lines of an excerpt with their numbers, and without the indentation that they share.
+/// Some lines of an excerpt with their numbers, and without their common indentation. Those up to the failure come first.
 pub(super) fn numbered(source: &SourceExcerpt, count: usize) -> Vec<String> {
-    let lines = &source.lines[source.lines.len().saturating_sub(count)..];
+    let lines = &source.lines[source.lines.partition_point(|it| it.0 <= source.failed).saturating_sub(count)..];
+    let lines = &lines[..count.min(lines.len())];
+    let mark = |number: usize| if number == source.failed { '>' } else { ' ' };
     let indent = lines.iter().map(|(_, line)| line.len() - line.trim_start_matches(' ').len()).min().unwrap_or(0);
-    lines.iter().map(|(number, line)| format!("{number:>5}  {}", &line[indent..])).collect()
+    lines.iter().map(|(number, line)| format!("{}{number:>4}  {}", mark(*number), &line[indent..])).collect()
 }
 
 /// As much of the failed test's code as fits into this many lines.
 fn code(answer: &Answer, height: usize, format: TextFormat) -> TextReport {
     let mut out = TextReport::new(format);
     let Some(source) = &answer.source else { return out };
-    out.paragraph(TextStyle::Heading, &format!("The code up to the failure, in {}:", source.file));
+    out.paragraph(TextStyle::Heading, &format!("Where it fails, in {}:", source.file));
     let count = height.saturating_sub(out.height());
     for line in numbered(source, count) {
         out.raw(&format!("  {}", clipped(&visible(&line), format.width.saturating_sub(2))));
@@ -141,11 +149,14 @@ fn divide(answer: &Answer, height: usize, format: TextFormat) -> [TextReport; 3]
                 continue;
             }
             let text = if is_own { text.clone() } else { without_middle(&without_padding(text), LONGEST_VALUE) };
+            let is_repeat = !is_essential && place > 0 && rows[place - 1].0 == *label;
+            let reserved = if is_repeat { LEFT_BY_REPEATS } else { reserved };
             let (whole, left) = (row(label, &text, format), height.saturating_sub(used + reserved.min(needed)));
             if label == WHY.0 && left > 2 && text.len() > 2 * WHY.1 {
                 rest.append(&whole);
                 shown[place] = without_middle(&text, WHY.1);
-            } else if whole.height() <= left && !is_minor(label, answer) {
+            } else if whole.height() <= left && !is_minor(label, answer) && !(is_repeat && shown[place - 1].is_empty())
+            {
                 shown[place] = text;
             } else {
                 rest.append(&whole);

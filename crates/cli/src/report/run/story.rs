@@ -46,6 +46,9 @@ const MOST_FRAMES: usize = 24;
 /// How many faults the cause describes.
 const NAMED_FAULTS: usize = 2;
 
+/// Changes of files with these endings are listed last, since programs seldom need them after a restart.
+const SCRATCH: [&str; 4] = [".tmp", ".lock", ".pid", "/LOG"];
+
 /// A request or a call that has taken longer says how long.
 const SLOW: Span = Span::ms(100);
 
@@ -121,6 +124,11 @@ pub(crate) fn answer(diagnosis: &Diagnosis, outcome: &Outcome, names: &NodeNames
     Some(answer)
 }
 
+fn is_of_scratch_files(change: &UnsyncedChange) -> bool {
+    let mut paths = change.change.split(' ').filter(|word| word.starts_with('/'));
+    paths.all(|path| SCRATCH.iter().any(|ending| path.ends_with(ending)))
+}
+
 /// A story with all that its sentences need.
 struct Telling<'a> {
     diagnosis: &'a Diagnosis,
@@ -184,7 +192,8 @@ impl Telling<'_> {
             let on = if is_ambiguous { format!("{}: ", self.names.of(*node)) } else { String::new() };
             // If there are many, those that were kept matter least.
             let is_shown = |change: &&UnsyncedChange| changes.len() <= most || change.survival != Survival::Kept;
-            let shown: Vec<&UnsyncedChange> = changes.iter().filter(is_shown).take(most).collect();
+            let with = |is_scratch| changes.iter().filter(move |it| is_of_scratch_files(it) == is_scratch);
+            let shown: Vec<&UnsyncedChange> = with(false).chain(with(true)).filter(is_shown).take(most).collect();
             for change in &shown {
                 let list = if change.survival == Survival::Kept { &mut *harmless } else { &mut *rows };
                 let text = format!("{on}{change}");
