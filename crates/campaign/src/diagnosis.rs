@@ -76,8 +76,6 @@ pub struct Diagnosis {
     pub story: Option<Story>,
     /// The code of the failed test, if the project has it.
     pub source: Option<SourceExcerpt>,
-    /// How many runs were made besides the recorded one.
-    pub extra_runs: usize,
 }
 
 impl Diagnosis {
@@ -108,7 +106,7 @@ pub fn diagnose(run: FailedRun<'_>, options: Options<'_>, stop: &AtomicBool) -> 
         return Err(DiagnosisError::Nondeterministic);
     }
     let Some(violation) = &run.outcome.violation else {
-        return Ok(Diagnosis { failing, passing: None, story: None, source: None, extra_runs: 0 });
+        return Ok(Diagnosis { failing, passing: None, story: None, source: None });
     };
     let deadline = Instant::now() + PATIENCE + began.elapsed() * PATIENCE_FACTOR;
     let (is_over, (working, ended)) = (&AtomicBool::new(stop.load(Ordering::Relaxed)), mpsc::channel::<()>());
@@ -130,8 +128,8 @@ fn explain(
     shared: Option<&SharedRuns>,
     stop: &AtomicBool,
 ) -> Diagnosis {
-    let mut reruns = Reruns::new(run, &failing, shared, stop);
-    let (passing, cause) = find_passing(run, &mut reruns);
+    let reruns = Reruns::new(run, &failing, shared, stop);
+    let (passing, cause) = find_passing(run, &reruns);
     let comparison = Comparison::new(&failing, passing.as_ref().map(|it| &*it.account), violation);
     let cause = cause.unwrap_or_else(|| {
         let suspects = comparison.suspects();
@@ -141,13 +139,13 @@ fn explain(
             confirmation::likely(&suspects)
         }
     });
-    let (story, extra_runs) = (comparison.story(cause), reruns.count);
+    let story = comparison.story(cause);
     let source = story.test.as_ref().and_then(|test| source::of_test(run.scenario, test, &failing));
-    Diagnosis { failing, passing, story: Some(story), source, extra_runs }
+    Diagnosis { failing, passing, story: Some(story), source }
 }
 
 /// Looks for a run that passes. Also returns the cause, if the failure needs no fault.
-fn find_passing(run: FailedRun<'_>, reruns: &mut Reruns<'_>) -> (Option<PassingRun>, Option<Cause>) {
+fn find_passing(run: FailedRun<'_>, reruns: &Reruns<'_>) -> (Option<PassingRun>, Option<Cause>) {
     let (mut failures, mut plan) = (0, reruns.without_faults(0));
     let passing = |account, has_same_seeds| Some(PassingRun { account, has_same_seeds });
     match reruns.has_faults().then(|| reruns.recorded(&plan)) {

@@ -81,8 +81,6 @@ pub(super) struct Reruns<'a> {
     is_stepped: bool,
     shared: Option<&'a SharedRuns>,
     stop: &'a AtomicBool,
-    /// How many runs were made.
-    pub(super) count: usize,
 }
 
 impl<'a> Reruns<'a> {
@@ -103,7 +101,7 @@ impl<'a> Reruns<'a> {
             });
         }
         let cause = run.outcome.violation.as_ref().map(|it| FailureCause::of(&it.evidence));
-        Self { run, failing, cause, undisturbed, is_stepped, shared, stop, count: 0 }
+        Self { run, failing, cause, undisturbed, is_stepped, shared, stop }
     }
 
     pub(super) fn has_faults(&self) -> bool {
@@ -134,12 +132,14 @@ impl<'a> Reruns<'a> {
     }
 
     /// Records a run without faults. Returns `None` if it has no result.
-    pub(super) fn recorded(&mut self, plan: &FaultPlan) -> Option<(Verdict, Arc<Account>)> {
+    pub(super) fn recorded(&self, plan: &FaultPlan) -> Option<(Verdict, Arc<Account>)> {
         let (setup, shared) = ((self.undisturbed.clone(), plan.clone()), self.shared);
         let shared = || shared?.0.lock().ok();
         let known = shared().and_then(|all| all.iter().find(|it| it.setup == setup).cloned());
         let run = known.or_else(|| {
-            self.begin()?;
+            if self.is_stopped() {
+                return None;
+            }
             let make = || record((self.run.runner, &setup.0, plan), (None, None), self.stop);
             let (outcome, account) = catch_panic(make).ok()?.ok()?;
             let run = Arc::new(RecordedRun { setup, outcome, account: Arc::new(account) });
@@ -152,13 +152,12 @@ impl<'a> Reruns<'a> {
         Some((self.verdict(&run.outcome), Arc::clone(&run.account)))
     }
 
-    /// Counts a run, unless the search has been stopped.
-    fn begin(&mut self) -> Option<()> {
-        (!self.stop.load(Ordering::Relaxed)).then(|| self.count += 1)
+    fn is_stopped(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
     }
 
-    pub(super) fn check(&mut self, check: Check<'_>) -> Verdict {
-        if self.is_endless() || self.begin().is_none() {
+    pub(super) fn check(&self, check: Check<'_>) -> Verdict {
+        if self.is_endless() || self.is_stopped() {
             return Verdict::Unclear;
         }
         let plan = match check {

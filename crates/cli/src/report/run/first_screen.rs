@@ -109,7 +109,7 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     out
 }
 
-/// Some lines of an excerpt with their numbers, and without their common indentation. Those up to the failure come first.
+/// Some numbered lines of an excerpt, without their common indentation. It prefers those up to the failure.
 pub(super) fn numbered(source: &SourceExcerpt, count: usize) -> Vec<String> {
     let lines = &source.lines[source.lines.partition_point(|it| it.0 <= source.failed).saturating_sub(count)..];
     let lines = &lines[..count.min(lines.len())];
