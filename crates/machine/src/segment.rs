@@ -183,10 +183,10 @@ impl Segment {
     pub const KINDS: &'static [&'static str] =
         &["open", "data", "end", "read", "reset", "datagram", "unreachable", "host_unreachable", "echo"];
 
-    /// Whether it only acknowledges data or a FIN. A connection that a killed process has left takes that silently.
+    /// Whether it only acknowledges data or a FIN. A connection that a killed process has left ignores that.
     pub(crate) fn is_bare_acknowledgement(&self) -> bool {
-        // The handshake has the number 0.
-        matches!(self, Self::Read { progress, .. } if progress.next > 1)
+        // The handshake has the number 0. A gap cannot be filled any more, so a reset has to end the wait.
+        matches!(self, Self::Read { progress, .. } if progress.next > 1 && !progress.has_gap)
     }
 
     /// What a machine sends back if the process that this is for has ended.

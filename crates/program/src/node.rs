@@ -374,15 +374,15 @@ impl Process for Node {
         match &mut self.role {
             Role::Clients(clients) => {
                 clients.sockets().close_all();
-                clients.sockets().take_sent()
+                clients.sockets().take_last_sent()
             }
             Role::ClientPrograms(machine, _) => {
                 machine.kill();
-                machine.sockets().take_sent()
+                machine.sockets().take_last_sent()
             }
             Role::Server(server) => {
                 server.running().kill();
-                server.running().sockets().take_sent()
+                server.running().sockets().take_last_sent()
             }
             Role::Waiting => Vec::new(),
         }

@@ -115,7 +115,7 @@ impl Resident for Installed {
 
     fn kill(&mut self) -> Sent {
         self.server.kill();
-        self.server.sockets().take_sent()
+        self.server.sockets().take_last_sent()
     }
 
     fn time_ahead(&self) -> Option<Span> {

@@ -270,7 +270,7 @@ impl Resident for Tasks {
     fn kill(&mut self) -> Sent {
         let mut closing = self.host.sockets.borrow().clone();
         closing.close_all();
-        closing.take_sent()
+        closing.take_last_sent()
     }
 
     fn describe(&self, fields: &mut fmt::DebugStruct<'_, '_>) {

@@ -1,11 +1,12 @@
 //! Connections keep their port in use after their listener is gone: while they are open, and during `TIME_WAIT`.
+//! Those of a killed process outlive it in the same way.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::Sockets;
 use super::address::Way;
 use super::socket::Socket;
+use super::{NodeId, Segment, Sockets};
 
 /// How long the side that closes first keeps its port, in nanoseconds.
 const TIME_WAIT: u64 = 60_000_000_000;
@@ -43,6 +44,15 @@ impl Sockets {
             let may_share = holder.reuses.into_iter().zip(socket.options.reuses()).any(|(old, new)| old && new);
             holder.port == port && socket.would_hear(address, holder.way) && !may_share
         })
+    }
+
+    /// What the machine sends after its processes were killed and their sockets closed.
+    pub fn take_last_sent(&mut self) -> Vec<(NodeId, Segment)> {
+        let mut last = self.take_sent();
+        for connection in self.connections.values_mut().filter(|it| !it.ends.is_own) {
+            connection.abandon(self.now, &mut last);
+        }
+        last
     }
 
     /// Whether an earlier process has left this connection behind.
