@@ -145,8 +145,8 @@ impl<'a> Comparison<'a> {
     pub(crate) fn delays_of(&self, id: &str) -> Vec<usize> {
         let is_own = |&index: &usize| matches!(&self.entries[index].topic, Topic::Delay(fault) if **fault == *id);
         let length = |index: usize| if self.is_in_test(index) { self.entries[index].wait(self.end).0.0 } else { 0 };
-        let mut all: Vec<(usize, usize)> =
-            (0..self.decided).filter(is_own).map(|it| (length(it) as usize, it)).collect();
+        let end = if (0..self.decided).any(|it| is_own(&it)) { self.decided } else { self.entries.len() };
+        let mut all: Vec<(usize, usize)> = (0..end).filter(is_own).map(|it| (length(it) as usize, it)).collect();
         all.sort_unstable();
         all.into_iter().rev().map(|(_, index)| index).collect()
     }
@@ -159,7 +159,13 @@ impl<'a> Comparison<'a> {
         if impact.harm == Harm::DelaysThreads {
             let longest = *delay.insert(*self.delays_of(&impact.id).first()?);
             let milliseconds = self.entries[longest].wait(self.end).0.0 / Span::ms(1).0;
-            weight += if self.is_in_test(longest) { 3 + (milliseconds + 1).ilog2() as usize } else { 1 };
+            weight += if longest >= self.decided {
+                0
+            } else if self.is_in_test(longest) {
+                3 + (milliseconds + 1).ilog2() as usize
+            } else {
+                1
+            };
         } else if impact.harm != Harm::Unseen {
             let is_near = |&it: &usize| distance(fault, &self.entries[it]) < NEAR;
             weight += 4 * usize::from(self.mentions.values().flatten().any(is_near));

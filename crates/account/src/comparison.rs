@@ -29,7 +29,7 @@ pub struct Comparison<'a> {
     /// When the failure had shown itself, and the entries up to then.
     pub(crate) end: Time,
     pub(crate) entries: &'a [Entry],
-    /// How many of these precede the error with which a test command has ended. Later delays only slow its exit.
+    /// How many of these precede the error with which a test command has ended. Later delays seldom matter.
     pub(crate) decided: usize,
     /// How each of these differs, if it is a request, a connection or a system call.
     pub(crate) differences: Vec<Option<Difference>>,

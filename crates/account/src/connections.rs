@@ -46,6 +46,7 @@ impl Default for Direction {
 
 struct Connection {
     id: u64,
+    omits_data: bool,
     /// The client and the server, and their ports.
     nodes: [NodeId; 2],
     ports: [u16; 2],
@@ -145,7 +146,7 @@ impl Connection {
         let messages = self.decoder.push(side, bytes);
         // A short line may be too little to rule out the known protocols.
         let is_line = self.decoder.protocol().is_none() && bytes.ends_with(b"\n");
-        let has_data = self.decoder.undecoded().map_or(is_line, |why| why != Undecoded::Tls);
+        let has_data = !self.omits_data && self.decoder.undecoded().map_or(is_line, |why| why != Undecoded::Tls);
         if messages.is_empty() {
             if self.decoder.undecoded().is_some() && self.summary.is_none() {
                 self.add_summary(at, timeline);
@@ -353,6 +354,8 @@ pub(crate) struct Connections {
     all: BTreeMap<u64, Connection>,
     ended: VecDeque<u64>,
     routes: Routes,
+    /// Whether the bytes of other protocols are only counted.
+    pub(crate) omits_data: bool,
     /// The processes at the ends of the connections within a machine that are about to open.
     pub(crate) announced: BTreeMap<u64, [Arc<str>; 2]>,
     /// The entry of the datagrams from one node to a port of another.
@@ -401,6 +404,7 @@ impl Connections {
         let processes = self.announced.remove(&id);
         let mut connection = Connection {
             id,
+            omits_data: self.omits_data,
             nodes,
             ports,
             processes,

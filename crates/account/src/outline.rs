@@ -180,6 +180,13 @@ impl<'a> Outline<'a> {
             }
         }
         for index in 0..self.places.len() {
+            let is_ping = self.entries[index].kind == Kind::Data && self.count(self.places[index].content) >= POLLS;
+            self.places[index].is_routine |= is_ping
+                && self.entries[index]
+                    .node
+                    .into_iter()
+                    .chain(self.entries[index].peer())
+                    .all(|it| !self.testers.contains(it));
             self.places[index].is_routine |= self.places[index].parent.is_some_and(|it| self.places[it].is_routine);
         }
     }

@@ -73,6 +73,11 @@ impl Recorder {
         Self { long_ids, ..Self::default() }
     }
 
+    /// Only counts the bytes of protocols that are not decoded. Secrets in them could not be masked reliably.
+    pub fn omit_data(&mut self) {
+        self.connections.omits_data = true;
+    }
+
     /// The id of the fault or the operation that a record is about.
     fn id_in<'r>(&self, record: &'r Record) -> &'r str {
         let is_start = |id: &&String| {

@@ -193,7 +193,7 @@ fn a_delay_after_the_last_error_of_a_command_is_not_suspected() {
     let mut failing = account(entries, true);
     failing.tests[0].name = None;
     let suspects = Comparison::new(&failing, None, &violation()).suspects();
-    assert_eq!(Vec::from_iter(suspects.iter().map(|it| &*it.id)), ["early"]);
+    assert_eq!(Vec::from_iter(suspects.iter().map(|it| (&*it.id, it.weight > 0))), [("early", true), ("late", false)]);
 }
 
 /// The best lines for client programs whose history a checker rejects. All faults are blamed.

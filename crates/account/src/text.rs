@@ -39,7 +39,9 @@ pub(crate) fn decompressed(response: &Response) -> Cow<'_, Response> {
         let mut plain = Vec::new();
         // Only the start of a body is kept, so the stream may end early.
         _ = GzDecoder::new(&outcome.body[..]).take(4 * LONGEST as u64).read_to_end(&mut plain);
-        response.to_mut().outcomes[0].body = plain;
+        if !plain.is_empty() {
+            response.to_mut().outcomes[0].body = plain;
+        }
     }
     response
 }
@@ -67,5 +69,5 @@ pub(crate) fn dump(bytes: &[u8]) -> String {
         parts.push(part);
         rest = &rest[length..];
     }
-    clipped(parts.join(" "), LONGEST)
+    clipped(parts.join(" ") + if bytes.len() > LONGEST { "…" } else { "" }, LONGEST)
 }

@@ -78,7 +78,10 @@ impl Node {
             return add_line(block, line);
         }
         let is_point = starts_with_any(text, &["ok ", "not ok ", "# ", "1.."]);
-        if self.failure.as_ref().is_some_and(|(_, block)| block.is_empty()) && indent > 0 && !is_point {
+        if self.failure.as_ref().is_some_and(|(_, block)| block.is_empty())
+            && (indent > 0 || text.is_empty())
+            && !is_point
+        {
             return add_line(&mut self.diagnostic, text);
         }
         self.finish(results);

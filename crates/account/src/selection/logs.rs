@@ -91,8 +91,9 @@ impl Selection<'_> {
         }
         // When a program ends, its children end too.
         let is_alone = |index: usize| {
-            let near = &entries[index.saturating_sub(50)..entries.len().min(index + 50)];
-            !near.iter().any(|it| {
+            let counts = |it: &&Entry| it.kind != Kind::Data;
+            let before = entries[..index].iter().rev().filter(counts).take(50);
+            !before.chain(entries[index..].iter().filter(counts).take(50)).any(|it| {
                 matches!(it.topic, Topic::Down | Topic::Exit)
                     && it.node == entries[index].node
                     && it.at.0.abs_diff(entries[index].at.0) < Span::ms(1).0

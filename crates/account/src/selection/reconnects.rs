@@ -14,7 +14,7 @@ use crate::entry::{Entry, Harm, Kind, Purpose};
 /// How many messages on either side of a break are looked at.
 const REACH: usize = 12;
 
-/// The requests or the data of one connection, without its login.
+/// The data of one connection, or its requests without the login.
 struct Conversation {
     /// The client, the server and its port.
     link: (NodeId, NodeId, u16),

@@ -51,7 +51,8 @@ impl Selection<'_> {
         is_meant: &dyn Fn(&Entry) -> bool,
     ) {
         let (mut seen, mut added) = (Table::new(), 0);
-        for index in indices.take(REACH) {
+        let entries = self.entries;
+        for index in indices.filter(|&it| entries[it].kind != Kind::Data || is_meant(&entries[it])).take(REACH) {
             if added < MOST_OF_A_KIND && is_meant(&self.entries[index]) && self.is_telling(index) {
                 let before = *seen.entry(self.of.run.places[index].shape).and_modify(|it| *it += 1).or_insert(0);
                 if before < 2 {
@@ -100,6 +101,19 @@ impl Selection<'_> {
             }
         }
         self.add_operations(operation);
+        self.add_conflicting_facts();
+    }
+
+    /// Adds the fact that has violated an invariant, and earlier ones about the same log index or term.
+    fn add_conflicting_facts(&mut self) {
+        let (entries, violation) = (self.entries, self.of.violation);
+        let is_named =
+            |it: &Entry| it.kind == Kind::Fact && it.node.is_some_and(|node| violation.evidence.nodes.contains(&node));
+        let is_in_evidence = |word: &str| violation.evidence.details().any(|(_, value)| value == word);
+        let facts = self.select(&|_, it| is_named(it) && identifiers(&it.text).next().is_some_and(is_in_evidence));
+        if facts.last().is_some_and(|&it| entries[it].at == violation.at) {
+            facts.iter().rev().take(3).for_each(|&index| self.add(index, Difference::Context, 1));
+        }
     }
 
     /// Adds an operation of a client program, which the evidence already describes, and what was sent meanwhile.

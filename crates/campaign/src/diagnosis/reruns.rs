@@ -44,6 +44,10 @@ pub(super) fn record(
     stop: &AtomicBool,
 ) -> Result<(Outcome, Account), DiagnosisError> {
     let recorder = Rc::new(RefCell::new(Recorder::for_plan(plan)));
+    let secrets = Secrets::of_scenario(scenario);
+    if !secrets.is_empty() {
+        recorder.borrow_mut().omit_data();
+    }
     let (traced, captured) = (Rc::clone(&recorder), Rc::clone(&recorder));
     let tracer: Tracer = Box::new(move |record| {
         traced.borrow_mut().observe(record);
@@ -63,7 +67,7 @@ pub(super) fn record(
     }
     let mut account = recorder.take().finish_run([plan, &result.outcome.plan], &runner.node_names(scenario));
     account.add_delays(&result.outcome.delays, plan);
-    let secrets = Secrets::of_scenario(scenario);
+
     for entry in account.entries.iter_mut().filter(|_| !secrets.is_empty()) {
         for text in entry.details.iter_mut().chain([&mut entry.text, &mut entry.outcome]) {
             *text = secrets.mask(text);

@@ -89,13 +89,14 @@ fn find(project: &Path, place: &str, test: &str, mask: &dyn Fn(&str) -> String) 
     let likeness =
         |file: &PathBuf| file.iter().filter(|&part| test.split(['.', '/', ':']).any(|it| it == part)).count();
     let best = files.iter().map(likeness).max();
-    let has_namesakes = files.len() > 1;
+    // A file of an image may have the same name as one of the project.
+    let needs_test = files.len() > 1 || !test.is_empty() && !name.to_ascii_lowercase().contains("test");
     files.retain(|file| Some(likeness(file)) == best);
     let mut excerpts = files.iter().filter_map(|file| {
         let text = fs::read_to_string(file).ok()?;
         let lines: Vec<&str> = text.lines().collect();
         let start = start_of(test, lines.get(..end)?);
-        if has_namesakes && start.is_none() {
+        if needs_test && start.is_none() {
             return None;
         }
         // Empty lines and closing brackets would take half of the room.

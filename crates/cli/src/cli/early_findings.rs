@@ -14,7 +14,6 @@ use seedstorm_campaign::accept::{AcceptEntry, FLAKY_TEST, lists, lists_test};
 use seedstorm_campaign::campaign::{Finding, GuidedSearch, Job, ProgressListener, ScenarioResults, SeedResult};
 use seedstorm_kernel::sim::FailureIdentity;
 use seedstorm_model::failure::LAST_OUTPUT;
-use seedstorm_suite::Reason;
 
 /// If a suite is broken, hundreds of its tests fail at once. The final report has them all.
 const MOST_OF_ONE_RUN: usize = 10;
@@ -99,14 +98,14 @@ impl EarlyFindings<'_> {
         }
         // For programs and services, the answer that follows must still fit on the screen.
         let most = if self.job.runner.capabilities().has_requests_and_logs { 120 } else { 300 };
-        let mut evidence = finding.first.evidence.clone();
-        // An output ends with its error, which must not be cut off.
-        for (_, output) in
-            evidence.values.iter_mut().filter(|(name, text)| name == LAST_OUTPUT && text.len() > most / 2)
-        {
-            *output = Reason::of_output(&output.replace("; ", "\n")).to_string();
-        }
-        let evidence = clipped(&without_colours(&evidence.to_string()), most);
+        let whole = without_colours(&finding.first.evidence.to_string());
+        // An output usually ends with its error, which must not be cut off.
+        let evidence = match (finding.first.evidence.details().last(), whole.char_indices().nth_back(most * 2 / 3)) {
+            (Some((name, _)), Some((end, _))) if name == LAST_OUTPUT && end > most / 3 => {
+                format!("{}: ...{}", finding.first.evidence.kind, &whole[end..])
+            }
+            _ => clipped(&whole, most),
+        };
         let name = if finding.title() == finding.name() { format!("{}: ", finding.name()) } else { String::new() };
         let mut line = format!("found: {}: {}: {name}{evidence}", scenario_path(self.job), finding.first.name());
         // An error comes again, and is reported, when the files of the finding are saved.

@@ -262,7 +262,7 @@ impl Saved {
         earlier.retain(|&(at, _)| at <= failure.at);
         earlier.sort_by_cached_key(|(at, _)| at.0 as usize);
         let describe = |(at, it): &(Time, &FaultEntry)| {
-            format!("{} {} {at}", it.id, if it.after.is_some() { "after" } else { "at" })
+            format!("{} {} {at}", it.id, if it.after.is_some() { "armed at" } else { "at" })
         };
         earlier[earlier.len().saturating_sub(SHOWN)..].iter().map(describe).collect()
     }
@@ -309,8 +309,13 @@ pub(super) fn save_shrunk(
     let (draft, _) = unused_path(place, |_| false).map_err(unwritable)?;
     write_atomically(&draft, shrink::text(&shrunk.scenario)).map_err(unwritable)?;
     let file = shrink::scenario_file(runner, shrunk, place, stop);
-    std::fs::remove_file(draft).map_err(unwritable)?;
-    Ok((save_text(place, &file.text)?, file.note))
+    write_atomically(&draft, file.text.clone()).map_err(unwritable)?;
+    // An earlier command may have written the same scenario.
+    let path = save_text(place, &file.text)?;
+    if path != draft {
+        std::fs::remove_file(draft).map_err(unwritable)?;
+    }
+    Ok((path, file.note))
 }
 
 /// Shrinks a failure and writes the scenario. Returns its path, and a sentence that says why it fails or why it was not

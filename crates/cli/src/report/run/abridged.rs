@@ -43,7 +43,7 @@ pub(super) fn without_timestamp(line: &str) -> &str {
         }
         rest = after.trim_start();
         if word.split(':').skip(1).filter(|part| part.starts_with(char::is_numeric)).count() >= 2 {
-            return rest;
+            return rest.trim_start_matches("UTC ");
         }
     }
     line

@@ -86,7 +86,8 @@ fn differences(answer: &Answer, height: usize, format: TextFormat) -> TextReport
     let mut waiting: Vec<usize> =
         (0..lines.len()).filter(|&place| !lines[place].is_background && !is_quoted(&lines[place], answer)).collect();
     // The cause already names the faults and the delays, so the test's code says more.
-    if waiting.iter().all(|&place| lines[place].kind == FAULT && answer.source.is_some()) {
+    let has_code = answer.source.is_some() && height > FEWEST_CODE_LINES;
+    if waiting.iter().all(|&place| lines[place].kind == FAULT && has_code) {
         return out;
     }
     out.paragraph(TextStyle::Heading, &format!("{}:", heading(answer)));

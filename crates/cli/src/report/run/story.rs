@@ -26,6 +26,11 @@ pub(crate) struct Extent {
 }
 
 impl Extent {
+    fn outcome(self, text: &str) -> String {
+        let is_long = self.is_abridged && text.len() > self.characters;
+        clipped(&if is_long { without_padding(text) } else { text.to_owned() }, self.characters)
+    }
+
     /// The text of an entry.
     fn text(self, entry: &Entry) -> String {
         match entry.kind {
@@ -78,7 +83,7 @@ pub(super) fn what(entry: &Entry, extent: Extent) -> String {
         None => clipped(&own, if entry.outcome.is_empty() && entry.kind != Kind::Data { 2 * most } else { most }),
     };
     if !entry.outcome.is_empty() {
-        text += &format!(" => {}", clipped(&without_padding(&entry.outcome), most));
+        text += &format!(" => {}", extent.outcome(&entry.outcome));
     }
     let took = entry
         .until
@@ -220,7 +225,7 @@ impl Telling<'_> {
             Difference::Answer { usual } => {
                 let usual = &self.diagnosis.usual().entries[usual].outcome;
                 let usual = if usual.is_empty() { "succeeds" } else { usual };
-                ("answer", format!("{other}: {}", clipped(usual, self.extent.characters)))
+                ("answer", format!("{other}: {}", self.extent.outcome(usual)))
             }
             Difference::Failed => ("failed", String::new()),
             Difference::Slow { took, usually } if took < SLOW || self.entry(line.index).kind == Kind::Connection => {
@@ -236,7 +241,7 @@ impl Telling<'_> {
             Difference::Reconnected => ("reconnected", "on a new connection".to_owned()),
             Difference::Resembles { first } => (
                 "repeated",
-                format!("probably sent again; that of {} had arrived", format_instant(self.entry(first).at)),
+                format!("probably sent again; the copy sent at {} had arrived", format_instant(self.entry(first).at)),
             ),
             Difference::Exit => ("exit", String::new()),
             Difference::Context => (CONTEXT, String::new()),
