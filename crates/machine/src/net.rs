@@ -202,10 +202,7 @@ impl Sockets {
             return self.receive_open(Ends { peer: from, place, is_own, ports: [here, there], way }, link, progress);
         }
         let Some(connection) = self.connections.get_mut(&key).filter(|connection| connection.owns(from, link)) else {
-            let is_taken = segment.is_bare_acknowledgement() && self.is_orphan(link.connection);
-            if !is_taken && !matches!(segment, Segment::Reset { .. } | Segment::HostUnreachable { .. }) {
-                self.sent.push((from, Segment::Reset { link: link.reverse() }));
-            }
+            self.sent.extend(segment.answer_for_dead().map(|reset| (from, reset)));
             return;
         };
         let (was_established, before) = (connection.is_established(), connection.outlook());
@@ -319,6 +316,17 @@ impl Sockets {
         };
         self.has_served = self.has_served || self.sent.iter().any(is_answer);
         std::mem::take(&mut self.sent)
+    }
+
+    /// The same after its processes were killed and their sockets closed.
+    pub fn take_last_sent(&mut self) -> Sent {
+        let mut last = self.take_sent();
+        for (_, segment) in &mut last {
+            if let Segment::End { progress, .. } = segment {
+                progress.sent_at = crate::segment::LAST_STAMP;
+            }
+        }
+        last
     }
 
     /// Whether the machine has answered another one: with a datagram, or with data on a connection that it accepted.

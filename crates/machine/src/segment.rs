@@ -99,6 +99,9 @@ pub struct Progress {
     pub has_gap: bool,
 }
 
+/// The timestamp of a killed process's FIN. A peer that echoes it has the whole stream.
+pub(crate) const LAST_STAMP: u32 = u32::MAX;
+
 /// A message between nodes. Numbers count the segments of one direction; the first has number 0.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum Segment {
@@ -183,10 +186,9 @@ impl Segment {
     pub const KINDS: &'static [&'static str] =
         &["open", "data", "end", "read", "reset", "datagram", "unreachable", "host_unreachable", "echo"];
 
-    /// Whether it only acknowledges data or a FIN. A connection that a killed process has left ignores that.
-    pub(crate) fn is_bare_acknowledgement(&self) -> bool {
-        // The handshake has the number 0. A gap cannot be filled any more, so a reset has to end the wait.
-        matches!(self, Self::Read { progress, .. } if progress.next > 1 && !progress.has_gap)
+    /// Whether it only acknowledges the FIN of a killed process. Linux is in `FIN_WAIT2` then, and sends no reset.
+    fn acknowledges_last_end(&self) -> bool {
+        matches!(self, Self::Read { progress: Progress { echo: LAST_STAMP, has_gap: false, .. }, .. })
     }
 
     /// What a machine sends back if the process that this is for has ended.
@@ -196,7 +198,7 @@ impl Segment {
             Self::Reset { .. } | Self::Unreachable { .. } | Self::HostUnreachable { .. } => None,
             Self::Datagram { ports: [from, to], way, .. } => Some(Self::Unreachable { ports: [to, from], way }),
             Self::Echo { way, ref bytes } => icmp::reply(way, &bytes.0),
-            _ if self.is_bare_acknowledgement() => None,
+            _ if self.acknowledges_last_end() => None,
             _ => self.link().map(|link| Self::Reset { link: link.reverse() }),
         }
     }

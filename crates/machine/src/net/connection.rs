@@ -218,18 +218,6 @@ impl Connection {
         sent.extend((!self.is_dropped).then_some((self.ends.peer, segment)));
     }
 
-    /// Its process has been killed. Makes sure that the last segments end it, since nothing else is sent again.
-    pub(super) fn abandon(&mut self, now: u64, last: &mut Sent) {
-        let is_own_end = |(_, it): &(NodeId, Segment)| matches!(it, Segment::End { link, .. } if *link == self.link);
-        if self.outgoing.has_unsent() {
-            self.emit(Segment::Reset { link: self.link }, last);
-        } else if let Some((number, Item::End)) = self.outgoing.on_their_way().pop()
-            && !last.iter().any(is_own_end)
-        {
-            self.send(number, Item::End, now, last);
-        }
-    }
-
     /// Sends all that the other side has room for.
     fn flush(&mut self, now: u64, sent: &mut Sent) {
         while let Some((number, item)) = self.outgoing.next(now) {

@@ -220,11 +220,6 @@ impl Outgoing {
         Some((number, item))
     }
 
-    /// Whether data waits for room on the other side.
-    pub(super) fn has_unsent(&self) -> bool {
-        self.waiting_bytes() > 0
-    }
-
     /// All segments on their way, with their numbers.
     pub(super) fn on_their_way(&self) -> Vec<(u32, Item)> {
         (self.first..).zip(self.sent.iter().cloned()).collect()

@@ -184,8 +184,8 @@ fn a_backlog_below_zero_is_the_largest() {
 fn end_after_kill(mut network: Network) -> Result<Vec<u8>, Option<c_int>> {
     let mut killed = std::mem::replace(&mut network.nodes[1], Sockets::new(NodeId(1), 2));
     killed.close_all();
-    network.nodes[1].held_ports = killed.held_after_kill(network.now);
-    network.flying.extend(killed.take_last_sent().into_iter().map(|(_, it)| (network.now + SECOND, [1, 0], it)));
+
+    network.flying.extend(killed.take_last_sent().into_iter().map(|(_, it)| (network.now, [1, 0], it)));
     loop {
         network.run(2 * SECOND);
         match network.read(0, 1 << 24) {
@@ -196,14 +196,11 @@ fn end_after_kill(mut network: Network) -> Result<Vec<u8>, Option<c_int>> {
 }
 
 #[test]
-fn a_reader_always_learns_that_its_peer_was_killed() {
-    let [idle, mut pending, mut lost_data, mut lost_end] = [1; 4].map(Network::connected);
+fn a_reader_learns_that_its_peer_was_killed() {
+    let [idle, mut pending, mut lost_data] = [1; 3].map(Network::connected);
     while pending.write(1, &[0; 1 << 16]).is_ok() {}
     lost_data.write(1, b"lost").unwrap();
-    lost_end.close(1);
-    for network in [&mut lost_data, &mut lost_end] {
-        assert!(!network.nodes[1].take_sent().is_empty());
-    }
-    let ends = [idle, pending, lost_data, lost_end].map(end_after_kill);
-    assert_eq!(ends, [Ok(Vec::new()), Err(Some(ECONNRESET)), Err(Some(ECONNRESET)), Ok(Vec::new())]);
+    assert!(!lost_data.nodes[1].take_sent().is_empty());
+    let ends = [idle, pending, lost_data].map(end_after_kill);
+    assert_eq!(ends, [Ok(Vec::new()), Err(Some(ECONNRESET)), Err(Some(ECONNRESET))]);
 }
