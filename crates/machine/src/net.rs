@@ -323,7 +323,7 @@ impl Sockets {
         let mut last = self.take_sent();
         for (_, segment) in &mut last {
             if let Segment::End { progress, .. } = segment {
-                progress.sent_at = crate::segment::LAST_STAMP;
+                progress.sent_at = segment::LAST_STAMP;
             }
         }
         last

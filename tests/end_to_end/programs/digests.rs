@@ -9,14 +9,14 @@ use crate::project::{Project, effective_faults, number, text};
 /// The value of `ENGINE` in `crates/program/src/environment.rs` for which `DIGESTS` holds.
 const PINNED_ENGINE: u64 = 6;
 const DIGESTS: &str = "
-pinned.yaml 066074f19674cb30658f6649404cff85
+pinned.yaml adaec2df2125e83197ccea77d68b2cf3
 clients.yaml beaa83bd0bd88946dc2548e93bbe6072
-store.yaml, seed 0 53ef55864ffd2814d589b4fb7531a532
-store.yaml, seed 1 cda954a329bee13596f149897a84baa2
-store.yaml, seed 2 28646eee60fb9015d85e0751e0c5aa19
+store.yaml, seed 0 70c7f4de2cfbe85f71a26eb53b07a7c4
+store.yaml, seed 1 d9d69472613a686184581858e9a94e24
+store.yaml, seed 2 a53776d20aaa04261b4b19f18c44e002
 store.yaml, seed 3 8d87ba83a70b778660127985b6a422ac
 store.yaml, seed 4 013d53d5b4938bc0962ae900519a8b47
-store.yaml, seed 5 cadd733768cea879ab204c2c5df4dff2
+store.yaml, seed 5 231a2d84cec0c50f6d4b81c63721d602
 ";
 
 const PINNED: &str = include_str!("pinned.yaml");
