@@ -144,9 +144,9 @@ impl Connection {
         timeline: &mut Timeline,
     ) {
         let messages = self.decoder.push(side, bytes);
-        // A short line may be too little to rule out the known protocols.
-        let is_line = self.decoder.protocol().is_none() && bytes.ends_with(b"\n");
-        let has_data = !self.omits_data && self.decoder.undecoded().map_or(is_line, |why| why != Undecoded::Tls);
+        // A short text may be too little to rule out the known protocols.
+        let is_short_text = self.decoder.protocol().is_none() && is_text(bytes);
+        let has_data = !self.omits_data && self.decoder.undecoded().map_or(is_short_text, |why| why != Undecoded::Tls);
         if messages.is_empty() {
             if self.decoder.undecoded().is_some() && self.summary.is_none() {
                 self.add_summary(at, timeline);

@@ -57,6 +57,11 @@ pub(super) fn cause(suspects: &[Suspect], run: &mut dyn FnMut(Check<'_>) -> Verd
     if alone == Verdict::Fails {
         return of_single(first, if others.is_empty() { 2 } else { 1 }, run);
     }
+    // Removing a delay shifts all that follows, so it can seem needed although another fault is enough.
+    let other_kind = others.iter().find(|it| first.story.delay.is_some() && it.story.delay.is_none());
+    if let Some(suspect) = other_kind.filter(|it| run(Check::Only(&it.id)) == Verdict::Fails) {
+        return of_single(suspect, 1, run);
+    }
     match (run(Check::Without(&first.id)), others) {
         (Verdict::Fails, [other]) => blame(others.iter(), other.weight > 0),
         (Verdict::Fails, _) => {

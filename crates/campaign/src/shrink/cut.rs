@@ -13,6 +13,8 @@ use seedstorm_model::fault::FaultEntry;
 
 /// After this many removals of operations, the best case is verified.
 const MOST_UNVERIFIED: usize = 4;
+/// How many small sets of operations are tried for a race.
+const SMALL_SETS: usize = 10;
 
 impl Case {
     /// The operations that its scenario plans.
@@ -159,6 +161,21 @@ impl Search<'_> {
         for least in [Relevance::Named, Relevance::Adjacent, Relevance::SameKey] {
             let kept: Vec<OpId> = ranked.iter().filter(|(_, rank)| *rank <= least).map(|(id, _)| *id).collect();
             if kept.len() == ranked.len() || self.attempt(&self.best.with_operations(&kept), 1).is_reproduced() {
+                return;
+            }
+        }
+    }
+
+    /// Tries the operations next to the failure with one more, then with two more, and so on.
+    ///
+    /// Any removal may hide a race, because it shifts the timing or a driver's choice of a server. A small candidate is
+    /// then about as likely to fail as a large one.
+    pub(super) fn keep_operations_near_race(&mut self) {
+        let ranked = self.best.ranked_operations();
+        let adjacent = ranked.partition_point(|(_, rank)| *rank <= Relevance::Adjacent);
+        for count in (adjacent + 1..=ranked.len() / 4).take(if adjacent > 0 { SMALL_SETS } else { 0 }) {
+            let kept: Vec<OpId> = ranked[..count].iter().map(|(id, _)| *id).collect();
+            if self.attempt(&self.best.with_operations(&kept), 1).is_reproduced() {
                 return;
             }
         }

@@ -128,6 +128,9 @@ impl Search<'_> {
         });
         let roomy = self.best.clone();
         self.verified(&mut Self::keep_relevant_operations);
+        if !self.has_faults() {
+            self.verified(&mut Self::keep_operations_near_race);
+        }
         self.verified(&mut |search| {
             search.bisect_operations(PATIENCE);
             search.bisect_faults(1);
