@@ -68,7 +68,7 @@ fn each_kind_of_loop_is_a_finding_that_replays() {
         let lab = after_kill(code, true, settings);
         let gate = expect(&lab, 3, "gate compose.yaml --seeds 2 --jobs 1 --no-shrink --no-reports");
         assert_has(&gate.out, &["progress", "2 of 2 seeds", "python3 on test", symptom, "_PyEval_EvalFrameDefault"]);
-        assert_has(&gate.out, &["last faults f at 1s"]);
+        assert_has(&gate.out, &["last faults f at 2s"]);
         let reproducer = &lab.files_in("failures")[0];
         assert_has(&expect(&lab, 3, &format!("replay failures/{reproducer}")).out, &["Replayed exactly"]);
     }
