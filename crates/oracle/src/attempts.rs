@@ -195,7 +195,10 @@ impl Attempt {
             caller: name(self.call.caller),
             callee: name(self.call.callee),
             nth: self.nth,
-            times: if self.fault == Injection::RepeatedOutage { REPEATED_OUTAGES } else { 1 },
+            times: (self.fault == Injection::RepeatedOutage).then_some(REPEATED_OUTAGES),
+            share: None,
+            status: None,
+            retry_after: None,
             spares_idle: self.fault == Injection::Outage,
         };
         let (id, kind) = ("request-1".to_owned(), Fault::Request(fault));

@@ -1,6 +1,7 @@
 //! What the proxy knows about one connection: its two halves, the bytes between them, and its open calls.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
@@ -133,6 +134,36 @@ pub(crate) struct KeepAlive {
     pub(crate) is_server_gone: bool,
 }
 
+/// What the server does about a request that gets an injected error.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Upstream {
+    /// It gets a FIN instead of the request, and has not acknowledged that.
+    Bypassed,
+    /// It gets the request, and has not answered.
+    Working,
+    /// The head of its response has arrived.
+    Replying,
+    #[default]
+    Done,
+}
+
+/// The error with which the proxy answers the oldest call of a connection.
+#[derive(Clone, Default)]
+pub(crate) struct ErrorResponse {
+    pub(crate) status: u16,
+    /// Its bytes, until they are sent.
+    pub(crate) unsent: Option<Rc<[u8]>>,
+    pub(crate) upstream: Upstream,
+    /// Where the request ends in the client's stream, once it is complete.
+    pub(crate) request_end: Option<u64>,
+    /// Whether the server could read the start of the request before the strike.
+    pub(crate) has_partial_head: bool,
+    /// The numbers from the struck segment to the highest one that has overtaken it.
+    pub(crate) passed: Range<u32>,
+    /// How often the server has been sent its FIN.
+    pub(crate) fins: u32,
+}
+
 /// What the proxy does with the segments of a connection.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mode {
@@ -144,6 +175,8 @@ pub(crate) enum Mode {
     Cut,
     /// They are dropped.
     Silent,
+    /// The proxy acknowledges them, answers the client with an error, and closes both halves.
+    Answering,
 }
 
 #[derive(Clone)]
@@ -163,6 +196,7 @@ pub(crate) struct Connection {
     pub(crate) tracker: CallTracker,
     pub(crate) calls: VecDeque<OpenCall>,
     pub(crate) keep_alive: KeepAlive,
+    pub(crate) error: ErrorResponse,
     /// The request that is sent a second time as soon as it is complete.
     pub(crate) to_duplicate: Option<CallId>,
     /// Whether it belongs to a test whose requests are admitted one by one.
@@ -189,6 +223,7 @@ impl Connection {
             tracker: CallTracker::default(),
             calls: VecDeque::new(),
             keep_alive: KeepAlive::default(),
+            error: ErrorResponse::default(),
             to_duplicate: None,
             is_stepped: false,
             is_subscriber: false,
@@ -233,8 +268,15 @@ impl Connection {
     /// Whether the segments of its two halves may have different numbers, so that the proxy must stay between them.
     pub(crate) fn is_renumbered(&self) -> bool {
         self.is_stepped && self.decoder.protocol() == Some(Protocol::Http1)
+            || self.mode == Mode::Answering
             || self.server.state == State::Parked
             || self.server.link.connection != self.id()
+    }
+
+    /// Whether the next bytes that the client reads can be a response of the proxy to this call.
+    pub(crate) fn can_answer(&self, id: CallId) -> bool {
+        let is_server_quiet = self.server.exists() && !self.server.has_sent_end && !self.server.has_gap();
+        self.index_of(id) == Some(0) && is_server_quiet && !self.is_renumbered()
     }
 
     pub(crate) fn index_of(&self, id: CallId) -> Option<usize> {
@@ -267,6 +309,9 @@ impl Connection {
         let Requests { length, reported, .. } = self.requests;
         if self.mode == Mode::Watching {
             return length;
+        }
+        if self.mode == Mode::Answering {
+            return self.error.request_end.unwrap_or(length);
         }
         let held = self.calls.iter().find(|call| matches!(call.gate, Gate::Waiting | Gate::Delayed));
         held.map_or(length, |call| call.start).min(if self.is_gated() { reported } else { length })

@@ -90,6 +90,11 @@ impl Endpoint {
         !self.early.is_empty()
     }
 
+    /// The number after that of the program's highest segment so far.
+    pub(crate) fn after_highest(&self) -> u32 {
+        self.early.last_key_value().map_or(self.next_in, |(number, _)| number + 1)
+    }
+
     /// Takes a segment of the program. Returns the data that is now in order, and the FIN or RST that follows it.
     pub(crate) fn receive(&mut self, segment: &Segment) -> (Vec<Rc<[u8]>>, Option<Item>) {
         let (progress, numbered) = match segment {

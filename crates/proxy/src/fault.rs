@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_model::fault::FaultEntry;
 use seedstorm_model::fault::request::RequestFault;
-use seedstorm_wire::{CallKind, Pattern};
+use seedstorm_wire::{CallKind, Pattern, Protocol};
 
 use crate::notice::SeenCall;
 
@@ -24,6 +25,10 @@ pub struct AimedFault {
     pub matches: u32,
     /// How many calls it has struck.
     pub strikes: u32,
+    /// Whether `nth` and `share` have selected any call.
+    pub was_due: bool,
+    /// Whether it answers with errors, and its machines have made a call that is not HTTP/1.
+    pub has_seen_other_protocol: bool,
     /// The callers, callees and shapes of the calls that were seen before the first match.
     pub others: Vec<(NodeId, NodeId, Arc<str>)>,
     /// The test in which it counts calls, if it does not always.
@@ -35,6 +40,7 @@ pub struct AimedFault {
     pub(crate) is_counting: bool,
     pub(crate) lasts: Span,
     from: Time,
+    share_key: RngKey,
     pattern: Pattern,
     callers: NodeSet,
     callees: NodeSet,
@@ -43,12 +49,20 @@ pub struct AimedFault {
 impl AimedFault {
     /// The fault of the entry with this index, for calls from the first set of machines to the second.
     #[must_use]
-    pub fn new(index: u32, entry: &FaultEntry, fault: &RequestFault, [callers, callees]: [NodeSet; 2]) -> Self {
+    pub fn new(
+        index: u32,
+        entry: &FaultEntry,
+        fault: &RequestFault,
+        [callers, callees]: [NodeSet; 2],
+        plan_seed: Seed,
+    ) -> Self {
         Self {
             id: entry.id.clone(),
             fault: fault.clone(),
             matches: 0,
             strikes: 0,
+            was_due: false,
+            has_seen_other_protocol: false,
             others: Vec::new(),
             test: entry.test(),
             matches_before_test: 0,
@@ -56,6 +70,7 @@ impl AimedFault {
             is_counting: entry.test().is_none(),
             lasts: entry.length().unwrap_or_default(),
             from: entry.at.unwrap_or_default(),
+            share_key: RngKey::new(plan_seed).fold_in_str("share").fold_in_str(&entry.id),
             pattern: Pattern::new(&fault.call),
             callers,
             callees,
@@ -64,13 +79,18 @@ impl AimedFault {
 
     /// Counts a call if it matches. Returns whether the fault is due at it.
     pub(crate) fn count(&mut self, seen: &SeenCall, now: Time) -> bool {
-        if !self.is_counting || now < self.from || self.strikes >= self.fault.times {
+        if !self.is_counting || now < self.from || self.strikes >= self.fault.most_strikes() {
             return false;
         }
-        if self.callers.contains(seen.caller) && self.callees.contains(seen.callee) && self.pattern.matches(&seen.call)
-        {
+        let is_on_link = self.callers.contains(seen.caller) && self.callees.contains(seen.callee);
+        if self.fault.error_status().is_some() && seen.call.protocol != Some(Protocol::Http1) {
+            self.has_seen_other_protocol |= is_on_link;
+        } else if is_on_link && self.pattern.matches(&seen.call) {
             self.matches = self.matches.saturating_add(1);
-            return self.matches >= self.fault.nth;
+            let bits = self.share_key.fold_in(self.matches.into()).bits();
+            let is_due = self.matches >= self.fault.nth && self.fault.share.is_none_or(|share| share.hit(bits));
+            self.was_due |= is_due;
+            return is_due;
         }
         if self.matches == 0 && self.others.len() < MOST_OTHERS && seen.call.kind != CallKind::Setup {
             let other = (seen.caller, seen.callee, Arc::clone(&seen.call.shape));

@@ -9,6 +9,7 @@
 //! only watches, forwarding just advances the counters. So it can take over at the very segment that completes a call.
 
 mod calls;
+mod error_responses;
 mod relay;
 mod stepping;
 mod strikes;
@@ -44,6 +45,8 @@ enum Timer {
     Close,
     /// Stops waiting for the replies to a client that is gone.
     Drain,
+    /// Ends a wait for the server of a request that gets an injected error.
+    Upstream,
     /// Forwards a delayed write.
     Forward(CallId),
 }
@@ -219,6 +222,8 @@ impl Proxy {
     fn on_timer(&mut self, connection: &mut Connection, timer: Timer) {
         match timer {
             Timer::Drain => connection.calls.iter_mut().for_each(|call| call.is_awaited = false),
+            Timer::Upstream if connection.mode == Mode::Answering => self.on_slow_upstream(connection),
+            Timer::Upstream => {}
             _ if connection.mode != Mode::Relaying => {}
             Timer::Accept => self.complete_handshake(connection),
             Timer::Report => self.report_incomplete(connection),

@@ -54,15 +54,16 @@ const SIGNS: [(OutageError, &[&str], &[&str]); 3] = [
     ),
 ];
 
-/// Whether a message reports the status of a gateway without its server, as `assert 503 == 200` does.
-fn has_gateway_status(message: &str) -> bool {
+/// Whether a message reports one of these HTTP statuses, as `assert 503 == 200` does. It is in lower case.
+pub(crate) fn has_status(message: &str, statuses: &[&str]) -> bool {
     let has = |wanted: &[&str]| message.split(|char: char| !char.is_alphanumeric()).any(|word| wanted.contains(&word));
     // A number before a plural, as in `502 rows`, is a count.
-    let is_count = ["502 ", "503 ", "504 "].iter().any(|number| {
-        let next = cut(message, number).1.split(|char: char| !char.is_alphabetic()).next().unwrap_or_default();
+    let is_count = statuses.iter().any(|number| {
+        let next =
+            cut(message, &format!("{number} ")).1.split(|char: char| !char.is_alphabetic()).next().unwrap_or_default();
         next.ends_with('s') && !["is", "was", "as", "vs", "does", "equals", "status", "https"].contains(&next)
     });
-    has(&["502", "503", "504"])
+    has(statuses)
         && !is_count
         && (has(&["200", "201", "202", "204"]) || contains_any(message, &["status", "http", "returned error"]))
 }
@@ -80,7 +81,7 @@ impl OutageError {
         if contains_any(&message, &["did not raise", " not raised", "nothing was thrown", "panic: test timed out"]) {
             return None;
         }
-        if message == "eof" || has_gateway_status(&message) {
+        if message == "eof" || has_status(&message, &["502", "503", "504"]) {
             return Some(Self::Connection);
         }
         let has_own_words =

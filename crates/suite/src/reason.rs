@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::outage::{OutageError, is_assertion};
+use crate::outage::{OutageError, has_status, is_assertion};
 use crate::text::{clipped, contains_any, cut, number_at, plain, starts_with_any};
 
 /// How many characters of a message are searched for secrets, how many are shown, and how many are searched for errors.
@@ -183,5 +183,11 @@ impl Reason {
     #[must_use]
     pub fn outage_error(&self) -> Option<OutageError> {
         OutageError::of(&clipped(&self.message, CLASSIFIED))
+    }
+
+    /// Whether it says that a response had this HTTP status.
+    #[must_use]
+    pub fn reports_status(&self, status: u16) -> bool {
+        has_status(&clipped(&self.message, CLASSIFIED).to_ascii_lowercase(), &[&status.to_string()])
     }
 }

@@ -128,7 +128,8 @@ impl Recorder {
 
     /// A fault at a request has struck for the first time.
     pub(super) fn add_strike(&mut self, aimed: &AimedFault, test: &Arc<str>) {
-        let nth = aimed.fault.nth.saturating_sub(aimed.matches_before_test).max(1);
+        let first = if aimed.fault.share.is_some() { aimed.matches } else { aimed.fault.nth };
+        let nth = first.saturating_sub(aimed.matches_before_test).max(1);
         self.recorded.strikes.push((aimed.id.clone(), Arc::clone(test), nth));
     }
 

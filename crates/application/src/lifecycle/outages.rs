@@ -20,6 +20,8 @@ struct Outage {
 #[derive(Clone, Default)]
 pub(super) struct Outages {
     all: Vec<Outage>,
+    /// The HTTP statuses that were injected, each with the first and the last time.
+    statuses: Vec<(u16, [Time; 2])>,
     /// Whether there was a fault that a service may fail to recover from.
     pub(super) need_recovery: bool,
 }
@@ -48,13 +50,35 @@ impl Outages {
             self.need_recovery = true;
             let lasts = if kind == FaultKind::Reset { Some(Span::ZERO) } else { lasts };
             let ends = lasts.map_or(Time::MAX, |lasts| now + lasts + AFTERMATH);
-            self.all.push(Outage { kind, begins: now, ends, errors });
+            // A fault at a request can strike any number of calls.
+            if kind == FaultKind::Request
+                && let Some(last) = self.all.last_mut()
+                && last.kind == kind
+                && now <= last.ends
+            {
+                last.ends = last.ends.max(ends);
+            } else {
+                self.all.push(Outage { kind, begins: now, ends, errors });
+            }
+        }
+    }
+
+    /// A fault answers a request with this HTTP status.
+    pub(super) fn add_status(&mut self, now: Time, status: u16) {
+        match self.statuses.iter_mut().find(|(known, _)| *known == status) {
+            Some((_, [_, last])) => *last = now,
+            None => self.statuses.push((status, [now; 2])),
         }
     }
 
     /// Names the injected error, if that is why a test has failed that ran between these times. A pool can hand out a
     /// broken connection at any later time, whereas a timeout must overlap with the outage.
     pub(super) fn explain(&self, reason: &Reason, [began, ended]: [Time; 2]) -> Option<String> {
+        for &(status, [first, last]) in &self.statuses {
+            if first <= ended && began <= last + AFTERMATH && reason.reports_status(status) {
+                return Some(format!("a request got status {status} from the fault `{}`", FaultKind::Request));
+            }
+        }
         let error = reason.outage_error()?;
         let outage = self.all.iter().rfind(|it| {
             it.begins <= ended && it.errors.contains(&error) && (error != OutageError::Timeout || began <= it.ends)
@@ -71,6 +95,19 @@ impl Outages {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn many_injected_statuses_take_one_record_and_explain_only_that_status() {
+        let (mut outages, at) = (Outages::default(), |seconds| Time::ZERO + Span::secs(seconds));
+        for second in 10..100 {
+            outages.add(at(second), FaultKind::Request, None);
+            outages.add_status(at(second), 429);
+        }
+        assert_eq!((outages.all.len(), outages.statuses.len()), (1, 1));
+        let explains = |message, second| outages.explain(&Reason::of_output(message), [at(second); 2]).is_some();
+        assert_eq!([5, 50, 200].map(|second| explains("assert 429 == 200", second)), [false, true, false]);
+        assert!(!explains("assert 404 == 200", 50) && !explains("assert 429 == 430", 50));
+    }
 
     #[test]
     fn only_an_earlier_outage_explains_an_error() {

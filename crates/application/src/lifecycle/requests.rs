@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use seedstorm_base::ids::{NodeId, NodeSet};
+use seedstorm_base::rng::{Ratio, Seed};
 use seedstorm_base::time::Time;
 use seedstorm_model::fault::request::RequestAction;
 use seedstorm_model::fault::trigger::TriggerEvent;
@@ -10,7 +11,7 @@ use seedstorm_model::fault::{FaultEntry, FaultKind, FaultPlan};
 use seedstorm_model::orchestrator::{Intervention, Transit, TriggerSource};
 use seedstorm_model::property::{Phase, WorldEvent};
 use seedstorm_oracle::stepper::Stepper;
-use seedstorm_proxy::{AimedFault, Proxy, Segment};
+use seedstorm_proxy::{AimedFault, Notice, Proxy, Segment};
 
 use super::Lifecycle;
 use crate::presets::is_exposed;
@@ -27,6 +28,8 @@ pub(super) struct Requests {
     pub(super) faults_stopped: Option<Time>,
     /// Whether a fault at a request names a test or the test command, so that the fault period may wait for it.
     has_tied_fault: bool,
+    /// It decides which calls belong to the share of a fault.
+    plan_seed: Seed,
     /// The deliveries that wait until the lifecycle has frozen the tests, and those that may follow now.
     deferred: Vec<Intervention<Segment>>,
     released: Vec<Intervention<Segment>>,
@@ -65,6 +68,7 @@ impl Requests {
             proxy: (has_steps || plan.timeline.iter().any(waits_for_calls)).then(|| new_proxy(application)),
             faults_stopped: None,
             has_tied_fault: false,
+            plan_seed: plan.seeds.plan,
             deferred: Vec::new(),
             released: Vec::new(),
         };
@@ -85,7 +89,7 @@ impl Requests {
         let callers = fault.caller.as_ref().map_or_else(|| nodes_where(application, &may_strike), named);
         let callees = fault.callee.as_ref().map_or_else(|| NodeSet::range(0..application.layout.len()), named);
         let proxy = self.proxy.get_or_insert_with(|| new_proxy(application));
-        proxy.add_fault(AimedFault::new(index, entry, fault, [callers, callees]));
+        proxy.add_fault(AimedFault::new(index, entry, fault, [callers, callees], self.plan_seed));
     }
 
     pub(super) fn on_world_event(&mut self, now: Time, event: &WorldEvent) {
@@ -109,21 +113,35 @@ impl Requests {
     pub(super) fn notes(&self, application: &Application, has_failed: bool) -> Vec<String> {
         let mut notes = Vec::new();
         for aimed in self.proxy.iter().flat_map(Proxy::faults).filter(|aimed| aimed.strikes == 0 && !has_failed) {
+            if aimed.fault.share.is_some_and(Ratio::is_never) {
+                continue;
+            }
             let test = aimed.test.as_ref().map(|test| format!(" in {test}")).unwrap_or_default();
-            let note = format!("the fault {:?} never struck{test}: {}", aimed.id, why_unstruck(aimed, application));
+            let mut note = format!("the fault {:?} never struck{test}: {}", aimed.id, why_unstruck(aimed, application));
+            if aimed.has_seen_other_protocol && aimed.matches == 0 {
+                note += "; only plain HTTP/1 requests can get an error, not HTTP/2, gRPC, TLS or other protocols";
+            }
             notes.push(Secrets::of(application.shared_settings()).mask(&note));
         }
         notes
     }
 }
 
-fn why_unstruck(AimedFault { fault, matches, others, .. }: &AimedFault, application: &Application) -> String {
+fn why_unstruck(AimedFault { fault, matches, was_due, others, .. }: &AimedFault, application: &Application) -> String {
     let call = &fault.call;
-    if *matches >= fault.nth {
+    if *was_due {
         return match fault.action {
             RequestAction::Duplicate => format!("no test had an open HTTP/1 request to duplicate at `{call}`"),
+            RequestAction::Error | RequestAction::ErrorAfter => {
+                format!("each call that matched `{call}` was pipelined behind another, or was already broken")
+            }
             _ => format!("another fault had already broken each call that matched `{call}`"),
         };
+    }
+    if let Some(share) = fault.share
+        && *matches >= fault.nth
+    {
+        return format!("`{call}` matched {matches} of the calls, but none was drawn for its `share` of {share}");
     }
     if *matches > 0 {
         return format!("its `nth` is {}, but `{call}` matched only {matches} of the calls", fault.nth);
@@ -217,6 +235,12 @@ impl Lifecycle {
         let Some(proxy) = &mut self.requests.proxy else { return };
         let now = self.agenda.now;
         for notice in proxy.take_notices() {
+            if let Notice::Struck { entry, .. } = notice
+                && let Some(aimed) = proxy.faults().iter().find(|aimed| aimed.entry == entry)
+                && let Some(status) = aimed.fault.error_status()
+            {
+                self.tests.suite.outages.add_status(now, status);
+            }
             if let Some(triggers) = &mut self.triggers {
                 triggers.on_notice(now, &notice, proxy, is_counted);
             }

@@ -136,7 +136,9 @@ impl<'a> Recording<'a> {
         let strike = self.outcome.occurrences.strikes.iter().find(|(id, ..)| *id == entry.id);
         let (test, nth) = strike.map_or((None, fault.nth), |(_, test, nth)| (Some(Arc::clone(test)), *nth));
         let after = AfterFact { fact: Trigger::start_of(test).to_string(), plus: Span::ZERO, nth: 1 };
-        let kind = Fault::Request(RequestFault { nth, ..fault.clone() });
+        // Calls that are numbered differently get other draws, so the first struck call replaces a share.
+        let share = fault.share.filter(|_| strike.is_none());
+        let kind = Fault::Request(RequestFault { nth, share, ..fault.clone() });
         self.tests_begin.map(|_| FaultEntry { at: None, after: Some(after), kind, ..entry.clone() })
     }
 

@@ -8,6 +8,7 @@ use seedstorm_base::ids::{NodeId, NodeSet};
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::Scenario;
 use seedstorm_model::fault::links::Cut;
+use seedstorm_model::fault::request::RequestFault;
 use seedstorm_model::fault::{Fault, FaultEntry, FixedFate, StrikePoint, Target, Unsynced};
 use seedstorm_model::process::anchor::Anchor;
 
@@ -232,6 +233,9 @@ fn simpler_kinds(fault: &Fault) -> Vec<Fault> {
         Fault::Kill { .. } => vec![Fault::Kill { strike: StrikePoint::Between }],
         Fault::Pause { .. } => vec![Fault::Pause { strike: StrikePoint::Between }],
         Fault::Power { .. } => vec![Fault::Power { unsynced: Unsynced::None }],
+        Fault::Request(ref request) if request.share.is_some() && request.most_strikes() > 1 => {
+            vec![Fault::Request(RequestFault { times: Some(1), ..request.clone() })]
+        }
         _ => Vec::new(),
     }
 }

@@ -3,7 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::is_false;
+use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
+
+const DEFAULT_STATUS: u16 = 503;
 
 /// A fault at a call between two services.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,7 +15,7 @@ use seedstorm_base::time::Span;
 pub struct RequestFault {
     /// What happens to the call.
     pub action: RequestAction,
-    /// The call, such as `POST /charges`, `INSERT INTO orders` or `DEL price:*`.
+    /// The call, such as `POST /charges`, `INSERT INTO orders` or `DEL price:*`. `*` matches every HTTP request.
     pub call: String,
     /// The service or machine that makes the call. Default: any service, but not a test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -23,9 +26,18 @@ pub struct RequestFault {
     /// Strikes the n-th matching call, counted from 1, from `at` or else from when faults may begin.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub nth: u32,
-    /// How many matching calls it strikes, from the n-th on.
-    #[serde(default = "one", skip_serializing_if = "is_one")]
-    pub times: u32,
+    /// How many matching calls it strikes, from the n-th on. Default: 1, or no limit with `share`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub times: Option<u32>,
+    /// The probability with which it strikes each matching call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub share: Option<Ratio>,
+    /// The HTTP status of `error` and `error_after`, from 400 to 599. Default: 503.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<u32>,
+    /// The `Retry-After` header of `error` and `error_after`, in whole seconds. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_after: Option<Span>,
     /// Whether an outage resets an idle connection only if that is used before the outage ends.
     #[serde(default, skip_serializing_if = "is_false")]
     pub spares_idle: bool,
@@ -48,6 +60,10 @@ pub enum RequestAction {
     /// The callee executes the call, but the caller is killed before the reply arrives. It stays down for `lasts`
     /// (default: 1s).
     Kill,
+    /// An HTTP/1 request never arrives, and the caller gets a response with `status`.
+    Error,
+    /// The callee executes an HTTP/1 request, but the caller gets a response with `status` instead of the real one.
+    ErrorAfter,
 }
 
 const fn one() -> u32 {
@@ -72,28 +88,66 @@ impl RequestAction {
         match self {
             Self::Outage => Some(Span::secs(2)),
             Self::Kill => Some(Span::secs(1)),
-            Self::LostReply | Self::Duplicate | Self::Silence => None,
+            Self::LostReply | Self::Duplicate | Self::Silence | Self::Error | Self::ErrorAfter => None,
         }
     }
 }
 
 impl RequestFault {
+    /// A fault at the first matching call of any service.
+    #[must_use]
+    pub fn new(action: RequestAction, call: &str) -> Self {
+        Self {
+            action,
+            call: call.to_owned(),
+            caller: None,
+            callee: None,
+            nth: 1,
+            times: None,
+            share: None,
+            status: None,
+            retry_after: None,
+            spares_idle: false,
+        }
+    }
+
+    /// How many calls it strikes at most.
+    #[must_use]
+    pub fn most_strikes(&self) -> u32 {
+        self.times.unwrap_or(if self.share.is_some() { u32::MAX } else { 1 })
+    }
+
+    /// The HTTP status with which it answers, if its action is an error.
+    #[must_use]
+    pub fn error_status(&self) -> Option<u16> {
+        let status = self.status.and_then(|status| status.try_into().ok()).unwrap_or(DEFAULT_STATUS);
+        matches!(self.action, RequestAction::Error | RequestAction::ErrorAfter).then_some(status)
+    }
+
     /// Says what it does, as a clause. `caller` names the machine that it has struck, if that is known.
     #[must_use]
     pub fn describe(&self, caller: Option<&str>) -> String {
         let caller = caller.or(self.caller.as_deref()).unwrap_or("the caller");
         let callee = self.callee.as_deref().unwrap_or("the callee");
-        let call = match (self.nth, self.times) {
-            (1, 1) => format!("`{}`", self.call),
-            (nth, 1) => format!("`{}` (call {nth})", self.call),
-            (nth, times) => format!("`{}` (up to {times} times from call {nth})", self.call),
+        let which = match (self.share, self.nth, self.times) {
+            (None, 1, None | Some(1)) => String::new(),
+            (None, nth, None | Some(1)) => format!(" (call {nth})"),
+            (None, nth, Some(times)) => format!(" (up to {times} times from call {nth})"),
+            (Some(share), nth, times) => {
+                let from = if nth > 1 { format!(" from call {nth}") } else { String::new() };
+                let limit = times.map(|times| format!(", at most {times}")).unwrap_or_default();
+                format!(" ({share} of the calls{from}{limit})")
+            }
         };
+        let (call, status) = (format!("`{}`{which}", self.call), self.error_status().unwrap_or_default());
         match self.action {
             RequestAction::Outage => format!("at {call}, {callee} becomes unreachable from {caller}"),
             RequestAction::LostReply => format!("{caller} loses the reply to {call}"),
             RequestAction::Duplicate => format!("a request is duplicated when {caller} sends {call}"),
             RequestAction::Silence => format!("the connection goes silent when {caller} sends {call}"),
             RequestAction::Kill => format!("{caller} is killed before it reads the reply to {call}"),
+            RequestAction::Error => format!("{caller} gets status {status} for {call}, which {callee} never sees"),
+            RequestAction::ErrorAfter => format!("{caller} gets status {status} for {call}, which {callee} executes"),
         }
     }
 }

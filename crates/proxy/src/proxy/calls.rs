@@ -229,7 +229,7 @@ impl Proxy {
         self.answer(connection, index, reply.unwrap_or_else(opaque_reply), has_left || connection.mode == Mode::Cut);
     }
 
-    fn answer(&mut self, connection: &mut Connection, index: usize, reply: Reply, is_lost: bool) {
+    pub(super) fn answer(&mut self, connection: &mut Connection, index: usize, reply: Reply, is_lost: bool) {
         let call = &mut connection.calls[index];
         call.is_answered = true;
         let seen = call.seen.clone();

@@ -15,7 +15,7 @@ use crate::endpoint::{Endpoint, Item, State};
 use crate::notice::{Notice, Origin};
 
 /// How long the proxy waits for the replies to a client that is gone.
-const DRAIN_WITHIN: Span = Span::secs(1);
+pub(super) const DRAIN_WITHIN: Span = Span::secs(1);
 /// When a SYN is sent again, as on Linux.
 const REOPEN_AFTER: Span = Span::secs(1);
 /// A FIN that follows a request this closely only says that no other request follows.
@@ -122,6 +122,9 @@ impl Proxy {
                 }
             }
         }
+        if connection.mode == Mode::Answering {
+            return self.discard_replies(connection, &data, close);
+        }
         // Some servers send `408 Request Timeout` before they close an idle connection.
         if !data.is_empty() && !self.hide_idle_close(connection) {
             self.read_replies(connection, &data);
@@ -221,8 +224,10 @@ impl Proxy {
                 }
             }
             Mode::Silent => {}
+            Mode::Answering => self.advance_error(connection),
         }
-        if connection.server.state == State::Closed || connection.server.exists() && connection.server.has_sent_end {
+        let Connection { server, mode, .. } = &*connection;
+        if *mode != Mode::Answering && (server.state == State::Closed || server.exists() && server.has_sent_end) {
             self.fail_calls(connection, OpenCall::is_active);
         }
         self.duplicate_if_complete(connection);
@@ -243,7 +248,7 @@ impl Proxy {
         }
     }
 
-    fn forward_requests(&mut self, connection: &mut Connection) {
+    pub(super) fn forward_requests(&mut self, connection: &mut Connection) {
         let limit = connection.forward_limit();
         if connection.server.state == State::Parked && connection.requests.forwarded < limit {
             self.reconnect(connection);
@@ -292,7 +297,7 @@ impl Proxy {
     }
 
     /// Delivers a segment, unless the programs get each other's own segments.
-    fn inject(&mut self, connection: &Connection, segment: Option<Segment>) {
+    pub(super) fn inject(&mut self, connection: &Connection, segment: Option<Segment>) {
         let Some(msg) = segment.filter(|_| connection.mode != Mode::Watching) else { return };
         let Connection { caller, callee, .. } = *connection;
         let (from, to) = if msg.link().is_some_and(|link| link.is_back) { (callee, caller) } else { (caller, callee) };

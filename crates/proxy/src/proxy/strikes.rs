@@ -132,7 +132,7 @@ impl Proxy {
         if self.is_disarmed || self.are_faults_paused || seen.origin != Origin::Program {
             return None;
         }
-        let is_broken = matches!(connection.mode, Mode::Cut | Mode::Silent)
+        let is_broken = matches!(connection.mode, Mode::Cut | Mode::Silent | Mode::Answering)
             || connection.is_caller_gone
             || self.has_outage(connection);
         let mut due = None;
@@ -144,8 +144,11 @@ impl Proxy {
             }
             let is_active =
                 self.outages.iter().any(|it| it.entry == entry) || self.races.iter().any(|it| it.entry == entry);
-            let is_possible =
-                action != RequestAction::Duplicate || self.is_sent_twice(seen) || self.open_test_request().is_some();
+            let is_possible = match action {
+                RequestAction::Duplicate => self.is_sent_twice(seen) || self.open_test_request().is_some(),
+                RequestAction::Error | RequestAction::ErrorAfter => connection.can_answer(seen.id),
+                _ => true,
+            };
             if is_possible && !is_active && !is_broken {
                 due.get_or_insert(index);
             }
@@ -172,6 +175,8 @@ impl Proxy {
         connection.take_over();
         if action == RequestAction::Silence {
             connection.mode = Mode::Silent;
+        } else if matches!(action, RequestAction::Error | RequestAction::ErrorAfter) {
+            self.begin_error(connection, fault);
         } else if self.is_sent_twice(&seen) {
             connection.to_duplicate = Some(seen.id);
         } else if let Some(copy) = self.open_test_request().and_then(|request| self.resend(request, self.now)) {
@@ -194,7 +199,9 @@ impl Proxy {
         let (nodes, spares_idle) = ([seen.caller, seen.callee], self.faults[fault].fault.spares_idle);
         let is_idle = |it: &Connection| it.calls.is_empty() && !it.is_subscriber && it.client.state == State::Open;
         let is_struck = |it: &Connection| {
-            let is_alive = matches!(it.mode, Mode::Watching | Mode::Relaying) && !it.client.has_sent_end;
+            let awaits_error = it.mode == Mode::Answering && it.error.unsent.is_some();
+            let is_alive =
+                (awaits_error || matches!(it.mode, Mode::Watching | Mode::Relaying)) && !it.client.has_sent_end;
             [it.caller, it.callee] == nodes && is_alive && !(spares_idle && is_idle(it))
         };
         let idle_resets = self.select(&|it| is_struck(it) && is_idle(it)).len();

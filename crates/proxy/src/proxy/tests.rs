@@ -1,5 +1,6 @@
 //! The proxy between the sockets of three machines, on a network that reorders and duplicates segments.
 
+mod error_responses;
 mod faults;
 mod stepping;
 
@@ -30,6 +31,8 @@ struct Network {
     last_descriptor: i32,
     /// How many segments the proxy has withheld or injected.
     changes: usize,
+    /// The machine whose segments are lost.
+    muted: Option<NodeId>,
 }
 
 /// Runs a test under several orders of segments.
@@ -43,7 +46,7 @@ fn on_each_network(test: fn(&mut Network)) {
         }
         let proxy = Proxy::new(NodeSet::range(0..1));
         let (now, flying) = (Time::ZERO, Vec::new());
-        test(&mut Network { proxy, machines, now, flying, random, last_descriptor: LISTENER, changes: 0 });
+        test(&mut Network { proxy, machines, now, flying, random, last_descriptor: LISTENER, changes: 0, muted: None });
     }
 }
 
@@ -67,6 +70,9 @@ impl Network {
         }
         for from in [TEST, API, DB] {
             for (to, segment) in self.machines[from.index()].take_sent() {
+                if self.muted == Some(from) {
+                    continue;
+                }
                 for _ in 0..=u8::from(self.draw().is_multiple_of(4)) {
                     let at = self.now + Span::us(50 + self.draw() % 200);
                     self.flying.push((at, [from, to], segment.clone()));

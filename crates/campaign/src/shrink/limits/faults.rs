@@ -8,6 +8,7 @@ use crate::campaign::stated::Stated;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::scenario::{Nodes, Scenario};
+use seedstorm_model::fault::request::RequestFault;
 use seedstorm_model::fault::{Fault, FaultEntry, FaultKind, FaultPlan, Target, Unsynced};
 
 /// The faults of the best case, with which those of a candidate are compared.
@@ -162,6 +163,9 @@ fn is_no_harsher(new: &Fault, old: &Fault) -> bool {
         (Fault::Kill { .. }, Fault::Kill { .. }) | (Fault::Pause { .. }, Fault::Pause { .. }) => true,
         (Fault::Delay { links, by }, Fault::Delay { links: old_links, by: old_by }) => {
             links == old_links && is_within(by, old_by)
+        }
+        (Fault::Request(new), Fault::Request(old)) => {
+            new.most_strikes() <= old.most_strikes() && RequestFault { times: old.times, ..new.clone() } == *old
         }
         _ => new == *old,
     }

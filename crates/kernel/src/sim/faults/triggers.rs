@@ -29,7 +29,7 @@ impl Faults {
         let state = &self.entries[index as usize];
         match entry.kind.request() {
             _ if !state.is_awaited => false,
-            Some(fault) => self.is_on(index) || is_patient && (fault.times > 1 || !state.took_effect),
+            Some(fault) => self.is_on(index) || is_patient && (fault.most_strikes() > 1 || !state.took_effect),
             None if self.is_on(index) && entry.lasts.is_some() && !entry.kind.is_deferred() => true,
             None if self.is_on(index) && entry.lasts.is_some() => is_patient || state.took_effect,
             None if self.is_on(index) => is_patient && matches!(entry.kind, Fault::Jitter(_)),

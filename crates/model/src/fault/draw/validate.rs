@@ -137,12 +137,25 @@ impl PlanChecker<'_> {
         let names_test = entry.trigger().is_some_and(|trigger| trigger.event == TriggerEvent::Start);
         let waits_for_more = entry.after.as_ref().is_some_and(|it| !names_test || it.nth != 1 || it.plus != Span::ZERO);
         let advice = r#"a fault at a request waits only for its call; remove this, or write {"fact": "test 'NAME'"}"#;
+        let is_error = fault.error_status().is_some();
+        let only_errors = r#"only the actions "error" and "error_after" send a response"#;
+        let has_wrong_status = fault.status.is_some_and(|status| !(400..=599).contains(&status));
+        let has_fraction = fault.retry_after.is_some_and(|wait| !wait.0.is_multiple_of(Span::secs(1).0));
         let mistakes = [
             (waits_for_more, "after", advice),
             (!entry.who.is_any(), "who", r#"name the services with "caller" and "callee" under "request" instead"#),
             (fault.call.trim().is_empty(), "kind.request.call", r#"expected a call, such as "POST /orders""#),
             (fault.nth == 0, "kind.request.nth", "calls are counted from 1"),
-            (fault.times == 0, "kind.request.times", "expected at least 1"),
+            (fault.times == Some(0), "kind.request.times", "expected at least 1"),
+            (!is_error && fault.status.is_some(), "kind.request.status", only_errors),
+            (!is_error && fault.retry_after.is_some(), "kind.request.retry_after", only_errors),
+            (has_wrong_status, "kind.request.status", "expected an HTTP error status from 400 to 599, such as 503"),
+            (has_fraction, "kind.request.retry_after", r#"the header Retry-After takes whole seconds, such as "2s""#),
+            (
+                is_error && entry.lasts.is_some(),
+                "lasts",
+                r#"an error has no length; repeat it with "times" or "share""#,
+            ),
         ];
         if let Some((_, field, message)) = mistakes.into_iter().find(|&(applies, ..)| applies) {
             return Err(PlanError::new(format!("{path}.{field}"), message));

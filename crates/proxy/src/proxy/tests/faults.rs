@@ -1,25 +1,26 @@
-use seedstorm_model::fault::request::RequestAction::{self, Duplicate, LostReply, Outage, Silence};
+use seedstorm_base::rng::Seed;
+use seedstorm_model::fault::request::RequestAction::{Duplicate, LostReply, Outage, Silence};
 use seedstorm_model::fault::request::RequestFault;
 use seedstorm_model::fault::{Fault, FaultEntry, Target};
 
 use super::*;
 
-fn fault(action: RequestAction, call: &str) -> RequestFault {
-    RequestFault { action, call: call.to_owned(), caller: None, callee: None, nth: 1, times: 1, spares_idle: false }
+pub(super) fn aimed(fault: RequestFault, seed: u64) -> AimedFault {
+    let kind = Fault::Request(fault);
+    let entry = FaultEntry { id: "a".to_owned(), at: None, after: None, lasts: None, kind, who: Target::Any };
+    AimedFault::new(0, &entry, entry.kind.request().unwrap(), [1..3, 0..3].map(NodeSet::range), Seed(seed))
 }
 
 impl Network {
-    fn add(&mut self, fault: RequestFault) {
-        let kind = Fault::Request(fault.clone());
-        let entry = FaultEntry { id: "a".to_owned(), at: None, after: None, lasts: None, kind, who: Target::Any };
-        self.proxy.add_fault(AimedFault::new(0, &entry, &fault, [1..3, 0..3].map(NodeSet::range)));
+    pub(super) fn add(&mut self, fault: RequestFault) {
+        self.proxy.add_fault(aimed(fault, 0));
     }
 }
 
 #[test]
 fn a_fault_that_does_not_strike_changes_no_segment() {
     on_each_network(|net| {
-        net.add(RequestFault { nth: 2, ..fault(LostReply, "RPUSH") });
+        net.add(RequestFault { nth: 2, ..RequestFault::new(LostReply, "RPUSH") });
         let [client, server] = net.pair(API, DB);
         for is_armed in [false, true] {
             net.proxy.set_armed(is_armed);
@@ -37,7 +38,7 @@ fn a_fault_that_does_not_strike_changes_no_segment() {
 #[test]
 fn an_outage_resets_and_refuses_but_reports_the_writes_under_way() {
     on_each_network(|net| {
-        net.add(RequestFault { nth: 2, ..fault(Outage, "RPUSH jobs") });
+        net.add(RequestFault { nth: 2, ..RequestFault::new(Outage, "RPUSH jobs") });
         let [idle, busy, struck] = [(); 3].map(|()| net.pair(API, DB));
         net.write(busy[0], PUSH);
         net.write(struck[0], PUSH);
@@ -60,7 +61,7 @@ fn an_outage_resets_and_refuses_but_reports_the_writes_under_way() {
 #[test]
 fn a_spared_connection_is_reset_only_if_it_is_used() {
     on_each_network(|net| {
-        net.add(RequestFault { spares_idle: true, times: 2, ..fault(Outage, "RPUSH") });
+        net.add(RequestFault { spares_idle: true, times: Some(2), ..RequestFault::new(Outage, "RPUSH") });
         let [first, used, later, last] = [(); 4].map(|()| net.pair(API, DB));
         for (pair, pause) in [(first, 0), (used, 2_000), (later, 2_000), (last, 0)] {
             net.write(pair[0], PUSH);
@@ -75,7 +76,7 @@ fn no_byte_of_a_long_lost_reply_arrives() {
     on_each_network(|net| {
         let [client, server] = net.pair(API, DB);
         net.write(client, "*3\r\n$5\r\nBLPOP\r\n$4\r\njobs\r\n$1\r\n0\r\n");
-        net.add(fault(LostReply, "BLPOP"));
+        net.add(RequestFault::new(LostReply, "BLPOP"));
         net.write(server, &format!("*2\r\n$4\r\njobs\r\n$90000\r\n{}\r\n", "x".repeat(90_000)));
         assert_eq!(net.read(client), "<reset>");
         assert_eq!(net.notices(), "asked 0, struck 0 and 0 idle, lost 0: OK");
@@ -86,7 +87,7 @@ fn no_byte_of_a_long_lost_reply_arrives() {
 #[test]
 fn silence_is_acknowledged_so_that_tcp_never_gives_up() {
     on_each_network(|net| {
-        net.add(fault(Silence, "POST /orders"));
+        net.add(RequestFault::new(Silence, "POST /orders"));
         let [client, server] = net.pair(API, DB);
         net.write(client, POST);
         net.wait(2_000_000);
@@ -100,7 +101,7 @@ fn silence_is_acknowledged_so_that_tcp_never_gives_up() {
 #[test]
 fn silence_acknowledges_the_body_that_follows_a_head() {
     on_each_network(|net| {
-        net.add(fault(Silence, "POST /orders"));
+        net.add(RequestFault::new(Silence, "POST /orders"));
         let [client, server] = net.pair(API, DB);
         net.write(client, &POST[..POST.len() - 2]);
         net.write(client, "{}");
@@ -112,7 +113,7 @@ fn silence_acknowledges_the_body_that_follows_a_head() {
 #[test]
 fn an_http_request_is_duplicated_once_it_is_complete() {
     on_each_network(|net| {
-        net.add(fault(Duplicate, "POST /orders"));
+        net.add(RequestFault::new(Duplicate, "POST /orders"));
         let [client, server] = net.pair(API, DB);
         net.write(client, &POST[..POST.len() - 2]);
         net.write(client, "{}");
@@ -130,7 +131,7 @@ fn an_http_request_is_duplicated_once_it_is_complete() {
 #[test]
 fn a_write_waits_until_the_copy_of_the_request_ends_or_blocks() {
     on_each_network(|net| {
-        net.add(RequestFault { times: 2, ..fault(Duplicate, "RPUSH") });
+        net.add(RequestFault { times: Some(2), ..RequestFault::new(Duplicate, "RPUSH") });
         let ([test, _], [client, server]) = (net.pair(TEST, API), net.pair(API, DB));
         net.write(test, POST);
         for blocks in [false, true] {
@@ -152,7 +153,7 @@ fn a_write_waits_until_the_copy_of_the_request_ends_or_blocks() {
 #[test]
 fn bursts_of_an_unknown_protocol_are_calls() {
     on_each_network(|net| {
-        net.add(RequestFault { nth: 3, ..fault(Outage, "data to port 80") });
+        net.add(RequestFault { nth: 3, ..RequestFault::new(Outage, "data to port 80") });
         let [client, server] = net.pair(API, DB);
         for (socket, text) in [(client, "first, "), (client, "more, "), (server, "fine"), (client, "second")] {
             net.write(socket, text);
@@ -193,7 +194,7 @@ fn delayed_writes_arrive_late_or_when_the_delay_is_stopped() {
 fn calls_are_reported_and_matched_without_their_secrets() {
     on_each_network(|net| {
         net.proxy.mask_shapes(|shape| Some(shape.replace("jobs", "#")));
-        net.add(fault(LostReply, "RPUSH #"));
+        net.add(RequestFault::new(LostReply, "RPUSH #"));
         let [client, server] = net.pair(API, DB);
         net.write(client, PUSH);
         net.write(server, ":1\r\n");
