@@ -7,6 +7,7 @@
 pub mod event;
 pub mod fault_times;
 pub mod lifecycle;
+mod meter;
 pub mod presets;
 pub mod roles;
 pub mod secrets;

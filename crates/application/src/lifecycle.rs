@@ -12,6 +12,7 @@
 mod agenda;
 mod assertions;
 mod fault_control;
+mod measuring;
 mod occurrences;
 mod outages;
 mod ports;
@@ -25,9 +26,9 @@ mod test_runs;
 #[cfg(test)]
 mod tests;
 mod traffic;
+mod trial_report;
 mod triggers;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
@@ -37,15 +38,16 @@ use seedstorm_model::failure::{LoopingProgram, PROGRESS};
 use seedstorm_model::fault::{FaultKind, FaultPlan};
 use seedstorm_model::orchestrator::{Action, AssertionKind, Conclusion, Transit};
 use seedstorm_model::process::capture::PacketContent;
-use seedstorm_model::process::jitter::PointsByNode;
 use seedstorm_model::property::measure::{Measure, Reading};
 use seedstorm_model::property::{Phase, WorldEvent};
 
-use crate::event::{CommandId, Event, Order, ProgramEnd};
+use crate::event::{CommandId, Event, Order};
 use crate::spec::{Application, Role, StartUp};
 use agenda::Agenda;
 use assertions::Reports;
 use fault_control::FaultControl;
+use measuring::Measuring;
+pub(crate) use measuring::RECOVERS_WITHIN;
 pub use ports::Ports;
 use requests::Requests;
 pub(crate) use selection::DEFAULT_TIMEOUT;
@@ -56,6 +58,7 @@ use test_clock::Activity;
 use test_runs::TestRuns;
 use traffic::TrafficRecorder;
 pub use traffic::TrafficReport;
+pub use trial_report::TrialReport;
 use triggers::Triggers;
 
 /// How long programs may take to report that the setup is complete, once all services are ready.
@@ -76,41 +79,6 @@ pub enum Purpose {
     Check,
     /// To learn how the application behaves without faults. What does not finish in time is a mistake in the scenario.
     Trial,
-}
-
-/// What a trial run has shown about an application.
-#[derive(Clone, Debug, Default)]
-pub struct TrialReport {
-    /// When the first test could begin.
-    pub tests_begin: Option<Time>,
-    /// When the services were ready and the tests for `first` had run.
-    pub ready: Option<Time>,
-    /// When faults could begin.
-    pub faults_begin: Option<Time>,
-    /// When the command of a suite started, if its runner has waited before the first test. It was ready only then.
-    pub suite_starts_at: Option<Time>,
-    /// How long the longest test took that runs once.
-    pub test_time: Option<Span>,
-    /// Whether a program has reported that the setup is complete.
-    pub is_set_up: bool,
-    /// Whether a service that is not a test uses an SDK, through which it may report that.
-    pub uses_sdk: bool,
-    /// The first exit that neither the role of its service nor a restart policy allows.
-    pub unexpected_exit: Option<(NodeId, ProgramEnd)>,
-    /// The nodes whose own command has exited.
-    pub exited: BTreeSet<NodeId>,
-    /// The drivers that have exited with 0, and when.
-    pub finished_drivers: BTreeMap<NodeId, Time>,
-    /// The services that have not passed their health check in time.
-    pub unhealthy: BTreeSet<NodeId>,
-    /// Whether any packet was sent before faults could begin.
-    pub has_early_packets: bool,
-    /// The ports of the services.
-    pub ports: Ports,
-    /// The traffic during the tests.
-    pub traffic: TrafficReport,
-    /// How often threads could have been delayed during the tests.
-    pub delay_points: PointsByNode,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -137,6 +105,7 @@ pub struct Lifecycle {
     faults: FaultControl,
     requests: Requests,
     stepped: Option<Stepped>,
+    measuring: Option<Box<Measuring>>,
     triggers: Option<Box<Triggers>>,
     traffic: TrafficRecorder,
     /// Whether the last packet of any test or driver was a request.
@@ -162,6 +131,7 @@ impl Lifecycle {
             faults: FaultControl::new(application.shared_settings().quiet_after, plan.start()),
             requests: Requests::new(&application, plan),
             stepped: Stepped::of(&application),
+            measuring: Measuring::of(&application, purpose),
             triggers: Triggers::of(&application, plan),
             traffic: TrafficRecorder::default(),
             is_test_waiting: false,
@@ -191,6 +161,9 @@ impl Lifecycle {
             Event::CommandEnded(end) => {
                 self.services.on_command_end(node, end, now);
                 self.show_end_to_stepper(node, end);
+                if let Some(measuring) = self.measuring.as_mut().filter(|_| self.tests.is_test(end.id)) {
+                    measuring.count(end);
+                }
                 if self.tests.on_end(end, &mut self.reports, &mut self.agenda) {
                     self.services.complete(node);
                 }
@@ -239,6 +212,9 @@ impl Lifecycle {
         let has_ordinary_test = |node: NodeId| self.tests.ordinary_nodes().any(|other| other == node);
         if self.agenda.is_trial() && transit.is_departure && self.tests.ordinary_nodes().next().is_some() {
             self.traffic.add(now, &transit.packet, has_ordinary_test(transit.from));
+            if self.measuring.is_some() {
+                self.traffic.bound_memory();
+            }
         }
         let Some((client, activity)) = traffic::client_activity(transit) else { return };
         if has_ordinary_test(client) {
@@ -260,7 +236,8 @@ impl Lifecycle {
 
     /// A test that has ended is not blocked.
     fn check_end_of_tests(&mut self) {
-        if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() && self.stepped.is_none() {
+        let may_repeat = self.stepped.is_some() || self.measuring.as_ref().is_some_and(|it| it.limit.is_some());
+        if self.stage == Stage::Faults && self.tests.ordinary_nodes().next().is_none() && !may_repeat {
             self.begin_activity(None);
             let ends_with_tests = self.application.shared_settings().quiet_after.is_some_and(|it| it.at_end_of_tests);
             let has_suite_ended = self.application.shared_settings().suite && self.tests.have_ended();
@@ -320,12 +297,14 @@ impl Lifecycle {
                 self.agenda.take_orders(node);
                 self.services.on_down(node, !matches!(event, WorldEvent::Crash { .. }));
                 self.tests.on_down(node, now);
+                self.measuring.iter_mut().for_each(|it| it.meter.on_down(now, node));
                 self.services.ports.on_change(now, node, &[]);
                 self.faults.forget_pauses(node);
                 self.check_end_of_tests();
             }
             WorldEvent::Phase(Phase::Liveness) if self.stage != Stage::Done => {
                 self.agenda.healed = Some(now);
+                self.measuring.iter_mut().for_each(|it| it.meter.on_heal(now));
                 if self.checks_recovery() {
                     self.services.on_heal(now);
                 }
@@ -338,6 +317,7 @@ impl Lifecycle {
     /// A fault has taken effect.
     pub fn on_fault(&mut self, now: Time, kind: FaultKind, lasts: Option<Span>) {
         self.has_had_faults = true;
+        self.measuring.iter_mut().for_each(|it| it.meter.on_fault(now, kind, lasts));
         self.tests.suite.outages.add(now, kind, lasts);
     }
 
@@ -389,6 +369,7 @@ impl Lifecycle {
         }
         self.faults.work(&mut self.agenda);
         self.work_on_requests();
+        self.work_on_measurement();
         match self.agenda.mistake.take() {
             Some(mistake) => Err(mistake),
             None => Ok(std::mem::take(&mut self.agenda.actions)),
@@ -470,6 +451,9 @@ impl Lifecycle {
         if self.stage < Stage::Faults {
             return Some("the application is not ready");
         }
+        if self.measuring.as_ref().is_some_and(|it| it.awaits_recovery()) {
+            return Some("the load has ended");
+        }
         self.faults.objection(now)
     }
 
@@ -508,10 +492,11 @@ impl Lifecycle {
     #[must_use]
     pub fn trial_report(&self) -> TrialReport {
         let is_service = |&node: &NodeId| self.application.service(node).role != Role::Test;
+        let profile = self.measuring.as_ref().map(|it| it.profile()).unwrap_or_default();
         TrialReport {
             uses_sdk: self.reports.with_sdk.iter().any(is_service),
             ports: self.services.ports.clone(),
-            traffic: self.traffic.report.clone(),
+            traffic: TrafficReport { profile, ..self.traffic.report.clone() },
             ..self.agenda.report.clone()
         }
     }
@@ -528,6 +513,10 @@ impl Lifecycle {
                 conclusion.assertions.retain(|_, it| it.kind != AssertionKind::Test);
             }
             None => self.tests.suite.conclude(self.application.shared_settings(), &mut conclusion),
+        }
+        if let Some(measuring) = &self.measuring {
+            measuring.conclude(&mut conclusion);
+            conclusion.violation = self.agenda.violation.clone().or(conclusion.violation);
         }
         if self.agenda.is_trial() {
             // A failed assertion would hide how the run has ended.

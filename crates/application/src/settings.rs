@@ -7,6 +7,7 @@ mod fault_period;
 mod health;
 mod image;
 mod kernel;
+mod measure;
 mod network;
 mod origin;
 mod parts;
@@ -25,6 +26,7 @@ pub use fault_period::{QuietAfter, Traffic};
 pub use health::{DockerHealthcheck, Healthcheck};
 pub use image::*;
 pub use kernel::{CpuLevel, FixedResult, MachineLimits, PROCESSORS};
+pub use measure::{Conditions, ErrorTime, Load, LoadKind, LoadRoute, Measurement};
 pub use network::*;
 pub use origin::{AfterTrial, ComposeOrigin, FromHost, Secret, SecretSource, SuiteArguments};
 #[cfg(feature = "schema")]
@@ -220,6 +222,11 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schemars(with = "Option<serde_json::Map<String, serde_json::Value>>"))]
     pub stepping: Option<Box<Stepping>>,
+    /// Measures the requests of the tests on the network, and lets the run go on after a test has failed. `seedstorm
+    /// sweep` sets this field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<serde_json::Map<String, serde_json::Value>>"))]
+    pub measure: Option<Box<Measurement>>,
     /// When the command of such a suite starts, if that is during the boot. It then waits before its first test until
     /// the faults begin. seedstorm sets this automatically if the runner allows it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -441,6 +448,7 @@ impl Default for Settings {
             only_test: None,
             run_tests: None,
             stepping: None,
+            measure: None,
             suite_starts_at: None,
             wait_for_setup: false,
             fault_level: None,

@@ -4,6 +4,7 @@
 //! tests take. Trial runs have fixed seeds, and so give the same answers on every machine. The completed scenario
 //! states these answers, so a reproducer needs no trial run.
 
+mod conditions;
 mod discovery;
 mod fault_period;
 mod loopback;
@@ -96,10 +97,10 @@ pub fn complete(
         PASSED.set(discovery.passed.take().filter(|_| trial_checks_all(&application, scenario, stated, &discovery)));
         on_loopback = loopback::is_added_by_level(&application, &discovery);
         loopback::count_traffic(&application, &scenario.faults, &mut discovery);
-        let period = match stated.get("run_for") {
-            Some(_) => FaultPeriod::fixed(scenario.run_for),
-            None => fault_period(runner, &application, scenario, &discovery),
-        };
+        let length = stated.get("run_for").map(|_| scenario.run_for);
+        let period = conditions::complete(&application, scenario, &discovery, length)?
+            .or(length.map(FaultPeriod::fixed))
+            .unwrap_or_else(|| fault_period(runner, &application, scenario, &discovery));
         scale = period.scale;
         profile = Some(timing::profile(&application, &discovery, period.longest));
         stored::edit(&mut scenario.params, |settings| discovery.loop_limits.apply(settings))?;
@@ -197,6 +198,10 @@ fn add_boot(
     }
     let boot = scenario.boot.get_or_insert(Boot { lasts, seeds: None, seed: None, snapshot_every: None });
     boot.lasts = lasts;
+    // A restart from a snapshot would hide the time that the start-up takes.
+    if application.shared_settings().measure.is_some() {
+        boot.snapshot_every.get_or_insert(Span::ZERO);
+    }
     // The runner of a suite draws random numbers while it boots. Without services, further boots are cheap.
     if discovery.suite_starts_at.is_some() && application.services.len() == 1 {
         boot.seeds = boot.seeds.or(NonZeroU64::new(10));

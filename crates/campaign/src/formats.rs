@@ -2,8 +2,8 @@
 
 pub(crate) mod shrunk;
 pub mod suite;
+pub(crate) mod variables;
 
-use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,6 +17,8 @@ use seedstorm_base::json;
 use seedstorm_compose::{self as compose, Translation, yaml};
 use seedstorm_kernel::scenario::{Document, Origin, ScenarioError, unreadable_error};
 use serde_json::{Map, Value};
+
+use variables::environment;
 
 /// More than the YAML reader accepts, so that it can state its limit.
 const MOST_BYTES: u64 = 5 << 20;
@@ -107,10 +109,6 @@ fn relative_path(directory: &Path, file: &Path) -> PathBuf {
     let mut path: PathBuf = from.iter().skip(common).map(|_| "..").collect();
     path.extend(to.iter().skip(common).chain(file.file_name()));
     path
-}
-
-fn environment() -> BTreeMap<String, String> {
-    std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok())).collect()
 }
 
 /// Reads the secrets that a stored scenario declares, so that it can run.
@@ -220,6 +218,7 @@ fn document_of(
     translation: Translation,
     scenario: Option<&Document>,
 ) -> Result<(Document, Arc<Translation>), Vec<ScenarioError>> {
+    variables::note_used(&translation.variables);
     let translation = Arc::new(translation);
     let names: Vec<String> = files.iter().map(|file| file.display().to_string()).collect();
     let merged = (files.len() > 1 && scenario.is_none()).then(|| format!("merged: {}", names.join(", ")));

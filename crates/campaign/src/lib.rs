@@ -3,6 +3,7 @@
 
 pub mod accept;
 mod anchoring;
+pub mod application_grid;
 pub mod calls;
 pub mod campaign;
 pub mod chances;

@@ -3,3 +3,4 @@
 pub mod cell;
 pub mod course;
 pub mod sample;
+pub mod wire;

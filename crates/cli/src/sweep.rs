@@ -9,11 +9,13 @@
 //! outcome, and [`baseline`] compares them with earlier ones. [`report::sweep`](crate::report::sweep) draws the charts
 //! and writes the page.
 
+pub(crate) mod application;
 pub mod axis;
 pub mod baseline;
 pub mod chart_spec;
 pub mod design;
 pub mod engine;
+mod file;
 pub mod journal;
 pub mod metrics;
 mod node_settings;
@@ -23,12 +25,12 @@ pub mod results;
 mod tests;
 pub mod theory;
 
-#[cfg(feature = "schema")]
-pub use design::schema_of_sweeps;
 pub use design::{Design, SweepOverrides, is_sweep};
+#[cfg(feature = "schema")]
+pub use file::schema_of_sweeps;
 pub use results::{Header, Results};
 #[doc(inline)]
-pub use seedstorm_campaign::metrics::{cell, course, sample};
+pub use seedstorm_campaign::metrics::{cell, course, sample, wire};
 
 use sample::{Metric, Unit};
 

@@ -37,6 +37,7 @@ pub fn translate(
     let tests = selection::tests(&project, &mut settings);
     let running = running(&project, &settings, &tests).map_err(|error| vec![error])?;
     let mut translation = assemble(files, project, settings, &tests, running)?;
+    translation.variables = secrets.used_variables();
     secrets.declare(&mut translation.scenario, &translation.project.directory);
     Ok(translation)
 }
@@ -74,6 +75,7 @@ pub(crate) fn assemble(
         project: project.clone(),
         running: running.clone(),
         with_image: BTreeSet::new(),
+        variables: BTreeSet::new(),
         noted: BTreeSet::new(),
         keys: [("nodes".to_owned(), (Key::in_compose("services"), true))].into(),
     };

@@ -51,6 +51,8 @@ struct Found {
     files: BTreeMap<String, String>,
     /// The variables of the process that the project uses.
     inherited: BTreeSet<String>,
+    /// All variables that it uses, whether or not they are set.
+    used: BTreeSet<String>,
     /// The name in the placeholder of each secret variable, and its source.
     named: BTreeMap<Variable, (String, SecretSource)>,
     /// How many secrets have asked for each name.
@@ -116,9 +118,14 @@ impl Collector {
 
     /// Notes that the project depends on a variable.
     pub(crate) fn add_use(&self, name: &str) {
+        self.found.borrow_mut().used.insert(name.to_owned());
         if self.environment.contains(name) {
             self.found.borrow_mut().inherited.insert(name.to_owned());
         }
+    }
+
+    pub(crate) fn used_variables(&self) -> BTreeSet<String> {
+        self.found.borrow().used.clone()
     }
 
     /// Whether a variable is a secret. If so, its value is looked for in other variables from now on.

@@ -96,6 +96,7 @@ impl Suite {
             host::add_machines(&plan, &mut translation).map_err(|error| vec![error])?;
         }
         plan.mask_env_files(&translation.project.directory, environment, &Report::new(&secrets));
+        translation.variables = secrets.used_variables();
         secrets.declare(&mut translation.scenario, &translation.project.directory);
         let arguments = self.to_stored(&plan, &translation.project.directory);
         translation.scenario["params"]["compose"]["suite"] = seedstorm_base::json::to_value(&arguments);

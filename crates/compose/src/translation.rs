@@ -24,6 +24,8 @@ pub struct Translation {
     pub running: BTreeSet<String>,
     /// Those of them that run an image, and not an installed program.
     pub with_image: BTreeSet<String>,
+    /// The variables that the project takes from the environment or from `.env`, whether or not they are set.
+    pub variables: BTreeSet<String>,
     /// What the notes have already said.
     pub(crate) noted: BTreeSet<Topic>,
     /// By paths in the scenario: the key that the user has written, and whether its value has the same structure.

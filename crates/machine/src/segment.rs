@@ -22,7 +22,9 @@ pub enum Way {
 }
 
 impl Way {
-    pub(crate) fn is_of_version_6(self) -> bool {
+    /// Whether it uses IPv6.
+    #[must_use]
+    pub fn is_of_version_6(self) -> bool {
         matches!(self, Self::Loopback(Family::V6) | Self::Network6)
     }
 }

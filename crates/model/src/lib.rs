@@ -11,4 +11,5 @@ pub mod orchestrator;
 pub mod process;
 pub mod property;
 pub mod protocol;
+pub mod wire_metrics;
 pub mod workload;

@@ -15,6 +15,7 @@ use crate::process::Process;
 use crate::process::capture::Packet;
 use crate::property::measure::Measure;
 use crate::property::{EventContext, Violation, WorldEvent};
+use crate::wire_metrics::WireMetrics;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 
@@ -196,6 +197,8 @@ pub struct Conclusion {
     pub is_unconnected: bool,
     /// What faults could have waited for, if that was recorded.
     pub occurrences: Occurrences,
+    /// What a sweep has measured on the network.
+    pub wire: Option<Box<WireMetrics>>,
 }
 
 /// One test that a test command has run.
@@ -274,6 +277,9 @@ pub trait Orchestrator<P: Process> {
     fn intercept(&mut self, _now: Time, _nodes: [NodeId; 2], _msg: &P::Msg) -> bool {
         false
     }
+    /// The message of a [packet](Self::on_packet). A departure has the time of its sender, which may be ahead.
+    fn on_message(&mut self, _at: Time, _nodes: [NodeId; 2], _is_departure: bool, _msg: &P::Msg) {}
+
     /// Whether a capture leaves out that this message is sent, because the orchestrator reports it in another form.
     fn hides(&self, _msg: &P::Msg) -> bool {
         false

@@ -8,6 +8,9 @@ use seedstorm_machine::net::Segment;
 /// One direction of a connection: its id, its token, and whether it leads back to the side that opened it.
 type Direction = (u64, u32, bool);
 
+/// How many directions are checked at a time, so that memory does not grow with the number of connections.
+const MOST_DIRECTIONS: usize = 4_096;
+
 /// When the machines of a run have done what others can see, in true time.
 #[derive(Clone, Default)]
 pub(crate) struct Causality {
@@ -29,6 +32,9 @@ fn position(segment: &Segment) -> Option<(Direction, u32)> {
 impl Causality {
     pub(crate) fn note_sent(&mut self, segment: &Segment, at: Time) {
         if let Some((direction, number)) = position(segment) {
+            while self.newest.len() >= MOST_DIRECTIONS {
+                self.newest.pop_first();
+            }
             let newest = self.newest.entry(direction).or_insert((number, at));
             if number > newest.0 {
                 *newest = (number, at);

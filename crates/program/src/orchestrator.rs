@@ -107,6 +107,10 @@ impl Orchestrator<Node> for ProgramOrchestrator {
         self.lifecycle.intercept(now, nodes, segment)
     }
 
+    fn on_message(&mut self, at: Time, nodes: [NodeId; 2], is_departure: bool, segment: &Segment) {
+        self.lifecycle.measure(at, nodes, is_departure, segment);
+    }
+
     fn hides(&self, segment: &Segment) -> bool {
         self.lifecycle.hides(segment)
     }

@@ -67,6 +67,7 @@ impl Protocol for AnyProgram {
         "only_test",
         "run_tests",
         "stepping",
+        "measure",
     ];
 
     #[cfg(feature = "schema")]

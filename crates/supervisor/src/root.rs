@@ -448,6 +448,15 @@ pub(crate) fn read_part(file: &File, offset: u64, most: usize) -> Vec<u8> {
     bytes
 }
 
+fn has_only_sweep_files(directory: &Path) -> bool {
+    fs::read_dir(directory).into_iter().flatten().flatten().all(|entry| {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        name.starts_with('.')
+            || name.starts_with("cell")
+            || [".html", ".png", ".svg"].iter().any(|end| name.ends_with(end))
+    })
+}
+
 /// Whether seedstorm has written this file, or all that is in this directory.
 fn is_own_output(path: &Path) -> bool {
     // These are temporary, and are about to be renamed.
@@ -464,12 +473,19 @@ fn is_own_output(path: &Path) -> bool {
         OUTPUTS.into_iter().any(has_suffix) || STARTS.into_iter().any(has_start)
     };
     let Ok(entries) = fs::read_dir(path) else { return is_output(path) };
+    let is_sweep = |path: &Path| {
+        let is_finished = || is_output(&path.join("cells.json")) && path.join("cells.csv").exists();
+        (path.join(".sweep").is_dir() || is_finished()) && has_only_sweep_files(path)
+    };
+    if is_sweep(path) {
+        return true;
+    }
     let (mut is_marked, mut has_output) = (path.ends_with("failures"), false);
     for entry in entries.flatten() {
         match entry.file_name().as_bytes() {
             // A command marks an empty directory to which it may write reproducers.
             name @ [b'.', ..] => is_marked |= name.starts_with(b".seedstorm-out-"),
-            _ if is_output(&entry.path()) => has_output = true,
+            _ if is_output(&entry.path()) || is_sweep(&entry.path()) => has_output = true,
             _ => return false,
         }
     }

@@ -27,6 +27,10 @@ pub(super) struct Agenda {
     pub(super) report: TrialReport,
     /// Whether the lifecycle has found a violation.
     pub(super) has_failed: bool,
+    /// Whether the run is measured, so that neither a failed test nor a violation ends it.
+    pub(super) goes_on: bool,
+    /// The first violation after which it has gone on.
+    pub(super) violation: Option<Violation>,
     orders: BTreeMap<NodeId, Vec<Order>>,
     last_command: CommandId,
 }
@@ -73,7 +77,12 @@ impl Agenda {
 
     pub(super) fn violate(&mut self, property: &str, evidence: Evidence) {
         self.has_failed = true;
-        self.actions.push(Action::Violate(Violation { property: property.to_owned(), at: self.now, evidence }));
+        let violation = Violation { property: property.to_owned(), at: self.now, evidence };
+        if self.goes_on {
+            self.violation.get_or_insert(violation);
+        } else {
+            self.actions.push(Action::Violate(violation));
+        }
     }
 
     /// Ends the run, because the setting at this path needs this remedy.

@@ -440,6 +440,9 @@ impl Services {
             // Otherwise those that wait for its health would wait for ever.
             progress.was_healthy = true;
         } else {
+            if agenda.goes_on {
+                progress.state = State::Finished;
+            }
             self.report_unexpected_exit(service, end, agenda);
         }
     }

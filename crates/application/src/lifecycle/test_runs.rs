@@ -109,6 +109,10 @@ impl TestRuns {
         }
     }
 
+    pub(super) fn is_test(&self, id: CommandId) -> bool {
+        self.running.contains_key(&id)
+    }
+
     pub(super) fn runs_on(&self, node: NodeId) -> bool {
         self.running.values().any(|it| self.tests[it.test].node == node)
     }
@@ -364,6 +368,7 @@ impl TestRuns {
         }
         let (mut has_passed, ran) = (self.suite.note_end(test, end), [since, agenda.now]);
         match end.exit {
+            _ if agenda.goes_on => {}
             Some(_) if has_passed && !test.is_suite => {}
             Some(exit) if agenda.is_trial() && test.is_setup => agenda.note_failed_setup(test, exit, &end.last_output),
             Some(exit) if agenda.is_trial() && !has_passed && test.has_not_started(exit, &end.last_output) => {

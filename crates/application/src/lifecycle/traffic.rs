@@ -10,9 +10,13 @@ use seedstorm_wire::{Connection, Message, Operation, Side};
 use serde::{Deserialize, Serialize};
 
 use super::test_clock::Activity;
+use crate::meter::Profile;
 
 /// Requests that are closer together than this are recorded as one.
 const RESOLUTION: Span = Span::us(200);
+
+/// In a run that is measured, the times of requests are thinned out at this number.
+const MOST_TIMES: usize = 4_096;
 
 /// The traffic while the ordinary tests of a trial run were running.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -33,6 +37,8 @@ pub struct TrafficReport {
     pub(crate) round_trips: u64,
     pub(crate) longest_wait: Span,
     pub(crate) longest_pause: Span,
+    /// The routes of the load, if the run is measured.
+    pub(crate) profile: Profile,
 }
 
 /// The node that has opened the connection of a packet, and what the packet makes it do, if anything.
@@ -87,6 +93,15 @@ impl TrafficRecorder {
         self.report =
             TrafficReport { first_connection: self.report.first_connection.and(Some(now)), ..TrafficReport::default() };
         self.activity = None;
+    }
+
+    /// Drops times of requests if there are many. Those that remain are spread evenly, so the busy periods stay.
+    pub(super) fn bound_memory(&mut self) {
+        let times = &mut self.report.request_times;
+        if let Some(last) = times.get(MOST_TIMES) {
+            let resolution = Span(last.since(times[0]).0 / MOST_TIMES as u64 * 2);
+            times.dedup_by(|later, kept| later.since(*kept) < resolution);
+        }
     }
 
     /// A node has sent a packet.

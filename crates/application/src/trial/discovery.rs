@@ -258,6 +258,7 @@ fn without_faults(scenario: &Scenario) -> Result<Scenario, ScenarioError> {
     // Any level has the programs started in their order, and all levels can share this trial.
     stored::edit(&mut calm.params, |settings| settings.fault_level = Some(FaultLevel::None))?;
     stored::edit(&mut calm.params, |settings| settings.quiet_after = None)?;
+    stored::edit(&mut calm.params, |settings| settings.measure = settings.measure.take().map(|_| Box::default()))?;
     stored::edit(&mut calm.params, |settings| LoopLimits::OF_TRIAL.apply(settings))?;
     Ok(calm)
 }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::course::CellCourse;
 use super::sample::{Observation, Sample, VIOLATIONS};
+use super::wire::{self, Observations, REQUESTS};
 use crate::campaign::stats::{Estimate, Part, RunValues, Samples, mean, proportion, rate, share, time_share};
 use seedstorm_base::rng::{Digest, Seed};
 use seedstorm_base::survival::Quantile;
@@ -49,6 +50,19 @@ pub struct Cell {
     /// What happened when, if the sweep has charts of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub course: Option<CellCourse>,
+    /// The figures of the routes and links of an application. The busiest routes come first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<PartFigures>,
+}
+
+/// The figures of one part of an application.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PartFigures {
+    /// The part.
+    pub part: wire::Part,
+    /// Its figures, under the same names as those of the whole application.
+    pub figures: BTreeMap<String, Figure>,
 }
 
 /// Number of values in the tail of a distribution: twenty for each of two powers of ten, and the first.
@@ -127,6 +141,7 @@ impl Cell {
             figures: BTreeMap::new(),
             curves: BTreeMap::new(),
             tails: BTreeMap::new(),
+            parts: Vec::new(),
             course: CellCourse::of(&samples.iter().filter_map(|sample| sample.course.as_ref()).collect::<Vec<_>>()),
         };
         for (seed, property) in samples.iter().filter_map(|sample| Some((sample.seed, sample.broke.clone()?))) {
@@ -135,14 +150,57 @@ impl Cell {
         }
         let broken: u64 = result.broke.values().sum();
         result.figures.extend(estimate_probability(broken, result.seeds).map(|figure| (VIOLATIONS.to_owned(), figure)));
+        result.add_figures(&samples.iter().map(|sample| &sample.seen).collect::<Vec<_>>(), curves);
+        result.add_parts(samples);
+        result
+    }
+
+    fn add_parts(&mut self, samples: &[&Sample]) {
+        let mut by_part: Vec<(&wire::Part, Vec<&Observations>)> = Vec::new();
+        for (part, values) in samples.iter().flat_map(|sample| &sample.parts) {
+            match by_part.iter_mut().find(|(known, _)| *known == part) {
+                Some((_, runs)) => runs.push(values),
+                None => by_part.push((part, vec![values])),
+            }
+        }
+        let unused = Observations::from([(REQUESTS.to_owned(), Observation::CountEach(0, 1))]);
+        for (part, mut runs) in by_part {
+            if matches!(part, wire::Part::Link(_)) {
+                runs.resize(samples.len(), &unused);
+            }
+            let mut own = Self::of(self.cell, Vec::new(), &[], &[]);
+            own.add_figures(&runs, &[]);
+            if own.figures.values().any(|figure| figure.value > 0.0) {
+                self.parts.push(PartFigures { part: part.clone(), figures: own.figures });
+            }
+        }
+    }
+
+    /// Returns a figure of a route or a link, or of the whole application if `part` is `None`.
+    #[must_use]
+    pub fn figure_of(&self, part: Option<&wire::Part>, name: &str) -> Option<Figure> {
+        let Some(part) = part else { return self.figure(name) };
+        self.parts.iter().find(|known| known.part == *part)?.figures.get(name).copied()
+    }
+
+    /// Returns those of these figures that the cell has, and then all figures of its parts.
+    #[must_use]
+    pub fn all_figures<'a>(&'a self, names: &'a [String]) -> Vec<(Option<&'a wire::Part>, &'a str, Figure)> {
+        let mut all: Vec<_> = names.iter().filter_map(|name| Some((None, name.as_str(), self.figure(name)?))).collect();
+        for PartFigures { part, figures } in &self.parts {
+            all.extend(figures.iter().map(|(name, figure)| (Some(part), name.as_str(), *figure)));
+        }
+        all
+    }
+
+    fn add_figures(&mut self, runs: &[&Observations], curves: &[String]) {
         let mut by_name: BTreeMap<&str, Vec<&Observation>> = BTreeMap::new();
-        for (name, seen) in samples.iter().flat_map(|sample| &sample.seen) {
+        for (name, seen) in runs.iter().copied().flatten() {
             by_name.entry(name).or_default().push(seen);
         }
         for (name, seen) in by_name {
-            result.add_figure(name, &seen, curves.iter().any(|curve| curve == name));
+            self.add_figure(name, &seen, curves.iter().any(|curve| curve == name));
         }
-        result
     }
 
     /// Returns a figure by name. Properties that were never violated in this cell have one, too.
@@ -171,6 +229,9 @@ impl Cell {
             Some(Observation::CountEach(..)) => mean(&parts).map(|estimate| Figure::new(estimate, runs)),
             Some(Observation::Times(_) | Observation::Waits(..)) => {
                 return self.add_distribution(name, seen, 1.0 / SECOND, with_curve);
+            }
+            Some(Observation::Histogram(..)) => {
+                return self.add_figure(name, &expand(seen).iter().collect::<Vec<_>>(), with_curve);
             }
             Some(Observation::Counts(_)) => return self.add_distribution(name, seen, 1.0, with_curve),
             None => None,
@@ -204,6 +265,34 @@ impl Cell {
     }
 }
 
+/// How many durations stand for the histograms of a cell.
+const MOST_DURATIONS: u64 = 50_000;
+
+/// Turns histograms into lists of durations. Of many durations, every run keeps the same share.
+fn expand(runs: &[&Observation]) -> Vec<Observation> {
+    let histograms = || {
+        runs.iter().filter_map(|run| match run {
+            Observation::Histogram(ended, open) => Some([ended, open]),
+            _ => None,
+        })
+    };
+    let stride = histograms().flatten().flatten().map(|[_, count]| count).sum::<u64>().div_ceil(MOST_DURATIONS).max(1);
+    let mut all = Vec::new();
+    for (histogram, number) in histograms().zip(0..) {
+        let [ended, open] = histogram.map(|buckets| {
+            // Each run begins at another rank, so that the extremes are not always left out.
+            let (mut rank, mut durations) = (stride * (2 * number + 1) / (2 * runs.len() as u64), Vec::new());
+            for &[duration, count] in buckets {
+                rank += count;
+                durations.resize((rank / stride) as usize, duration);
+            }
+            durations
+        });
+        all.push(Observation::Waits(ended, open));
+    }
+    all
+}
+
 /// Estimates the probability of an event that happened in `hits` of `runs`.
 fn estimate_probability(hits: u64, runs: u64) -> Option<Figure> {
     proportion(hits as f64, runs as f64).map(|estimate| Figure::new(estimate, runs))
@@ -217,7 +306,7 @@ impl Observation {
             | Self::Rate(part, whole)
             | Self::TimeEach(part, whole)
             | Self::CountEach(part, whole) => Some((part as f64, whole as f64)),
-            Self::Times(_) | Self::Waits(..) | Self::Counts(_) => None,
+            Self::Times(_) | Self::Waits(..) | Self::Counts(_) | Self::Histogram(..) => None,
         }
     }
 

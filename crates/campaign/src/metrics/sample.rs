@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::course::RunCourse;
+use super::wire::{self, Observations, Part};
 use seedstorm_base::rng::Digest;
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::{Availability, Liveness, Outcome};
@@ -29,6 +30,9 @@ pub struct Sample {
     /// What happened when, if the sweep has charts of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub course: Option<RunCourse>,
+    /// The values of the routes and links of an application.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<(Part, Observations)>,
 }
 
 /// What a sweep keeps of its runs.
@@ -38,6 +42,12 @@ pub struct Wanted<'a> {
     pub metrics: &'a [String],
     /// Whether to keep what happened when.
     pub course: bool,
+}
+
+impl Wanted<'_> {
+    pub(super) fn includes(&self, metric: &str) -> bool {
+        self.metrics.is_empty() || self.metrics.iter().any(|name| metric_of(name) == metric)
+    }
 }
 
 /// The value of a metric in one run.
@@ -60,6 +70,8 @@ pub enum Observation {
     TimeShare(u64, u64),
     /// A number for each occurrence.
     Counts(Vec<u64>),
+    /// As [`Waits`](Self::Waits), with pairs of a duration and the number of its occurrences.
+    Histogram(Vec<[u64; 2]>, Vec<[u64; 2]>),
 }
 
 /// A metric of a sweep.
@@ -108,7 +120,9 @@ impl Observation {
     #[must_use]
     pub fn parts(&self) -> &'static [&'static str] {
         match self {
-            Self::Times(_) | Self::Waits(..) | Self::Counts(_) => &["mean", "p50", "p90", "p95", "p99", "p999"],
+            Self::Times(_) | Self::Waits(..) | Self::Counts(_) | Self::Histogram(..) => {
+                &["mean", "p50", "p90", "p95", "p99", "p999"]
+            }
             _ => &[],
         }
     }
@@ -254,15 +268,24 @@ impl Sample {
     /// Returns what a run measured of the `wanted` metrics.
     #[must_use]
     pub fn of(seed: u64, outcome: &Outcome, wanted: Wanted<'_>) -> (Self, Vec<Metric>) {
-        let is_wanted = |measure: &Measure| {
-            wanted.metrics.is_empty() || wanted.metrics.iter().any(|name| metric_of(name) == measure.name)
-        };
-        let measures: Vec<Measure> = measures(outcome).into_iter().filter(is_wanted).collect();
-        let metrics = measures.iter().map(Metric::from).collect();
-        let seen = measures.into_iter().map(|measure| (measure.name.to_owned(), Observation::from(measure.reading)));
+        let wire = outcome.wire.as_deref();
+        // The metrics of clients mean nothing in an application that has none.
+        let measures =
+            if wire.is_some_and(|it| !it.has_clients) { outcome.measures.clone() } else { measures(outcome) };
+        let (mut seen, mut metrics) = (Observations::new(), Vec::new());
+        for measure in measures.into_iter().filter(|it| wanted.includes(it.name) && it.name != VIOLATIONS) {
+            metrics.push(Metric::from(&measure));
+            seen.insert(measure.name.to_owned(), measure.reading.into());
+        }
+        for (metric, value) in wire.map(|wire| wire::of_application(wire, wanted)).unwrap_or_default() {
+            seen.insert(metric.name.clone(), value);
+            metrics.retain(|known| known.name != metric.name);
+            metrics.push(metric);
+        }
+        let parts = wire.map(|wire| wire::of_parts(wire, wanted)).unwrap_or_default();
         let broke = outcome.failure().map(|failure| failure.property);
         let course = wanted.course.then(|| RunCourse::from(&outcome.course));
         let counted = outcome.allowed_violations().next().is_some();
-        (Self { seed, digest: outcome.digest, broke, counted, seen: seen.collect(), course }, metrics)
+        (Self { seed, digest: outcome.digest, broke, counted, seen, course, parts }, metrics)
     }
 }

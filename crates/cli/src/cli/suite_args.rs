@@ -1,14 +1,16 @@
-//! The arguments of `test` that say what runs: the services, the commands and their variables.
+//! The arguments of `test` and `sweep` that say what runs: the services, the commands and their variables.
 
 use std::path::PathBuf;
 
 use super::console::Console;
 use super::error::CliError;
 use super::only::OnlyArgs;
+use super::shell::quote;
+use seedstorm_application::settings::SuiteArguments;
 use seedstorm_campaign::accept::AcceptEntry;
 use seedstorm_campaign::formats::suite;
 use seedstorm_compose::{SETTINGS_FILE, Suite, file_in, own_file};
-use seedstorm_kernel::scenario::Document;
+use seedstorm_kernel::scenario::{Document, ScenarioError};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SuiteArgs {
@@ -23,7 +25,7 @@ pub(super) struct SuiteArgs {
     #[arg(long, value_name = "FILE:JOB")]
     workflow: Option<String>,
     #[command(flatten)]
-    only: OnlyArgs,
+    pub(super) only: OnlyArgs,
     /// Run the command in a container of this service, as `docker compose run` does
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
@@ -51,8 +53,48 @@ impl SuiteArgs {
         self.command.is_empty() && self.workflow.is_none() && !has_file
     }
 
+    /// Whether any argument besides `--only` is given.
+    pub(super) fn is_given(&self) -> bool {
+        !self.words(&SuiteArguments::default()).is_empty()
+            || !self.env.is_empty()
+            || !self.command.is_empty()
+            || !self.setup.is_empty()
+            || !self.start.is_empty()
+    }
+
+    /// The arguments besides `--only`, quoted for a shell. Those that can contain secrets are taken from `stored`.
+    pub(super) fn words(&self, stored: &SuiteArguments) -> Vec<String> {
+        let files: Vec<String> = self.files.iter().map(|file| file.display().to_string()).collect();
+        let mut words = Vec::from_iter(self.no_compose.then(|| "--no-compose".to_owned()));
+        for (option, values) in [
+            ("--file", &files[..]),
+            ("--workflow", self.workflow.as_slice()),
+            ("--service", self.service.as_slice()),
+            ("--setup", &stored.setup),
+            ("--start", &stored.start),
+            ("--env", &stored.env),
+            ("--env-file", &self.env_file),
+        ] {
+            for value in values {
+                words.extend([option.to_owned(), quote(value)]);
+            }
+        }
+        words.extend((!stored.command.is_empty()).then(|| "--".to_owned()));
+        words.extend(stored.command.iter().map(|word| quote(word)));
+        words
+    }
+
     /// Makes the scenario, and reads the setting `accept`. Tests in Go and Rust are compiled.
     pub(super) fn load(&self, console: &Console) -> Result<(Document, Vec<AcceptEntry>), CliError> {
+        Ok(self.load_with(None, &|note| console.print_note(note))?)
+    }
+
+    /// As [`load`](Self::load), with a Compose file that comes before the others. `note` gets the notes for the user.
+    pub(super) fn load_with(
+        &self,
+        first: Option<&PathBuf>,
+        note: &dyn Fn(&str),
+    ) -> Result<(Document, Vec<AcceptEntry>), Vec<ScenarioError>> {
         let suite = Suite {
             command: self.command.clone(),
             service: self.service.clone(),
@@ -63,18 +105,18 @@ impl SuiteArgs {
             env_file: self.env_file.clone(),
             stored_in: None,
         };
-        let mut files = self.files.clone();
+        let mut files: Vec<PathBuf> = first.into_iter().chain(&self.files).cloned().collect();
         if let Some(file) = suite::default_file(&suite).filter(|_| files.is_empty() && !self.no_compose) {
             if !self.command.is_empty() && self.service.is_none() {
-                console.print_note(&format!("using {}; --no-compose runs the command without it", file.display()));
+                note(&format!("using {}; --no-compose runs the command without it", file.display()));
             }
             files.push(file);
         }
         let own = file_in("".as_ref()).map_or_else(|| SETTINGS_FILE.into(), |file| own_file(&file));
         if files.is_empty() && own.is_file() {
             let option = if self.no_compose { "--no-compose" } else { "--workflow" };
-            console.print_note(&format!("with {option}, {} is not read; give its settings as options", own.display()));
+            note(&format!("with {option}, {} is not read; give its settings as options", own.display()));
         }
-        Ok(suite::load(&suite, &files, &self.only.services)?)
+        suite::load(&suite, &files, &self.only.services)
     }
 }

@@ -1,5 +1,7 @@
 //! `sweep`: runs a grid of settings under many seeds and plots the results.
 
+mod input;
+
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -11,10 +13,9 @@ use super::console::Console;
 use super::error::CliError;
 use super::exit::Exit;
 use super::interrupt;
-use super::only::OnlyArgs;
 use super::progress::Progress;
 use super::shard;
-use super::shell::quote;
+use super::suite_args::SuiteArgs;
 use super::sweep_files::{self, SweepFiles};
 use crate::report::chart::ChartError;
 use crate::report::sweep::text;
@@ -25,7 +26,7 @@ use crate::sweep::cell::Cell;
 use crate::sweep::engine::{self, SweepError, SweepJob, SweepOutcome, measure_run};
 use crate::sweep::journal::{CELLS, ExistingResults, FinishedCell, Journal};
 use crate::sweep::precision::{PrecisionTarget, Width};
-use crate::sweep::{Design, Header, Results, SweepOverrides, metrics};
+use crate::sweep::{Design, Header, Results, metrics};
 use seedstorm_base::suggest::unknown_name;
 use seedstorm_base::time::Span;
 use seedstorm_campaign::campaign::{Job, Shard};
@@ -35,16 +36,21 @@ use seedstorm_campaign::runner::Runner;
 ///
 /// Each combination of settings is a cell of the grid. seedstorm writes cells.json, cells.csv, the charts as SVG and
 /// PNG, and an HTML report, index.html. To resume a sweep that was interrupted or killed, run the same command again.
+///
+/// For an application, the load is its test service or the command after `--`, and the metrics come from its traffic.
+/// Without --vary, the sweep varies the latency and the length of an outage of each dependency.
 #[derive(Debug, clap::Args)]
 pub(super) struct Args {
-    /// Scenario file or sweep file, or a built-in one such as sweeps/failover (see `list scenarios`)
+    /// Scenario, Compose file or sweep file, or a built-in one such as sweeps/failover (see `list scenarios`) [default:
+    /// the application in the working directory, as for `test`]
     #[arg(value_name = "FILE")]
-    file: PathBuf,
+    file: Option<PathBuf>,
     /// Setting to vary and its values, such as network.loss=0%..20%/2%, nodes=3,5,7 or run_for=1s..64s*2; can be
-    /// repeated
+    /// repeated. An application also has its variables, such as RETRIES=0..3, and conditions of a service or a link,
+    /// such as db.latency=0ms,50ms or api:db.loss=0%,5%: latency, loss, outage, kill_every and errors
     #[arg(long, value_name = "PATH=VALUES", value_parser = Axis::parse)]
     vary: Vec<Axis>,
-    /// Number of seeds per cell [default: the number in the sweep file, or 200]
+    /// Number of seeds per cell [default: the number in the sweep file, or 200, or 10 for an application]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
     /// First seed
@@ -61,8 +67,8 @@ pub(super) struct Args {
     #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     #[command(flatten)]
-    only: OnlyArgs,
-    /// Directory for the results [default: reports/NAME, where NAME is the name of the input file]
+    suite: SuiteArgs,
+    /// Directory for the results [default: reports/NAME, where NAME is the name of the input file, or "sweep"]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Number of parallel runs [default: number of cores]
@@ -97,14 +103,15 @@ pub(super) struct Args {
 const CELLS_MAX: usize = 10_000;
 
 pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Console) -> Result<Exit, CliError> {
-    let design = args.design(console)?.with_probabilities(runners);
+    let design = args.design(runners, console)?;
     let tolerance = tolerance(&args.tolerance)?;
     args.shard.iter().for_each(|shard| console.print_note(&format!("shard {shard}")));
-    let header = Header::new(args.command(), args.shard, design);
+    let header = Header::new(args.command(&design), args.shard, design);
     let cells = args.check(&header, runners)?;
     let before = args.baseline.as_deref().map(|file| load_baseline(file, &header)).transpose()?;
     let folder = args.folder();
     let files = SweepFiles { folder: &folder, runners };
+    args.check_conditions(&header, cells, runners)?;
     args.check_names(&header, runners, before.as_ref(), &tolerance)?;
     note_given_up(&header.design, cells, runners, console);
     let (mut journal, found) = Journal::open(&folder, &header, args.force).map_err(sweep_files::journal_error)?;
@@ -157,8 +164,7 @@ const RUNS_PER_CHECK: u64 = 400;
 
 impl PreparedSweep<'_> {
     fn job(&self) -> SweepJob<'_> {
-        let in_shard = |cell: &usize| self.args.shard.is_none_or(|shard| *cell as u64 % shard.of == shard.number - 1);
-        let cells = (0..self.cells).filter(in_shard).collect();
+        let cells = self.args.own_cells(self.cells);
         let jobs = self.args.jobs.unwrap_or_else(|| thread::available_parallelism().unwrap_or(NonZeroUsize::MIN));
         SweepJob { design: &self.header.design, runners: self.files.runners, cells, jobs }
     }
@@ -286,26 +292,6 @@ fn tolerance(texts: &[String]) -> Result<Tolerance, CliError> {
 }
 
 impl Args {
-    fn design(&self, console: &Console) -> Result<Design, CliError> {
-        let overrides = SweepOverrides {
-            vary: self.vary.clone(),
-            seeds: self.seeds,
-            from: self.from,
-            precision: self.precision.clone(),
-            metrics: self.metrics.clone(),
-            bug: self.bug.clone(),
-        };
-        let design = Design::load_only(&self.file, overrides, &self.only.services, &|note| console.print_note(note))?;
-        if design.vary.is_empty() {
-            let file = self.file.display();
-            let message = format!(
-                "{file}: nothing varies; give a setting and its values, such as --vary network.loss=0%..20%/2%"
-            );
-            return Err(CliError::input(message));
-        }
-        Ok(design)
-    }
-
     /// Checks the design as far as possible without running it. Returns the number of cells.
     fn check(&self, header: &Header, runners: &[&dyn Runner]) -> Result<usize, CliError> {
         let design = &header.design;
@@ -366,49 +352,20 @@ impl Args {
         known.check(design).map_err(CliError::input)
     }
 
+    /// The cells of this shard, out of this many.
+    fn own_cells(&self, cells: usize) -> Vec<usize> {
+        (0..cells).filter(|&cell| self.shard.is_none_or(|shard| cell as u64 % shard.of == shard.number - 1)).collect()
+    }
+
     fn is_finished(&self, header: &Header) -> bool {
         let saved = Results::load(&self.folder().join(CELLS));
         !self.force && saved.is_ok_and(|saved| header.other_sweep(&saved.header).is_none())
     }
 
     fn folder(&self) -> PathBuf {
-        let stem = self.file.file_stem().map(|stem| stem.to_string_lossy().into_owned());
+        let stem = self.file.as_deref().and_then(Path::file_stem).map(|stem| stem.to_string_lossy().into_owned());
         self.out.clone().unwrap_or_else(|| Path::new("reports").join(stem.unwrap_or_else(|| "sweep".to_owned())))
     }
-
-    /// The command that gives the same results. Options that do not affect them, such as `--jobs`, are omitted.
-    fn command(&self) -> String {
-        let mut words = vec!["seedstorm".to_owned(), "sweep".to_owned(), quote(&self.file.display().to_string())];
-        let mut option = |name: &str, value: String| words.extend([name.to_owned(), quote(&value)]);
-        // As typed, which is easier to read than the parsed values.
-        for text in option_values("--vary") {
-            option("--vary", text);
-        }
-        self.seeds.iter().for_each(|seeds| option("--seeds", seeds.to_string()));
-        if self.from > 0 {
-            option("--from", self.from.to_string());
-        }
-        self.precision
-            .iter()
-            .for_each(|target| option("--precision", format!("{}={}", target.metric, String::from(target.width))));
-        self.metrics.iter().for_each(|metric| option("--metric", metric.clone()));
-        self.bug.iter().for_each(|bug| option("--bug", bug.clone()));
-        words.join(" ") + &self.only.suffix()
-    }
-}
-
-/// The values of an option, as given on the command line.
-fn option_values(option: &str) -> Vec<String> {
-    let mut values = Vec::new();
-    let mut args = std::env::args().skip(1);
-    while let Some(arg) = args.next() {
-        if arg == option {
-            values.extend(args.next());
-        } else if let Some(value) = arg.strip_prefix(option).and_then(|rest| rest.strip_prefix('=')) {
-            values.push(value.to_owned());
-        }
-    }
-    values
 }
 
 /// Estimates how long a grid takes, from one run of its first cell and one of its last.

@@ -1,7 +1,6 @@
 //! Compares results with a baseline. A figure is a regression if it got worse by more than the tolerance and the
 //! statistical noise together.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
@@ -10,7 +9,8 @@ use super::cell::{Cell, Figure};
 use super::design::Design;
 use super::precision::Width;
 use super::results::Results;
-use super::sample::{Metric, Unit};
+use super::sample::{Metric, Unit, metric_of};
+use super::wire::{Part, describes_load};
 use seedstorm_campaign::campaign::stats::normal_quantile;
 
 /// How much worse figures may get.
@@ -39,6 +39,9 @@ pub struct Regression {
     pub at: Vec<String>,
     /// The figure.
     pub figure: String,
+    /// The route or the link that the figure belongs to, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub part: Option<Part>,
     /// The unit of the figure.
     pub unit: Unit,
     /// The value in the baseline.
@@ -74,20 +77,52 @@ impl fmt::Display for StaleBaseline {
 pub const HOW_TO_RENEW: &str =
     "make a new baseline: run the sweep without --baseline, and keep the cells.json that it writes";
 
-/// Checks that a baseline has the same grid and the same scenario.
+/// Checks that a baseline has the same grid and the same scenario. The scenario of an application may differ, because
+/// it contains the settings that are under test.
 ///
 /// # Errors
 /// The grid or the scenario differs.
 pub fn check(now: &Design, before: &Results) -> Result<(), StaleBaseline> {
     let before = &before.header.design;
     let outdated = |why: &str| Err(StaleBaseline(format!("it is outdated: {why}; {HOW_TO_RENEW}")));
-    if now.scenario != before.scenario {
+    if now.scenario != before.scenario && (now.application.is_none() || before.application.is_none()) {
         return outdated("the scenario has changed since it was made");
     }
-    if now.vary != before.vary {
+    if now.vary != before.vary || now.is_one_at_a_time() != before.is_one_at_a_time() {
         return outdated("its grid differs");
     }
     Ok(())
+}
+
+/// Any edit of a program changes its times a little. So these may grow by this many seconds, or by one per cent.
+const PROGRAM_RESOLUTION: f64 = 0.001;
+
+/// A figure in the results and in the baseline.
+struct Pair<'a> {
+    cell: &'a Cell,
+    part: Option<&'a Part>,
+    name: &'a str,
+    metric: Metric,
+    is: Option<Figure>,
+    was: Figure,
+}
+
+fn pairs<'a>(now: &'a Results, before: &'a Results, names: &'a [String]) -> Vec<Pair<'a>> {
+    let (changed, is_application) = (measured_otherwise(now, before), now.header.design.application.is_some());
+    let mut pairs = Vec::new();
+    for old in &before.cells {
+        let Some(cell) = now.cell(old.cell) else { continue };
+        for (part, name, was) in old.all_figures(names) {
+            let is = cell.figure_of(part, name);
+            // A route or a service may have been removed. But a load that no longer sends anything must not pass.
+            let may_be_missing = part.is_some() || !["availability", "passed_tests", "longest_gap.p50"].contains(&name);
+            let is_skipped = is_application && (describes_load(metric_of(name)) || is.is_none() && may_be_missing);
+            if let Some(metric) = before.metric(name).filter(|_| !is_skipped && is_comparable(name, cell, &changed)) {
+                pairs.push(Pair { cell, part, name, metric, is, was });
+            }
+        }
+    }
+    pairs
 }
 
 /// Compares results with a baseline of the same grid. The seeds may differ.
@@ -99,27 +134,19 @@ pub fn check(now: &Design, before: &Results) -> Result<(), StaleBaseline> {
 /// The grid or the scenario differs, or the baseline has no metric in common with the results.
 pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result<Comparison, StaleBaseline> {
     check(&now.header.design, before)?;
-    let cells: BTreeMap<usize, &Cell> = now.cells.iter().map(|cell| (cell.cell, cell)).collect();
-    let (names, changed) = (before.figures(), measured_otherwise(now, before));
-    let mut pairs: Vec<(&Cell, &str, Metric, Option<Figure>, Figure)> = Vec::new();
-    for old in &before.cells {
-        let Some(&cell) = cells.get(&old.cell) else { continue };
-        for name in names.iter().filter(|name| is_comparable(name, cell, &changed)) {
-            if let (Some(metric), Some(was)) = (before.metric(name), old.figure(name)) {
-                pairs.push((cell, name, metric, cell.figure(name), was));
-            }
-        }
-    }
+    let names = before.figures();
+    let pairs = pairs(now, before, &names);
     if pairs.is_empty() {
         return Err(StaleBaseline("it has no metric in common with these results".to_owned()));
     }
     let widened = normal_quantile(1.0 - 0.05 / pairs.len() as f64) / normal_quantile(0.975);
     let mut found = Comparison { compared: pairs.len() as u64, ..Comparison::default() };
-    for (cell, name, metric, is, was) in pairs {
+    for Pair { cell, part, name, metric, is, was } in pairs {
         let worse = |is: Option<f64>, allowed: f64| Regression {
             cell: cell.cell,
             at: cell.at.clone(),
             figure: name.to_owned(),
+            part: part.cloned(),
             unit: metric.unit,
             was: was.value,
             is,
@@ -141,7 +168,9 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
         let is_perfect = metric.more_is_better && metric.unit == Unit::Share && was.value == 1.0;
         let other = down(&is).filter(|_| is_perfect).map_or(other, |spread| spread.min(other));
         let noise = (own * own + other * other).sqrt() * widened;
-        let allowed = tolerance.of(name, was.value, metric.unit) + noise;
+        let is_timed_program = now.header.design.application.is_some() && metric.unit == Unit::Seconds;
+        let resolution = if is_timed_program { PROGRAM_RESOLUTION.max(was.value / 100.0) } else { 0.0 };
+        let allowed = tolerance.of(name, was.value, metric.unit).max(resolution) + noise;
         // With equal seeds there may be no noise at all, and equal values are not worse.
         if lost > allowed && lost > 0.0 {
             found.worse.push(worse(Some(is.value), allowed));

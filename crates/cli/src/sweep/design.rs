@@ -12,14 +12,17 @@ use super::node_settings::{inherit, own_setting};
 use super::precision::PrecisionTarget;
 use super::sample::{VIOLATIONS, Wanted};
 use seedstorm_application::spec::PROTOCOL;
-use seedstorm_base::atomic_file::parent_directory;
 use seedstorm_base::json;
 use seedstorm_base::suggest::closest_name;
+use seedstorm_campaign::application_grid::{ApplicationGrid, is_application, is_own_path};
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::runner::Runner;
 use seedstorm_campaign::shipped;
 use seedstorm_kernel::scenario::setting::{get, set, without_indices};
-use seedstorm_kernel::scenario::{Document, FORMAT, ScenarioError, parse_settings};
+use seedstorm_kernel::scenario::{Document, ScenarioError};
+
+#[cfg(feature = "schema")]
+pub use super::file::schema_of_sweeps;
 
 /// The design of a sweep. Sweeps whose designs differ only in their charts measure the same.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -43,78 +46,9 @@ pub struct Design {
     /// The charts to draw; a standard selection if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub charts: Vec<ChartSpec>,
-}
-
-/// A parameter sweep: a scenario, the settings to vary, and the charts to draw. For examples, see `scenarios/sweeps`.
-#[derive(Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
-struct SweepFile {
-    /// The version of the file format.
-    #[serde(rename = "seedstorm")]
-    _version: u32,
-    /// The purpose of the sweep, in a sentence.
-    #[serde(default)]
-    about: String,
-    /// The scenario to run: either a path relative to this file, or the scenario itself.
-    scenario: Value,
-    /// The axes of the grid. The last one varies fastest.
-    vary: Vec<AxisSpec>,
-    /// Number of seeds per cell. Default: 200.
-    #[serde(default)]
-    seeds: Option<u64>,
-    /// Stops running a cell once the confidence interval of a metric is narrow enough. This is checked after 50, 100,
-    /// 200, … seeds.
-    #[serde(default, alias = "until")]
-    precision: Option<PrecisionTarget>,
-    /// The metrics to measure. Default: all.
-    #[serde(default)]
-    metrics: Vec<String>,
-    /// The charts to draw. Default: a standard selection.
-    #[serde(default)]
-    charts: Vec<ChartSpec>,
-}
-
-/// An axis of the grid. It has either `path` and `values`, or `name` and `points`.
-#[derive(Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
-struct AxisSpec {
-    /// The setting that varies, such as `network.loss`.
-    #[serde(default)]
-    path: Option<String>,
-    /// The values of the setting: a list, or a range such as `"0%..20%/2%"`.
-    #[serde(default)]
-    values: Option<Value>,
-    /// The name of an axis that changes several settings, or whose values need labels.
-    #[serde(default)]
-    name: Option<String>,
-    /// The points of a named axis, each with a label and its settings.
-    #[serde(default)]
-    points: Vec<PointSpec>,
-}
-
-/// A point on a named axis: a label, and the settings that apply at this point.
-#[derive(Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
-struct PointSpec {
-    /// The label of the point. A label that is a number, a duration or a percentage also gives the position in charts.
-    at: String,
-    /// The settings at this point, as a map from paths to values. A name that begins with `$` defines a variable
-    /// instead of a setting: its value is substituted wherever the name occurs as a value.
-    set: Map<String, Value>,
-}
-
-/// The published JSON schema of sweep files.
-#[cfg(feature = "schema")]
-#[must_use]
-pub fn schema_of_sweeps() -> Value {
-    let mut schema = json::schema_of::<SweepFile>();
-    schema["title"] = "seedstorm sweep".into();
-    // The former name, which files may still have.
-    schema["properties"]["until"] = schema["properties"]["precision"].clone();
-    schema
+    /// Set if the scenario is an application whose traffic is measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub application: Option<ApplicationGrid>,
 }
 
 /// Settings of a sweep from the command line.
@@ -136,6 +70,8 @@ pub struct SweepOverrides {
 
 /// Default number of seeds per cell.
 const SEEDS: u64 = 200;
+/// The same for an application, whose runs take much longer.
+const APPLICATION_SEEDS: u64 = 10;
 
 /// Returns whether a file contains a sweep and not a scenario.
 #[must_use]
@@ -171,7 +107,7 @@ impl Design {
             Ok::<_, ScenarioError>(document)
         };
         let document = load(path)?;
-        let mut design = if is_sweep(&document) {
+        let design = if is_sweep(&document) {
             Self::read(&document, path, &load)?
         } else if document.value().get("plan").is_some() && document.protocol().is_none() {
             let message = "this is a reproducer; a sweep needs a scenario";
@@ -179,6 +115,12 @@ impl Design {
         } else {
             Self::from_scenario(document.value())
         };
+        design.overridden(overrides)
+    }
+
+    /// Applies the settings from the command line.
+    pub(crate) fn overridden(self, overrides: SweepOverrides) -> Result<Self, ScenarioError> {
+        let mut design = self;
         let SweepOverrides { vary, seeds, from, precision, metrics, bug } = overrides;
         for (n, axis) in vary.iter().enumerate() {
             if vary[..n].iter().any(|other| other.name == axis.name) {
@@ -208,59 +150,31 @@ impl Design {
         Ok(design)
     }
 
-    fn from_scenario(scenario: &Value) -> Self {
+    pub(crate) fn from_scenario(scenario: &Value) -> Self {
         Self {
             about: String::new(),
             scenario: scenario.clone(),
             vary: Vec::new(),
-            seeds: [0, SEEDS],
+            seeds: [0, if is_application(scenario) { APPLICATION_SEEDS } else { SEEDS }],
+            application: None,
             precision: None,
             metrics: Vec::new(),
             charts: Vec::new(),
         }
     }
 
-    fn read(
-        document: &Document,
-        path: &Path,
-        load: &dyn Fn(&Path) -> Result<Document, ScenarioError>,
-    ) -> Result<Self, ScenarioError> {
-        let file: SweepFile = parse_settings(document.value(), "").map_err(|error| document.add_place(error))?;
-        let scenario = match &file.scenario {
-            Value::String(name) if shipped::scenario(path).is_some() => {
-                load(Path::new(name.trim_start_matches("../").trim_end_matches(".json")))?.value().clone()
-            }
-            Value::String(name) => {
-                let beside = parent_directory(path).join(name);
-                let is_built_in = !beside.is_file() && shipped::scenario(Path::new(name)).is_some();
-                load(if is_built_in { Path::new(name) } else { &beside })?.value().clone()
-            }
-            embedded => {
-                let mut scenario = embedded.clone();
-                if let Some(fields) = scenario.as_object_mut() {
-                    fields.entry("seedstorm").or_insert(FORMAT.into());
-                }
-                scenario
-            }
-        };
-        let axis = |(n, vary): (usize, AxisSpec)| {
-            vary.axis().map_err(|why| document.add_place(ScenarioError::new(format!("vary[{n}]"), why)))
-        };
-        let vary = file.vary.into_iter().enumerate().map(axis).collect::<Result<_, _>>()?;
-        Ok(Self {
-            about: file.about,
-            vary,
-            seeds: [0, file.seeds.unwrap_or(SEEDS)],
-            precision: file.precision,
-            metrics: file.metrics,
-            charts: file.charts,
-            ..Self::from_scenario(&scenario)
-        })
+    /// Returns whether each axis varies alone. The first cell then has the first point of every axis, and the other
+    /// points follow, axis by axis.
+    pub(crate) fn is_one_at_a_time(&self) -> bool {
+        self.application.as_ref().is_some_and(|grid| grid.one_at_a_time)
     }
 
     /// Returns the number of cells, or `None` if it is out of range.
     #[must_use]
     pub fn cells(&self) -> Option<usize> {
+        if self.is_one_at_a_time() {
+            return self.vary.iter().try_fold(1, |cells, axis| Some(cells + axis.points.len().checked_sub(1)?));
+        }
         self.vary.iter().try_fold(1_usize, |cells, axis| cells.checked_mul(axis.points.len()))
     }
 
@@ -269,12 +183,28 @@ impl Design {
     pub fn coordinates(&self, cell: usize) -> Vec<usize> {
         let mut rest = cell;
         let mut place: Vec<usize> = Vec::with_capacity(self.vary.len());
+        if self.is_one_at_a_time() {
+            for axis in &self.vary {
+                let is_varied = rest < axis.points.len();
+                place.push(if is_varied { rest } else { 0 });
+                rest = if is_varied { 0 } else { rest + 1 - axis.points.len() };
+            }
+            return place;
+        }
         for axis in self.vary.iter().rev() {
             place.push(rest % axis.points.len());
             rest /= axis.points.len();
         }
         place.reverse();
         place
+    }
+
+    /// Returns the cell with these [coordinates](Self::coordinates), if the grid has it.
+    pub(crate) fn cell_at(&self, coordinates: &[usize]) -> Option<usize> {
+        if self.is_one_at_a_time() {
+            return (0..self.cells()?).find(|&cell| self.coordinates(cell) == coordinates);
+        }
+        Some(self.vary.iter().zip(coordinates).fold(0, |cell, (axis, point)| cell * axis.points.len() + point))
     }
 
     /// Returns the labels of a cell's points.
@@ -299,9 +229,17 @@ impl Design {
     /// # Errors
     /// A setting does not fit into the scenario.
     pub fn with<'a>(&self, settings: impl Iterator<Item = &'a Map<String, Value>>) -> Result<Document, ScenarioError> {
-        let mut scenario = self.scenario.clone();
+        self.with_settings(settings.flatten().collect())
+    }
+
+    fn with_settings(&self, mut settings: Vec<(&String, &Value)>) -> Result<Document, ScenarioError> {
+        let mut scenario = match &self.application {
+            Some(grid) => grid.scenario(&self.scenario, &settings),
+            None => self.scenario.clone(),
+        };
+        settings.retain(|(path, _)| self.application.is_none() || !is_own_path(path));
         let (named, settings): (Vec<_>, Vec<_>) =
-            settings.flatten().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
+            settings.into_iter().partition(|(path, _)| path.starts_with(VARIABLE_PREFIX));
         // A node's own setting starts from the shared one, which another axis may change.
         let (own, shared): (Vec<_>, Vec<_>) = settings.into_iter().partition(|(path, _)| own_setting(path).is_some());
         for (path, value) in shared.into_iter().chain(own) {
@@ -342,6 +280,7 @@ impl Design {
         [
             (self.scenario != other.scenario, "the scenario"),
             (self.vary != other.vary, "the grid"),
+            (self.application != other.application, "the application"),
             (self.seeds != other.seeds, "the range of seeds"),
             (self.precision != other.precision, "the precision target"),
             (self.metrics != other.metrics, "the list of metrics"),
@@ -438,6 +377,9 @@ impl Design {
                 Err("neither the scenario nor an axis uses this variable as a value".to_owned())
             };
         }
+        if self.application.is_some() && is_own_path(path) {
+            return Ok(());
+        }
         let shared = own_setting(path).map(|(_, setting)| format!("params.{setting}"));
         let is_known = |known: &BTreeSet<String>| known.contains(&without_indices(shared.as_deref().unwrap_or(path)));
         let is_stated = shared.as_ref().is_some_and(|shared| get(&self.scenario, shared).is_some());
@@ -500,22 +442,6 @@ fn substitute_variables(value: &mut Value, named: &[(&String, &Value)]) {
         Value::Array(items) => items.iter_mut().for_each(|item| substitute_variables(item, named)),
         Value::Object(fields) => fields.values_mut().for_each(|field| substitute_variables(field, named)),
         _ => {}
-    }
-}
-
-impl AxisSpec {
-    fn axis(self) -> Result<Axis, String> {
-        match self {
-            Self { path: Some(path), values: Some(values), name: None, points } if points.is_empty() => match values {
-                Value::String(range) => Axis::parse(&format!("{path}={range}")),
-                Value::Array(values) if !values.is_empty() => Ok(Axis::over(&path, values)),
-                _ => Err("\"values\" must be a list that is not empty, or a range such as \"0%..20%/2%\"".to_owned()),
-            },
-            Self { path: None, values: None, name: Some(name), points } if !points.is_empty() => {
-                Ok(Axis::new(&name, points.into_iter().map(|point| (point.at, point.set)).collect()))
-            }
-            _ => Err("an axis is {\"path\", \"values\"}, or {\"name\", \"points\": [{\"at\", \"set\"}]}".to_owned()),
-        }
     }
 }
 

@@ -91,7 +91,7 @@ pub fn measure_run(
     };
     let panicked_at_start = || {
         let (digest, broke, seen) = (Digest::default(), Some(PANIC.to_owned()), BTreeMap::new());
-        (Sample { seed, digest, broke, counted: false, seen, course: None }, Vec::new())
+        (Sample { seed, digest, broke, counted: false, seen, course: None, parts: Vec::new() }, Vec::new())
     };
     catch_panic(run).unwrap_or_else(|_| Ok(Some(panicked_at_start())))
 }

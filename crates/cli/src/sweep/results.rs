@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::cell::Cell;
 use super::design::{Design, is_violation};
 use super::sample::{Metric, Unit, VIOLATIONS, metric_of};
+use super::wire::Part;
 use seedstorm_base::json;
 use seedstorm_campaign::campaign::Shard;
 use seedstorm_campaign::revision::revision;
@@ -187,6 +188,20 @@ impl Results {
         figures.chain(broken).collect::<BTreeSet<String>>().into_iter().collect()
     }
 
+    /// Returns the routes and links that any cell has figures of.
+    #[must_use]
+    pub fn parts(&self) -> Vec<&Part> {
+        let mut parts = Vec::new();
+        for cell in &self.cells {
+            for own in &cell.parts {
+                if !parts.contains(&&own.part) {
+                    parts.push(&own.part);
+                }
+            }
+        }
+        parts
+    }
+
     /// Returns the requested metrics and figures that no cell has a value of.
     #[must_use]
     pub fn without_value(&self) -> Vec<&str> {
@@ -195,27 +210,34 @@ impl Results {
         self.header.design.metrics.iter().map(String::as_str).filter(|name| !has_value(name)).collect()
     }
 
-    /// Returns the results as CSV, with one line for each figure of each cell.
+    /// Returns the results as CSV, with one line for each figure of each cell. For an application, the last two
+    /// columns name the route or the link of a figure.
     ///
     /// # Errors
     /// A record cannot be written.
     pub fn csv(&self) -> Result<Vec<u8>, csv::Error> {
         let mut out = csv::Writer::from_writer(Vec::new());
         let axes = self.header.design.vary.iter().map(|axis| as_text(&axis.name));
-        let rest = ["seeds", "figure", "unit", "value", "low", "high", "runs", "open", "above"];
+        let has_parts = self.header.design.application.is_some();
+        let rest = ["seeds", "figure", "unit", "value", "low", "high", "runs", "open", "above", "route", "link"];
+        let rest = rest.into_iter().take(if has_parts { 11 } else { 9 });
         out.write_record(std::iter::once("cell".to_owned()).chain(axes).chain(rest.map(str::to_owned)))?;
         let names = self.figures();
         for cell in &self.cells {
-            for name in &names {
-                let (Some(figure), Some(metric)) = (cell.figure(name), self.metric(name)) else { continue };
+            for (part, name, figure) in cell.all_figures(&names) {
+                let Some(metric) = self.metric(name) else { continue };
                 let end = |end: Option<f64>| end.map_or_else(String::new, |end| end.to_string());
                 let start = [cell.cell.to_string()].into_iter().chain(cell.at.iter().map(|label| as_text(label)));
                 let unit = metric.unit.name().to_owned();
                 let rest = [cell.seeds.to_string(), as_text(name), unit, figure.value.to_string()];
                 let ends = [end(figure.low), end(figure.high), figure.runs.to_string()];
                 // Durations that had not ended, and whether the value is only a lower bound for that reason.
-                let open = [figure.open.to_string(), figure.above.to_string()];
-                out.write_record(start.chain(rest).chain(ends).chain(open))?;
+                let mut last = vec![figure.open.to_string(), figure.above.to_string()];
+                if has_parts {
+                    let (name, none) = (as_text(&part.map(Part::to_string).unwrap_or_default()), String::new());
+                    last.extend(if matches!(part, Some(Part::Link(_))) { [none, name] } else { [name, none] });
+                }
+                out.write_record(start.chain(rest).chain(ends).chain(last))?;
             }
         }
         out.into_inner().map_err(|error| error.into_error().into())

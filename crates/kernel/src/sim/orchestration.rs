@@ -79,7 +79,11 @@ impl<P: Process, C: Properties<P>, W: Workload<P>> Sim<P, C, W> {
     pub(super) fn show_to_orchestrator(&mut self, [from, to]: [NodeId; 2], is_departure: bool, msg: &P::Msg) {
         let Some(packet) = self.orchestrator().and_then(|_| P::packet(msg)) else { return };
         let now = self.now;
-        self.tell_orchestrator(|it| it.on_packet(now, &Transit { from, to, is_departure, packet }));
+        let at = if is_departure { self.time_of(from) } else { now };
+        self.tell_orchestrator(|it| {
+            it.on_packet(now, &Transit { from, to, is_departure, packet });
+            it.on_message(at, [from, to], is_departure, msg);
+        });
         if self.is_test_waiting() {
             self.faults.overlap(&self.plan);
         }
@@ -205,6 +209,7 @@ impl Outcome {
             notes,
             is_unconnected,
             occurrences,
+            wire,
         } = conclusion;
         // Without clients, a run that has ended early shows no recovery.
         let recovery = recovery.filter(|_| self.ending == Ending::Completed || self.operations > 0);
@@ -220,6 +225,7 @@ impl Outcome {
         self.tests = tests;
         self.unconnected = is_unconnected;
         self.occurrences = occurrences;
+        self.wire = wire;
         self.measures.extend(measures);
         self.report.notes.extend(notes);
     }

@@ -27,6 +27,7 @@ use seedstorm_model::property::measure::Measure;
 use seedstorm_model::property::{
     Counted, Evidence, Phase, Properties, PropertyInfo, PropertyResults, Report, Violation,
 };
+use seedstorm_model::wire_metrics::WireMetrics;
 use seedstorm_model::workload::Workload;
 
 /// The result of a run.
@@ -69,6 +70,9 @@ pub struct Outcome {
     /// What faults could have waited for, if the plan has asked for that.
     #[serde(skip)]
     pub occurrences: Occurrences,
+    /// What a sweep has measured on the network of an application.
+    #[serde(skip)]
+    pub wire: Option<Box<WireMetrics>>,
     /// What tests have looked for in vain, such as a port that no service publishes, each with what to do about it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub obstacles: Vec<String>,
@@ -235,6 +239,7 @@ impl Outcome {
             delays: Vec::new(),
             unreached: Vec::new(),
             occurrences: Occurrences::default(),
+            wire: None,
             obstacles: Vec::new(),
             unconnected: false,
             ledger: FaultCoverage::default(),

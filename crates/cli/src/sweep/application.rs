@@ -1,0 +1,65 @@
+//! Completes the design of a sweep over an application: its variables, and its default axes.
+
+use std::sync::atomic::AtomicBool;
+
+use serde_json::Value;
+
+use super::axis::Axis;
+use super::design::Design;
+use seedstorm_base::rng::Seed;
+use seedstorm_campaign::application_grid::{ApplicationGrid, condition, dependencies, spelled};
+use seedstorm_campaign::campaign::Job;
+use seedstorm_campaign::runner::{RunOptions, Runner};
+use seedstorm_kernel::scenario::ScenarioError;
+
+/// The conditions that each dependency gets by default, with their values.
+const DEFAULT_AXES: [(&str, [&str; 4]); 2] =
+    [("latency", ["0ms", "10ms", "50ms", "200ms"]), ("outage", ["0s", "1s", "5s", "30s"])];
+
+/// Why an application may have no traffic, and what to do about it.
+pub(crate) const NO_TRAFFIC: &str = "no service got a request from another machine; give a test command or a load \
+    generator after `--`, and if that starts the server itself, start the server with --start instead";
+
+impl Design {
+    /// Makes the sweep measure the traffic, if its scenario is an application. `load` reads that scenario again.
+    pub(crate) fn measure_traffic(
+        &mut self,
+        load: &dyn Fn() -> Result<Value, ScenarioError>,
+    ) -> Result<(), ScenarioError> {
+        let axes: Vec<Vec<_>> =
+            self.vary.iter().map(|axis| axis.points.iter().map(|point| &point.set).collect()).collect();
+        self.application = ApplicationGrid::of(&self.scenario, &axes, load)?;
+        // A list such as `0,50ms` gets its unit.
+        for axis in self.vary.iter_mut().filter(|_| self.application.is_some()) {
+            if let Some((_, field)) = condition(&axis.name)
+                && axis.points.iter().all(|it| it.set.len() == 1 && it.set.contains_key(&axis.name))
+            {
+                *axis =
+                    Axis::over(&axis.name, axis.points.iter().map(|it| spelled(field, &it.set[&axis.name])).collect());
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the application once, and adds axes for each service that it depends on.
+    pub(crate) fn vary_dependencies(
+        &mut self,
+        runners: &[&dyn Runner],
+        stop: &AtomicBool,
+    ) -> Result<(), ScenarioError> {
+        let job = Job::new(runners, self.scenario(0)?)?;
+        let (_, result) = job.draw(Seed(0))?.run(RunOptions { stop: Some(stop), ..RunOptions::default() })?;
+        for service in result.outcome.wire.as_deref().map(dependencies).unwrap_or_default() {
+            for (field, values) in DEFAULT_AXES {
+                self.vary.push(Axis::over(&format!("{service}.{field}"), values.map(Value::from).into()));
+            }
+        }
+        if !self.vary.is_empty() {
+            return Ok(());
+        }
+        let mut why = result.outcome.obstacles.clone();
+        why.extend(result.outcome.failure().map(|failure| format!("without any fault, {}", failure.evidence.kind)));
+        let why = if why.is_empty() { NO_TRAFFIC.to_owned() } else { why.join("; ") };
+        Err(ScenarioError::new("", format!("there is nothing to measure: {why}")))
+    }
+}
