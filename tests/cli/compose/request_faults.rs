@@ -13,7 +13,11 @@ def call(host, route):
     peer.settimeout(5 if host == b"bank" else 30)
     peer.connect((host, 80))
     peer.sendall(route + b" HTTP/1.0\r\n\r\n")
-    return peer.recv(99).split(b"\r\n\r\n")[-1]
+    head, _, body = peer.recv(999).partition(b"\r\n\r\n")
+    if head[9:12] >= b"400":
+        print(head)
+        raise OSError(f"status {int(head[9:12])}")
+    return body
 
 def api(request):
     while True:
@@ -92,6 +96,29 @@ fn the_caller_sees_each_action() {
 }
 
 #[test]
+fn a_retry_is_safe_after_an_error_unless_the_callee_has_acted() {
+    if !require("/usr/bin/python3") {
+        return;
+    }
+    let lab = shop("action: error, call: '*', status: 429, retry_after: 2s");
+    assert_has(&log(&lab, "").join("\n"), &["429 Too Many Requests", "Retry-After: 2"]);
+    let lab = shop("action: error_after, call: POST /charges/*, share: 100%, times: 2");
+    expect(&lab, 1, "gate compose.yaml --seeds 1 --no-shrink");
+    let file = lab.files_in("failures").into_iter().find(|name| name.ends_with("reproducer.json")).unwrap();
+    let said = expect(&lab, 1, &format!("replay failures/{file}"));
+    assert_has(&said.out, &["api gets status 503 for `POST /charges/*`", "503 Service Unavailable", "3 charges"]);
+}
+
+#[test]
+fn a_test_that_fails_with_the_injected_status_has_met_an_injected_error() {
+    if !require("/usr/bin/python3") {
+        return;
+    }
+    let lab = shop("action: error, call: POST /orders, caller: test, status: 429");
+    assert_has(&expect(&lab, 1, "run compose.yaml").out, &["injected error", "a request got status 429"]);
+}
+
+#[test]
 fn a_fault_without_a_match_names_similar_calls_and_changes_nothing() {
     if !require("/usr/bin/python3") {
         return;
@@ -113,6 +140,9 @@ fn mistakes_are_refused() {
     for (request, message) in [
         ("action: outage, call: GET, callee: bnak", "there is no service \"bnak\"; did you mean \"bank\"?"),
         ("action: outage, call: GET, nth: 0", "calls are counted from 1"),
+        ("action: error, call: GET, status: 200", "from 400 to 599"),
+        ("action: error, call: GET, retry_after: 500ms", "takes whole seconds"),
+        ("action: outage, call: GET, status: 503", "send a response"),
         ("action: lost-reply, call: GET", "did you mean \"lost_reply\"?"),
     ] {
         assert_has(&expect(&shop(request), 2, "run compose.yaml").err, &["compose.yaml", message]);
