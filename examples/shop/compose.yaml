@@ -3,6 +3,7 @@ x-app: &app
   environment:
     DATABASE_URL: postgresql://postgres@db/shop?connect_timeout=10
     REDIS_URL: redis://queue?socket_timeout=30
+    DB_RETRIES: 0
 
 services:
   db:

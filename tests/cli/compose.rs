@@ -30,6 +30,7 @@ mod shrinking;
 pub(crate) mod stories;
 mod suite_results;
 mod suite_setups;
+mod sweeps;
 mod templates;
 mod tests;
 mod timing;

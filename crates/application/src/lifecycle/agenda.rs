@@ -27,7 +27,7 @@ pub(super) struct Agenda {
     pub(super) report: TrialReport,
     /// Whether the lifecycle has found a violation.
     pub(super) has_failed: bool,
-    /// Whether the run is measured, so that neither a failed test nor a violation ends it.
+    /// Whether the run is measured, so that a violation does not end it.
     pub(super) goes_on: bool,
     /// The first violation after which it has gone on.
     pub(super) violation: Option<Violation>,

@@ -149,6 +149,7 @@ impl Lifecycle {
             Progress::Booting => {
                 measuring.meter.start();
                 self.agenda.goes_on = !self.agenda.is_trial();
+                self.tests.are_only_counted = measuring.limit.is_some();
                 Some(Progress::Loading { since: now })
             }
             Progress::Loading { since } => self.has_load_ended(measuring, since).then(|| {
