@@ -150,7 +150,8 @@ fn measures(folder: &Path) -> String {
     let mut page = String::from(
         "# Metrics\n\n`sweep` plots these metrics, and `--metrics` selects them by name. A duration also has statistics, \
          such as `latency.mean`, `latency.p50` and `latency.p99`. A duration that had not ended when the run stopped \
-         counts as longer than its observed part.\n\n| metric | unit | meaning | protocols |\n|---|---|---|---|\n",
+         counts as longer than its observed part. Applications have [metrics of their own](../programs/sweeps.md#metrics).\n\n\
+         | metric | unit | meaning | protocols |\n|---|---|---|---|\n",
     );
     for (name, (about, unit, protocols)) in all {
         let by = if protocols.len() == MEASURED.len() { "all".to_owned() } else { protocols.join(", ") };

@@ -77,7 +77,7 @@ impl Profiler {
         // A test that sends HTTP requests uses the database only to prepare and to check them.
         let kind = match self.by_kind.each_ref().map(|requests| requests.count) {
             [0, database, undecoded] if undecoded > database => LoadKind::Undecoded,
-            [0, 1.., _] => LoadKind::Database,
+            [0, database, _] if database > 0 => LoadKind::Database,
             _ => LoadKind::Http,
         };
         let requests = &self.by_kind[kind as usize];
