@@ -194,7 +194,7 @@ impl Meter {
             match notice {
                 _ if self.phase == Phase::Booting => {}
                 Notice::Began { id, nodes, call, at } => {
-                    self.begin(id, OpenCall { nodes, call, began: at, cause: None, parent: None })
+                    self.begin(id, OpenCall { nodes, call, began: at, cause: None, parent: None });
                 }
                 Notice::Delivered(id) => {
                     if let Some(open) = self.open.get(&id) {
@@ -283,7 +283,7 @@ impl Meter {
         match (kind, end) {
             (_, End::Void) => return,
             (Some(LoadKind::Undecoded), End::Answered(_)) => {
-                self.update_link(open.nodes, &|link| link.first_answer.add(took))
+                self.update_link(open.nodes, &|link| link.first_answer.add(took));
             }
             // A refused connection or login takes the place of the call that would have followed.
             (None, End::Broken) if open.call.is_none() => {

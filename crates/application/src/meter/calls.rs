@@ -140,10 +140,10 @@ impl Calls {
             (false, true) => self.on_sent(&mut connection, now, segment),
             (true, false) => self.on_received(&mut connection, now, segment),
             (false, false) if has_data => {
-                self.notices.extend(connection.calls.iter().map(|it| Notice::Delivered(it.id)))
+                self.notices.extend(connection.calls.iter().map(|it| Notice::Delivered(it.id)));
             }
             (true, true) if has_data && connection.calls.len() == 1 => {
-                self.notices.push(Notice::Answering(connection.calls[0].id))
+                self.notices.push(Notice::Answering(connection.calls[0].id));
             }
             _ => {}
         }
@@ -214,7 +214,7 @@ impl Calls {
                 }
             }
             Segment::End { .. } if connection.has_caller_closed || now.since(last_at) <= HALF_CLOSE_WITHIN => {
-                connection.has_caller_closed = true
+                connection.has_caller_closed = true;
             }
             Segment::End { .. } | Segment::Reset { .. } => self.close(connection, End::Abandoned, now),
             _ => {}
