@@ -1,5 +1,6 @@
 //! Reports of parameter sweeps: tables, charts, and an HTML page with both.
 
+pub(crate) mod application;
 pub mod charts;
 pub mod figures;
 mod meaning;

@@ -41,6 +41,10 @@ pub struct ChartSpec {
     /// the lower end of the confidence interval instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub nines: bool,
+    /// For a line chart of an application: adds a line for each of the five busiest routes. Routes that call the
+    /// service of the horizontal axis are preferred.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_route: bool,
     /// The name of a theoretical prediction to plot for comparison.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub theory: Option<String>,
@@ -135,6 +139,10 @@ impl ChartSpec {
         self.known_theory()?;
         if self.kind == Kind::Heat && design.vary.len() < 2 {
             return Err(format!("the chart {:?}: a heat map needs two axes", self.name));
+        }
+        if self.by_route && (self.kind != Kind::Lines || design.application.is_none()) {
+            let message = "\"by_route\" is for charts of lines in the sweep of an application";
+            return Err(format!("the chart {:?}: {message}", self.name));
         }
         if self.nines && (self.kind != Kind::Lines || self.log.contains(&Side::Y)) {
             let message = "\"nines\" is for charts of lines, without \"y\" in \"log\"";

@@ -1,5 +1,7 @@
 //! The charts of a sweep, drawn from its results: figures over a setting, with theory and published values.
 
+mod application;
+mod application_selection;
 mod caption;
 mod course;
 mod selection;
@@ -16,10 +18,12 @@ use crate::sweep::design::Design;
 use crate::sweep::results::Results;
 use crate::sweep::sample::{self, Metric};
 use crate::sweep::theory::Theory;
+use crate::sweep::wire::Part;
 use seedstorm_base::suggest::unknown_name;
+use seedstorm_campaign::application_grid::condition;
 use seedstorm_campaign::runner::Runner;
 pub use selection::chart_specs;
-pub(super) use selection::featured_and_rest;
+pub(super) use selection::{FEATURED, featured_and_rest};
 
 /// A point with its measured and its predicted value.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -68,7 +72,12 @@ impl ChartSpec {
     /// # Errors
     /// The axis, a point or the theory that it names does not exist.
     pub fn draw(&self, results: &Results, runners: &[&dyn Runner]) -> Result<DrawnChart, String> {
-        let builder = ChartBuilder::new(self, results, runners)?;
+        let relabelled;
+        let mut builder = ChartBuilder::new(self, results, runners)?;
+        if builder.design.application.is_some() {
+            relabelled = application::relabelled(builder.design);
+            builder.design = &relabelled;
+        }
         let body = match self.kind {
             Kind::Lines => Body::Lines(builder.lines()?),
             Kind::Cdf | Kind::Tail => Body::Steps(builder.curves()),
@@ -118,7 +127,14 @@ impl<'a> ChartBuilder<'a> {
                 found => found,
             },
         };
-        let (shown, found) = (spec.visible_points(design)?, spec.known_theory()?);
+        let (mut shown, found) = (spec.visible_points(design)?, spec.known_theory()?);
+        if design.is_one_at_a_time() && spec.kind == Kind::Lines {
+            for (axis, points) in shown.iter_mut().enumerate() {
+                if x.is_some() && x != Some(axis) {
+                    points.truncate(1);
+                }
+            }
+        }
         Ok(Self { spec, results, runners, design, x, shown, theory: found })
     }
 
@@ -135,23 +151,29 @@ impl<'a> ChartBuilder<'a> {
 
     /// Returns all combinations of the visible points of these axes.
     fn combinations(&self, axes: &[usize]) -> Vec<Vec<(usize, usize)>> {
-        let mut all = vec![Vec::new()];
+        let mut all: Vec<Vec<(usize, usize)>> = vec![Vec::new()];
         for &axis in axes {
             let longer = |combination: Vec<(usize, usize)>| {
                 self.shown[axis].iter().map(move |&point| combination.iter().copied().chain([(axis, point)]).collect())
             };
             all = all.into_iter().flat_map(longer).collect();
+            if self.design.is_one_at_a_time() {
+                all.retain(|at| at.iter().filter(|(_, point)| *point > 0).count() <= 1);
+            }
         }
         all
     }
 
     /// Returns the cell at these points. On axes that are not given, the first visible point is used.
     fn cell(&self, at: &[(usize, usize)]) -> Option<&'a crate::sweep::cell::Cell> {
-        let point =
-            |axis: usize| at.iter().find(|place| place.0 == axis).map_or_else(|| self.shown[axis][0], |place| place.1);
-        let number =
-            (0..self.design.vary.len()).fold(0, |n, axis| n * self.design.vary[axis].points.len() + point(axis));
-        self.results.cell(number)
+        let mut coordinates = Vec::new();
+        for points in &self.shown {
+            coordinates.push(*points.first()?);
+        }
+        for &(axis, point) in at {
+            coordinates[axis] = point;
+        }
+        self.results.cell(self.design.cell_at(&coordinates)?)
     }
 
     /// Returns the axes in which the series differ.
@@ -171,7 +193,16 @@ impl<'a> ChartBuilder<'a> {
 
     /// Returns the name of a combination. Numbers are followed by the name of their axis.
     fn name(&self, combination: &[(usize, usize)]) -> String {
+        if self.design.is_one_at_a_time()
+            && (self.spec.kind != Kind::Lines || self.x.is_none())
+            && let Some(cell) = self.cell(combination)
+        {
+            return super::application::cell_name(self.design, &cell.at);
+        }
         let word = |&(axis, point): &(usize, usize)| {
+            if self.design.application.is_some() {
+                return application::point_name(&self.design.vary[axis], point);
+            }
             let Axis { name, unit, points } = &self.design.vary[axis];
             let label = &points[point].label;
             let short = name.rsplit('.').next().unwrap_or(name);
@@ -182,10 +213,20 @@ impl<'a> ChartBuilder<'a> {
     }
 
     fn lines(&self) -> Result<Vec<Series>, String> {
-        self.combinations(&self.series_axes()).iter().map(|combination| self.line(combination)).collect()
+        let mut lines = Vec::new();
+        for combination in &self.combinations(&self.series_axes()) {
+            self.add_lines(combination, &mut lines)?;
+        }
+        Ok(lines)
     }
 
     fn line(&self, combination: &[(usize, usize)]) -> Result<Series, String> {
+        let (points, theory) = (self.points(combination, None), self.computed(combination)?);
+        Ok(Series { name: self.name(combination), points, theory, marks: self.marks(combination) })
+    }
+
+    /// Returns the measured points of a line, which may be that of a route.
+    fn points(&self, combination: &[(usize, usize)], part: Option<&Part>) -> Vec<Point> {
         let along = self.line_axis();
         let places: Vec<(usize, usize)> =
             along.into_iter().flat_map(|axis| self.shown[axis].iter().map(move |&point| (axis, point))).collect();
@@ -200,12 +241,11 @@ impl<'a> ChartBuilder<'a> {
                 (None, Some(figure)) => cell.figure(figure).map(|figure| figure.value),
                 (None, None) => Some(0.0),
             };
-            if let (Some(x), Some(figure)) = (x, cell.figure(&self.spec.figure)) {
+            if let (Some(x), Some(figure)) = (x, cell.figure_of(part, &self.spec.figure)) {
                 points.extend(self.point(x, &figure));
             }
         }
-        let theory = self.computed(combination)?;
-        Ok(Series { name: self.name(combination), points, theory, marks: self.marks(combination) })
+        points
     }
 
     /// Returns a measured point. On an axis in nines, which has no place for 100 %, it is at the lower end of its
@@ -353,6 +393,9 @@ impl<'a> ChartBuilder<'a> {
         let x = match (self.spec.kind, self.x, &self.spec.x) {
             (Kind::Cdf | Kind::Tail, ..) => (figure_words(figure), unit(metric.unit)),
             (Kind::Course, ..) => ("virtual time".to_owned(), chart::Unit::Seconds),
+            (_, Some(axis), _) if self.design.application.is_some() => {
+                (application::axis_name(&self.design.vary[axis].name), self.axis(axis).1)
+            }
             (_, Some(axis), _) => self.axis(axis),
             (_, None, Some(other)) => (figure_words(other), unit(self.figure_metric(other).unit)),
             (_, None, None) => (String::new(), chart::Unit::Names(vec![String::new()])),
@@ -408,6 +451,9 @@ fn unit(unit: sample::Unit) -> chart::Unit {
 /// Returns the name of a figure in words: `latency.p99` becomes "latency, p99".
 #[must_use]
 pub fn figure_words(name: &str) -> String {
+    if let Some(service) = name.strip_prefix("calls_to_") {
+        return format!("calls to {service}");
+    }
     name.replace('_', " ").replace('.', ", ")
 }
 
@@ -420,10 +466,18 @@ pub(super) fn noun_after(number: &str, name: &str) -> String {
     }
 }
 
-/// Returns the longest numeric axis, or the longest of all if none is numeric.
+/// Returns the longest numeric axis, or the longest of all if none is numeric. For an application it must have
+/// several points, and of equally long axes a condition is preferred.
 fn longest_axis(design: &Design) -> Option<usize> {
-    let length = |&axis: &usize| (design.vary[axis].unit != axis::Unit::Names, design.vary[axis].points.len());
-    (0..design.vary.len()).rev().max_by_key(length)
+    let (is_application, mut longest, mut best) = (design.application.is_some(), None, (false, 0));
+    for (n, Axis { name, unit, points }) in design.vary.iter().enumerate() {
+        let is_condition = is_application && condition(name).is_some();
+        let rank = (*unit != axis::Unit::Names, 2 * points.len() + usize::from(is_condition));
+        if (longest.is_none() || rank > best) && (!is_application || points.len() > 1) {
+            (longest, best) = (Some(n), rank);
+        }
+    }
+    longest
 }
 
 #[cfg(test)]

@@ -46,6 +46,9 @@ pub(super) struct Notation {
     unit: Unit,
     /// The unit of durations, and its length in seconds.
     time: (&'static str, f64),
+    /// Whether the values are those of an application. Its durations reach from microseconds to minutes in one column,
+    /// so each has its own unit.
+    is_application: bool,
 }
 
 impl Notation {
@@ -55,13 +58,14 @@ impl Notation {
         sizes.sort_by(f64::total_cmp);
         let median = sizes.get(sizes.len().saturating_sub(1) / 2).copied().unwrap_or(1.0);
         let fits = TIME_UNITS.iter().find(|(.., from)| median >= *from);
-        Self { unit, time: fits.map_or(("s", 1.0), |&(name, length, _)| (name, length)) }
+        Self { unit, time: fits.map_or(("s", 1.0), |&(name, length, _)| (name, length)), is_application: false }
     }
 
     /// Returns the notation of a figure in all cells.
     pub(super) fn of(results: &Results, figure: &str) -> Self {
         let values = results.cells.iter().filter_map(|cell| cell.figure(figure)).map(|figure| figure.value);
-        Self::new(unit_of(&results.metrics, figure), values)
+        let is_application = results.header.design.application.is_some();
+        Self { is_application, ..Self::new(unit_of(&results.metrics, figure), values) }
     }
 
     pub(super) fn figure(self, figure: &Figure) -> String {
@@ -83,6 +87,8 @@ impl Notation {
         let end = |end: Option<f64>| end.map_or_else(|| "?".to_owned(), |end| self.number(end));
         match (figure.low, figure.high) {
             (None, None) => "no interval".to_owned(),
+            (Some(low), None) if self.is_application => format!("at least {}", self.number(low)),
+            (None, Some(high)) if self.is_application => format!("at most {}", self.number(high)),
             (low, high) => format!("{} to {}", end(low), end(high)),
         }
     }
@@ -99,6 +105,7 @@ impl Notation {
     fn number(self, value: f64) -> String {
         match self.unit {
             Unit::Share => percentage_text(value * 100.0),
+            Unit::Seconds if self.is_application => Self::new(self.unit, [value]).number(value),
             Unit::Seconds => significant(value / self.time.1, 3) + self.time.0,
             Unit::PerSecond | Unit::Number => significant(value, 3),
         }

@@ -1,12 +1,15 @@
 //! The HTML page of a sweep, one self-contained file: charts, figures, differences from theory, the scenario, and the
 //! command that reproduces it.
 
+mod application;
 mod comparisons;
+mod service_map;
 
 use std::fmt::{self, Write};
 
 use serde_json::Value;
 
+use super::application::{cell_columns, cell_labels, grid_text, varied};
 use super::charts::{DrawnChart, featured_and_rest, figure_words};
 use super::figures::Notation;
 use super::meaning::meaning;
@@ -17,6 +20,7 @@ use crate::sweep::cell::Cell;
 use crate::sweep::design::Design;
 use crate::sweep::results::{Results, failing_scenario};
 use crate::sweep::sample::{Metric, VIOLATIONS, metric_of};
+use crate::sweep::wire::Part;
 use seedstorm_base::json;
 
 /// A chart with its picture.
@@ -48,19 +52,25 @@ struct Page<'a> {
 const STYLE: &str = include_str!("page.css");
 
 impl Page<'_> {
-    fn write(&self, page: &mut String) -> fmt::Result {
+    fn is_application(&self) -> bool {
+        self.results.header.design.application.is_some()
+    }
+
+    fn write_head(&self, page: &mut String) -> fmt::Result {
         let Results { header, cells, .. } = self.results;
         let name = Escaped(self.name);
         writeln!(page, "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">")?;
         writeln!(page, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
         writeln!(page, "<link rel=\"icon\" href=\"data:,\">\n<title>{name}: seedstorm sweep</title>")?;
-        writeln!(page, "<style>\n{STYLE}</style>\n</head>\n<body>\n<p class=\"name\">Sweep {name}</p>")?;
+        let more_style = if self.is_application() { application::STYLE } else { "" };
+        writeln!(page, "<style>\n{STYLE}{more_style}</style>\n</head>\n<body>\n<p class=\"name\">Sweep {name}</p>")?;
         let (question, rest) = question(&header.design);
         writeln!(page, "<h1>{}<span>{}</span></h1>", Escaped(question), Escaped(rest))?;
         let runs: u64 = cells.iter().map(|cell| cell.seeds).sum();
         let axes: Vec<String> =
             header.design.vary.iter().map(|axis| format!("{} × {}", axis.points.len(), axis.name)).collect();
         let size = format!("{} ({}), {}", plural(cells.len() as u64, "cell"), axes.join(", "), plural(runs, "run"));
+        let size = if self.is_application() { grid_text(self.results, runs) } else { size };
         let verdict = match cells.iter().flat_map(|cell| cell.broke.values()).sum() {
             0 if cells.iter().any(|cell| cell.counted > 0) => {
                 "No run violated a property that its settings guarantee.".to_owned()
@@ -77,11 +87,26 @@ impl Page<'_> {
         for name in self.results.without_value() {
             writeln!(page, "<p class=\"dim\">{} was requested, but has no value in any cell.</p>", Escaped(name))?;
         }
+        Ok(())
+    }
+
+    fn write(&self, page: &mut String) -> fmt::Result {
+        let design = &self.results.header.design;
+        self.write_head(page)?;
+        if self.is_application() {
+            self.write_overview(page)?;
+        }
         let [featured, rest] = featured_and_rest(self.results, self.charts);
-        self.write_charts(page, &featured, &rest)?;
+        if design.is_one_at_a_time() && design.charts.is_empty() {
+            self.write_charts_by_dependency(page)?;
+        } else {
+            self.write_charts(page, &featured, &rest)?;
+        }
         comparisons::write_theory(page, self.results, self.charts)?;
         comparisons::write_published(page, self.results, self.charts)?;
         self.table(page, &[featured, rest].concat())?;
+        self.write_parts(page, false)?;
+        self.write_parts(page, true)?;
         self.write_violations(page)?;
         self.write_metrics(page)?;
         self.write_provenance(page)?;
@@ -129,24 +154,30 @@ impl Page<'_> {
             page,
             "<h2>Metrics</h2>\n<p class=\"dim\">With 95 % confidence intervals. All other metrics are in <a href=\"cells.csv\">cells.csv</a> and <a href=\"cells.json\">cells.json</a>.</p>"
         )?;
+        self.write_figures(page, None, &figures)
+    }
+
+    /// Writes a table with these figures for each cell. They are those of a route or a link if `part` names one.
+    fn write_figures(&self, page: &mut String, part: Option<&Part>, figures: &[String]) -> fmt::Result {
+        let design = &self.results.header.design;
         write!(page, "<div class=\"wide\" tabindex=\"0\"><table><thead><tr>")?;
-        for axis in &self.results.header.design.vary {
-            write!(page, "<th>{}", Escaped(&axis.name))?;
+        for column in cell_columns(design) {
+            write!(page, "<th>{}", Escaped(column))?;
         }
         write!(page, "<th>seeds")?;
-        for figure in &figures {
+        for figure in figures {
             write!(page, "<th>{}", Escaped(figure_words(figure)))?;
         }
         writeln!(page, "</tr></thead><tbody>")?;
         let notations: Vec<Notation> = figures.iter().map(|name| Notation::of(self.results, name)).collect();
         for cell in &self.results.cells {
             write!(page, "<tr>")?;
-            for label in &cell.at {
+            for label in cell_labels(design, &cell.at) {
                 write!(page, "<td>{}", Escaped(label))?;
             }
             write!(page, "<td>{}", count(cell.seeds))?;
             for (name, notation) in figures.iter().zip(&notations) {
-                let Some(figure) = cell.figure(name) else {
+                let Some(figure) = cell.figure_of(part, name) else {
                     write!(page, "<td>–")?;
                     continue;
                 };
@@ -163,17 +194,21 @@ impl Page<'_> {
         if broken.is_empty() {
             return Ok(());
         }
-        writeln!(
-            page,
-            "<h2>Violations</h2>\n<p class=\"dim\" id=\"violated.runs\">A run ends at its first violation, and so do its measurements.</p>"
-        )?;
+        let design = &self.results.header.design;
+        let about = if self.is_application() {
+            "A run and its measurements go on after a service has exited. Only its first violation is counted."
+        } else {
+            "A run ends at its first violation, and so do its measurements."
+        };
+        writeln!(page, "<h2>Violations</h2>\n<p class=\"dim\" id=\"violated.runs\">{about}</p>")?;
         writeln!(page, "<div class=\"wide\"><table><tr>")?;
-        for axis in &self.results.header.design.vary {
-            write!(page, "<th>{}", Escaped(&axis.name))?;
+        for column in cell_columns(design) {
+            write!(page, "<th>{}", Escaped(column))?;
         }
         writeln!(page, "<th>property<th>runs<th>of<th>first seed<th>scenario</tr>")?;
         for cell in broken {
-            let at: String = cell.at.iter().map(|label| format!("<td>{}", Escaped(label))).collect();
+            let at: String =
+                cell_labels(design, &cell.at).iter().map(|label| format!("<td>{}", Escaped(label))).collect();
             for (property, runs) in &cell.broke {
                 write!(page, "<tr>{at}<td>{}<td>{}<td>{}", Escaped(property), count(*runs), count(cell.seeds))?;
                 let file = failing_scenario(cell.cell);
@@ -200,9 +235,14 @@ impl Page<'_> {
 
     fn scenario(&self, page: &mut String) -> fmt::Result {
         let design = &self.results.header.design;
-        writeln!(page, "<h2>Scenario</h2>\n<p class=\"dim\">Common settings:</p>")?;
-        let text = indented_json(&design.scenario, 0);
-        writeln!(page, "<pre class=\"scenario\">{}</pre>\n<p class=\"dim\">Varied settings:</p>\n<dl>", Escaped(text))?;
+        let (before, after) = if self.is_application() {
+            ("<details><summary>Common settings</summary>", "</details>")
+        } else {
+            ("<p class=\"dim\">Common settings:</p>", "")
+        };
+        let text = Escaped(indented_json(&design.scenario, 0));
+        writeln!(page, "<h2>Scenario</h2>\n{before}\n<pre class=\"scenario\">{text}</pre>{after}")?;
+        writeln!(page, "<p class=\"dim\">Varied settings:</p>\n<dl>")?;
         for axis in &design.vary {
             let labels: Vec<&str> = axis.points.iter().map(|point| point.label.as_str()).collect();
             writeln!(page, "<dt>{}<dd>{}", Escaped(&axis.name), Escaped(labels.join(", ")))?;
@@ -235,9 +275,10 @@ fn write_grid(page: &mut String, charts: &[&RenderedChart]) -> fmt::Result {
 /// Returns the question that a sweep answers, and what its purpose or its scenario adds to that.
 fn question(design: &Design) -> (String, String) {
     if design.about.is_empty() {
-        let varied: Vec<&str> =
-            design.vary.iter().filter(|axis| axis.points.len() > 1).map(|axis| axis.name.as_str()).collect();
-        let question = if varied.is_empty() {
+        let varied = varied(design);
+        let question = if design.is_one_at_a_time() {
+            "What happens to requests if a dependency is slow or down?".to_owned()
+        } else if varied.is_empty() {
             "What do the runs measure?".to_owned()
         } else {
             format!("What changes with {}?", listed(&varied))
@@ -263,8 +304,11 @@ pub(super) fn heading(design: &Design) -> String {
     if !design.about.is_empty() {
         return design.about.clone();
     }
-    let names: Vec<&str> = design.vary.iter().map(|axis| axis.name.as_str()).collect();
-    let names = listed(&names);
+    let names = if design.is_one_at_a_time() {
+        "the latency and the outage of each dependency".to_owned()
+    } else {
+        listed(&cell_columns(design))
+    };
     match design.scenario["about"].as_str() {
         Some(about) if !about.is_empty() => format!("varies {names} in the scenario “{about}”"),
         _ => format!("varies {names}"),
@@ -364,6 +408,7 @@ mod tests {
             precision: None,
             metrics: Vec::new(),
             charts: Vec::new(),
+            application: None,
         };
         assert_eq!(heading(&design), "elections by loss");
         design.about.clear();

@@ -2,12 +2,13 @@
 
 use serde::Serialize;
 
+use super::application::{cell_columns, cell_labels, cell_name, grid_text, notes, part_name};
 use super::charts::{TheoryComparison, figure_words, noun_after};
 use super::figures::Notation;
 use super::page::{RenderedChart, agreement_text, chart_figures, heading};
 use crate::report::TextFormat;
 use crate::report::chart::ChartError;
-use crate::report::terminal::{Table, TextReport, TextStyle, count, plural};
+use crate::report::terminal::{Table, TextReport, TextStyle, count, plural, visible, wrapped};
 use crate::sweep::axis::Axis;
 use crate::sweep::baseline::Comparison;
 use crate::sweep::cell::Cell;
@@ -33,25 +34,21 @@ pub(crate) fn text_for(
     let mut out = TextReport::new(format);
     let design = &results.header.design;
     out.heading(&heading(design));
-    let runs: u64 = results.cells.iter().map(|cell| cell.seeds).sum();
-    let axis = |axis: &Axis| {
-        let points = axis.points.len().to_string();
-        format!("{points} {}", noun_after(&points, &axis.name))
-    };
-    let axes: Vec<String> = design.vary.iter().map(axis).collect();
-    out.row(
-        "grid",
-        &format!("{} ({}), {}", plural(results.cells.len() as u64, "cell"), axes.join(" × "), plural(runs, "run")),
-    );
     let figures = chart_figures(results, charts.iter());
-    if results.cells.len() <= ROWS_MAX {
+    out.row("grid", &grid(results));
+    if results.cells.len() > ROWS_MAX && !design.is_one_at_a_time() {
+        let names: Vec<String> = figures.iter().map(|name| figure_words(name)).collect();
+        out.row("metrics", &names.join("; "));
+    } else if design.application.is_some() {
+        add_application_table(&mut out, results, &figures);
+    } else {
         // As many figures as fit side by side; all of them are on the page.
         let fitting =
             (1..=figures.len()).rev().map(|n| table(results, &figures[..n])).find(|table| table.fits(out.room()));
         out.table("metrics", &fitting.unwrap_or_else(|| table(results, &figures[..figures.len().min(1)])));
-    } else {
-        let names: Vec<String> = figures.iter().map(|name| figure_words(name)).collect();
-        out.row("metrics", &names.join("; "));
+    }
+    for note in notes(results) {
+        out.row_in(TextStyle::Warning, "note", &note);
     }
     for sentence in super::promises::sentences(results) {
         out.row_in(TextStyle::Warning, "note", &sentence);
@@ -79,6 +76,21 @@ pub(crate) fn text_for(
     out.into_text()
 }
 
+/// Describes the size of the grid.
+fn grid(results: &Results) -> String {
+    let design = &results.header.design;
+    let runs: u64 = results.cells.iter().map(|cell| cell.seeds).sum();
+    if design.application.is_some() {
+        return grid_text(results, runs);
+    }
+    let axis = |axis: &Axis| {
+        let points = axis.points.len().to_string();
+        format!("{points} {}", noun_after(&points, &axis.name))
+    };
+    let axes: Vec<String> = design.vary.iter().map(axis).collect();
+    format!("{} ({}), {}", plural(results.cells.len() as u64, "cell"), axes.join(" × "), plural(runs, "run"))
+}
+
 const WHY_NO_VALUE: &str = "check that what it measures happens, and that runs are long enough for it";
 
 /// Names a failing seed for each cell that has one, and the command that runs the first of them.
@@ -87,7 +99,9 @@ fn add_failing_seeds(out: &mut TextReport, results: &Results, folder: &str, comm
     for cell in failing.iter().take(ROWS_MAX) {
         let seeds: Vec<String> =
             cell.failing_seeds.iter().map(|(name, seed)| format!("{name} in seed {seed}")).collect();
-        out.row("", &format!("cell {} ({}): {}", cell.cell, cell.at.join(", "), seeds.join(", ")));
+        let design = &results.header.design;
+        let at = if design.application.is_some() { cell_name(design, &cell.at) } else { cell.at.join(", ") };
+        out.row("", &format!("cell {} ({at}): {}", cell.cell, seeds.join(", ")));
     }
     if failing.len() > ROWS_MAX {
         out.row("", &format!("and {}, which index.html lists", plural((failing.len() - ROWS_MAX) as u64, "more cell")));
@@ -113,14 +127,73 @@ fn table(results: &Results, figures: &[String]) -> Table {
     let notations: Vec<Notation> = figures.iter().map(|name| Notation::of(results, name)).collect();
     for cell in &results.cells {
         let mut row: Vec<String> = cell.at.iter().cloned().chain([count(cell.seeds)]).collect();
-        for (name, notation) in figures.iter().zip(&notations) {
-            let figure = cell.figure(name);
-            row.push(figure.map_or_else(|| "-".to_owned(), |figure| notation.known_value(&figure)));
-            row.extend(with_intervals.then(|| figure.map_or_else(String::new, |figure| notation.interval(&figure))));
-        }
+        add_figures(&mut row, cell, figures, &notations, with_intervals);
         table.row(TextStyle::Plain, row);
     }
     table
+}
+
+/// Adds a table with as many of these figures as fit into the whole width.
+fn add_application_table(out: &mut TextReport, results: &Results, figures: &[String]) {
+    const INDENT: usize = 4;
+    let (mut shown, room) = (1, out.format().width.saturating_sub(INDENT));
+    if figures.is_empty() {
+        return;
+    }
+    let with_intervals = figures.len() <= 2 && application_table(results, figures, true).fits(room);
+    while shown < figures.len() && application_table(results, &figures[..=shown], with_intervals).fits(room) {
+        shown += 1;
+    }
+    out.table("metrics", &application_table(results, &figures[..shown], with_intervals));
+    if results.cells.len() > ROWS_MAX {
+        out.row_in(TextStyle::Aside, "", "index.html also has the smaller values of each condition");
+    }
+}
+
+/// Returns a table whose headings take two lines. Of a long default sweep it has only the last point of each axis.
+fn application_table(results: &Results, figures: &[String], with_intervals: bool) -> Table {
+    let design = &results.header.design;
+    let (mut columns, mut second_line, mut notations) = (Vec::new(), Vec::new(), Vec::new());
+    for name in cell_columns(design) {
+        columns.push("<".to_owned());
+        second_line.push(name.to_owned());
+    }
+    for figure in figures {
+        let (words, mut width) = (figure_words(figure).replace(',', ""), 1);
+        while wrapped(&words, width).len() > 2 {
+            width += 1;
+        }
+        let mut lines = wrapped(&words, width);
+        second_line.push(lines.pop().unwrap_or_default());
+        columns.push(lines.pop().unwrap_or_default());
+        if with_intervals {
+            columns.push("<".to_owned());
+            second_line.push("95 %".to_owned());
+        }
+        notations.push(Notation::of(results, figure));
+    }
+    let mut table = Table::new(&columns);
+    table.row(TextStyle::Aside, second_line);
+    for cell in &results.cells {
+        let mut is_shown = results.cells.len() <= ROWS_MAX || cell.cell == 0;
+        for (axis, label) in design.vary.iter().zip(&cell.at) {
+            is_shown |= matches!(axis.points.last(), Some(last) if last.label == *label);
+        }
+        if is_shown {
+            let mut row = cell_labels(design, &cell.at);
+            add_figures(&mut row, cell, figures, &notations, with_intervals);
+            table.row(TextStyle::Plain, row);
+        }
+    }
+    table
+}
+
+fn add_figures(row: &mut Vec<String>, cell: &Cell, figures: &[String], notations: &[Notation], with_intervals: bool) {
+    for (name, notation) in figures.iter().zip(notations) {
+        let figure = cell.figure(name);
+        row.push(figure.map_or_else(|| "-".to_owned(), |figure| notation.known_value(&figure)));
+        row.extend(with_intervals.then(|| figure.map_or_else(String::new, |figure| notation.interval(&figure))));
+    }
 }
 
 /// Formats the comparison of a sweep with its baseline.
@@ -142,16 +215,18 @@ pub fn comparison(results: &Results, comparison: &Comparison, format: TextFormat
         TextStyle::Bad,
         &format!("WORSE: {} of {compared} got worse than noise and tolerance allow", count(worse)),
     );
-    let names: Vec<&str> = results.header.design.vary.iter().map(|axis| axis.name.as_str()).collect();
     for found in comparison.worse.iter().take(ROWS_MAX) {
-        let at: Vec<String> = names.iter().zip(&found.at).map(|(name, label)| format!("{name} {label}")).collect();
+        let mut at = cell_name(&results.header.design, &found.at);
+        if let Some(part) = &found.part {
+            at += &format!(", {}", part_name(part));
+        }
         let notation = Notation::new(found.unit, found.is.into_iter().chain([found.was]));
         let [was, allowed] = [found.was, found.allowed].map(|value| notation.value(value));
         let now = found.is.map_or_else(
             || "now has no value".to_owned(),
             |is| format!("now {} (allowed difference: {allowed})", notation.value(is)),
         );
-        out.row_in(TextStyle::Bad, &figure_words(&found.figure), &format!("{}: was {was}, {now}", at.join(", ")));
+        out.row_in(TextStyle::Bad, &visible(&figure_words(&found.figure)), &format!("{at}: was {was}, {now}"));
     }
     if worse > ROWS_MAX as u64 {
         out.row_in(TextStyle::Aside, "", &format!("and {} more", count(worse - ROWS_MAX as u64)));

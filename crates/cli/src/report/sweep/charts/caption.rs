@@ -24,8 +24,9 @@ impl ChartBuilder<'_> {
         let own = if self.spec.about.is_empty() { String::new() } else { format!("{} ", self.spec.about) };
         let about = if about.is_empty() { String::new() } else { format!("{about}; ") };
         format!(
-            "{own}{about}{fixed}{runs}{}.{}{}{}{}",
+            "{own}{about}{fixed}{runs}{}.{}{}{}{}{}",
             self.interval_text(body),
+            self.routes_text(),
             self.open_text(body),
             self.theory_text(body),
             faults_text(body),

@@ -2,7 +2,7 @@
 
 use std::iter;
 
-use super::longest_axis;
+use super::{application_selection, longest_axis};
 use crate::report::chart::Body;
 use crate::report::sweep::page::RenderedChart;
 use crate::sweep::chart_spec::{ChartSpec, Kind};
@@ -15,7 +15,7 @@ use seedstorm_model::orchestrator::REPORTED;
 const SERIES_MAX: usize = 8;
 
 /// Number of charts that a page shows before it folds the rest.
-const FEATURED: usize = 4;
+pub(in crate::report::sweep) const FEATURED: usize = 4;
 
 /// The figures that are drawn by default, each with its rank on the page. What a protocol is there for comes first,
 /// then what clients see, then causes and costs.
@@ -60,8 +60,11 @@ pub fn chart_specs(results: &Results) -> Vec<ChartSpec> {
         design.charts.iter().flat_map(|chart| iter::once(chart.clone()).chain(chart.tail())).collect();
     let x = longest_axis(design);
     let others = design.vary.iter().enumerate().filter(|(axis, _)| Some(*axis) != x);
-    let lines: usize = others.map(|(_, axis)| axis.points.len()).product();
-    let kind = if lines > SERIES_MAX { Kind::Heat } else { Kind::Lines };
+    let lines = others.fold(1_usize, |lines, (_, axis)| lines.saturating_mul(axis.points.len()));
+    let kind = if lines > SERIES_MAX && !design.is_one_at_a_time() { Kind::Heat } else { Kind::Lines };
+    if design.application.is_some() && specs.is_empty() {
+        return application_selection::chart_specs(results, kind);
+    }
     for figure in figures_without_chart(results) {
         let name = figure.replace('.', "-");
         if specs.iter().all(|spec| spec.name != name) {
@@ -143,6 +146,9 @@ pub(in crate::report::sweep) fn featured_and_rest<'a>(
             (values(chart).is_empty(), !design.metrics.is_empty() && place(chart).is_none())
         });
         featured = featured.min(all.iter().filter(|chart| !values(chart).is_empty()).count().max(1));
+    } else if design.application.is_some() {
+        // Its charts are already in order.
+        featured = if design.metrics.is_empty() { featured } else { all.len() };
     } else if design.metrics.is_empty() {
         // A chart in which nothing changes says least.
         all.sort_by_cached_key(|chart| {

@@ -73,6 +73,7 @@ impl ChartBuilder<'_> {
                 None => format!("What values does {} take?", figure_words(metric)),
             },
         };
+        let question = self.application_question(metric).unwrap_or(question);
         match part {
             "" => question,
             "mean" => format!("{question} Mean"),

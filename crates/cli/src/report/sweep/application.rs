@@ -1,0 +1,140 @@
+//! What the reports of a sweep over an application have in common: the names of its cells and routes, and its notes.
+
+mod notes;
+
+use crate::report::history::explanation::shorten_middle;
+use crate::report::terminal::{plural, visible};
+use crate::sweep::axis::Axis;
+use crate::sweep::design::Design;
+use crate::sweep::results::Results;
+use crate::sweep::wire::{Part, calls_to};
+pub(crate) use notes::notes;
+use seedstorm_campaign::application_grid::condition;
+
+/// The label of `kill_every=0s`.
+pub(super) const NEVER: &str = "never";
+
+/// Returns a name with at most this many characters, all of which can be shown in a terminal and in XML.
+pub(super) fn short_name(name: &str, most: usize) -> String {
+    shorten_middle(&visible(name).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"), most)
+}
+
+/// Returns the label of a point as a report shows it.
+pub(super) fn label<'a>(axis: &str, label: &'a str) -> &'a str {
+    if matches!(condition(axis), Some((_, "kill_every"))) && Axis::position_of(label) == Some(0.0) {
+        NEVER
+    } else {
+        label
+    }
+}
+
+/// Returns whether tables have a column for an axis.
+fn has_column(design: &Design, axis: &Axis) -> bool {
+    design.application.is_none() || axis.points.len() > 1 || varied(design).is_empty()
+}
+
+/// Returns the names of the axes that have more than one point.
+pub(super) fn varied(design: &Design) -> Vec<&str> {
+    let mut names = Vec::new();
+    for axis in &design.vary {
+        if axis.points.len() > 1 {
+            names.push(axis.name.as_str());
+        }
+    }
+    names
+}
+
+/// Returns the headings of the columns that identify a cell, in any sweep.
+pub(super) fn cell_columns(design: &Design) -> Vec<&str> {
+    if design.is_one_at_a_time() {
+        return vec!["condition"];
+    }
+    let mut names = Vec::new();
+    for axis in &design.vary {
+        if has_column(design, axis) {
+            names.push(axis.name.as_str());
+        }
+    }
+    names
+}
+
+/// Returns what these columns contain for the cell with the labels `at`.
+pub(super) fn cell_labels(design: &Design, at: &[String]) -> Vec<String> {
+    let mut labels = Vec::new();
+    for (axis, own) in design.vary.iter().zip(at) {
+        if design.is_one_at_a_time() && axis.points.first().is_some_and(|first| first.label != *own) {
+            return vec![format!("{} {own}", axis.name)];
+        }
+        if has_column(design, axis) {
+            labels.push(label(&axis.name, own).to_owned());
+        }
+    }
+    if design.is_one_at_a_time() { vec!["none".to_owned()] } else { labels }
+}
+
+/// Names a cell in a sentence, such as "db.latency 10ms, RETRIES 2".
+pub(super) fn cell_name(design: &Design, at: &[String]) -> String {
+    let (columns, mut labels) = (cell_columns(design), cell_labels(design, at));
+    for (n, label) in labels.iter_mut().enumerate() {
+        if !design.is_one_at_a_time() {
+            *label = format!("{} {label}", columns[n]);
+        } else if label == "none" {
+            *label = "no fault".to_owned();
+        }
+    }
+    labels.join(", ")
+}
+
+/// Describes the size of the grid, and the settings that all cells share.
+pub(super) fn grid_text(results: &Results, runs: u64) -> String {
+    let design = &results.header.design;
+    let (mut sizes, mut fixed) = (Vec::new(), Vec::new());
+    for axis in &design.vary {
+        match axis.points.as_slice() {
+            [only] => fixed.push(format!("{}={}", axis.name, only.label)),
+            points => sizes.push(format!("{} values of {}", points.len(), axis.name)),
+        }
+    }
+    let mut text = plural(results.cells.len() as u64, "cell");
+    if design.is_one_at_a_time() {
+        text += " (one condition at a time)";
+    } else if !sizes.is_empty() {
+        text += &format!(" ({})", sizes.join(" × "));
+    }
+    let with = if fixed.is_empty() { "" } else { ", with " };
+    format!("{text}, {}{with}{}", plural(runs, "run"), fixed.join(", "))
+}
+
+/// Names a route or a link in a sentence.
+pub(super) fn part_name(part: &Part) -> String {
+    match part {
+        Part::Route(route) => format!("route {}", short_name(route, 120)),
+        Part::Background => part.to_string(),
+        Part::Link(_) => format!("link {part}"),
+    }
+}
+
+/// Returns the value of a figure in the first cell, or zero.
+pub(super) fn first_value(results: &Results, part: Option<&Part>, figure: &str) -> f64 {
+    let Some(cell) = results.cells.first() else { return 0.0 };
+    if let Some(figure) = cell.figure_of(part, figure) { figure.value } else { 0.0 }
+}
+
+/// Returns whether a figure is above zero in some cell.
+pub(super) fn occurs(results: &Results, part: Option<&Part>, figure: &str) -> bool {
+    results.cells.iter().any(|cell| matches!(cell.figure_of(part, figure), Some(figure) if figure.value > 0.0))
+}
+
+/// Returns the services that other services call.
+pub(super) fn called_services(results: &Results) -> Vec<&str> {
+    let mut services = Vec::new();
+    for part in results.parts() {
+        if let Part::Link([_, callee]) = part
+            && !services.contains(&callee.as_str())
+            && occurs(results, None, &calls_to(callee))
+        {
+            services.push(callee.as_str());
+        }
+    }
+    services
+}

@@ -1,0 +1,151 @@
+//! The parts of a page that only the sweep of an application has.
+
+use std::fmt::{self, Write};
+
+use super::{Page, service_map};
+use crate::report::html::Escaped;
+use crate::report::sweep::application::{called_services, cell_name, first_value, notes, occurs, short_name};
+use crate::report::sweep::charts::{FEATURED, chart_specs};
+use crate::report::sweep::figures::significant;
+use crate::report::terminal::plural;
+use crate::sweep::wire::{Part, REQUESTS, calls_to};
+use seedstorm_campaign::application_grid::condition;
+
+pub(super) const STYLE: &str = include_str!("application.css");
+
+/// How many characters of a route are shown.
+const ROUTE_MAX: usize = 300;
+/// If the tables of the routes or of the links have more rows than this, they are left to `cells.csv`.
+const ROWS_MAX: usize = 5_000;
+
+const ROUTE_FIGURES: [&str; 6] =
+    [REQUESTS, "availability", "latency.p50", "latency.p99", "longest_gap.p50", "recovery.p50"];
+const LINK_FIGURES: [&str; 4] = [REQUESTS, "refused", "reset", "first_answer.p50"];
+
+impl Page<'_> {
+    /// Writes what comes before the charts.
+    pub(super) fn write_overview(&self, page: &mut String) -> fmt::Result {
+        for note in notes(self.results) {
+            writeln!(page, "<p class=\"note\"><b>Note:</b> {}.</p>", Escaped(note))?;
+        }
+        page.push_str("<div class=\"overview\">\n");
+        service_map::write(page, self.results)?;
+        self.write_dependencies(page)?;
+        writeln!(
+            page,
+            "</div>\n<p>Computation takes next to no virtual time: these charts show waiting, timeouts and retries, \
+            and not processor load.</p>"
+        )
+    }
+
+    fn write_dependencies(&self, page: &mut String) -> fmt::Result {
+        let (services, mut rows) = (called_services(self.results), String::new());
+        for part in self.results.parts() {
+            if matches!(part, Part::Route(_)) {
+                self.write_calls(&mut rows, Some(part), &services)?;
+            }
+        }
+        let (Some(first), false) = (self.results.cells.first(), rows.is_empty()) else { return Ok(()) };
+        let cell = Escaped(cell_name(&self.results.header.design, &first.at));
+        let (heading, about) = if services.is_empty() {
+            ("Which routes does the load use?", format!("Measured with {cell}."))
+        } else {
+            self.write_calls(&mut rows, Some(&Part::Background), &services)?;
+            let about = format!(
+                "Calls to each service per request, with {cell}. Calls in the background belong to no open request, \
+                and are divided by all requests. When requests of different routes overlap, the route of a call is an \
+                estimate."
+            );
+            ("Which routes depend on which service?", about)
+        };
+        self.write_calls(&mut rows, None, &services)?;
+        write!(
+            page,
+            "<section><h2>{heading}</h2>\n<div class=\"wide routes\" tabindex=\"0\"><table><thead><tr><th>route"
+        )?;
+        for service in services {
+            write!(page, "<th>{}", Escaped(service))?;
+        }
+        writeln!(
+            page,
+            "<th class=\"dim\">requests per run</tr></thead>\n{rows}</table></div>\n<p class=\"dim\">{about} The 30 \
+            busiest routes are listed, and the rest is “other”.</p></section>"
+        )
+    }
+
+    /// Writes the row of a route, of the background, or of all requests.
+    fn write_calls(&self, page: &mut String, part: Option<&Part>, services: &[&str]) -> fmt::Result {
+        let name = if let Some(part) = part { part.to_string() } else { "all requests".to_owned() };
+        let class = if matches!(part, Some(Part::Route(_))) { "" } else { " class=\"sum\"" };
+        write!(page, "<tr{class}><td><div>{}</div>", Escaped(short_name(&name, ROUTE_MAX)))?;
+        let mut write = |class: &str, figure: &str| match first_value(self.results, part, figure) {
+            0.0 => write!(page, "<td class=\"dim\">–"),
+            value => write!(page, "<td class=\"{class}\">{}", significant(value, 3)),
+        };
+        for service in services {
+            write("calls", &calls_to(service))?;
+        }
+        write("dim", REQUESTS)?;
+        writeln!(page, "</tr>")
+    }
+
+    /// Writes the charts of the default sweep under a heading for each dependency.
+    pub(super) fn write_charts_by_dependency(&self, page: &mut String) -> fmt::Result {
+        fn service_of(axis: &str) -> &str {
+            condition(axis).unwrap_or((axis, "")).0
+        }
+        let (specs, mut written) = (chart_specs(self.results), Vec::new());
+        for axis in &self.results.header.design.vary {
+            let (service, mut own) = (service_of(&axis.name), Vec::new());
+            for spec in &specs {
+                if service_of(spec.x.as_deref().unwrap_or_default()) == service
+                    && let Some(chart) = self.charts.iter().find(|chart| chart.drawn.name == spec.name)
+                {
+                    own.push(chart);
+                }
+            }
+            if !own.is_empty() && !written.contains(&service) {
+                written.push(service);
+                writeln!(page, "<h2>What if {} is slow or down?</h2>", Escaped(service))?;
+                let rest = own.split_off(FEATURED.min(own.len()));
+                self.write_charts(page, &own, &rest)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes a folded table for each link, or for each route.
+    pub(super) fn write_parts(&self, page: &mut String, of_links: bool) -> fmt::Result {
+        let (mut parts, mut named) = (Vec::new(), 0);
+        for part in self.results.parts() {
+            if matches!(part, Part::Link(_)) == of_links {
+                parts.push(part);
+                named += u64::from(*part != Part::Background);
+            }
+        }
+        if named == 0 || parts.len() * self.results.cells.len() > ROWS_MAX {
+            return Ok(());
+        }
+        let (noun, common) = if of_links { ("link", &LINK_FIGURES[..]) } else { ("route", &ROUTE_FIGURES[..]) };
+        writeln!(page, "<details class=\"more\"><summary><b>Metrics by {noun}</b>: {}</summary>", plural(named, noun))?;
+        let services = called_services(self.results);
+        for part in parts {
+            let mut figures = Vec::new();
+            for &name in common {
+                if self.results.cells.iter().any(|cell| cell.figure_of(Some(part), name).is_some()) {
+                    figures.push(name.to_owned());
+                }
+            }
+            for service in &services {
+                if occurs(self.results, Some(part), &calls_to(service)) {
+                    figures.push(calls_to(service));
+                }
+            }
+            let name = Escaped(short_name(&part.to_string(), ROUTE_MAX));
+            writeln!(page, "<details class=\"part\"><summary>{name}</summary>")?;
+            self.write_figures(page, Some(part), &figures)?;
+            page.push_str("</details>\n");
+        }
+        writeln!(page, "</details>")
+    }
+}
