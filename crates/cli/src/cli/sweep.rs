@@ -18,7 +18,7 @@ use super::shard;
 use super::suite_args::SuiteArgs;
 use super::sweep_files::{self, SweepFiles};
 use crate::report::chart::ChartError;
-use crate::report::sweep::text;
+use crate::report::sweep::{application, text};
 use crate::report::terminal::{count, plural, short_duration};
 use crate::sweep::axis::Axis;
 use crate::sweep::baseline::{self, Comparison, Tolerance};
@@ -127,6 +127,9 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     for name in results.without_value().into_iter().filter(|_| console.is_json()) {
         console.print_note(&format!("{name} was requested, but has no value in any cell"));
+    }
+    for note in application::notes(&results).iter().filter(|_| console.is_json()) {
+        console.print_note(note);
     }
     console.print(&text::text_for(
         &results,
