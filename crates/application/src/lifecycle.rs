@@ -187,6 +187,7 @@ impl Lifecycle {
             Event::Listening(ports) => self.services.ports.on_change(now, node, ports),
             Event::EndlessLoop(program) => self.on_endless_loop(node, program),
             Event::VolumeChanged => return self.agenda.wake(now + VOLUME_CHANGE_NOTICED_AFTER),
+            _ if self.is_repeating_load() => return,
             event => return self.reports.add(now, node, event),
         }
         self.agenda.wake(now);
@@ -250,7 +251,7 @@ impl Lifecycle {
     /// The earliest time at which the test can get as far as it is at `mark` without faults, unless it is blocked.
     #[must_use]
     pub fn test_reaches(&self, mark: Time, now: Time) -> Option<Time> {
-        self.faults.clock.reaches(mark, now)
+        self.faults.clock.reaches(mark, now).filter(|_| self.measuring.is_none() || self.stage >= Stage::Faults)
     }
 
     /// Whether a test waits for an answer.
@@ -451,7 +452,7 @@ impl Lifecycle {
         if self.stage < Stage::Faults {
             return Some("the application is not ready");
         }
-        if self.measuring.as_ref().is_some_and(|it| it.awaits_recovery()) {
+        if self.is_repeating_load() {
             return Some("the load has ended");
         }
         self.faults.objection(now)
@@ -538,6 +539,7 @@ impl Lifecycle {
             conclusion.measures.push(Measure::new("time_to_ready", "the time until all services were ready", times));
         }
         if self.application.has_tests() {
+            let test_time = self.measuring.as_ref().and_then(|it| it.test_time).or(test_time);
             let times = Reading::Times(Vec::from_iter(test_time));
             conclusion.measures.push(Measure::new("test_time", "the time of the longest test that runs once", times));
         }

@@ -28,6 +28,9 @@ use gaps::{Gaps, Outages};
 pub(crate) use profile::Profile;
 use profile::Profiler;
 
+/// A client tries the next address of a name this soon after a refusal.
+const FALLBACK_WITHIN: Span = Span::ms(1);
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
     Booting,
@@ -75,8 +78,8 @@ pub(crate) struct Meter {
     longest_response: Span,
     /// The requests that were given up sooner than that, and when. Unless the load goes on, its end has cut them off.
     cut_off: Vec<(OpenCall, Time)>,
-    /// When the open handshakes of the load have begun. A client that gives one up sends nothing.
-    handshakes: BTreeMap<CallId, Time>,
+    /// The load's last refused handshake, and when. It is no failure if the client goes on to another replica.
+    refused: Option<(OpenCall, Time)>,
     last_failure: Time,
 }
 
@@ -128,7 +131,7 @@ impl Meter {
             links: BTreeMap::new(),
             longest_response: Span::ZERO,
             cut_off: Vec::new(),
-            handshakes: BTreeMap::new(),
+            refused: None,
             last_failure: Time::ZERO,
         }
     }
@@ -143,7 +146,13 @@ impl Meter {
     pub(crate) fn stop(&mut self, now: Time) {
         self.calls.abandon(now, &|node| self.load_nodes.contains(node));
         self.read_notices(now);
-        self.cut_off.clear();
+        self.count_refusal();
+        for (request, _) in std::mem::take(&mut self.cut_off) {
+            if let Some(route) = request.cause.filter(|_| self.phase == Phase::Counting) {
+                self.routes[route].stats.cut_off += 1;
+                self.all.stats.cut_off += 1;
+            }
+        }
         self.phase = Phase::Watching;
     }
 
@@ -165,8 +174,8 @@ impl Meter {
                 Kill | Crash | Power | Wipe | Damage | Terminate | NewAddress | Upgrade | Pause | Partition | Clog,
                 Some(lasts),
             ) => {
+                self.totals.outages += u64::from(self.outages.latest.is_none_or(|[begins, _]| begins < now));
                 self.outages.add(now, lasts);
-                self.totals.outages += 1;
             }
             (Delay | Jitter | Slow, _) => {}
             _ => self.outages.has_steady_faults = true,
@@ -247,9 +256,11 @@ impl Meter {
                     .position(|it| *it.shape == *call.shape && it.service == callee.group)
                     .unwrap_or(routes.len())
             });
-            if call.is_none() && self.is_entry(callee.node) {
-                self.handshakes.insert(id, open.began);
-            }
+            self.refused.take_if(|(earlier, at)| {
+                let tried = self.application.service(earlier.nodes[1]);
+                tried.group == callee.group && tried.node != callee.node && open.began.since(*at) <= FALLBACK_WITHIN
+            });
+            self.count_refusal();
             for (request, at) in std::mem::take(&mut self.cut_off) {
                 self.add_request(&request, End::Abandoned, at);
             }
@@ -265,6 +276,12 @@ impl Meter {
         self.open.insert(id, open);
     }
 
+    fn count_refusal(&mut self) {
+        if let Some((handshake, at)) = self.refused.take() {
+            self.add_request(&handshake, End::Broken, at);
+        }
+    }
+
     fn count_call(&mut self, open: &OpenCall) {
         self.update_link(open.nodes, &|link| link.calls += 1);
         if self.phase == Phase::Counting && !self.load_nodes.contains(open.nodes[0]) {
@@ -278,19 +295,19 @@ impl Meter {
     fn end(&mut self, id: CallId, end: End, now: Time) {
         let Some(open) = self.open.remove(&id) else { return };
         self.attribution.on_end(open.nodes, id, open.parent, now);
-        self.handshakes.remove(&id);
+
         let (kind, took) = (open.call.as_ref().and_then(kind_of), now.since(open.began));
         match (kind, end) {
             (_, End::Void) => return,
             (Some(LoadKind::Undecoded), End::Answered(_)) => {
                 self.update_link(open.nodes, &|link| link.first_answer.add(took));
             }
-            // A refused connection or login takes the place of the call that would have followed.
+            // A failed handshake or login takes the place of the call that would have followed.
             (None, End::Broken) if open.call.is_none() => {
                 self.update_link(open.nodes, &|link| link.refused += 1);
                 self.count_call(&open);
             }
-            (None, End::Answered(_)) if !end.is_success() => self.count_call(&open),
+            (None, _) if !end.is_success() => self.count_call(&open),
             _ => {}
         }
         if !self.load_nodes.contains(open.nodes[0]) {
@@ -298,6 +315,9 @@ impl Meter {
         }
         if end == End::Abandoned && took <= self.longest_response {
             self.cut_off.push((open, now));
+        } else if end == End::Broken && open.call.is_none() {
+            self.count_refusal();
+            self.refused = Some((open, now));
         } else {
             self.add_request(&open, end, now);
         }
@@ -313,18 +333,15 @@ impl Meter {
             && let Some(kind) = kind_of(call)
         {
             let route = (self.application.service(open.nodes[1]).group.clone(), call.shape.clone());
+            profiler.health_checks += u64::from(call.kind == CallKind::Setup);
             profiler.add_request(kind, route, open.began, !end.is_success());
         }
-        // A failed handshake stands for a request whose route is not known.
-        if open.cause.is_none() && (open.call.is_some() || !self.is_entry(open.nodes[1])) {
+        // A failed handshake, login or `BEGIN` stands for a request whose route is not known.
+        let is_failed_start = open.call.as_ref().and_then(kind_of).is_none() && !end.is_success();
+        if open.cause.is_none() && !(is_failed_start && self.is_entry(open.nodes[1])) {
             return;
         }
-        while end.is_success()
-            && let Some(overtaken) = self.handshakes.first_entry().filter(|it| *it.get() < open.began)
-        {
-            self.all.gaps.on_failure([overtaken.remove(); 2], &self.outages);
-        }
-        let times = [open.began, if took.is_none() && end == End::Abandoned { open.began } else { now }];
+        let times = [open.began, now];
         let fails_anyway =
             open.cause.is_some_and(|at| self.load.routes.get(at).map_or(self.load.others_fail, |route| route.fails));
         for tally in open.cause.map(|route| &mut self.routes[route]).into_iter().chain([&mut self.all]) {

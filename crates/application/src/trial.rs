@@ -20,7 +20,7 @@ use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_kernel::logs;
 use seedstorm_kernel::scenario::{Boot, Scenario, ScenarioError, parse_settings};
-use seedstorm_kernel::sim::config::NetworkConfig;
+use seedstorm_kernel::sim::config::{EventBudget, NetworkConfig};
 use seedstorm_model::fault::FaultKind;
 use serde_json::Value;
 
@@ -91,6 +91,9 @@ pub fn complete(
     let mut on_loopback = false;
     if is_needed(&application, scenario, stated) {
         runner.check_installed(&application)?;
+        if application.shared_settings().measure.is_some() {
+            scenario.budget.events.get_or_insert(EventBudget::MAX);
+        }
         let mut discovery = Discovery::of(runner, scenario)?;
         discovery.drivers.retain(|group, _| !stored::states_driver(stated, group));
         application = discovery.apply(scenario)?;

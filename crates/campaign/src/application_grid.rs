@@ -48,7 +48,9 @@ fn is_field(word: &str) -> bool {
     FIELDS.split(' ').any(|field| field == word)
 }
 
-fn is_variable(path: &str) -> bool {
+/// Whether a path is the name of a variable.
+#[must_use]
+pub fn is_variable(path: &str) -> bool {
     !is_field(path) && path.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
 }
 

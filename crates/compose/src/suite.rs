@@ -71,7 +71,7 @@ impl Suite {
                 && stated.value != "timing"
                 && stated.value.as_object().is_none_or(|faults| faults.keys().any(|kind| kind != "jitter"))
             {
-                let message = "`test` takes only `faults.jitter` from the file; choose other faults with --faults";
+                let message = "a suite takes only `faults.jitter` from the file; `test` has --faults for others";
                 project.warnings.push(stated.key.error(&project.places, message));
             }
         }

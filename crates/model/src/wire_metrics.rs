@@ -42,6 +42,8 @@ pub struct RequestStats {
     pub count: u64,
     /// How many got a response that is no error of the server.
     pub succeeded: u64,
+    /// How many further ones the end of the load has cut off. Only their calls are counted.
+    pub cut_off: u64,
     /// The latencies of those that got any response.
     pub answered: Histogram,
     /// How long the client has waited for those that it gave up.

@@ -40,13 +40,15 @@ impl ProgramOrchestrator {
         RunContext::with(|context| context.loops.are_reported = true);
         let setting = (Rc::clone(&cluster.application), cluster.hosts.clone());
         RunContext::with(|context| context.obstacles.setting = Some(setting));
+        let mut volumes = Volumes::new(volumes);
+        volumes.sockets.remembers_ports = cluster.application.shared_settings().measure.is_some();
         let purpose = RunContext::with(|context| context.purpose);
         Self {
             lifecycle: Lifecycle::new(Rc::clone(&cluster.application), plan, purpose),
             nodes: cluster.application.layout.len(),
             kill_within: cluster.application.shared_settings().kill_within,
             has_loopback_faults: plan.timeline.iter().any(|entry| entry.kind.is_on_loopback()),
-            volumes: Rc::new(RefCell::new(Volumes::new(volumes))),
+            volumes: Rc::new(RefCell::new(volumes)),
         }
     }
 

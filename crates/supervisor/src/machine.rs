@@ -54,7 +54,8 @@ use crate::cpu::Cpu;
 use crate::credentials::Credentials;
 use crate::debug::Attachment;
 use crate::exit::Exit;
-use crate::object::{FileState, Object};
+use crate::object::FileState;
+use crate::object::table::Objects;
 use crate::pages::Pages;
 use crate::root::{Root, UsedFile};
 use crate::world::World;
@@ -86,7 +87,7 @@ pub struct Machine<W: World> {
     pub(crate) processes: Processes,
     pub(crate) threads: Vec<Thread>,
     /// The open file descriptions. Their indices never change.
-    pub(crate) objects: Vec<Object>,
+    pub(crate) objects: Objects,
     pub(crate) files: FileState,
     pub(crate) root: Root,
     pub(crate) cpu: Cpu,
@@ -144,7 +145,7 @@ impl<W: World> Machine<W> {
             busy: Busy::default(),
             processes: Processes::new(),
             threads: Vec::new(),
-            objects: Vec::new(),
+            objects: Objects::new(),
             files: FileState::default(),
             root: Root::new(&command.seen_as(&program), command),
             cpu: command.cpu,

@@ -2,6 +2,7 @@
 
 mod line_discipline;
 pub(crate) mod relay;
+pub(crate) mod table;
 pub(crate) mod terminal;
 pub(crate) mod termios;
 

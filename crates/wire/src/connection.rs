@@ -117,6 +117,12 @@ impl Connection {
         self.undecoded
     }
 
+    /// Whether the client has cancelled this request, which has no complete response. Only HTTP/2 allows that.
+    #[must_use]
+    pub fn is_cancelled(&self, request: u64) -> bool {
+        matches!(&self.decoder, Some(Decoder::Http2(decoder)) if !decoder.has_stream(request))
+    }
+
     /// How many bytes of one side wait for the rest of their frame. This is always less than 64 KiB.
     #[must_use]
     pub fn buffered_bytes(&self, side: Side) -> usize {

@@ -96,6 +96,10 @@ impl Stream {
 }
 
 impl Http2 {
+    pub(crate) fn has_stream(&self, id: u64) -> bool {
+        self.streams.contains_key(&id)
+    }
+
     pub(crate) fn decode(&mut self, mut input: Input<'_>, found: &mut Vec<Message>) -> Result<usize> {
         if input.side == Side::Client && input.offset == 0 {
             let Some(start) = input.frame(PREFACE.len()) else { return Ok(0) };

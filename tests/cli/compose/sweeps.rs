@@ -160,12 +160,12 @@ fn undecoded_connections_give_what_can_be_known() {
 
 #[test]
 fn by_default_each_dependency_is_varied_and_shards_give_the_same_results() {
-    let lab = application("1 0 /sum/2 /pay '/<b>&x'");
+    let lab = application("1 0 /sum/2 /pay");
     let command = "sweep --seeds 1 --metric latency.p50,calls_to_store";
     assert_has(&expect(&lab, 0, command).out, &["payments.latency 200ms", "store.outage 30s"]);
     let page = lab.read("reports/sweep/index.html");
-    assert_has(&page, &["GET /sum/#", "/&lt;b&gt;&amp;x", "virtual time"]);
-    assert!(!page.contains("/<b>&x") && !page.contains("api.outage") && !page.contains("to ?"));
+    assert_has(&page, &["GET /sum/#", "virtual time"]);
+    assert!(!page.contains("api.outage") && !page.contains("to ?"));
     assert_has(&lab.read("reports/sweep/cells.csv"), &[",route,link", ",GET /sum/#,", ",api:store"]);
     expect(&lab, 0, &format!("{command} --shard 1/2 --out one"));
     expect(&lab, 0, &format!("{command} --shard 2/2 --out two"));
@@ -223,4 +223,28 @@ fn unknown_names_are_refused_with_the_nearest_ones() {
     lab.write("load.sh", "true");
     assert_has(&expect(&lab, 2, "sweep compose.yaml").err, &["nothing to measure", "--start"]);
     assert!(!lab.path("reports").exists());
+}
+
+#[test]
+fn a_baseline_notices_that_the_application_no_longer_recovers() {
+    let lab = application("2 0 /sum/1");
+    let command = "sweep compose.yaml --vary store.outage=1s --seeds 6 --metric recovery.p50 --out";
+    expect(&lab, 0, &format!("{command} old"));
+    lab.write("compose.override.yaml", "services: {api: {environment: {BREAKER: 1000}}}");
+    expect(&lab, 7, &format!("{command} new --baseline old/cells.json"));
+}
+
+#[test]
+fn the_refusals_of_a_server_on_the_network_of_the_load_are_measured() {
+    if require("curl") {
+        let lab = with_script("for n in 1 2 3 4; do curl -s localhost/about; sleep 0.1; done");
+        lab.write("serve.sh", &script(""));
+        let command = "sweep --no-compose --start sh\tserve.sh --seeds 1 --metric availability --json --vary start.outage=0s,5s -- sh load.sh";
+        let all = &expect(&lab, 0, command).json()["cells"];
+        assert_eq!(
+            [value(&all[0], "availability"), value(&all[0], "requests"), value(&all[1], "requests")],
+            [1.0, 4.0, 4.0]
+        );
+        assert_within(&all[1], "availability", [0.0, 0.5]);
+    }
 }

@@ -48,6 +48,8 @@ pub(super) struct Measuring {
     /// How long the load may take, if the run ends with it.
     pub(super) limit: Option<Span>,
     progress: Progress,
+    /// How long the load has taken before any repetition.
+    pub(super) test_time: Option<Span>,
     /// How many tests the trial run has named.
     expected_tests: u64,
     /// How many named tests have passed and ended, and the same for whole commands.
@@ -67,6 +69,7 @@ impl Measuring {
             meter: Meter::new(Rc::clone(application), settings.load.clone(), test_nodes(application), is_trial),
             limit: settings.limit,
             progress: Progress::Booting,
+            test_time: None,
             expected_tests: settings.load.tests,
             tests: [0; 2],
             commands: [0; 2],
@@ -76,7 +79,7 @@ impl Measuring {
     }
 
     /// Whether the load has ended, and the run waits for the application to recover.
-    pub(super) fn awaits_recovery(&self) -> bool {
+    fn awaits_recovery(&self) -> bool {
         matches!(self.progress, Progress::Pausing { .. } | Progress::Repeating { .. })
     }
 
@@ -114,6 +117,10 @@ impl Lifecycle {
         if measuring.awaits_recovery() && measuring.meter.awaited_repair().is_none() {
             self.agenda.wake(at);
         }
+    }
+
+    pub(super) fn is_repeating_load(&self) -> bool {
+        self.measuring.as_ref().is_some_and(|it| it.awaits_recovery())
     }
 
     pub(super) fn work_on_measurement(&mut self) {
@@ -154,6 +161,7 @@ impl Lifecycle {
             }
             Progress::Loading { since } => self.has_load_ended(measuring, since).then(|| {
                 measuring.meter.stop(now);
+                measuring.test_time = self.agenda.report.test_time;
                 let may_repeat = measuring.limit.is_some() && self.has_only_plain_tests();
                 let first = measuring.meter.awaited_repair().filter(|_| may_repeat).map(|repair| repair.max(now));
                 first.map_or(Progress::Done, |first| Progress::Pausing { first, next: first })

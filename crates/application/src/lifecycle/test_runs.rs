@@ -80,7 +80,7 @@ pub(super) struct TestRuns {
     was_interrupted: bool,
     skipped: Vec<String>,
     pub(super) suite: Suite,
-    /// Whether a failed test is only a data point, and no violation.
+    /// Whether the failure of a test that runs once is only a data point, and no violation.
     pub(super) are_only_counted: bool,
 }
 
@@ -371,7 +371,7 @@ impl TestRuns {
         }
         let (mut has_passed, ran) = (self.suite.note_end(test, end), [since, agenda.now]);
         match end.exit {
-            _ if self.are_only_counted => {}
+            _ if self.are_only_counted && test.when == When::Once => {}
             Some(_) if has_passed && !test.is_suite => {}
             Some(exit) if agenda.is_trial() && test.is_setup => agenda.note_failed_setup(test, exit, &end.last_output),
             Some(exit) if agenda.is_trial() && !has_passed && test.has_not_started(exit, &end.last_output) => {

@@ -7,7 +7,9 @@ use std::rc::Rc;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::Segment;
-use seedstorm_wire::{self as wire, Answer, Call, CallTracker, Message, Protocol, Response, Routes, Side, Status};
+use seedstorm_wire::{
+    self as wire, Answer, Call, CallTracker, Message, Protocol, Response, Routes, Side, Status, Undecoded,
+};
 
 /// A request that follows the handshake this closely has waited for it.
 const WAITED_FOR_HANDSHAKE: Span = Span::ms(5);
@@ -15,6 +17,11 @@ const WAITED_FOR_HANDSHAKE: Span = Span::ms(5);
 const HALF_CLOSE_WITHIN: Span = Span::ms(1);
 /// On a connection that is not decoded, data after a pause of this length is a new call.
 const PAUSE: Span = Span::ms(50);
+
+/// A socket ignores that its peer's machine is off until it has tried to connect for this long.
+const UNREACHABLE_AFTER: Span = Span::secs(3);
+/// A client that leaves this soon after the last data of a response has not waited for more.
+const HAS_ENOUGH_WITHIN: Span = Span::ms(10);
 
 /// Identifies a call or a handshake within a run. Later ones have greater numbers.
 pub(super) type CallId = u64;
@@ -95,14 +102,44 @@ struct Connection {
     /// The number of the callee's last segment in order, and the later ones that have arrived. `None` is its FIN.
     received: u32,
     early: BTreeMap<u32, Option<Rc<[u8]>>>,
+    last_received_at: Time,
     is_counted: bool,
     has_caller_closed: bool,
 }
 
 impl Connection {
+    /// The notice for a call that ends without a complete answer.
+    fn notice_of(&self, call: &OpenCall, end: End, now: Time) -> Notice {
+        let has_enough = end == End::Abandoned && now.since(self.last_received_at) <= HAS_ENOUGH_WITHIN;
+        match call.head {
+            // A client need not read a body, and a stream of events has no end.
+            Some((answer, at)) if has_enough => Notice::Ended(call.id, End::Answered(answer), at),
+            // Many protocols end with a message that gets no answer.
+            _ if call.awaits == Awaited::AnyData && self.has_caller_closed => Notice::Ended(call.id, End::Void, now),
+            _ => Notice::Ended(call.id, end, now),
+        }
+    }
+
     fn is_undecoded(&self) -> bool {
         self.decoder.undecoded().is_some() || self.decoder.protocol().is_none()
     }
+}
+
+/// Whether a segment of a TLS client has only records of the handshake, or an alert.
+fn is_tls_overhead(mut bytes: &[u8]) -> bool {
+    const CHANGE_CIPHER_SPEC: u8 = 20;
+    const APPLICATION_DATA: u8 = 23;
+    // TLS 1.3 disguises alerts and the end of the handshake as data. The latter follows a change of the cipher.
+    const ALERT_BYTES: usize = 19;
+    let mut previous = 0;
+    while let &[kind @ CHANGE_CIPHER_SPEC..=APPLICATION_DATA, 3, _, high, low, ref rest @ ..] = bytes {
+        let length = usize::from(u16::from_be_bytes([high, low]));
+        if kind == APPLICATION_DATA && length != ALERT_BYTES && previous != CHANGE_CIPHER_SPEC {
+            return false;
+        }
+        (previous, bytes) = (kind, rest.get(length..).unwrap_or_default());
+    }
+    bytes.is_empty()
 }
 
 /// Follows all connections between machines.
@@ -184,14 +221,8 @@ impl Calls {
     }
 
     fn end_all(&mut self, connection: &mut Connection, end: End, now: Time) {
-        for OpenCall { id, awaits, head } in connection.calls.drain(..) {
-            self.notices.push(match head {
-                // A client need not read a body, and a stream of events has no end.
-                Some((answer, at)) if end == End::Abandoned => Notice::Ended(id, End::Answered(answer), at),
-                // Many protocols end with a message that gets no answer.
-                _ if awaits == Awaited::AnyData && connection.has_caller_closed => Notice::Ended(id, End::Void, now),
-                _ => Notice::Ended(id, end, now),
-            });
+        for call in std::mem::take(&mut connection.calls) {
+            self.notices.push(connection.notice_of(&call, end, now));
         }
     }
 
@@ -206,7 +237,9 @@ impl Calls {
             Segment::Data { number, bytes, .. } if *number > last_number && !bytes.0.is_empty() => {
                 connection.last_sent = (*number, now);
                 self.read_requests(connection, &bytes.0, now);
-                if connection.is_undecoded() {
+                if connection.decoder.undecoded() == Some(Undecoded::Tls) && is_tls_overhead(&bytes.0) {
+                    (connection.last_sent.1, connection.unassigned_since) = (last_at, None);
+                } else if connection.is_undecoded() {
                     if now.since(last_at) >= PAUSE {
                         self.end(connection, Awaited::AnyData, End::Void, now);
                     }
@@ -240,6 +273,9 @@ impl Calls {
             }
         }
         let Some(protocol) = connection.decoder.protocol() else { return };
+        if protocol == Protocol::Http2 {
+            self.end_cancelled(connection, now);
+        }
         let is_http = matches!(protocol, Protocol::Http1 | Protocol::Http2);
         for request in requests.iter().filter(|request| request.is_complete || is_http) {
             let call = connection.tracker.request(request, protocol, &mut self.routes);
@@ -251,9 +287,23 @@ impl Calls {
         }
     }
 
+    fn end_cancelled(&mut self, connection: &mut Connection, now: Time) {
+        for call in std::mem::take(&mut connection.calls) {
+            match call.awaits {
+                Awaited::Response(id) if connection.decoder.is_cancelled(id) => {
+                    self.notices.push(connection.notice_of(&call, End::Abandoned, now))
+                }
+                _ => connection.calls.push_back(call),
+            }
+        }
+    }
+
     fn on_received(&mut self, connection: &mut Connection, now: Time, segment: &Segment) {
-        if matches!(segment, Segment::Reset { .. } | Segment::HostUnreachable { .. }) {
-            return self.on_reset(connection, now);
+        let is_patient = connection.token.is_some() || now.since(connection.opened_at) < UNREACHABLE_AFTER;
+        match segment {
+            Segment::HostUnreachable { .. } if is_patient => return,
+            Segment::Reset { .. } | Segment::HostUnreachable { .. } => return self.on_reset(connection, now),
+            _ => {}
         }
         if connection.token.is_none() {
             (connection.token, connection.accepted_at) = (segment.link().map(|link| link.token), Some(now));
@@ -275,6 +325,7 @@ impl Calls {
         }
         while let Some(content) = connection.early.remove(&(connection.received + 1)) {
             connection.received += 1;
+            connection.last_received_at = now;
             match content {
                 Some(bytes) => self.read_responses(connection, &bytes, now),
                 None => self.on_server_close(connection, now),

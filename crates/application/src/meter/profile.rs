@@ -32,8 +32,8 @@ pub(crate) struct Profile {
 #[derive(Clone, Default)]
 struct Requests {
     count: u64,
-    /// For each service and shape, how many there were and whether any has failed.
-    routes: BTreeMap<(String, Arc<str>), (u64, bool)>,
+    /// For each service and shape, how many there were and how many have failed.
+    routes: BTreeMap<(String, Arc<str>), (u64, u64)>,
     times: Vec<Time>,
     /// How often every second one of the times was dropped.
     halvings: u32,
@@ -44,6 +44,8 @@ pub(super) struct Profiler {
     by_kind: [Requests; 3],
     http_calls: BTreeSet<[String; 3]>,
     pub(super) round_trips: u64,
+    /// How many of the HTTP requests only ask whether a service is ready.
+    pub(super) health_checks: u64,
 }
 
 impl Profiler {
@@ -69,28 +71,29 @@ impl Profiler {
             requests.routes.values_mut().for_each(|(count, _)| *count -= 1);
             requests.routes.retain(|_, (count, _)| *count > 0);
         }
-        let (count, fails) = requests.routes.entry(route).or_default();
-        (*count, *fails) = (*count + 1, *fails || has_failed);
+        let (count, failed) = requests.routes.entry(route).or_default();
+        (*count, *failed) = (*count + 1, *failed + u64::from(has_failed));
     }
 
     pub(super) fn profile(&self, tests: u64) -> Profile {
         // A test that sends HTTP requests uses the database only to prepare and to check them.
         let kind = match self.by_kind.each_ref().map(|requests| requests.count) {
-            [0, database, undecoded] if undecoded > database => LoadKind::Undecoded,
-            [0, database, _] if database > 0 => LoadKind::Database,
-            _ => LoadKind::Http,
+            [http, database, undecoded] if http > self.health_checks || http >= database + undecoded => LoadKind::Http,
+            [_, database, undecoded] if undecoded > database => LoadKind::Undecoded,
+            _ => LoadKind::Database,
         };
         let requests = &self.by_kind[kind as usize];
         let mut rest: Vec<_> = requests.routes.iter().collect();
         let mut routes = Vec::new();
+        let fails = |&(count, failed): &(u64, u64)| failed * 10 > count;
         while routes.len() < MOST_ROUTES
             && let Some(busiest) = (0..rest.len()).min_by_key(|&at| Reverse(rest[at].1.0))
         {
-            let ((service, shape), &(_, fails)) = rest.remove(busiest);
-            routes.push(LoadRoute { service: service.clone(), shape: shape.to_string(), fails });
+            let ((service, shape), counts) = rest.remove(busiest);
+            routes.push(LoadRoute { service: service.clone(), shape: shape.to_string(), fails: fails(counts) });
         }
         Profile {
-            load: Load { kind, routes, others_fail: rest.iter().any(|(_, (_, fails))| *fails), tests },
+            load: Load { kind, routes, others_fail: rest.iter().any(|(_, counts)| fails(counts)), tests },
             request_times: requests.times.clone(),
             http_calls: self.http_calls.iter().cloned().collect(),
             round_trips: self.round_trips,

@@ -105,6 +105,6 @@ pub struct LoadRoute {
     pub service: String,
     /// The request without its values, such as `GET /orders/#`.
     pub shape: String,
-    /// Whether it fails without faults, so that its failures show no outage.
+    /// Whether more than a tenth of its requests fail without faults, so that its failures show no outage.
     pub fails: bool,
 }

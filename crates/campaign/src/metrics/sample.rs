@@ -278,8 +278,11 @@ impl Sample {
             seen.insert(measure.name.to_owned(), measure.reading.into());
         }
         for (metric, value) in wire.map(|wire| wire::of_application(wire, wanted)).unwrap_or_default() {
-            seen.insert(metric.name.clone(), value);
-            metrics.retain(|known| known.name != metric.name);
+            let reported = metrics.iter_mut().find(|known| known.name == metric.name);
+            if let Some((reported, own)) = reported.zip(seen.insert(metric.name.clone(), value)) {
+                reported.name.insert_str(0, "reported_");
+                seen.insert(reported.name.clone(), own);
+            }
             metrics.push(metric);
         }
         let parts = wire.map(|wire| wire::of_parts(wire, wanted)).unwrap_or_default();

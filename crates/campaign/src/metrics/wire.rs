@@ -45,7 +45,7 @@ pub const METRICS: [(&str, Unit, &str); 11] = [
     (
         "first_answer",
         Unit::Seconds,
-        "on connections that are not decoded: the time from the client's data to the first byte of an answer",
+        "on connections that are not decoded: the time from connecting or sending to the first byte of an answer",
     ),
     (REQUESTS, Unit::Number, "the number of requests in a run"),
     (OUTAGES, Unit::Number, "how often in a run a fault stopped a service or cut a link"),
@@ -124,7 +124,7 @@ fn of_requests(wire: &WireMetrics, stats: &RequestStats) -> Observations {
         values.push(("latency", Observation::Histogram(stats.answered.buckets(), stats.abandoned.buckets())));
     }
     let mut all = named(values);
-    all.extend(of_calls(wire, &stats.calls, stats.count));
+    all.extend(of_calls(wire, &stats.calls, stats.count + stats.cut_off));
     all
 }
 

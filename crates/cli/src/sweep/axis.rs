@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 
 use seedstorm_base::rng::Ratio;
 use seedstorm_base::time::Span;
+use seedstorm_campaign::application_grid::is_variable;
 
 /// An axis of a grid.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -74,8 +75,14 @@ impl Axis {
         let Some((path, values)) = text.split_once('=') else {
             return Err(format!("{text:?}: expected a setting and its values, such as network.loss=0%..20%/2%"));
         };
-        let values = parse_values(values.trim()).map_err(|why| format!("{}: {why}", path.trim()))?;
-        Ok(Self::over(path.trim(), values))
+        let mut parsed = parse_values(values.trim()).map_err(|why| format!("{}: {why}", path.trim()))?;
+        // A variable gets a number such as 15.10 as it is written.
+        for (value, written) in parsed.iter_mut().zip(split(values)?) {
+            if value.is_f64() && is_variable(path.trim()) {
+                *value = written.trim().into();
+            }
+        }
+        Ok(Self::over(path.trim(), parsed))
     }
 
     /// Returns the axis with its numbers written as probabilities, if it varies one setting and all of them can be.

@@ -116,7 +116,10 @@ fn pairs<'a>(now: &'a Results, before: &'a Results, names: &'a [String]) -> Vec<
             let is = cell.figure_of(part, name);
             // A route or a service may have been removed. But a load that no longer sends anything must not pass.
             let may_be_missing = part.is_some() || !["availability", "passed_tests", "longest_gap.p50"].contains(&name);
-            let is_skipped = is_application && (describes_load(metric_of(name)) || is.is_none() && may_be_missing);
+            let is_skipped = is_application
+                && (describes_load(metric_of(name))
+                    || part == Some(&Part::Background)
+                    || is.is_none() && may_be_missing);
             if let Some(metric) = before.metric(name).filter(|_| !is_skipped && is_comparable(name, cell, &changed)) {
                 pairs.push(Pair { cell, part, name, metric, is, was });
             }
@@ -134,7 +137,7 @@ fn pairs<'a>(now: &'a Results, before: &'a Results, names: &'a [String]) -> Vec<
 /// The grid or the scenario differs, or the baseline has no metric in common with the results.
 pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result<Comparison, StaleBaseline> {
     check(&now.header.design, before)?;
-    let names = before.figures();
+    let (names, is_application) = (before.figures(), now.header.design.application.is_some());
     let pairs = pairs(now, before, &names);
     if pairs.is_empty() {
         return Err(StaleBaseline("it has no metric in common with these results".to_owned()));
@@ -160,15 +163,21 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
         let lost = if metric.more_is_better { was.value - is.value } else { is.value - was.value };
         // The uncertainty of each value on the side of the other. If it is unbounded, any difference may be noise.
         let [own, other] = if metric.more_is_better { [up(&is), down(&was)] } else { [down(&is), up(&was)] };
+        // A duration that has not ended in any run is at least as long as its value.
+        let own = own.or((is_application && is.above).then_some(0.0));
         let (Some(own), Some(other)) = (own, other) else {
             found.open += 1;
             continue;
         };
+        let disjoint_from = own + other;
         // A perfect share says little about how runs vary, so that is taken from the other.
         let is_perfect = metric.more_is_better && metric.unit == Unit::Share && was.value == 1.0;
         let other = down(&is).filter(|_| is_perfect).map_or(other, |spread| spread.min(other));
+        // An application has thousands of figures and few runs, so widened intervals would hide even a total failure.
+        let was_flawless = is_application && metric.unit == Unit::Share && (is_perfect || was.value == 0.0);
         let noise = (own * own + other * other).sqrt() * widened;
-        let is_timed_program = now.header.design.application.is_some() && metric.unit == Unit::Seconds;
+        let noise = if was_flawless { noise.min(disjoint_from) } else { noise };
+        let is_timed_program = is_application && metric.unit == Unit::Seconds;
         let resolution = if is_timed_program { PROGRAM_RESOLUTION.max(was.value / 100.0) } else { 0.0 };
         let allowed = tolerance.of(name, was.value, metric.unit).max(resolution) + noise;
         // With equal seeds there may be no noise at all, and equal values are not worse.

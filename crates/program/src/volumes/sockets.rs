@@ -6,8 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
-use seedstorm_machine::net::{BoundPort, BoundPorts};
+use seedstorm_machine::net::{BoundPort, BoundPorts, Transport};
 use seedstorm_supervisor::{SharedSocket, SocketMail, SocketOutput};
+
+/// How many ports of a machine are remembered after they were closed.
+const MOST_REMEMBERED: usize = 64;
 
 /// The Unix sockets that each machine has bound in shared volumes.
 pub(crate) type BoundSockets = Rc<BTreeMap<NodeId, Vec<SharedSocket>>>;
@@ -28,6 +31,8 @@ pub(crate) struct SharedSockets {
     mail: BTreeMap<NodeId, Vec<SocketMail>>,
     /// For each machine, the machines with which it has exchanged messages since both have started.
     partners: BTreeMap<NodeId, BTreeSet<NodeId>>,
+    /// Whether a connection to a closed port goes to the machine that last had it, so that a sweep sees the refusal.
+    pub(crate) remembers_ports: bool,
 }
 
 /// Replaces the entries of a machine. Recorded turns refer to the table, so it is copied only if they differ.
@@ -43,10 +48,20 @@ impl SharedSockets {
         SocketNews { ports: Rc::clone(&self.ports), unix: Rc::clone(&self.unix), mail }
     }
 
+    fn set_ports(&mut self, node: NodeId, mut ports: Vec<BoundPort>) {
+        for old in self.ports.get(&node).filter(|_| self.remembers_ports).into_iter().flatten() {
+            let is_closed = !ports.iter().any(|new| (new.transport, new.port) == (old.transport, old.port));
+            if is_closed && old.transport == Transport::Tcp && ports.len() < MOST_REMEMBERED {
+                ports.push(BoundPort { ways: Vec::new(), ..old.clone() });
+            }
+        }
+        replace(&mut self.ports, node, ports);
+    }
+
     /// Ends a machine's turn. Returns the machines that have new mail.
     pub(super) fn publish(&mut self, node: NodeId, ports: Vec<BoundPort>, output: SocketOutput) -> BTreeSet<NodeId> {
         let mut receivers = if output.is_first { self.remove(node) } else { BTreeSet::new() };
-        replace(&mut self.ports, node, ports);
+        self.set_ports(node, ports);
         replace(&mut self.unix, node, output.bound);
         for (to, message) in output.messages {
             self.partners.entry(node).or_default().insert(to);
@@ -59,7 +74,7 @@ impl SharedSockets {
 
     /// All sockets of a machine are gone. Returns the machines that have new mail.
     pub(super) fn remove(&mut self, node: NodeId) -> BTreeSet<NodeId> {
-        replace(&mut self.ports, node, Vec::new());
+        self.set_ports(node, Vec::new());
         replace(&mut self.unix, node, Vec::new());
         self.mail.remove(&node);
         let partners = self.partners.remove(&node).unwrap_or_default();

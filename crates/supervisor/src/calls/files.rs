@@ -307,7 +307,7 @@ impl<W: World> Machine<W> {
 
     /// Sets whether the next sync of each open file for this file fails, because pages of it were lost.
     pub fn set_sync_error(&mut self, file: FileId, has_error: bool) {
-        for object in &mut self.objects {
+        for object in self.objects.iter_mut() {
             if let Kind::File(open) = &mut object.kind
                 && open.file == file
             {

@@ -91,7 +91,7 @@ impl<W: World> Machine<W> {
         let path = self.path_of(object);
         let conflicts = |held: Option<bool>| wanted.zip(held).is_some_and(|(wanted, held)| wanted || held);
         let is_in_the_way = |it: usize| conflicts(self.objects[it].flock) && path.is_some() && self.path_of(it) == path;
-        if conflicts(foreign) || (0..self.objects.len()).any(is_in_the_way) {
+        if conflicts(foreign) || self.objects.numbers().any(is_in_the_way) {
             return Err(libc::EAGAIN);
         }
         self.objects[object].flock = wanted;

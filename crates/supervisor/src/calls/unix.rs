@@ -91,7 +91,7 @@ impl<W: World> Machine<W> {
     }
 
     fn socket_where(&self, fits: impl Fn(&Pipe) -> bool) -> Option<usize> {
-        self.objects.iter().position(|object| matches!(&object.kind, Kind::Pipe(pipe) if fits(pipe)))
+        self.objects.numbers().find(|&object| matches!(&self.objects[object].kind, Kind::Pipe(pipe) if fits(pipe)))
     }
 
     /// The socket with this abstract name. The connections that it has accepted only show that name.

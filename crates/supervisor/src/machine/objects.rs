@@ -17,14 +17,7 @@ impl<W: World> Machine<W> {
             Kind::PidFd(_) => self.files.pidfds.push(self.objects.len()),
             _ => {}
         }
-        self.objects.push(Object {
-            kind,
-            users: 0,
-            is_blocking: true,
-            async_owner: None,
-            flock: None,
-            watchers: Vec::new(),
-        });
+        self.objects.push(Object::new(kind));
         self.objects.len() - 1
     }
 
