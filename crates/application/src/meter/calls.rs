@@ -291,7 +291,7 @@ impl Calls {
         for call in std::mem::take(&mut connection.calls) {
             match call.awaits {
                 Awaited::Response(id) if connection.decoder.is_cancelled(id) => {
-                    self.notices.push(connection.notice_of(&call, End::Abandoned, now))
+                    self.notices.push(connection.notice_of(&call, End::Abandoned, now));
                 }
                 _ => connection.calls.push_back(call),
             }
