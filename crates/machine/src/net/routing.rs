@@ -31,6 +31,16 @@ pub struct BoundPort {
     is_reusable: bool,
 }
 
+impl BoundPort {
+    /// If this is a TCP port that is not among these: an entry that leads connections to its machine, and that blocks
+    /// no other socket.
+    #[must_use]
+    pub fn as_closed(&self, open: &[Self]) -> Option<Self> {
+        let is_closed = !open.iter().any(|other| (other.transport, other.port) == (self.transport, self.port));
+        (is_closed && self.transport == Transport::Tcp).then_some(Self { ways: Vec::new(), ..*self })
+    }
+}
+
 /// The ports that each machine in a shared network stack has bound.
 pub type BoundPorts = Rc<BTreeMap<NodeId, Vec<BoundPort>>>;
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use seedstorm_base::ids::NodeId;
-use seedstorm_machine::net::{BoundPort, BoundPorts, Transport};
+use seedstorm_machine::net::{BoundPort, BoundPorts};
 use seedstorm_supervisor::{SharedSocket, SocketMail, SocketOutput};
 
 /// How many ports of a machine are remembered after they were closed.
@@ -50,10 +50,7 @@ impl SharedSockets {
 
     fn set_ports(&mut self, node: NodeId, mut ports: Vec<BoundPort>) {
         for old in self.ports.get(&node).filter(|_| self.remembers_ports).into_iter().flatten() {
-            let is_closed = !ports.iter().any(|new| (new.transport, new.port) == (old.transport, old.port));
-            if is_closed && old.transport == Transport::Tcp && ports.len() < MOST_REMEMBERED {
-                ports.push(BoundPort { ways: Vec::new(), ..old.clone() });
-            }
+            ports.extend(old.as_closed(&ports).filter(|_| ports.len() < MOST_REMEMBERED));
         }
         replace(&mut self.ports, node, ports);
     }
