@@ -187,7 +187,8 @@ impl Lifecycle {
             Event::Listening(ports) => self.services.ports.on_change(now, node, ports),
             Event::EndlessLoop(program) => self.on_endless_loop(node, program),
             Event::VolumeChanged => return self.agenda.wake(now + VOLUME_CHANGE_NOTICED_AFTER),
-            _ if self.is_repeating_load() => return,
+            Event::Measured { .. } if self.is_repeating_load() => return,
+            _ if self.is_repeating_load() && self.tests.runs_on(node) => return,
             event => return self.reports.add(now, node, event),
         }
         self.agenda.wake(now);

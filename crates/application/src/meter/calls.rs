@@ -23,6 +23,9 @@ const UNREACHABLE_AFTER: Span = Span::secs(3);
 /// A client that leaves this soon after the last data of a response has not waited for more.
 const HAS_ENOUGH_WITHIN: Span = Span::ms(10);
 
+/// A response of this type has no end, so its head is the answer.
+const EVENT_STREAM: &[u8] = b"text/event-stream";
+
 /// Identifies a call or a handshake within a run. Later ones have greater numbers.
 pub(super) type CallId = u64;
 
@@ -112,7 +115,7 @@ impl Connection {
     fn notice_of(&self, call: &OpenCall, end: End, now: Time) -> Notice {
         let has_enough = end == End::Abandoned && now.since(self.last_received_at) <= HAS_ENOUGH_WITHIN;
         match call.head {
-            // A client need not read a body, and a stream of events has no end.
+            // A client need not read the whole body.
             Some((answer, at)) if has_enough => Notice::Ended(call.id, End::Answered(answer), at),
             // Many protocols end with a message that gets no answer.
             _ if call.awaits == Awaited::AnyData && self.has_caller_closed => Notice::Ended(call.id, End::Void, now),
@@ -202,7 +205,7 @@ impl Calls {
 
     fn begin(&mut self, connection: &mut Connection, awaits: Awaited, call: Option<Call>, now: Time) {
         let nodes = connection.nodes;
-        if call.is_some() && !std::mem::replace(&mut connection.is_counted, true) {
+        if connection.token.is_some() && !std::mem::replace(&mut connection.is_counted, true) {
             self.notices.push(Notice::Connection(nodes));
         }
         let sent = connection.unassigned_since.take().unwrap_or(now);
@@ -239,6 +242,9 @@ impl Calls {
                 self.read_requests(connection, &bytes.0, now);
                 if connection.decoder.undecoded() == Some(Undecoded::Tls) && is_tls_overhead(&bytes.0) {
                     (connection.last_sent.1, connection.unassigned_since) = (last_at, None);
+                    if last_number == 0 {
+                        self.begin(connection, Awaited::Handshake, None, now);
+                    }
                 } else if connection.is_undecoded() {
                     if now.since(last_at) >= PAUSE {
                         self.end(connection, Awaited::AnyData, End::Void, now);
@@ -367,7 +373,16 @@ impl Calls {
                 self.read_response(connection, &response, now);
             }
         }
+        if let Some(call) = connection.calls.front()
+            && let Some((answer, at)) = call.head
+            && at == now
+            && bytes.windows(EVENT_STREAM.len()).any(|it| it == EVENT_STREAM)
+        {
+            let awaited = call.awaits;
+            self.end(connection, awaited, End::Answered(answer), now);
+        }
         if connection.is_undecoded() {
+            self.end(connection, Awaited::Handshake, End::Void, now);
             self.begin_burst(connection, now);
             let ends = connection.calls.drain(..).map(|call| Notice::Ended(call.id, End::Answered(Answer::Ok), now));
             self.notices.extend(ends);
@@ -386,3 +401,6 @@ impl Calls {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -24,8 +24,9 @@ use crate::stored;
 
 /// How long a killed service stays down, unless `outage` says that.
 const DOWN: Span = Span::secs(1);
-/// How much time the load gets for each lost packet or error, and for all of one condition.
+/// How much time the load gets for each lost packet or error.
 const RETRY_ALLOWANCE: Span = Span::secs(10);
+/// The most time that one condition adds for retries.
 const MOST_FOR_RETRIES: Span = Span::secs(4 * 3_600);
 /// The shortest period to which a preset is scaled. Its faults are drawn for the whole time limit of the load.
 const SHORTEST_SCALE: Span = Span::secs(2);
@@ -86,11 +87,13 @@ pub(super) fn complete(
 /// By how much latency, loss and errors can prolong the load if it makes all calls one after another.
 fn delays(stated: &Measurement, scenario: &Scenario, profile: &Profile) -> Span {
     let round_trips = u32::try_from(profile.round_trips).unwrap_or(u32::MAX);
-    let retries = |share: Option<Ratio>| {
-        RETRY_ALLOWANCE.times(share.map_or(0, |it| it.part_of(round_trips).into())).min(MOST_FOR_RETRIES)
+    let retries = |share: Option<Ratio>, wait: Option<Span>| {
+        (RETRY_ALLOWANCE + wait.unwrap_or_default())
+            .times(share.map_or(0, |it| it.part_of(round_trips).into()))
+            .min(MOST_FOR_RETRIES)
     };
-    stated.conditions.values().fold(retries(Some(scenario.network.loss)), |sum, it| {
-        sum + it.latency.times(2 * profile.round_trips) + retries(it.loss) + retries(it.errors)
+    stated.conditions.values().fold(retries(Some(scenario.network.loss), None), |sum, it| {
+        sum + it.latency.times(2 * profile.round_trips) + retries(it.loss, None) + retries(it.errors, it.retry_after)
     })
 }
 

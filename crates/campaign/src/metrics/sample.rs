@@ -44,9 +44,16 @@ pub struct Wanted<'a> {
     pub course: bool,
 }
 
+/// A number that a program reports gets this prefix if a metric from the traffic has its name.
+const REPORTED_PREFIX: &str = "reported_";
+
 impl Wanted<'_> {
     pub(super) fn includes(&self, metric: &str) -> bool {
-        self.metrics.is_empty() || self.metrics.iter().any(|name| metric_of(name) == metric)
+        self.metrics.is_empty()
+            || self
+                .metrics
+                .iter()
+                .any(|name| [metric_of(name), metric_of(name).trim_start_matches(REPORTED_PREFIX)].contains(&metric))
     }
 }
 
@@ -280,7 +287,7 @@ impl Sample {
         for (metric, value) in wire.map(|wire| wire::of_application(wire, wanted)).unwrap_or_default() {
             let reported = metrics.iter_mut().find(|known| known.name == metric.name);
             if let Some((reported, own)) = reported.zip(seen.insert(metric.name.clone(), value)) {
-                reported.name.insert_str(0, "reported_");
+                reported.name.insert_str(0, REPORTED_PREFIX);
                 seen.insert(reported.name.clone(), own);
             }
             metrics.push(metric);

@@ -171,7 +171,7 @@ pub(super) fn of_parts(wire: &WireMetrics, wanted: Wanted<'_>) -> Vec<(Part, Obs
         for (route, stats) in &wire.routes {
             parts.push((Part::Route(route.clone()), of_requests(wire, stats)));
         }
-        parts.push((Part::Background, of_calls(wire, &wire.background, wire.all.count)));
+        parts.push((Part::Background, of_calls(wire, &wire.background, wire.all.count + wire.all.cut_off)));
     }
     parts.extend(wire.links.iter().map(|(ends, link)| (Part::Link(ends.clone()), of_link(link))));
     for (_, values) in &mut parts {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use seedstorm_base::rng::Ratio;
-use seedstorm_base::time::Span;
+use seedstorm_base::time::{Span, decimal};
 use seedstorm_campaign::application_grid::is_variable;
 
 /// An axis of a grid.
@@ -75,6 +75,11 @@ impl Axis {
         let Some((path, values)) = text.split_once('=') else {
             return Err(format!("{text:?}: expected a setting and its values, such as network.loss=0%..20%/2%"));
         };
+        if is_variable(path.trim())
+            && let Some(decimals) = decimal_range(values)
+        {
+            return Ok(Self::over(path.trim(), decimals));
+        }
         let mut parsed = parse_values(values.trim()).map_err(|why| format!("{}: {why}", path.trim()))?;
         // A variable gets a number such as 15.10 as it is written.
         for (value, written) in parsed.iter_mut().zip(split(values)?) {
@@ -213,6 +218,16 @@ fn split(text: &str) -> Result<Vec<&str>, String> {
     }
     parts.push(&text[start..]);
     Ok(parts)
+}
+
+/// The values of a range such as `0.5..2/0.5`, with up to six decimals. For a setting, such numbers are probabilities.
+fn decimal_range(text: &str) -> Option<Vec<Value>> {
+    const UNIT: u64 = 1_000_000;
+    let (low, rest) = text.split_once("..")?;
+    let (high, step) = rest.split_once('/')?;
+    let [low, high, step] = [low, high, step].map(|number| decimal(number.trim(), UNIT));
+    let values = walk(low?, high?, Stride::Step(step.filter(|&step| step > 0)?)).ok().filter(|all| !all.is_empty())?;
+    Some(values.into_iter().map(|at| (at as f64 / UNIT as f64).to_string().into()).collect())
 }
 
 /// How a range gets from one value to the next.

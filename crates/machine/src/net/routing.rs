@@ -32,8 +32,8 @@ pub struct BoundPort {
 }
 
 impl BoundPort {
-    /// If this is a TCP port that is not among these: an entry that leads connections to its machine, and that blocks
-    /// no other socket.
+    /// Returns a placeholder for a TCP listener that is not among the open ones, so that connections still reach its
+    /// machine and are refused there.
     #[must_use]
     pub fn as_closed(&self, open: &[Self]) -> Option<Self> {
         let is_closed = !open.iter().any(|other| (other.transport, other.port) == (self.transport, self.port));

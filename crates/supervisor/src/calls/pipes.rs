@@ -114,7 +114,7 @@ impl<W: World> Machine<W> {
 
     /// A full datagram socket has room again or was closed. Any number of sockets may be connected to it.
     pub(crate) fn notify_senders_to(&mut self, receiver: usize) {
-        for sender in 0..self.objects.len() {
+        for sender in self.objects.numbers().collect::<Vec<_>>() {
             if self.pipe(sender).is_some_and(|pipe| pipe.peer == Some(receiver)) {
                 self.notify_epolls(sender, libc::EPOLLOUT);
             }

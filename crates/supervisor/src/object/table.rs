@@ -24,7 +24,7 @@ impl Object {
     }
 
     fn is_gone(&self) -> bool {
-        matches!(self.kind, Kind::Closed) && self.users == 0 && self.watchers.is_empty()
+        matches!(self.kind, Kind::Closed) && self.users == 0 && self.watchers.is_empty() && self.async_owner.is_none()
     }
 }
 
