@@ -97,15 +97,24 @@ impl<'a> ChartBuilder<'a> {
             if lines.iter().any(|line| line.name == name) {
                 name = format!("({}) {name}", lines.len());
             }
-            lines.push(Series { name, points: self.points(combination, Some(route)), ..Series::default() });
+            let mut points = self.points(combination, Some(route));
+            // The wide bands of several routes would cover each other.
+            for point in &mut points {
+                (point.low, point.high) = (point.y, point.y);
+            }
+            lines.push(Series { name, points, ..Series::default() });
         }
         Ok(())
     }
 
-    /// Says in a caption that some routes have no line.
+    /// Says in a caption how routes are drawn.
     pub(super) fn routes_text(&self) -> String {
         let (routes, all) = self.routes();
-        if routes.len() < all { format!(" {} of {all} routes are drawn.", routes.len()) } else { String::new() }
+        match routes.len() {
+            0 => String::new(),
+            drawn if drawn < all => format!(" {drawn} of {all} routes are drawn, without their intervals."),
+            _ => " Routes are drawn without their intervals.".to_owned(),
+        }
     }
 
     /// Returns the question that a metric of an application answers.

@@ -127,7 +127,7 @@ fn default_figures(results: &Results) -> Vec<String> {
     if occurs(results, None, OUTAGES) {
         names.extend_from_slice(&["longest_gap.p50", "recovery.p50", "failover_time.p50"]);
     }
-    names.extend_from_slice(&["latency.p50", "latency.p99", "first_answer.p50"]);
+    names.extend_from_slice(&["latency.p50", "latency.p99", "first_answer.p50", "first_answer.p99"]);
     names.extend(calls.first().map(String::as_str));
     names.extend_from_slice(&["passed_tests", "refused", "reset", "longest_gap.p50", "served_time_share"]);
     for figure in &calls {

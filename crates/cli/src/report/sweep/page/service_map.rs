@@ -206,8 +206,9 @@ impl<'a> Map<'a> {
                 (node.left, node.right, node.y) = (left, right, top + node.height() / 2);
                 top += node.height();
             }
-            // The links of a tall map are steep, and need more room.
-            (left, self.width) = (right + LAYER_GAP.max(self.height / 6), right + MARGIN);
+            // The links of a tall layer are steep, and need more room.
+            let tallest = *height.max(heights.get(layer + 1).unwrap_or(height));
+            (left, self.width) = (right + LAYER_GAP.max(tallest / 8), right + MARGIN);
         }
     }
 
