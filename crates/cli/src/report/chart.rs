@@ -135,6 +135,9 @@ pub struct Shade {
     pub share: f64,
 }
 
+/// The name of a series that sums up those after it. Its line is wider, since one of theirs often covers it.
+pub(crate) const ALL_REQUESTS: &str = "all requests";
+
 /// A series of points.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Series {

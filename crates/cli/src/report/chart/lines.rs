@@ -10,7 +10,7 @@ use super::marker;
 use super::palette::{SECONDARY_TEXT_COLOUR, darker, series_colour};
 use super::range::{extend_to_zero, range};
 use super::scene::{Place, Scene};
-use super::{Axis, Body, Chart, Point, Scale, Series, Shade, Unit};
+use super::{ALL_REQUESTS, Axis, Body, Chart, Point, Scale, Series, Shade, Unit};
 
 /// Maximum number of points for which each has a marker.
 const MAX_MARKED_POINTS: usize = 40;
@@ -101,6 +101,10 @@ fn thickness(all: &[Series]) -> f64 {
     if all.iter().any(|series| !series.theory.is_empty()) { THIN_LINE_WIDTH } else { LINE_WIDTH }
 }
 
+fn thickness_of(series: &Series, usual: f64) -> f64 {
+    if series.name == ALL_REQUESTS { 2.5 * usual } else { usual }
+}
+
 fn has_open_point(series: &Series) -> bool {
     series.points.iter().any(|point| point.open)
 }
@@ -110,7 +114,7 @@ fn entries(chart: &Chart, all: &[Series], steps: bool) -> Vec<Entry> {
     let named = all.iter().enumerate().filter(|(_, series)| !series.name.is_empty() && !series.points.is_empty());
     let mut entries: Vec<Entry> = named
         .map(|(n, series)| Entry {
-            sample: Sample::Series { shape: n, colour: series_colour(n), thick },
+            sample: Sample::Series { shape: n, colour: series_colour(n), thick: thickness_of(series, thick) },
             name: series.name.clone(),
         })
         .collect();
@@ -256,7 +260,7 @@ impl LinePainter<'_> {
                 let places: Vec<(f64, f64)> = part.iter().map(|point| (point.x, point.y)).collect();
                 let path = self.path(n, &places);
                 if path.len() > 1 {
-                    scene.line(path, self.thick, colour);
+                    scene.line(path, thickness_of(series, self.thick), colour);
                 }
             }
         }

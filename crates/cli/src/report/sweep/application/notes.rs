@@ -65,10 +65,17 @@ fn add_cell_notes(results: &Results, notes: &mut Vec<String>) {
     let design = &results.header.design;
     let keeps_faults = matches!(&design.application, Some(grid) if grid.keeps_faults(&design.scenario));
     let (mut without_outage, mut timed_out, mut failing, mut runs) = (Vec::new(), Vec::new(), Vec::new(), 0.0);
+    let mut unharmed = Vec::new();
     for cell in &results.cells {
         let faults = Faults::of(design, cell);
         if faults == Faults::Outages && matches!(cell.figure(OUTAGES), Some(outages) if outages.value == 0.0) {
             without_outage.push(cell);
+        } else if faults == Faults::Outages
+            && results.metric("recovery").is_some()
+            && cell.figure("recovery.p50").is_none()
+            && matches!(cell.figure("availability"), Some(share) if share.value == 1.0)
+        {
+            unharmed.push(cell);
         }
         if let Some(share) = cell.figure(TIMED_OUT)
             && share.value > 0.0
@@ -83,6 +90,12 @@ fn add_cell_notes(results: &Results, notes: &mut Vec<String>) {
     }
     if let Some(cells) = with_cells(design, &without_outage) {
         notes.push(format!("no outage happened {cells}, because the load ended first; use a longer load"));
+    }
+    if let Some(cells) = with_cells(design, &unharmed) {
+        notes.push(format!(
+            "no request failed {cells}, but the load ended during the outage and may not have needed the service in \
+            that time; use a longer load or more seeds"
+        ));
     }
     if let Some(cells) = with_cells(design, &timed_out) {
         let runs = plural(f64::round(runs) as u64, "run");

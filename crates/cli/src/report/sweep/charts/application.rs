@@ -1,7 +1,7 @@
 //! What differs in the charts of an application: lines for routes, and the words for conditions and requests.
 
 use super::ChartBuilder;
-use crate::report::chart::Series;
+use crate::report::chart::{ALL_REQUESTS, Series};
 use crate::report::sweep::application::{NEVER, called_services, first_value, label, short_name};
 use crate::sweep::axis::{Axis, Unit};
 use crate::sweep::chart_spec::Kind;
@@ -89,7 +89,7 @@ impl<'a> ChartBuilder<'a> {
         let (mut whole, (routes, _)) = (self.line(combination)?, self.routes());
         let prefix = if whole.name.is_empty() { String::new() } else { format!("{}, ", whole.name) };
         if !routes.is_empty() {
-            whole.name = format!("{prefix}all requests");
+            whole.name = format!("{prefix}{ALL_REQUESTS}");
         }
         lines.push(whole);
         for route in routes {

@@ -68,8 +68,8 @@ impl Page<'_> {
         }
         writeln!(
             page,
-            "<th class=\"dim\">requests per run</tr></thead>\n{rows}</table></div>\n<p class=\"dim\">{about} At most the 30 \
-            busiest routes are listed, and the rest is “other”.</p></section>"
+            "<th class=\"dim\">requests per run</tr></thead>\n{rows}</table></div>\n<p class=\"dim\">{about} At \
+            most the 30 busiest routes are listed, and the rest is “other”.</p></section>"
         )
     }
 
