@@ -239,7 +239,7 @@ fn the_refusals_of_a_server_on_the_network_of_the_load_are_measured() {
     if require("curl") {
         let lab = with_script("for n in 1 2 3 4; do curl -s localhost/about; sleep 0.1; done");
         lab.write("serve.sh", &script(""));
-        let command = "sweep --no-compose --start sh\tserve.sh --seeds 1 --metric availability --json --vary start.outage=0s,5s -- sh load.sh";
+        let command = "sweep --no-compose --start sh\tserve.sh --seeds 1 --metric availability --json --vary app.outage=0s,5s -- sh load.sh";
         let all = &expect(&lab, 0, command).json()["cells"];
         assert_eq!(
             [value(&all[0], "availability"), value(&all[0], "requests"), value(&all[1], "requests")],

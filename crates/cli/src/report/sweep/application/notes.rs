@@ -72,7 +72,7 @@ fn add_cell_notes(results: &Results, notes: &mut Vec<String>) {
             without_outage.push(cell);
         } else if faults == Faults::Outages
             && results.metric("recovery").is_some()
-            && cell.figure("recovery.p50").is_none()
+            && cell.figure("recovery.p90").is_none()
             && matches!(cell.figure("availability"), Some(share) if share.value == 1.0)
         {
             unharmed.push(cell);

@@ -19,7 +19,7 @@ const ROUTE_MAX: usize = 300;
 const ROWS_MAX: usize = 5_000;
 
 const ROUTE_FIGURES: [&str; 6] =
-    [REQUESTS, "availability", "latency.p50", "latency.p99", "longest_gap.p50", "recovery.p50"];
+    [REQUESTS, "availability", "latency.p50", "latency.p99", "longest_gap.p90", "recovery.p90"];
 const LINK_FIGURES: [&str; 4] = [REQUESTS, "refused", "reset", "first_answer.p50"];
 
 impl Page<'_> {
