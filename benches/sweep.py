@@ -3,8 +3,8 @@
 
     benches/sweep.py PROGRAM [REQUESTS]...
 
-`hey` sends the requests to a small server, which calls another service for each of them. One in twenty of those calls
-gets an error. Prints the peak resident memory of seedstorm's own process, and its ratio to that of the first load.
+A client sends the requests to a small server, which calls another service for each of them. One in twenty of those
+calls gets an error. Prints the peak resident memory of seedstorm's own process, and its ratio to that of the first load.
 """
 
 import json
@@ -22,7 +22,7 @@ SERVER = Path(__file__).resolve().parent.parent / "tests/cli/compose/sweeps/serv
 
 def peak_kib(program: str, requests: int, project: Path) -> int:
     server = {"command": "/usr/bin/python3 server.py"}
-    load = {"command": f"hey -n {requests} -c 4 http://api/pay"}
+    load = {"command": f"/usr/bin/python3 server.py {requests} 0 /pay"}
     shutil.copy(SERVER, project)
     (project / "compose.yaml").write_text(json.dumps({"services": {"api": server, "payments": server, "test": load}}))
     options = "sweep compose.yaml --vary payments.errors=5% --seeds 1 --jobs 1 --metric latency.p99 --out out"

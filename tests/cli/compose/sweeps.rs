@@ -36,8 +36,11 @@ fn cells(lab: &Sandbox, seeds: u32, axes: &[&str]) -> Vec<Value> {
         "sweep.json",
         r#"{"seedstorm": 1, "scenario": "compose.yaml", "vary": [], "charts": [{"name": "a", "figure": "requests"}]}"#,
     );
-    let said =
-        expect(lab, 0, &format!("sweep sweep.json --force --json --seeds {seeds} --vary {}", axes.join(" --vary ")));
+    let said = expect(
+        lab,
+        0,
+        &format!("sweep sweep.json --force --json --jobs 1 --seeds {seeds} --vary {}", axes.join(" --vary ")),
+    );
     said.json()["cells"].as_array().unwrap().clone()
 }
 
@@ -161,7 +164,7 @@ fn undecoded_connections_give_what_can_be_known() {
 #[test]
 fn by_default_each_dependency_is_varied_and_shards_give_the_same_results() {
     let lab = application("1 0 /sum/2 /pay");
-    let command = "sweep --seeds 1 --metric latency.p50,calls_to_store";
+    let command = "sweep --seeds 1 --jobs 1 --metric calls_to_store";
     assert_has(&expect(&lab, 0, command).out, &["payments.latency 200ms", "store.outage 30s"]);
     let page = lab.read("reports/sweep/index.html");
     assert_has(&page, &["GET /sum/#", "virtual time"]);

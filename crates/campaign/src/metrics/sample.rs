@@ -277,8 +277,9 @@ impl Sample {
     pub fn of(seed: u64, outcome: &Outcome, wanted: Wanted<'_>) -> (Self, Vec<Metric>) {
         let wire = outcome.wire.as_deref();
         // The metrics of clients mean nothing in an application that has none.
-        let measures =
+        let mut measures =
             if wire.is_some_and(|it| !it.has_clients) { outcome.measures.clone() } else { measures(outcome) };
+        measures.retain(|it| it.name != "idle_traffic" || wire.is_none_or(|wire| wire.has_clients));
         let (mut seen, mut metrics) = (Observations::new(), Vec::new());
         for measure in measures.into_iter().filter(|it| wanted.includes(it.name) && it.name != VIOLATIONS) {
             metrics.push(Metric::from(&measure));

@@ -161,6 +161,7 @@ fn merge_sweep(
         super::shell::command,
     ));
     if console.is_json() {
+        report::sweep::application::notes(&results).iter().for_each(|note| console.print_note(note));
         console.print_json(&report::sweep::text::document(&results, &charts, None, Exit::Holds.code()));
     }
     Ok(Exit::Holds)

@@ -52,7 +52,7 @@ fn add_idle_targets(results: &Results, notes: &mut Vec<String>) {
 fn is_link_of(part: &Part, target: &str) -> bool {
     let Part::Link([caller, callee]) = part else { return false };
     let is = |name: &str, service: &str| match name.strip_prefix(service) {
-        Some(rest) => rest.is_empty() || rest.parse::<i64>().is_ok(),
+        Some(rest) => rest.is_empty() || rest.strip_prefix('-').is_some_and(|number| number.parse::<u32>().is_ok()),
         None => false,
     };
     match target.split_once(':') {

@@ -123,10 +123,13 @@ impl Page<'_> {
                 named += u64::from(*part != Part::Background);
             }
         }
-        if named == 0 || parts.len() * self.results.cells.len() > ROWS_MAX {
+        if named == 0 {
             return Ok(());
         }
         let (noun, common) = if of_links { ("link", &LINK_FIGURES[..]) } else { ("route", &ROUTE_FIGURES[..]) };
+        if parts.len() * self.results.cells.len() > ROWS_MAX {
+            return writeln!(page, "<p class=\"dim\">The metrics by {noun} are only in cells.csv and cells.json.</p>");
+        }
         writeln!(page, "<details class=\"more\"><summary><b>Metrics by {noun}</b>: {}</summary>", plural(named, noun))?;
         let services = called_services(self.results);
         for part in parts {
