@@ -125,11 +125,11 @@ fn default_figures(results: &Results) -> Vec<String> {
     let (mut names, calls) = (reported_figures(results), call_figures(results));
     names.push("availability");
     if occurs(results, None, OUTAGES) {
-        names.extend_from_slice(&["longest_gap.p50", "recovery.p50", "failover_time.p50"]);
+        names.extend_from_slice(&["longest_gap.p90", "recovery.p90", "failover_time.p50"]);
     }
     names.extend_from_slice(&["latency.p50", "latency.p99", "first_answer.p50", "first_answer.p99"]);
     names.extend(calls.first().map(String::as_str));
-    names.extend_from_slice(&["passed_tests", "refused", "reset", "longest_gap.p50", "served_time_share"]);
+    names.extend_from_slice(&["passed_tests", "refused", "reset", "longest_gap.p90", "served_time_share"]);
     for figure in &calls {
         names.push(figure);
     }
@@ -155,11 +155,11 @@ fn by_dependency(results: &Results) -> Vec<ChartSpec> {
             _ if !design.metrics.is_empty() => chosen.iter().map(String::as_str).collect(),
             (Some((_, "latency")), true) => vec!["latency.p50"],
             (Some((_, "latency")), false) => vec!["first_answer.p50"],
-            (_, true) => vec!["availability", "longest_gap.p50", "recovery.p50"],
-            (_, false) => vec!["passed_tests", "longest_gap.p50", "recovery.p50"],
+            (_, true) => vec!["availability", "longest_gap.p90", "recovery.p90"],
+            (_, false) => vec!["passed_tests", "longest_gap.p90", "recovery.p90"],
         };
         // Requests that do not notice an outage have nothing to recover from.
-        if design.metrics.is_empty() && change(results, "longest_gap.p50", Some(n)) == 0.0 {
+        if design.metrics.is_empty() && change(results, "longest_gap.p90", Some(n)) == 0.0 {
             figures.truncate(1);
         }
         for figure in figures {
