@@ -35,3 +35,28 @@ fn a_group_of_seeds_boots_once() {
     assert_eq!(RUNNER.take_slowdowns(), [""; 0]);
     fs::remove_file(path).unwrap();
 }
+
+#[test]
+fn the_conditions_of_a_sweep_share_a_boot() {
+    let path = format!("{}/conditions-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());
+    let digest = |conditions: &serde_json::Value, loss: &str, plain: bool| -> Digest {
+        let scenario = json!({
+            "seedstorm": 1, "protocol": "program", "nodes": { "db": 1, "test": 1 }, "network": { "loss": loss },
+            "params": { "read_only": [path], "measure": { "conditions": { "db": conditions } } },
+            "params_of": {
+                "db": { "command": format!("sh -c 'read text <{path}; while sleep 0.5; do echo $text; done'") },
+                "test": { "command": "sleep 1", "test": "once" },
+            },
+        });
+        let run = DrawnRun::of(RUNNER, &Document::parse(&scenario.to_string()).unwrap(), Seed(0)).unwrap();
+        run.run(RunOptions { plain, ..RunOptions::default() }).unwrap().1.outcome.digest
+    };
+    let harsh = json!({ "latency": "50ms", "loss": "5%", "outage": "30s" });
+    fs::write(&path, "old\n").unwrap();
+    let booted = digest(&harsh, "10%", true);
+    assert_ne!(digest(&json!({}), "0%", false), booted);
+    fs::write(&path, "new\n").unwrap();
+    assert_eq!(digest(&harsh, "10%", false), booted);
+    assert_ne!(digest(&harsh, "10%", true), booted, "a plain run boots");
+    fs::remove_file(&path).unwrap();
+}
