@@ -19,6 +19,7 @@ const LOSSY: &str = r#"{
 
 fn design(vary: &[&str]) -> Design {
     Design {
+        application: None,
         about: String::new(),
         scenario: Document::parse(LOSSY).unwrap().value().clone(),
         vary: vary.iter().map(|axis| axis::Axis::parse(axis).unwrap()).collect(),
@@ -81,7 +82,15 @@ fn variables_are_replaced_by_their_values_everywhere() {
 fn sample(seed: u64, broke: Option<&str>, seen: &[(&str, Observation)]) -> Sample {
     let seen: BTreeMap<String, Observation> =
         seen.iter().map(|(name, seen)| ((*name).to_owned(), seen.clone())).collect();
-    Sample { seed, digest: Digest::default(), broke: broke.map(str::to_owned), counted: false, seen, course: None }
+    Sample {
+        seed,
+        digest: Digest::default(),
+        broke: broke.map(str::to_owned),
+        counted: false,
+        seen,
+        course: None,
+        parts: Vec::new(),
+    }
 }
 
 #[test]
