@@ -4,7 +4,8 @@
     benches/sweep.py PROGRAM [REQUESTS]...
 
 A client sends the requests to a small server, which calls another service for each of them. One in twenty of those
-calls gets an error. Prints the peak resident memory of seedstorm's own process, and its ratio to that of the first load.
+calls gets an error. Prints the peak resident memory of seedstorm's own process, and its ratio to that of the first
+load.
 """
 
 import json
