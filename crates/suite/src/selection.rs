@@ -1,6 +1,6 @@
 //! Makes a test command run only some of its tests.
 //!
-//! In Python and Node.js, additions to the [hooks](crate::hooks) remove the others. The hooks themselves have no code
+//! In Python and Node.js, additions to the [hooks] remove the others. The hooks themselves have no code
 //! for this, because every change to their text changes the runs of all suites. Go and Rust have filters of their own.
 
 use crate::hooks;
