@@ -223,7 +223,11 @@ impl<P: Process, W: Workload<P>> Clients<P, W> {
     pub(in crate::sim) fn availability(&self, elected: Option<Time>, end: Time, answers: [u64; 3]) -> Availability {
         // Once no client asks for anything, nothing shows whether the cluster serves.
         let is_over = self.list.iter().all(|it| matches!(it.stage, Stage::Done));
-        self.final_stats(end).availability(&self.policy, is_over, elected, end, answers)
+        let mut stats = self.final_stats(end);
+        if P::IS_OPAQUE {
+            stats.to_mut().service.infer_repairs();
+        }
+        stats.availability(&self.policy, is_over, elected, end, answers)
     }
 }
 

@@ -54,6 +54,25 @@ impl ServiceLog {
         self.first_fault
     }
 
+    /// Adds the repairs that only the answers show, for programs that report neither an election nor the end of a boot.
+    /// If the requests after a failure wait unusually long for the first answer, that answer marks a repair.
+    pub(in crate::sim) fn infer_repairs(&mut self) {
+        let Some(median) = self.median() else { return };
+        self.requests.sort_by_key(|request| request.sent);
+        let mut earlier = self.requests.iter().rev().peekable();
+        let (mut first_sent, mut first_answer) = (Time::MAX, Time::MAX);
+        for &failed in self.failures.iter().rev() {
+            while let Some(request) = earlier.next_if(|request| request.sent >= failed) {
+                first_sent = request.sent;
+                first_answer = first_answer.min(request.answered.unwrap_or(Time::MAX));
+            }
+            if first_answer < Time::MAX && first_answer.since(first_sent).0 > median.0.saturating_mul(UNUSUAL) {
+                self.repairs.push(first_answer);
+            }
+        }
+        self.repairs.sort_unstable();
+    }
+
     /// The outages from `start` until `end`, in order. One that had not ended then is among the open ones. `None` if no
     /// client asked for anything.
     pub(in crate::sim) fn outages(&self, [start, end]: [Time; 2]) -> Option<Waits> {
@@ -189,5 +208,17 @@ mod tests {
             lossy.repair(ms(at + 1));
         }
         assert_eq!(served(&lossy), 1000);
+    }
+
+    #[test]
+    fn a_failover_that_nobody_reports_ends_with_the_first_answer() {
+        let lost = log(|sent| (!(300..=650).contains(&sent)).then_some(sent + 2));
+        let late = log(|sent| Some(if (300..=650).contains(&sent) { 656 } else { sent + 2 }));
+        for (mut log, expected) in [(lost, 633), (late, 639), (log(|sent| Some(sent + 2)), 1000)] {
+            log.failure(ms(295));
+            log.repair(ms(905));
+            log.infer_repairs();
+            assert_eq!(served(&log), expected);
+        }
     }
 }
