@@ -194,11 +194,17 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
 
 /// The metrics of a baseline that its version measured otherwise: it left something out, or counted too much.
 pub(crate) fn measured_otherwise<'a>(now: &Results, before: &'a Results) -> Vec<&'a str> {
-    let is_changed = |old: &&Metric| {
-        let has_changed = ["response_time", "idle_traffic", "outage"].contains(&old.name.as_str());
-        has_changed && now.metrics.iter().any(|new| new.name == old.name && new.about != old.about)
+    let is_changed =
+        |name: &str| now.metric(name).zip(before.metric(name)).is_some_and(|(new, old)| new.about != old.about);
+    let has_programs = matches!(now.header.design.scenario["protocol"].as_str(), Some("program" | "maelstrom") | None);
+    let missed_failovers = has_programs && is_changed("downtime_per_year");
+    let is_affected = |&name: &&str| match name {
+        "response_time" | "idle_traffic" => is_changed(name),
+        "outage" => is_changed(name) || missed_failovers,
+        "served_time_share" | "downtime_per_year" => missed_failovers,
+        _ => false,
     };
-    before.metrics.iter().filter(is_changed).map(|old| old.name.as_str()).collect()
+    before.metrics.iter().map(|old| old.name.as_str()).filter(is_affected).collect()
 }
 
 fn is_comparable(figure: &str, cell: &Cell, changed: &[&str]) -> bool {
@@ -210,7 +216,7 @@ fn is_comparable(figure: &str, cell: &Cell, changed: &[&str]) -> bool {
         "idle_traffic" if changed.contains(&metric) => cell.figure(figure).is_some(),
         // No outage at all is not worse than any.
         "outage" => !changed.contains(&metric) && median().is_some(),
-        _ => true,
+        _ => !changed.contains(&metric),
     }
 }
 
