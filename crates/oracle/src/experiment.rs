@@ -100,6 +100,8 @@ pub enum Procedure {
 pub struct Usual {
     /// The answer of the step.
     pub answer: Answer,
+    /// The [outline](seedstorm_wire::Content::outline) of that answer.
+    pub outline: Option<u32>,
     /// Its SQL writes, without bookkeeping. There are none if it overlaps with another request.
     pub writes: Vec<UsualWrite>,
     /// Whether services go on working for it after its answer.

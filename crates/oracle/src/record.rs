@@ -66,6 +66,8 @@ pub(crate) struct Step {
     /// Its place in its test, if only one was running.
     pub(crate) in_test: Option<InTest>,
     pub(crate) answer: Option<Answer>,
+    /// The [outline](seedstorm_wire::Content::outline) of that answer.
+    pub(crate) outline: u32,
     pub(crate) answered_at: Time,
     /// The copy that a `duplicate` fault has sent meanwhile, and its answer.
     pub(crate) duplicate: Option<(CallId, Option<Answer>)>,
@@ -170,7 +172,7 @@ pub(crate) fn is_part_of(test: &str, parent: &str) -> bool {
 
 impl Activity {
     pub(crate) fn add(&mut self, ended: Time, seen: SeenCall, reply: Reply, is_background: bool) {
-        let Reply { answer, is_empty, writes } = reply;
+        let Reply { answer, is_empty, writes, .. } = reply;
         let has_committed = !writes.is_empty();
         self.add_writes(seen.caller, writes, is_background);
         if self.calls.len() < MOST_CALLS {
@@ -199,6 +201,11 @@ impl Step {
 
     pub(crate) fn has_succeeded(&self) -> bool {
         self.answer.is_some_and(Answer::is_success)
+    }
+
+    /// Whether it has made calls, and all of them have worked.
+    pub(crate) fn has_only_working_calls(&self) -> bool {
+        !self.activity.calls.is_empty() && self.activity.calls.iter().all(|call| call.answer.is_success())
     }
 
     /// Whether the proxy can hold it and send it again.

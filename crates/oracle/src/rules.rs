@@ -101,8 +101,13 @@ impl Objection {
 
     fn answer(self, run: Comparison<'_>) -> Self {
         let (now, usual) = (run.answer(), run.usual.answer);
-        let text =
-            if now == usual { format!("{now}, as without the fault") } else { format!("{now} instead of {usual}") };
+        let text = if run.has_usual_answer() {
+            format!("{now}, as without the fault")
+        } else if now == usual {
+            format!("{now}, but with another kind of body or location")
+        } else {
+            format!("{now} instead of {usual}")
+        };
         self.line("answer", text)
     }
 

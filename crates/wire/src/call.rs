@@ -51,6 +51,18 @@ pub struct Reply {
     pub is_empty: bool,
     /// The writes that it has committed, including the earlier ones of its transaction.
     pub writes: Vec<Write>,
+    /// What it says besides its status, if that is 200 or a redirect of HTTP.
+    pub content: Content,
+}
+
+/// What the body or the location of an HTTP response says about its request.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Content {
+    /// Whether it reports a failure in a usual way, such as `{"success": false}`.
+    pub is_failure: bool,
+    /// A hash of the route of a redirect, or else of the format of the body and of a status code in it. It is the same
+    /// whenever one request succeeds.
+    pub outline: u32,
 }
 
 /// The status of a reply.
@@ -63,7 +75,7 @@ pub enum Answer {
     Grpc(u32),
     /// A reply of another protocol that is not an error.
     Ok,
-    /// An error of another protocol, or a GraphQL response with errors.
+    /// An error of another protocol, or one in the body of an HTTP response, as in GraphQL and JSON-RPC.
     Error,
     /// The connection broke before the reply.
     #[default]

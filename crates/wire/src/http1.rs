@@ -9,7 +9,7 @@ use httparse::{EMPTY_HEADER, Header};
 use crate::frame::Undecoded::{self, Malformed, TooLarge, Unsupported};
 use crate::frame::{Input, MAX_PENDING, Result, Side};
 use crate::message::{Message, Operation, Outcome, Request, Response, Status, Verb};
-use crate::value::{MAX_VALUE_BYTES, lossy};
+use crate::value::{MAX_VALUE_BYTES, lossy, prefix};
 
 const MAX_HEADERS: usize = 128;
 const LINE_END: usize = b"\r\n".len();
@@ -169,7 +169,9 @@ impl Http1 {
         }
         let (request, method) = self.pending.pop_front().unzip();
         self.response.request = request;
-        self.response.add(Outcome::new(Status::Http(code), head.reason.unwrap_or_default()));
+        let location = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case("location"));
+        let location = location.map(|header| lossy(&prefix(header.value))).unwrap_or_default();
+        self.response.add(Outcome { location, ..Outcome::new(Status::Http(code), head.reason.unwrap_or_default()) });
         if code == 101 || method == Some(Method::Connect) && code < 300 {
             input.extend(&mut self.response.range, length);
             found.push(self.finish(Side::Server));

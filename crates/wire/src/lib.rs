@@ -4,6 +4,7 @@
 mod body;
 mod call;
 mod connection;
+mod content;
 mod digest;
 mod effect;
 mod frame;
@@ -17,13 +18,14 @@ mod pattern;
 mod postgres;
 mod redis;
 mod routes;
+mod rpc;
 mod shape;
 mod sql;
 mod text;
 mod tracker;
 mod value;
 
-pub use call::{Answer, Call, CallKind, Reply, Write, WriteKind};
+pub use call::{Answer, Call, CallKind, Content, Reply, Write, WriteKind};
 pub use connection::{Connection, Protocol};
 pub use frame::{Side, Undecoded};
 pub use message::{Message, Operation, Outcome, Request, Response, Status, Transaction, Verb};

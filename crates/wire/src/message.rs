@@ -108,6 +108,8 @@ pub struct Outcome {
     pub rows: Vec<Vec<Value>>,
     /// The start of the HTTP body, of the gRPC messages, or of a notification.
     pub body: Vec<u8>,
+    /// The header `Location` of an HTTP/1 response.
+    pub location: String,
     /// The state after this statement. Only MySQL reports it.
     pub transaction: Option<Transaction>,
 }

@@ -103,6 +103,7 @@ impl Stepper {
             tests,
             in_test,
             answer: None,
+            outline: 0,
             answered_at: Time::MAX,
             duplicate: None,
             is_overlapped,
@@ -120,18 +121,23 @@ impl Stepper {
     }
 
     /// A request of a test has ended. Returns whether it belongs to the current step.
-    fn on_answer(&mut self, seen: &SeenCall, reply: Reply) -> bool {
+    fn on_answer(&mut self, seen: &SeenCall, mut reply: Reply) -> bool {
+        if reply.content.is_failure {
+            reply.answer = Answer::Error;
+        }
         self.waiting.retain(|&id| id != seen.id);
         self.open_changes.remove(&seen.id);
         self.look_for_resent_push(seen, &reply);
         let steps = &mut self.record.steps;
         let own = steps.iter_mut().rev().take(MOST_OVERLAPPING).find(|step| step.request.id == seen.id);
-        if is_http(seen) && seen.origin == Origin::Program && reply.answer.is_server_error() {
+        // An error in a body does not say whose fault it is. If all calls have worked, it is taken for one like 404.
+        let is_refusal = reply.answer == Answer::Error && own.as_deref().is_some_and(Step::has_only_working_calls);
+        if is_http(seen) && seen.origin == Origin::Program && reply.answer.is_server_error() && !is_refusal {
             let step = own.as_ref().map(|step| (step.route().clone(), step.nth));
             self.record.errors.push(SeenError { at: self.now, step, answer: reply.answer });
         }
         if let Some(step) = own {
-            (step.answer, step.answered_at) = (Some(reply.answer), self.now);
+            (step.answer, step.outline, step.answered_at) = (Some(reply.answer), reply.content.outline, self.now);
         }
         let Some(step) = steps.last_mut() else { return false };
         if seen.call.kind == CallKind::Push {

@@ -1,15 +1,14 @@
-//! The calls of HTTP, gRPC and GraphQL.
+//! The calls of HTTP, gRPC, GraphQL and JSON-RPC.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::call::{Answer, CallKind, Reply};
+use crate::call::{Answer, CallKind, Content, Reply};
 use crate::frame::MAX_PENDING;
 use crate::message::{Operation, Request, Response, Status, Verb};
 use crate::routes::{Routes, path_of};
 use crate::shape::{bounded, is_among, is_version};
-use crate::value::lossy;
-use crate::{body, graphql};
+use crate::{body, content, graphql, rpc};
 
 const HEALTH_CHECKS: &str = "health health-check health_check healthcheck healthy healthz heartbeat lbheartbeat \
     liveness livez metrics ping readiness ready readyz";
@@ -18,16 +17,18 @@ const GRPC_READS: &str =
     "BatchGet Check Count Describe Fetch Find Get List Lookup Query Range Read Search Status Watch";
 const GRPC_UNKNOWN: u32 = 2;
 
-/// The kinds of requests for which the status 200 does not prove success.
+/// The protocol on top of HTTP, which decides what the status 200 means.
 #[derive(Clone, Copy)]
 enum Api {
     Grpc,
     Graphql,
+    JsonRpc,
+    Plain,
 }
 
 #[derive(Clone, Default)]
 pub(super) struct HttpCalls {
-    pending: BTreeMap<u64, Api>,
+    pending: BTreeMap<u64, (Api, CallKind)>,
 }
 
 fn is_health_check(route: &str) -> bool {
@@ -60,40 +61,51 @@ impl HttpCalls {
             self.pending.pop_first();
         }
         let Verb::Http(method) = &operation.verb else {
-            self.pending.insert(request.id, Api::Grpc);
             let path = path_of(&operation.target);
+            self.pending.insert(request.id, (Api::Grpc, grpc_kind(path)));
             return (bounded(&format!("gRPC {path}")), grpc_kind(path));
         };
         let route = routes.route(&operation.target);
-        let mut fields = body::fields(&lossy(&operation.body));
+        let (text, query) = (content::text(&operation.body), operation.target.split_once('?').unwrap_or_default().1);
+        let mut fields = body::fields(&text);
         for field in fields.iter().filter(|_| request.is_complete) {
             routes.learn(&field.value);
         }
-        if let Some((_, query)) = operation.target.split_once('?').filter(|_| route.contains("graphql")) {
+        if route.contains("graphql") {
             fields.append(&mut body::fields(query));
         }
-        let graphql = graphql::operation(&route, &fields);
-        if graphql.is_some() {
-            self.pending.insert(request.id, Api::Graphql);
-        }
-        let (name, is_query) = graphql.map_or(("", false), |operation| (operation.name, operation.is_query));
+        let action = rpc::action(query, &text).unwrap_or_default();
+        let is_search = method == "POST" && route.split('/').any(|word| word.trim_start_matches('_') == "search");
+        let (api, name, is_query) = match (graphql::operation(&route, &fields), rpc::json_method(&fields)) {
+            (Some(operation), _) => (Api::Graphql, operation.name, operation.is_query),
+            (None, Some(name)) => (Api::JsonRpc, name, rpc::only_reads(name)),
+            (None, None) => (Api::Plain, &*action, is_search || rpc::only_reads(&action)),
+        };
         let kind = match operation.changes_state() && !is_query && !is_among(method, "PROPFIND QUERY REPORT SEARCH") {
             true => CallKind::Write,
             false if is_health_check(&route) => CallKind::Setup,
             false => CallKind::Read,
         };
+        self.pending.insert(request.id, (api, kind));
         (bounded(format!("{method} {route} {name}").trim_end()), kind)
     }
 
     pub(super) fn reply(&mut self, id: u64, response: &Response) -> Option<Reply> {
         let outcome = response.outcomes.first()?;
-        let answer = match (&outcome.status, self.pending.remove(&id)) {
-            (Status::Http(200), Some(Api::Graphql)) if graphql::has_errors(&lossy(&outcome.body)) => Answer::Error,
+        let ((api, kind), text) = (self.pending.remove(&id).unzip(), content::text(&outcome.body));
+        let answer = match (&outcome.status, api) {
+            (Status::Http(200), Some(Api::JsonRpc)) if rpc::has_error(&text) => Answer::Error,
+            (Status::Http(200), Some(Api::Graphql)) if graphql::has_errors(&text) => Answer::Error,
             (Status::Http(200), Some(Api::Grpc)) => Answer::Grpc(GRPC_UNKNOWN),
             (&Status::Http(status @ 100..), _) => Answer::Http(status),
             (&Status::Grpc(status), _) => Answer::Grpc(status),
             _ => Answer::Error,
         };
-        Some(Reply { answer, ..Reply::default() })
+        let content = match answer {
+            Answer::Http(200) => content::of_body(&text, kind == Some(CallKind::Write)),
+            Answer::Http(300..400) => content::of_redirect(&outcome.location),
+            _ => Content::default(),
+        };
+        Some(Reply { answer, content, ..Reply::default() })
     }
 }

@@ -157,3 +157,43 @@ fn only_top_level_errors_of_graphql_are_failures() {
         assert_eq!(follow(&turns)[0].1.answer, expected, "{body}");
     }
 }
+
+fn http_reply(request_body: &str, head: &str, body: &[u8]) -> seedstorm_wire::Reply {
+    let request = format!("POST /a HTTP/1.1\r\nContent-Length: {}\r\n\r\n{request_body}", request_body.len());
+    let response = [format!("HTTP/1.1 {head}\r\nContent-Length: {}\r\n\r\n", body.len()).as_bytes(), body].concat();
+    follow(&vec![(Client, request.into()), (Server, response)]).remove(0).1
+}
+
+#[test]
+fn failures_under_the_status_200_are_recognised() {
+    let (write, read) = (r#"{"jsonrpc": "2.0", "method": "add"}"#, r#"{"jsonrpc": "2.0", "method": "has"}"#);
+    assert_eq!(http_reply(read, "200 OK", br#"{"error": {"code": 1}}"#).answer, Answer::Error);
+    assert_eq!(http_reply(read, "200 OK", br#"{"error": null, "result": 1}"#).answer, Answer::Http(200));
+    for (request, body, is_failure) in [
+        (write, r#"{"result": false}"#, true),
+        (read, r#"{"result": false}"#, false),
+        ("", r#"{"id": 7, "Success":false}"#, true),
+        ("", r#"{"errors": ["no database"]}"#, true),
+        ("", r#"{"errors": {}, "error": "", "ok": true, "job": {"status": "failed"}}"#, false),
+        ("", r#"[{"error": "an entry of a log"}]"#, false),
+    ] {
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut packed, body.as_bytes()).unwrap();
+        let packed = packed.finish().unwrap();
+        for sent in [body.as_bytes(), &packed[..packed.len() - 8]] {
+            assert_eq!(http_reply(request, "200 OK", sent).content.is_failure, is_failure, "{body}");
+        }
+    }
+}
+
+#[test]
+fn an_outline_has_the_format_the_code_and_the_location_but_no_values() {
+    let of_body = |body: &str| http_reply("", "200 OK", body.as_bytes()).content;
+    assert_eq!(of_body(r#"{"id": 7, "code": "ab"}"#), of_body(r#"{"id": null, "code": "cd"}"#));
+    assert_ne!(of_body(r#"{"code": 0}"#), of_body(r#"{"code": -1}"#));
+    assert_ne!(of_body("{}"), of_body("Fatal error"));
+    let of_redirect = |to: &str| http_reply("", &format!("302 Found\r\nLocation: {to}"), b"").content;
+    assert_eq!(of_redirect("/orders/7?t=1"), of_redirect("http://shop/orders/8"));
+    assert_ne!(of_redirect("/orders/7"), of_redirect("/login"));
+    assert!(of_redirect("/orders?error=busy").is_failure);
+}

@@ -67,7 +67,14 @@ fn routes_and_keys_lose_their_values() {
         GET /patients/7/health => Read GET /patients/#/health
         POST /graphql {"query": "{ user(id: \"7\") { name } }"} => Read POST /graphql user
         POST /q {"query": "query A { a }\nmutation B($c: D) { e }", "operationName": "B"} => Write POST /q B
-        POST /search {"query": "query planner"} => Write POST /search"#,
+        POST /search {"query": "query planner"} => Read POST /search
+        POST /searches {"action": "save"} => Write POST /searches
+        POST /rpc {"method": "isActive", "params": {"method": "x"}, "jsonrpc": "2.0"} => Read POST /rpc isActive
+        POST /rpc {"jsonrpc": "2.0", "method": "issueKey"} => Write POST /rpc issueKey
+        POST /rpc [{"jsonrpc": "2.0", "method": "a.get"}, {"method": "list.add"}] => Write POST /rpc list.add
+        POST /payments {"method": "card"} => Write POST /payments
+        POST /index.php?action=get_or_create => Write POST /index.php get_or_create
+        POST /index.php id=7&action=ListUsers => Read POST /index.php ListUsers"#,
     );
     check(Http2, "/a.B/Checkout => Write gRPC /a.B/Checkout\n/a.B/GetOrder => Read gRPC /a.B/GetOrder");
     check(Redis, "HVALS celery-task-meta-0b1c2d3e-face => Read HVALS celery-task-meta-#");
