@@ -23,6 +23,7 @@ mod obstacles;
 mod outputs;
 mod readiness;
 mod request_faults;
+mod runners;
 mod secrets;
 mod selection;
 mod services;

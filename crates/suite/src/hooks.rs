@@ -1,6 +1,6 @@
-//! Scripts that run inside Python and Node.js, and report each test when it begins and ends.
+//! Scripts that run inside Python, Node.js and PHP, and report each test when it begins and ends.
 //!
-//! They only observe the runner, so its options and its reporters stay as they are. The outermost runner removes their
+//! They only observe the runner, so its results and its reporters stay as they are. The outermost runner removes their
 //! variables, so that a runner which a test starts reports nothing. A report is one line, with tabs between its fields:
 //! [`PREFIX`], the number of the command, the language, the event, and the name, the message and the stack of a test.
 
@@ -8,9 +8,12 @@ use crate::reason::Reason;
 use crate::results::{Results, Status};
 
 /// The path and the text of each script.
-pub const FILES: [(&str, &str); 2] = [
+pub const FILES: [(&str, &str); 5] = [
     ("/run/antithesis/sitecustomize.py", include_str!("hooks/sitecustomize.py")),
     ("/run/antithesis/seedstorm.cjs", include_str!("hooks/seedstorm.cjs")),
+    ("/run/antithesis/seedstorm.ini", include_str!("hooks/seedstorm.ini")),
+    ("/run/antithesis/prepend.php", include_str!("hooks/prepend.php")),
+    ("/run/antithesis/phpunit.php", include_str!("hooks/phpunit.php")),
 ];
 
 /// The start of each report.
@@ -18,13 +21,23 @@ pub const PREFIX: &[u8] = b"seedstorm-test\t";
 
 /// Adds the variables that load the scripts to those of the command with this number and working directory.
 pub fn add_variables(env: &mut Vec<String>, command: u32, directory: &str) {
-    let loaders =
-        [("PYTHONPATH=", "/run/antithesis", ':'), ("NODE_OPTIONS=", "--require=/run/antithesis/seedstorm.cjs", ' ')];
+    const PHP: &str = "PHP_INI_SCAN_DIR=";
+    let loaders = [
+        ("PYTHONPATH=", "/run/antithesis", ":"),
+        ("NODE_OPTIONS=", "--require=/run/antithesis/seedstorm.cjs", " "),
+        (PHP, "/run/antithesis", ":"),
+    ];
     for (name, own, separator) in loaders {
-        let stated = env.iter().rev().find_map(|it| it.strip_prefix(name)).filter(|value| !value.is_empty());
-        let rest = stated.map(|value| format!("{separator}{value}")).unwrap_or_default();
+        let stated = env.iter().rev().find_map(|it| it.strip_prefix(name));
+        let [first, separator, second] = match stated {
+            // PHP must read the user's settings first. An empty element stands for its default directory.
+            _ if name == PHP && stated != Some("") => [stated.unwrap_or_default(), separator, own],
+            None | Some("") => [own, "", ""],
+            Some(stated) => [own, separator, stated],
+        };
+        let variable = format!("{name}{first}{separator}{second}");
         env.retain(|it| !it.starts_with(name));
-        env.push(format!("{name}{own}{rest}"));
+        env.push(variable);
     }
     env.push(format!("SEEDSTORM_SUITE={command}:{directory}"));
 }
@@ -43,7 +56,7 @@ pub fn is_surefire_ready(bytes: &[u8]) -> bool {
 pub struct HookReport {
     /// The number of the command that it belongs to.
     pub command: u32,
-    pub(crate) is_python: bool,
+    pub(crate) is_node: bool,
     event: String,
     name: String,
     reason: Reason,
@@ -58,7 +71,7 @@ impl HookReport {
         let mut next = || fields.next().unwrap_or_default();
         Some(Self {
             command: next().parse().ok()?,
-            is_python: next() == "python",
+            is_node: next() == "node",
             event: next().to_owned(),
             name: next().to_owned(),
             reason: Reason::new(next(), next()),
@@ -76,7 +89,7 @@ impl HookReport {
             "open" => results.sessions += 1,
             "close" => results.sessions = results.sessions.saturating_sub(1),
             // In Node.js, each file reports for itself, and the printed summary ends the session.
-            "ready" if !self.is_python => results.sessions = 1,
+            "ready" if self.is_node => results.sessions = 1,
             "start" => results.start(&self.name),
             "stop" => results.stop(&self.name),
             "retry" => results.retry(&self.name),

@@ -1,6 +1,6 @@
 //! Reads the result of each test of a suite.
 //!
-//! A [`Reader`] follows one test command. It has three sources: the reports of the [`hooks`] inside Python and Node.js,
+//! A [`Reader`] follows one test command. It has three sources: the reports of the [`hooks`] inside the runners,
 //! JUnit XML files, and the ordinary output. The command may be a script, so it is not known which runner it starts.
 //! Each line therefore goes to the parsers of all runners, and each ignores what is not its own.
 

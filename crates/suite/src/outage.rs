@@ -71,7 +71,10 @@ pub(crate) fn has_status(message: &str, statuses: &[&str]) -> bool {
 /// Whether a message in lower case is that of an assertion.
 pub(crate) fn is_assertion(message: &str) -> bool {
     starts_with_any(message, &["assert", "expect(", "error: expect("])
-        || contains_any(message, &["assertionerror", "assertionfailed", "not equal:", ", want "])
+        || contains_any(
+            message,
+            &["assertionerror", "assertionfailed", "failed asserting that", "not equal:", ", want "],
+        )
 }
 
 impl OutageError {

@@ -74,6 +74,7 @@ pub struct Reader {
     cargo: Cargo,
     /// The results of these parsers, in their order, and what Maven and Gradle have printed.
     printed: [Results; 8],
+    /// The reports of the hooks. PHP's count as Python's, because both open and close their sessions.
     of_python: Results,
     of_node: Results,
     /// The results in the XML files of Maven and Gradle, and in other ones.
@@ -208,7 +209,7 @@ impl Reader {
 
     /// A hook inside the command has sent a report. It must be read before the output of the same moment.
     pub fn read_hook(&mut self, report: HookReport, now: u64) {
-        let results = if report.is_python { &mut self.of_python } else { &mut self.of_node };
+        let results = if report.is_node { &mut self.of_node } else { &mut self.of_python };
         // These runners pass the hooks on to the programs that their tests start.
         if matches!(self.active, Some((Runner::Go | Runner::Cargo | Runner::Maven, _))) && !results.has_running() {
             return;

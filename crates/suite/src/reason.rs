@@ -44,8 +44,8 @@ impl fmt::Display for Reason {
 
 /// The file and the line that a frame of a stack names.
 fn place_in(frame: &str) -> Option<String> {
-    const ENDINGS: [&str; 14] =
-        ["py", "go", "rs", "js", "cjs", "mjs", "jsx", "ts", "mts", "tsx", "java", "kt", "scala", "rb"];
+    const ENDINGS: [&str; 15] =
+        ["py", "go", "rs", "js", "cjs", "mjs", "jsx", "ts", "mts", "tsx", "java", "kt", "scala", "rb", "php"];
     frame.replace("\", line ", ":").split([' ', '\t', '(', '/', '"', '\'']).find_map(|word| {
         let (file, rest) = cut(word, ":");
         let line = number_at(rest).filter(|_| file.rsplit_once('.').is_some_and(|it| ENDINGS.contains(&it.1)))?;

@@ -22,16 +22,15 @@ selection["install"](Finder.waiting)
 /// The path and the text of each hook, for a run of only these tests. If there is no name, all tests run.
 #[must_use]
 pub fn files(names: &[String]) -> Vec<(&'static str, String)> {
-    let [mut python, mut node] = hooks::FILES.map(|(path, text)| (path, text.to_owned()));
-    if names.is_empty() {
-        return vec![python, node];
-    }
+    let mut files: Vec<_> = hooks::FILES.iter().map(|&(path, text)| (path, text.to_owned())).collect();
+    let ([python, node, ..], [_, ..]) = (&mut files[..], names) else { return files };
     python.1 += PYTHON_LOADER;
     node.1 += include_str!("selection/select.cjs");
     // The rest of a long name is a hash.
     let starts: Vec<String> = names.iter().map(|name| name.chars().take(LONGEST_NAME).collect()).collect();
-    let script = include_str!("selection/select.py").to_owned();
-    vec![python, node, ("/run/antithesis/select.txt", script), ("/run/antithesis/tests.txt", starts.join("\n"))]
+    files.push(("/run/antithesis/select.txt", include_str!("selection/select.py").to_owned()));
+    files.push(("/run/antithesis/tests.txt", starts.join("\n")));
+    files
 }
 
 /// Whether a name is that of a file, a class or another group which contains this test.

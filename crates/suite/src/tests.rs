@@ -1,6 +1,6 @@
 //! Reads output that was recorded from the real runners.
 
-use crate::hooks::HookReport;
+use crate::hooks::{HookReport, add_variables};
 use crate::{Invocation, OutageError, Reader, Reason, Report, Status, TestProgress, is_runner};
 
 fn reader_of(output: &str) -> Reader {
@@ -59,6 +59,16 @@ fn hooks_replace_only_the_output_of_their_language() {
 }
 
 #[test]
+fn php_keeps_its_directories_of_settings() {
+    for (stated, kept) in [(None, ":"), (Some(""), ""), (Some("/etc/own"), "/etc/own:")] {
+        let mut env = Vec::from_iter(stated.map(|it| format!("PHP_INI_SCAN_DIR={it}")));
+        add_variables(&mut env, 1, "/app");
+        env.retain(|it| it.starts_with("PHP"));
+        assert_eq!(env, [format!("PHP_INI_SCAN_DIR={kept}/run/antithesis")]);
+    }
+}
+
+#[test]
 fn a_runner_without_tests_is_vacuous() {
     for (output, is_vacuous) in [
         ("=== no tests ran in 0.01s ===", true),
@@ -103,6 +113,7 @@ fn errors_of_outages_differ_from_wrong_results() {
         ("got 502 rows, want 200", None),
         ("got 502, want 200", Some(Connection)),
         ("KeyError: 'timeout'", None),
+        ("Failed asserting that an array has the key 'timeout'.", None),
         ("AssertionError: an order was lost after a connection reset", None),
         ("Failed: DID NOT RAISE ConnectionError", None),
         ("read tcp: i/o timeout", Some(Timeout)),

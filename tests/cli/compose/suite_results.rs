@@ -11,12 +11,12 @@ use crate::require::require;
 
 const PYTHON: &str = "/usr/bin/python3";
 
-fn with_test(command: &str, files: &[(&str, &str)]) -> Sandbox {
+pub(super) fn with_test(command: &str, files: &[(&str, &str)]) -> Sandbox {
     project(&format!("services:\n  test:\n    command: {command}\n"), files)
 }
 
 /// Runs the suite, which must fail, and returns its reproducers.
-fn reproducers(lab: &Sandbox) -> Vec<Value> {
+pub(super) fn reproducers(lab: &Sandbox) -> Vec<Value> {
     let _ = fs::remove_dir_all(lab.path("failures"));
     let said = expect(lab, 1, "test --seeds 1 --no-shrink --no-reports --recheck-every 0 --faults none");
     assert!(!(said.out + &said.err).contains("from scratch"));
@@ -31,13 +31,13 @@ fn saved(lab: &Sandbox) -> Vec<Value> {
 }
 
 /// The name and the reason of each failed test.
-fn failures(reproducers: &[Value]) -> Vec<String> {
+pub(super) fn failures(reproducers: &[Value]) -> Vec<String> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let failed = reproducers.iter().map(|it| &it["verdict"]);
     failed.map(|it| format!("{} | {}", text(&it["property"]), text(&it["evidence"]["values"][0][1]))).collect()
 }
 
-fn starts_in_boot(reproducers: &[Value]) -> bool {
+pub(super) fn starts_in_boot(reproducers: &[Value]) -> bool {
     reproducers[0]["scenario"]["params"]["suite_starts_at"].is_string()
 }
 

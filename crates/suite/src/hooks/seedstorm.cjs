@@ -1,4 +1,5 @@
-// Reports the tests of Jest, Vitest and node:test to seedstorm. It must load in old versions of Node.js too.
+// Reports the tests of Jest, Vitest, node:test, Mocha, Playwright Test and Bruno to seedstorm.
+// It must load in old versions of Node.js too.
 "use strict";
 const { openSync, writeSync, closeSync } = require("fs");
 const { join, relative } = require("path");
@@ -51,6 +52,8 @@ function claim(name, env = process.env) {
 function inProject(base, file) {
   return root && `${base}`.startsWith(`${root}/`) ? join(relative(root, base), file) : file;
 }
+
+const fileName = (path) => path && inProject(directory, relative(directory, path));
 
 // Returns a function that names tests by their titles. It numbers those whose titles are the same.
 function namer(titlesOf) {
@@ -185,7 +188,7 @@ function watchNodeTests(prototype, file) {
 // This process runs one file for `node --test`. The class of tests is not exported, but each is an async resource.
 function watchNodeFile() {
   claim("node");
-  const file = inProject(directory, relative(directory, process.argv[1]));
+  const file = fileName(process.argv[1]);
   let hasTests = false;
   let uncaught;
   const hook = require("async_hooks").createHook({
@@ -205,6 +208,137 @@ function watchNodeFile() {
   process.on("exit", guarded(end));
 }
 
+// Returns a function that names the tests and groups below the root suite of Mocha.
+function mochaNamer(suite) {
+  const nameOf = namer((test) => [fileName(test.file), ...test.titlePath()]);
+  suite.eachTest(nameOf);
+  // Each further attempt is a copy of the test.
+  return (it) => (it.tests ? [fileName(it.file), ...it.titlePath()].join(" > ") : nameOf(it._retriedTest || it));
+}
+
+// Mocha announces a result before the `afterEach` hooks, which can still fail. So a test ends with the next step.
+function watchMochaRun(run) {
+  const nameOf = mochaNamer(run.suite);
+  let current, result, file;
+  run.suite.eachTest((test) => (file = file || test.file));
+  const finish = () => {
+    if (result) send(result, nameOf(current));
+    current = result = undefined;
+  };
+  const begin = (test) => {
+    if (test === current) return;
+    finish();
+    [current, result, file] = [test, "stop", test.file];
+    send("start", nameOf(test));
+  };
+  const fail = (it, error) => {
+    const owner = it.type === "test" ? it : current || it.parent;
+    if (owner === current) result = undefined;
+    sendError(owner.root ? fileName(file) || it.title : nameOf(owner), error);
+  };
+  const observers = {
+    test: begin,
+    pass: () => (result = result && "passed"),
+    pending: (test) => (begin(test), (result = "skipped")),
+    fail,
+    hook: (hook) => hook.title.startsWith('"after all"') && finish(),
+    suite: finish,
+    "suite end": finish,
+    end: () => (finish(), send("close")),
+  };
+  Object.keys(observers).forEach((event) => run.prependListener(event, guarded(observers[event])));
+  send("ready");
+}
+
+// With `--parallel`, only the workers call this method, once for each file.
+function watchMocha({ Runner: { prototype } }) {
+  const { run } = prototype;
+  let isRunning = false;
+  const watch = guarded((it) => {
+    // A test may run Mocha itself.
+    if (isRunning || !claim("mocha")) return;
+    isRunning = true;
+    it.prependOnceListener("start", guarded(() => watchMochaRun(it)));
+    it.prependOnceListener("end", () => (isRunning = false));
+  });
+  prototype.run = function (...args) {
+    watch(this);
+    return run.apply(this, args);
+  };
+}
+
+// A worker of Playwright Test tells the main process about each test, before its fixtures and after their teardown.
+function watchPlaywright(globals) {
+  const post = process.send;
+  if (!post) return;
+  let name;
+  const begin = ({ config, project, titlePath: [file, ...titles], repeatEachIndex, retry }) => {
+    if (!name) openSession();
+    name = [project.name, fileName(join(config.rootDir, file)), ...titles].filter(Boolean).join(" > ");
+    if (repeatEachIndex) name += ` (${repeatEachIndex + 1})`;
+    if (retry) send("retry", name);
+    send("start", name);
+  };
+  const end = ({ status, expectedStatus, errors }) => {
+    const message = errors.map((it) => it.message || it.value).join("\n") || `the test ${status} unexpectedly`;
+    if (status === "skipped" || status === "interrupted") send("skipped", name);
+    else if (status === expectedStatus) send("passed", name);
+    else send("failed", name, message, errors.map((it) => it.stack).join("\n"));
+  };
+  const observe = guarded(({ params: { method, params } }) => {
+    if (method === "testBegin" && claim("playwright")) begin(globals.currentTestInfo());
+    else if (method === "testEnd" && name) end(params);
+  });
+  process.send = function (...args) {
+    observe(args[0]);
+    return post.apply(this, args);
+  };
+}
+
+const BRUNO_CHECKS = ["preRequestTestResults", "assertionResults", "postResponseTestResults", "testResults"];
+
+function sendBrunoResult(name, result) {
+  const failed = [].concat(...BRUNO_CHECKS.map((key) => result[key] || [])).filter((it) => it.status === "fail");
+  const lines = failed.map((it) => `${it.description || `${it.lhsExpr} ${it.rhsExpr}`}: ${it.error}`);
+  if (result.error && !result.skipped) sendError(name, result.error);
+  else if (failed.length) send("failed", name, `assertion failed: ${lines.join("\n")}`);
+  else send(result.skipped ? "skipped" : "passed", name);
+}
+
+// Each request file is a test. A request that its script sends is a part of it, and has the same runtime variables.
+function watchBruno(exports) {
+  const { runSingleRequest } = exports;
+  const busy = new Set();
+  const begin = guarded(({ pathname }, variables) => {
+    if (!pathname || busy.has(variables)) return undefined;
+    if (!runner) openSession();
+    if (!claim("bruno")) return undefined;
+    busy.add(variables);
+    send("start", fileName(pathname));
+    return fileName(pathname);
+  });
+  exports.runSingleRequest = async (...args) => {
+    const [request, , variables] = args;
+    const name = begin(request, variables);
+    const result = await runSingleRequest(...args);
+    if (name && busy.delete(variables)) guarded(sendBrunoResult)(name, result);
+    return result;
+  };
+}
+
+// For a runner whose tests go on until its process ends.
+function openSession() {
+  process.on("exit", () => send("close"));
+  send("ready");
+}
+
+// The paths of modules, and the functions that get their exports.
+const WATCHERS = [
+  [/\/mocha\/lib\/mocha\.c?js$/, watchMocha],
+  [/\/(playwright|@playwright\/test)\/lib\/(common\/)?globals\.js$/, watchPlaywright],
+  [/\/@usebruno\/cli\/src\/runner\/run-single-request\.js$/, watchBruno],
+];
+
 function install() {
   if (process.env.NODE_TEST_CONTEXT) return watchNodeFile();
   // Some reporters print no summary that would end the session.
@@ -221,6 +355,7 @@ function install() {
   const load = Module.prototype.load;
   Module.prototype.load = function (path, ...rest) {
     const result = load.call(this, path, ...rest);
+    for (const [pattern, watch] of WATCHERS) if (pattern.test(path)) guarded(watch)(this.exports);
     if (/\/jest-circus\/(build\/)?runner\.js$/.test(path)) {
       const runFile = this.exports.default || this.exports;
       if (typeof runFile === "function") {

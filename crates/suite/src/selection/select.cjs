@@ -1,5 +1,5 @@
-// Makes Jest, Vitest and node:test run only the tests in tests.txt. If a scenario selects tests, this text is appended
-// to seedstorm.cjs, whose functions it wraps.
+// Makes Jest, Vitest, node:test and Mocha run only the tests in tests.txt. If a scenario selects tests, this text is
+// appended to seedstorm.cjs, whose functions it wraps.
 const LONGEST_NAME = 400;
 const listed = new Set(require("fs").readFileSync(`${__dirname}/tests.txt`, "utf8").split("\n"));
 const withListed = new Set();
@@ -14,11 +14,12 @@ function levelsOf(name) {
 
 const isListed = (name) => levelsOf(name).some((level) => listed.has(level));
 const hasListed = (name) => isListed(name) || withListed.has(levelsOf(name).pop());
-const wrapped = { send, watchJest, watchVitest, watchNodeTests };
+const wrapped = { send, watchJest, watchVitest, watchNodeTests, mochaNamer };
 
-// The tests that are left out have no result.
+// The tests that are left out have no result. Playwright Test and Bruno leave out none.
 send = (event, name, ...rest) => {
-  if (!name || event === "failed" || hasListed(name)) wrapped.send(event, name, ...rest);
+  const runsAll = runner === "playwright" || runner === "bruno";
+  if (runsAll || !name || event === "failed" || hasListed(name)) wrapped.send(event, name, ...rest);
 };
 
 // What Jest gets for a file that is not loaded. It does not accept a file without any test.
@@ -95,8 +96,19 @@ watchNodeTests = (prototype, file) => {
   };
 };
 
+// Mocha does not run the hooks of a group that has no tests left.
+mochaNamer = (rootSuite) => {
+  const nameOf = wrapped.mochaNamer(rootSuite);
+  const prune = (suite) => {
+    suite.tests = suite.tests.filter((test) => isListed(nameOf(test)));
+    suite.suites.forEach(prune);
+  };
+  prune(rootSuite);
+  return nameOf;
+};
+
 // `node --test` has started this process for a file without a listed test.
-if (runner === "node" && process.argv[1] && !hasListed(inProject(directory, relative(directory, process.argv[1])))) {
+if (runner === "node" && process.argv[1] && !hasListed(fileName(process.argv[1]))) {
   send("ready");
   process.exit(0);
 }
