@@ -169,7 +169,7 @@ impl Command {
             match guest::wait(process) {
                 Stop::Gone(_) => return Ok(()),
                 // The C library reads the processor's own clock when it starts.
-                Stop::Signal(libc::SIGSEGV) if guest::give_time_stamp(process, 0) => guest::go(process, 0),
+                Stop::Signal(libc::SIGSEGV) if guest::give_time_stamp(process, |_| 0) => guest::go(process, 0),
                 Stop::Signal(signal) => guest::go(process, signal),
                 _ => guest::go(process, 0),
             }

@@ -255,7 +255,7 @@ pub(crate) fn registers(thread: pid_t) -> user_regs_struct {
 }
 
 /// Gives a thread what it reads from the processor's own clock. Returns `false` if it stands elsewhere.
-pub(crate) fn give_time_stamp(thread: pid_t, shown: u64) -> bool {
+pub(crate) fn give_time_stamp(thread: pid_t, count: impl FnOnce(&user_regs_struct) -> u64) -> bool {
     let mut registers = registers(thread);
     let mut code = [0; 3];
     read(thread, registers.rip, &mut code);
@@ -264,6 +264,7 @@ pub(crate) fn give_time_stamp(thread: pid_t, shown: u64) -> bool {
         [0x0f, 0x01, 0xf9] => 3,
         _ => return false,
     };
+    let shown = count(&registers);
     (registers.rax, registers.rdx) = (shown & 0xffff_ffff, shown >> 32);
     if length == 3 {
         registers.rcx = 0;

@@ -27,6 +27,7 @@ mod snapshot;
 mod spin;
 mod switch;
 mod thread;
+mod time_stamp;
 mod traced;
 mod visitors;
 mod wait_queues;

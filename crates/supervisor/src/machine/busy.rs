@@ -15,6 +15,7 @@ use seedstorm_base::time::Span;
 use seedstorm_model::failure::LoopSymptom;
 
 use super::spin::location;
+use super::time_stamp::StampLoop;
 use super::{Event, Machine, State};
 use crate::abi::Fd;
 use crate::clock::{Clock, READINGS};
@@ -143,6 +144,7 @@ struct Period {
     /// How often each thread has made the last call of a time slice.
     samples: BTreeMap<usize, u64>,
     clock_loops: BTreeMap<usize, ClockLoop>,
+    stamp_loops: BTreeMap<usize, StampLoop>,
 }
 
 /// Counts the work of a machine.
@@ -168,7 +170,18 @@ impl Busy {
         self.period = Period::default();
     }
 
+    pub(super) fn stamp_loop(&self, thread: usize) -> Option<StampLoop> {
+        self.period.stamp_loops.get(&thread).copied()
+    }
+
+    /// Counts a call after which the thread is in this loop.
+    pub(super) fn count_call_in(&mut self, thread: usize, stamp_loop: Option<StampLoop>) {
+        self.count_call(thread);
+        self.period.stamp_loops.extend(stamp_loop.map(|it| (thread, it)));
+    }
+
     pub(super) fn count_call(&mut self, thread: usize) {
+        self.period.stamp_loops.remove(&thread);
         self.period.slice.calls += 1;
         self.period.last_caller = thread;
         self.period.clock_loops.remove(&thread);
@@ -305,7 +318,8 @@ impl<W: World> Machine<W> {
         if reads_clock {
             self.count_clock_readings(thread);
         } else {
-            self.busy.count_call(thread);
+            let yields = self.threads[thread].call_number() == libc::SYS_sched_yield;
+            self.busy.count_call_in(thread, self.busy.stamp_loop(thread).filter(|_| yields));
         }
         reads_clock
     }

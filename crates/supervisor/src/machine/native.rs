@@ -1,4 +1,4 @@
-//! Lets the real kernel execute a system call for a stopped thread, and emulates `rdtsc`.
+//! Lets the real kernel execute a system call for a stopped thread.
 
 use libc::c_long;
 
@@ -6,9 +6,6 @@ use super::Machine;
 use crate::abi::{Errno, checked};
 use crate::guest::{self, Stop};
 use crate::world::World;
-
-/// What it costs in virtual time to read the processor's own clock.
-const TIME_STAMP: u64 = 20;
 
 impl<W: World> Machine<W> {
     /// Lets the real kernel execute the call that a thread has made, and returns the result.
@@ -52,14 +49,5 @@ impl<W: World> Machine<W> {
         // They come when the program goes on.
         signals.into_iter().for_each(|number| _ = guest::signal(process, thread.real, number));
         checked(result)
-    }
-
-    /// The processor's own clock was read, which fails on purpose.
-    pub(super) fn read_time_stamp(&mut self, index: usize) -> bool {
-        let was_read = guest::give_time_stamp(self.threads[index].real, self.now + TIME_STAMP);
-        if was_read {
-            self.now += TIME_STAMP;
-        }
-        was_read
     }
 }
