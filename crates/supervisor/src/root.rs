@@ -143,7 +143,12 @@ impl Root {
         let project = container.mount_at(project::DIRECTORY).map(|mount| mount.target.clone());
         let mut named: Vec<String> = given.chain(project).collect();
         let real = |path: &String| on_host(path).canonicalize().into_iter().chain([on_host(path)]).map(|it| text(&it));
-        let mut aliases: Vec<String> = named.iter().flat_map(real).collect();
+        // A build context may lie outside of the project, and have a virtual environment of its own.
+        let context = container.working_directory.as_deref().and_then(|directory| container.mount_at(directory));
+        let is_in_project =
+            |source: &Path| container.mount_at(project::DIRECTORY).is_none_or(|it| source.starts_with(&it.source));
+        let context = context.filter(|mount| !is_in_project(&mount.source)).map(|mount| &mount.target);
+        let mut aliases: Vec<String> = named.iter().chain(context).flat_map(real).collect();
         let own: Vec<String> = own.into_iter().filter(|path| container.mount_at(path).is_none()).collect();
         named.extend(container.mounts.iter().map(|mount| mount.target.clone()));
         aliases.extend(own.iter().flat_map(real).filter(|path| !is_in_system(path)));
