@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedstorm_base::time::Time;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use serde::{Deserialize, Serialize};
 
@@ -80,6 +81,11 @@ impl Readiness {
                 open =
                     open.into_iter().filter_map(|(port, at)| Some((port, at.max(*other.open.get(&port)?)))).collect();
             }
+            // The program of `--start` follows the setup, and the suite waits for its first port anyway.
+            let is_awaited = |at: &Time| {
+                service.settings.start_order.is_some() && Some(*at) <= report.suite_starts_at.or(report.ready)
+            };
+            let ready = open.values().min().copied().filter(is_awaited).unwrap_or(ready);
             open.retain(|_, &mut at| at <= ready || self.repeats < MOST_REPEATS);
             let known = self.ports.entry(service.group.clone()).or_default();
             if open.keys().any(|port| !known.contains(port)) {
