@@ -14,7 +14,7 @@ use seedstorm_suite::{
 use seedstorm_supervisor::{Command, Exit, Helper, Machine, StartError, World};
 
 use crate::boot_events;
-use crate::log::{Source, last_words};
+use crate::log::{Source, last_words, without_colours};
 use crate::reports::in_output;
 use crate::world::{NodeWorld, RunnerState, START};
 
@@ -169,7 +169,7 @@ impl Running {
         lines.filter_map(in_output).for_each(|report| world.log.report(report, Time(world.sockets.now)));
         let mut report = CommandEnd { id: self.id, exit, tests, ..CommandEnd::default() };
         if exit != Some(Exit::Code(0)) {
-            report.last_output = why_failed(&world.log.secrets.mask(&String::from_utf8_lossy(end)));
+            report.last_output = why_failed(&world.log.secrets.mask(&String::from_utf8_lossy(&without_colours(end))));
             let masked = world.log.secrets.mask(&String::from_utf8_lossy(&self.output));
             report.error = Reason::of_output(&masked);
             if exit.is_some() && matches!(self.task, Task::Test(_)) {

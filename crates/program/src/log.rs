@@ -135,7 +135,7 @@ impl Log {
     }
 }
 
-fn without_colours(line: &[u8]) -> Vec<u8> {
+pub(crate) fn without_colours(line: &[u8]) -> Vec<u8> {
     static COLOURS: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\x1b\[[\d;]*[mK]").expect("it is valid"));
     COLOURS.replace_all(&String::from_utf8_lossy(line), "").into_owned().into_bytes()
 }

@@ -435,10 +435,13 @@ fn cannot_start(service: &Service, end: &ProgramEnd, obstacles: Option<String>) 
     let ProgramEnd { exit, last_output, .. } = end;
     let (cause, remedy) = match obstacles {
         Some(obstacles) => (format!("{obstacles}; then "), "if that is the reason, see `seedstorm guide machine`"),
+        None if *exit == Exit::Code(0) => {
+            (String::new(), "a server must stay in the foreground, so turn its daemon mode off")
+        }
         None => (String::new(), "check its command and its files"),
     };
     let message = format!(
-        "{cause}{} {exit} before the application was ready, without any fault and under {TRIES} seeds; {remedy}; last \
+        "{cause}{} {exit} before the application was ready, in each of {TRIES} runs without faults; {remedy}; last \
          output: {}",
         service.name,
         if last_output.is_empty() { "none" } else { last_output }

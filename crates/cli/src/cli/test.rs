@@ -23,6 +23,7 @@ use super::exit::Exit;
 use super::failure_files::FailureArgs;
 use super::fault_level::FaultLevelArgs;
 use super::gate::{self, COMPOSE_TIME, RECHECK_EVERY, UNLIMITED, wall_time};
+use super::heartbeat::Task;
 use super::progress::Progress;
 use super::scenario_campaign::{Ended, ScenarioCampaign, all_cores, scenario_path};
 use super::scenario_files::{note_origin, note_roles};
@@ -169,7 +170,9 @@ impl Args {
         if job.missing().is_some() {
             return Err(job.all_missing().into());
         }
+        let trial = Task::begin(|| "making a trial run without faults".to_owned());
         let (scenario, _) = job.prepare(Seed(self.first()))?;
+        drop(trial);
         note_roles(&job.document, &scenario, console);
         if let Some(level) = preset.level.filter(|level| level != "none")
             && scenario.faults.kinds().next().is_none()

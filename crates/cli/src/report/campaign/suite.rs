@@ -134,7 +134,8 @@ pub(super) fn details(scenario: &ScenarioResults, suite: &SuiteTally, is_verbose
 fn test_counts(tally: &Tally) -> String {
     let all = test_cases(tally).count();
     if all == 0 {
-        return "the command has reported no single tests, so only its exit code counts".to_owned();
+        return "the command has reported no single tests, so only its exit code counts; let it write JUnit XML or TAP"
+            .to_owned();
     }
     let failed = test_cases(tally).filter(|test| test.failed > 0).count();
     let skipped = test_cases(tally).filter(|test| test.failed + test.passed == 0).count();
