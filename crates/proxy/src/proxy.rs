@@ -47,6 +47,8 @@ enum Timer {
     Drain,
     /// Ends a wait for the server of a request that gets an injected error.
     Upstream,
+    /// Refuses it, after a wait.
+    Refuse,
     /// Forwards a delayed write.
     Forward(CallId),
 }
@@ -224,6 +226,7 @@ impl Proxy {
             Timer::Drain => connection.calls.iter_mut().for_each(|call| call.is_awaited = false),
             Timer::Upstream if connection.mode == Mode::Answering => self.on_slow_upstream(connection),
             Timer::Upstream => {}
+            Timer::Refuse => self.cut(connection),
             _ if connection.mode != Mode::Relaying => {}
             Timer::Accept => self.complete_handshake(connection),
             Timer::Report => self.report_incomplete(connection),

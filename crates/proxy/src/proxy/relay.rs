@@ -67,7 +67,7 @@ impl Proxy {
         self.note_callback(connection);
         if self.has_outage(connection) {
             self.note_refusal(connection);
-            self.cut(connection);
+            self.refuse(connection);
         }
     }
 

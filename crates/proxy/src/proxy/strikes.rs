@@ -24,6 +24,10 @@ const LONGEST_RACE: Span = Span::secs(1);
 const FIRST_OWN_PORT: u16 = 61_000;
 const OWN_PORTS: u64 = 4_000;
 
+/// How many connections an outage refuses at once, and how long later ones wait at most. A SYN is repeated after 1 s.
+const QUICK_REFUSALS: u32 = 50;
+const SLOW_REFUSAL: Span = Span::ms(900);
+
 /// A time in which one machine cannot reach another.
 #[derive(Clone)]
 pub(super) struct Outage {
@@ -31,6 +35,7 @@ pub(super) struct Outage {
     nodes: [NodeId; 2],
     own_end: Time,
     prolonged_until: Time,
+    refusals: u32,
 }
 
 impl Outage {
@@ -127,6 +132,23 @@ impl Proxy {
         self.outages.iter().any(|outage| outage.nodes == [connection.caller, connection.callee])
     }
 
+    /// Refuses a new connection during an outage. A caller that retries without a pause would take most of the time of
+    /// an enumeration, so there the refusals slow down, as behind a firewall that limits their rate.
+    pub(super) fn refuse(&mut self, connection: &mut Connection) {
+        let mut delay = Span::ZERO;
+        for outage in self.outages.iter_mut().filter(|it| it.nodes == [connection.caller, connection.callee]) {
+            outage.refusals += 1;
+            if outage.refusals > QUICK_REFUSALS {
+                delay = SLOW_REFUSAL.min(outage.ends().since(self.now));
+            }
+        }
+        if delay == Span::ZERO || self.stepped.is_none() || connection.server.state != State::Opening {
+            return self.cut(connection);
+        }
+        connection.mode = Mode::Silent;
+        self.set_timer(connection.id(), Timer::Refuse, delay);
+    }
+
     /// Counts a call for the faults that wait for a request, or for a reply. Returns the index of the one that strikes.
     fn due_fault(&mut self, connection: &Connection, seen: &SeenCall, is_reply: bool) -> Option<usize> {
         if self.is_disarmed || self.are_faults_paused || seen.origin != Origin::Program {
@@ -206,7 +228,7 @@ impl Proxy {
         };
         let idle_resets = self.select(&|it| is_struck(it) && is_idle(it)).len();
         self.report_strike(fault, seen, idle_resets as u32);
-        self.outages.push(Outage { entry, nodes, own_end: self.now + lasts, prolonged_until: Time::ZERO });
+        self.outages.push(Outage { entry, nodes, own_end: self.now + lasts, prolonged_until: Time::ZERO, refusals: 0 });
         for id in self.select(&is_struck) {
             self.update(id, &mut Self::cut);
         }

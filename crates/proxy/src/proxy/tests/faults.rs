@@ -202,3 +202,18 @@ fn calls_are_reported_and_matched_without_their_secrets() {
         assert!(notices.contains("Struck") && !notices.contains("jobs"), "{notices}");
     });
 }
+
+#[test]
+fn a_flood_of_connections_is_refused_slowly_while_tests_are_stepped() {
+    on_each_network(|net| {
+        net.proxy.begin_stepping(NodeSet::range(0..1));
+        net.add(RequestFault::new(Outage, "RPUSH"));
+        let [client, _] = net.pair(API, DB);
+        net.write(client, PUSH);
+        let flood: Vec<_> = (0..60).map(|_| net.connect(API, DB)).collect();
+        assert_eq!([flood[0], flood[59]].map(|it| net.read(it)), ["<refused>", ""]);
+        net.wait(900);
+        assert_eq!(net.read(flood[59]), "<refused>");
+        net.assert_all_forgotten();
+    });
+}
