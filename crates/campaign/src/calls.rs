@@ -10,7 +10,7 @@ mod trunk;
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 
 use seedstorm_application::presets::is_exposed;
@@ -62,6 +62,9 @@ struct Enumeration<'a> {
 
 /// Enumerates the calls of a completed scenario. Of the plan, it takes only the seeds.
 ///
+/// `meanwhile` runs on this thread before any call is broken, and may set the flag `stop`. With several jobs, another
+/// thread makes the reference run at the same time. Both keep the boots that they have made.
+///
 /// # Errors
 /// The scenario is not a valid application.
 pub fn enumerate(
@@ -69,15 +72,54 @@ pub fn enumerate(
     scenario: &Scenario,
     plan: &FaultPlan,
     options: &EnumerationOptions<'_>,
+    meanwhile: &mut dyn FnMut(),
 ) -> Result<CallResults, ScenarioError> {
-    let without_points = |gap: Gap| Ok(CallResults { has_reference: true, gaps: vec![gap], ..CallResults::default() });
+    let (prepared, gate) = (OnceLock::new(), Mutex::new(()));
+    let enumeration = || match prepared.get_or_init(|| prepare(runner, scenario, plan, options)) {
+        Ok(Prepared::Attempts(it)) => Some(it),
+        _ => None,
+    };
+    thread::scope(|scope| {
+        let closed = gate.lock();
+        if options.jobs.get() > 1 {
+            scope.spawn(|| enumeration().filter(|_| gate.lock().is_ok()).map(|shared| shared.work()));
+        }
+        meanwhile();
+        drop(closed);
+        let Some(shared) = enumeration() else { return };
+        (options.on_progress)(0, shared.attempts.len() as u64);
+        for _ in 2..options.jobs.get().min(shared.attempts.len()) {
+            scope.spawn(|| shared.work());
+        }
+        shared.work();
+    });
+    Ok(match prepared.into_inner().expect("this thread has waited for it")? {
+        Prepared::Attempts(shared) => shared.results.into_inner().unwrap_or_else(PoisonError::into_inner),
+        Prepared::Over(results) => results,
+    })
+}
+
+/// What the reference run leads to.
+enum Prepared<'a> {
+    Attempts(Box<Enumeration<'a>>),
+    Over(CallResults),
+}
+
+fn prepare<'a>(
+    runner: &'a dyn Runner,
+    scenario: &Scenario,
+    plan: &FaultPlan,
+    options: &'a EnumerationOptions<'a>,
+) -> Result<Prepared<'a>, ScenarioError> {
+    let without_points =
+        |gap: Gap| Ok(Prepared::Over(CallResults { has_reference: true, gaps: vec![gap], ..CallResults::default() }));
     if scenario.nodes.total() < 2 {
         return without_points(Gap::InProcess);
     }
     let mut runs = Runs::new(runner, scenario, plan, SETTLE, options.stop)?;
     let reference = match best_reference(&mut runs) {
         Ok(reference) => reference,
-        Err(Halt::Stopped) => return Ok(CallResults::default()),
+        Err(Halt::Stopped) => return Ok(Prepared::Over(CallResults::default())),
         Err(Halt::Failed(why)) => return without_points(Gap::FailedRun(why)),
     };
     let application = Application::of(scenario)?;
@@ -90,17 +132,9 @@ pub fn enumerate(
     }
     let (index, count) = options.shard;
     let attempts: Vec<_> = (0_u32..).zip(all).filter(|(rank, _)| u64::from(*rank) % count == index).collect();
-    (options.on_progress)(0, attempts.len() as u64);
-    let threads = options.jobs.get().min(attempts.len());
+
     let (started, finished, results) = (AtomicUsize::new(0), AtomicUsize::new(0), Mutex::new(results));
-    let shared = Enumeration { runs, options, reference, attempts, started, finished, results };
-    thread::scope(|scope| {
-        for _ in 1..threads {
-            scope.spawn(|| shared.work());
-        }
-        shared.work();
-    });
-    Ok(shared.results.into_inner().unwrap_or_else(PoisonError::into_inner))
+    Ok(Prepared::Attempts(Box::new(Enumeration { runs, options, reference, attempts, started, finished, results })))
 }
 
 /// Long freezes expire sessions and leases. This shortens them if that saves many tests.

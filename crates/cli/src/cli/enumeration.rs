@@ -3,11 +3,12 @@
 //! Flaky tests are explained after all three, so that the search for their least delays does not hold up the calls.
 
 use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use seedstorm_base::rng::{RngKey, Seed};
 use seedstorm_campaign::accept::{self, AcceptEntry};
@@ -80,22 +81,27 @@ impl Enumeration<'_> {
     ) -> (CampaignOutcome, Option<CallResults>) {
         // One machine has no calls, which is known at once. Its seeds share more boots if they run together.
         if self.job.node_names().0.len() == 1 {
-            let (calls, _) = self.enumerate(options, limit.map(TimeLimit::time_for_calls), errors);
+            let (calls, _) = self.enumerate((options, limit), &mut || true, errors);
             return (run(options), calls);
         }
         let (Range { start, end }, now) = (options.seeds.clone(), Instant::now());
         let few = end.min(start.saturating_add(FIRST_SEEDS));
         let deadline = options.deadline.map(|at| now + at.saturating_duration_since(now) / FIRST_SEEDS_DIVISOR);
-        let mut outcome = run(&CampaignOptions { seeds: start..few, deadline, ..options.clone() });
+        // One thread makes the reference run meanwhile.
+        let jobs = NonZeroUsize::new(options.jobs.get() - 1).unwrap_or(options.jobs);
+        let first_seeds = || run(&CampaignOptions { seeds: start..few, deadline, jobs, ..options.clone() });
         let is_interrupted = || interrupt::stop_flag().load(Ordering::Relaxed);
-        if outcome.end == StopReason::FailFast || outcome.failed.is_some() || is_interrupted() {
+        let is_over = |it: &CampaignOutcome| it.end == StopReason::FailFast || it.failed.is_some();
+        let mut outcome = None;
+        let mut goes_on = || {
+            let outcome = outcome.insert(first_seeds());
+            let has_tests = !matches!(CoverageGap::of_suite(&outcome.tally)[..], [CoverageGap::Tests { .. }]);
+            has_tests && !is_over(outcome) && !is_interrupted()
+        };
+        let (calls, has_violation) = self.enumerate((options, limit), &mut goes_on, errors);
+        let mut outcome = outcome.unwrap_or_else(first_seeds);
+        if is_over(&outcome) {
             return (outcome, None);
-        }
-        let (mut calls, mut has_violation) = (None, false);
-        if !matches!(CoverageGap::of_suite(&outcome.tally)[..], [CoverageGap::Tests { .. }]) {
-            limit.inspect(|limit| limit.set_breaks_calls(true));
-            (calls, has_violation) = self.enumerate(options, limit.map(TimeLimit::time_for_calls), errors);
-            limit.inspect(|limit| limit.set_breaks_calls(false));
         }
         let needs_timing = calls.as_ref().is_some_and(|it| it.points.is_empty() || it.gaps.contains(&Gap::InProcess));
         let next = outcome.seeds.last().map_or(start, |[_, end]| *end);
@@ -137,21 +143,32 @@ impl Enumeration<'_> {
         Ok(kept)
     }
 
-    /// Breaks each call, for at most this time. Also returns whether there is a new violation.
+    /// Breaks each call if `goes_on` agrees, which runs beside the reference run.
+    /// Also returns whether there is a new violation.
     fn enumerate(
         &self,
-        options: &CampaignOptions,
-        time: Option<Duration>,
+        (options, limit): (&CampaignOptions, Option<&TimeLimit>),
+        goes_on: &mut dyn FnMut() -> bool,
         errors: &mut Vec<CliError>,
     ) -> (Option<CallResults>, bool) {
-        let (timer, reported) = (StopTimer::new(time), Mutex::new(Reported::default()));
+        let (timer, reported) = (StopTimer::new(None), Mutex::new(Reported::default()));
         let on_finding = |finding: &mut CallFinding, reproducer: &Reproducer| {
             let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
             self.report(finding, reproducer, &mut reported);
             timer.flag().fetch_or(options.fail_fast && reported.has_violation, Ordering::Relaxed);
         };
-        let results = self.progress.with_attempts(|| {
-            let (scenario, mut plan) = self.job.prepare(self.seed)?;
+        let mut end_attempts = None;
+        let mut meanwhile = || {
+            if !goes_on() {
+                return timer.flag().store(true, Ordering::Relaxed);
+            }
+            end_attempts = Some(self.progress.begin_attempts());
+            if let Some(limit) = limit {
+                limit.set_breaks_calls(true);
+                timer.set_limit(limit.time_for_calls());
+            }
+        };
+        let results = self.job.prepare(self.seed).and_then(|(scenario, mut plan)| {
             plan.timeline.clear();
             let options = EnumerationOptions {
                 jobs: options.jobs,
@@ -160,8 +177,12 @@ impl Enumeration<'_> {
                 on_finding: &on_finding,
                 on_progress: &|done, all| self.progress.show_attempts(done, all),
             };
-            calls::enumerate(self.job.runner, &scenario, &plan, &options)
+            calls::enumerate(self.job.runner, &scenario, &plan, &options, &mut meanwhile)
         });
+        limit.inspect(|limit| limit.set_breaks_calls(false));
+        // The seeds have ended the command, or they will report the error in the scenario.
+        let Some(end_attempts) = end_attempts else { return (None, false) };
+        end_attempts();
         let Reported { written, has_violation, error, .. } =
             reported.into_inner().unwrap_or_else(PoisonError::into_inner);
         errors.extend(error);

@@ -100,17 +100,17 @@ impl Progress {
         self.bar.set_message(text.unwrap_or_default());
     }
 
-    /// Lends the bar to an enumeration of calls while `work` runs.
-    pub(super) fn with_attempts<T>(&self, work: impl FnOnce() -> T) -> T {
+    /// Lends the bar to an enumeration of calls, until the result is called.
+    pub(super) fn begin_attempts(&self) -> impl FnOnce() {
         let (runs, all) = (self.bar.position(), self.bar.length());
         self.show_text(Some("recording the calls in a run without faults".to_owned()));
-        let result = work();
-        all.map_or_else(|| self.bar.unset_length(), |all| self.bar.set_length(all));
-        self.bar.set_position(runs);
-        self.bar.reset_eta();
-        self.show_text(None);
-        self.show_activity("");
-        result
+        move || {
+            all.map_or_else(|| self.bar.unset_length(), |all| self.bar.set_length(all));
+            self.bar.set_position(runs);
+            self.bar.reset_eta();
+            self.show_text(None);
+            self.show_activity("");
+        }
     }
 
     /// Shows how many attempts of that enumeration have been made.

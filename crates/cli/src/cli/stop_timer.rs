@@ -1,8 +1,8 @@
 //! Stops a search when its time limit is reached or the program is interrupted.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -19,6 +19,7 @@ const GRACE: Duration = Duration::from_millis(60);
 pub(super) struct StopTimer {
     start: Instant,
     over: Arc<AtomicBool>,
+    deadline: Arc<OnceLock<Instant>>,
     thread: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
@@ -27,9 +28,12 @@ impl StopTimer {
         let over = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&over);
         let deadline = time.and_then(|time| Instant::now().checked_add(time));
+        let deadline = Arc::new(deadline.map(OnceLock::from).unwrap_or_default());
+        let shared = Arc::clone(&deadline);
         let (done, wait) = channel::<()>();
         let thread = std::thread::spawn(move || {
             loop {
+                let deadline = shared.get().copied();
                 let left =
                     deadline.map_or(POLL_INTERVAL, |deadline| deadline.saturating_duration_since(Instant::now()));
                 if wait.recv_timeout(left.min(POLL_INTERVAL)) != Err(RecvTimeoutError::Timeout) {
@@ -42,7 +46,14 @@ impl StopTimer {
                 }
             }
         });
-        Self { start: Instant::now(), over, thread: Some((done, thread)) }
+        Self { start: Instant::now(), over, deadline, thread: Some((done, thread)) }
+    }
+
+    /// Gives a timer without a limit this one, from now on.
+    pub(super) fn set_limit(&self, time: Duration) {
+        if let Some(deadline) = Instant::now().checked_add(time) {
+            self.deadline.get_or_init(|| deadline);
+        }
     }
 
     /// Does some work, which gets the flag that ends it. Returns `None` if it has not ended soon after that was set; it
