@@ -13,6 +13,8 @@ use crate::translation::Translation;
 
 /// The script that starts an installed PostgreSQL: its name beside the Compose file, and its text.
 pub const POSTGRES_SCRIPT: (&str, &str) = ("postgres.seedstorm.sh", include_str!("postgres.sh"));
+/// The same for MariaDB, which also stands in for MySQL.
+pub const MARIADB_SCRIPT: (&str, &str) = ("mariadb.seedstorm.sh", include_str!("mariadb.sh"));
 
 /// The settings with which the services that have an image run installed programs instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -21,6 +23,8 @@ pub struct Proposal {
     pub text: String,
     /// The services that need [`POSTGRES_SCRIPT`].
     pub postgres: Vec<String>,
+    /// Whether a service needs [`MARIADB_SCRIPT`].
+    pub has_mariadb: bool,
     /// Whether some services can run their own commands.
     has_installed: bool,
 }
@@ -124,14 +128,24 @@ impl Proposal {
 
     fn lines_of(&mut self, name: &str, translation: &Translation) -> Option<String> {
         let (service, image) = (&translation.project.services[name], image_name(&translation.project.services[name]));
-        let server = if image == "postgres" { image.to_owned() } else { format!("{image}-server") };
+        let server = match image {
+            "postgres" => image.to_owned(),
+            "mariadb" | "mysql" => format!("{image}d"),
+            _ => format!("{image}-server"),
+        };
+        let is_elsewhere = service.working_dir.is_some() || service.build.is_some();
+        let script = |name: &str| format!("{}{name}", if is_elsewhere { "/seedstorm/project/" } else { "" });
         let arguments = server_arguments(service, &server).map(|words| words.iter().map(String::as_str));
         match (image, arguments) {
             ("postgres", Some(arguments)) => {
                 self.postgres.push(name.to_owned());
-                let is_elsewhere = service.working_dir.is_some() || service.build.is_some();
-                let script = format!("{}{}", if is_elsewhere { "/seedstorm/project/" } else { "" }, POSTGRES_SCRIPT.0);
-                Some(command_line(["sh", &script].into_iter().chain(arguments)))
+                Some(command_line(["sh", &script(POSTGRES_SCRIPT.0)].into_iter().chain(arguments)))
+            }
+            ("mariadb" | "mysql", Some(arguments))
+                if ["/usr/sbin", "/usr/bin"].iter().any(|it| Path::new(it).join("mariadbd").is_file()) =>
+            {
+                self.has_mariadb = true;
+                Some(command_line(["bash", &script(MARIADB_SCRIPT.0)].into_iter().chain(arguments)))
             }
             ("redis" | "valkey", Some(arguments)) => {
                 let command = command_line([&*server].into_iter().chain(arguments).chain(["--protected-mode", "no"]));

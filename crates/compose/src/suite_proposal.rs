@@ -66,6 +66,18 @@ pub fn test_command(directory: &Path) -> Option<&'static str> {
         .or_else(|| first_match(directory, &[("Makefile", "test:", "make test")]))
 }
 
+/// `FILE:JOB` for each job of a project's workflows that has services.
+#[must_use]
+pub fn workflow_jobs(directory: &Path) -> Vec<String> {
+    let mut references = Vec::new();
+    for file in entries(&directory.join(workflow::DIRECTORY)).iter().filter(|file| file.is_file()) {
+        for job in workflow::jobs_with_services(file) {
+            references.push(format!("{}:{job}", text(file.strip_prefix(directory).unwrap_or(file))));
+        }
+    }
+    references
+}
+
 /// The lines for `x-seedstorm` with which `seedstorm test` runs the suite in a directory. What may not be needed is a
 /// comment. The text is empty if there is nothing to propose.
 #[must_use]
@@ -75,12 +87,9 @@ pub fn propose_suite(directory: &Path, project: Option<&Project>) -> String {
     if lines.is_empty() && has_services {
         return lines;
     }
-    for file in entries(&directory.join(workflow::DIRECTORY)).iter().filter(|file| file.is_file()) {
-        for job in workflow::jobs_with_services(file) {
-            let reference = scalar(&format!("{}:{job}", text(file.strip_prefix(directory).unwrap_or(file))));
-            lines += &format!("  {}workflow: {reference}\n", if has_services { "# " } else { "" });
-            has_services = true;
-        }
+    for reference in workflow_jobs(directory) {
+        lines += &format!("  {}workflow: {}\n", if has_services { "# " } else { "" }, scalar(&reference));
+        has_services = true;
     }
     if lines.is_empty() {
         return lines;

@@ -66,3 +66,26 @@ fn it_shows_a_test_that_fails_without_faults() {
     assert_has(&expect(&lab, 1, "init").out, &["last output 1 failed", "It fails without any fault"]);
     assert_eq!(lab.files(), ["compose.yaml"]);
 }
+
+const WORKFLOW: &str = "jobs:
+  test:
+    services:
+      db:
+        image: mysql:8
+        env: {MYSQL_DATABASE: shop, MYSQL_USER: clerk, MYSQL_PASSWORD: it's, MYSQL_ROOT_PASSWORD: top}
+        ports: ['3306:3306']
+";
+
+#[test]
+#[ignore = "it creates a database of MariaDB twice"]
+fn it_proposes_mariadb_for_the_service_of_a_workflow() {
+    if require("/usr/sbin/mariadbd") {
+        let lab = crate::lab::Sandbox::new();
+        lab.write(".github/workflows/ci.yml", WORKFLOW);
+        let check = "mariadb -h127.0.0.1 -uclerk \"-pit's\" shop -e 'CREATE TABLE a (b int)'
+                     mariadb -h127.0.0.1 -uroot -ptop -e 'DROP TABLE shop.a'";
+        lab.write("check", check);
+        assert_has(&expect(&lab, 0, "init --installed").out, &["command: bash mariadb.seedstorm.sh"]);
+        expect(&lab, 0, "test --seed 0 --recheck-every 0 -- sh -e check");
+    }
+}

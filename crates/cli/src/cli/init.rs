@@ -1,5 +1,6 @@
 //! `init`: proposes the settings for a Compose file, and checks the set-up in a run without faults.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -20,9 +21,12 @@ use seedstorm_base::rng::Seed;
 use seedstorm_campaign::campaign::Job;
 use seedstorm_campaign::formats::{load_compose_only, placed};
 use seedstorm_campaign::runner::{RunOptions, Runner, runner_for};
-use seedstorm_compose::{self as compose, POSTGRES_SCRIPT, Proposal, SETTINGS_FILE, Translation, propose_suite};
+use seedstorm_compose::{
+    self as compose, MARIADB_SCRIPT, POSTGRES_SCRIPT, Proposal, SETTINGS_FILE, Suite, Translation, propose_suite,
+};
 use seedstorm_kernel::scenario::{Document, ScenarioError};
 use seedstorm_model::orchestrator::AssertionKind;
+use serde_json::Map;
 
 /// Set up a test for a Compose file, and check that the application runs without faults
 ///
@@ -35,7 +39,8 @@ pub(super) struct Args {
     /// Compose file, or a directory that contains one
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
-    /// Propose programs that are installed on this machine, without trying the container images
+    /// Propose programs that are installed on this machine instead of the images. A service for which none is known
+    /// keeps its image
     #[arg(long)]
     installed: bool,
     #[command(flatten)]
@@ -49,14 +54,16 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     })?;
     let file = match compose_file(&args.path) {
         Ok(file) => file,
-        Err(missing) => return propose_without_compose(&args.path, console)?.ok_or(missing),
+        Err(missing) => return propose_without_compose(args, console)?.ok_or(missing),
     };
     let (document, translation) = load_compose_only(&file, &args.only.services)?;
     let keeps_images = !args.installed && has_usable_image(&Job { runner, document }, &translation, console);
     let suite = suite_settings(&translation);
     let mut errors = Vec::new();
     if !keeps_images {
-        errors = propose(&file, &translation, &suite, console)?;
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let heading = format!("seedstorm merges this file into {}", visible(&name));
+        errors = propose((&compose::own_file(&file), &heading), &translation, &suite, console)?;
     } else if !suite.is_empty() {
         // If the file were written now, `init --installed` could not write it later.
         let lines: String = suite.lines().map(|line| format!("    {}\n", visible(line))).collect();
@@ -65,6 +72,11 @@ pub(super) fn execute(args: &Args, runners: &[&dyn Runner], console: &mut Consol
     }
     let (mut document, translation) = load_compose_only(&file, &args.only.services)?;
     note_origin(&document, console);
+    for name in translation.with_image.iter().filter(|_| args.installed) {
+        console.print_note(&format!(
+            "{name} keeps its image; to run an installed program, give it `x-seedstorm: {{command: …}}`"
+        ));
+    }
     errors.extend(translation.errors.iter().map(|error| placed(error.clone(), None)));
     errors.extend(translation.errors.is_empty().then(|| runner_for(&[runner], &document).err()).flatten());
     let with_faults = document.clone();
@@ -106,35 +118,49 @@ fn suite_settings(translation: &Translation) -> String {
 }
 
 /// Returns `None` if the directory has no suite.
-fn propose_without_compose(directory: &Path, console: &mut Console) -> Result<Option<Exit>, CliError> {
+fn propose_without_compose(args: &Args, console: &mut Console) -> Result<Option<Exit>, CliError> {
+    let directory = &args.path;
     let suite = propose_suite(directory, None);
     if suite.is_empty() {
         return Ok(None);
     }
     let file = directory.strip_prefix(".").unwrap_or(directory).join(SETTINGS_FILE);
-    write_and_show(&file, "The settings of `seedstorm test`", &format!("x-seedstorm:\n{suite}"), console)?;
+    let target = (&*file, "The settings of `seedstorm test`");
+    if let Some(job) = compose::workflow_jobs(directory).into_iter().next().filter(|_| args.installed) {
+        let of_job = Suite {
+            command: vec!["true".to_owned()],
+            workflow: Some(job),
+            stored_in: Some(directory.clone()),
+            ..Suite::default()
+        };
+        let errors = match of_job.translate(&[], &Map::new(), &BTreeMap::new()) {
+            Ok((translation, _)) => propose(target, &translation, &suite, console)?,
+            Err(errors) => {
+                write_settings(target, &suite, "", console)?;
+                errors.into_iter().map(|error| placed(error, None)).collect()
+            }
+        };
+        errors.iter().for_each(|error| console.print_note(&error.to_string()));
+    } else {
+        write_settings(target, &suite, "", console)?;
+    }
     let words = format!("test -f {}", quote(&file.to_string_lossy()));
     console.print(&format!("Now run the tests:\n    {}\n", visible(&command(&words))));
     Ok(Some(Exit::Holds))
 }
 
-/// Writes the file that is merged into a Compose file. `suite` has further lines for the `x-seedstorm` of `text`.
-fn write_settings(file: &Path, suite: &str, text: &str, console: &mut Console) -> Result<(), CliError> {
+/// Writes a file with this heading. `suite` has further lines for the `x-seedstorm` of `text`.
+fn write_settings(
+    (file, heading): (&Path, &str),
+    suite: &str,
+    text: &str,
+    console: &mut Console,
+) -> Result<(), CliError> {
     let text = match (suite, text) {
         ("", "") => return Ok(()),
         ("", _) => text.to_owned(),
         _ => format!("x-seedstorm:\n{suite}{}", text.trim_start_matches("x-seedstorm:\n")),
     };
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    write_and_show(
-        &compose::own_file(file),
-        &format!("seedstorm merges this file into {}", visible(&name)),
-        &text,
-        console,
-    )
-}
-
-fn write_and_show(file: &Path, heading: &str, text: &str, console: &mut Console) -> Result<(), CliError> {
     let is_new = write_new(file, &format!("# {heading}.\n{text}"))?;
     let what = if is_new { "Wrote {}:" } else { "{} exists already. You can add this to it:" };
     let lines: String = text.lines().map(|line| format!("    {}\n", visible(line))).collect();
@@ -180,7 +206,7 @@ fn find_postgres() -> Result<Option<PathBuf>, &'static str> {
 
 /// Writes what can be proposed. Returns the problems that only this step can see.
 fn propose(
-    file: &Path,
+    (file, heading): (&Path, &str),
     translation: &Translation,
     suite: &str,
     console: &mut Console,
@@ -191,11 +217,13 @@ fn propose(
     let active = std::env::var_os("VIRTUAL_ENV").map(|it| Path::new(&it).join("bin"));
     let active = active.map(|it| it.strip_prefix(project).unwrap_or(&it).to_owned());
     let programs: Vec<PathBuf> = active.into_iter().chain(postgres.clone().unwrap_or_default()).collect();
-    let Proposal { text, .. } = Proposal::of(translation, &programs);
-    write_settings(file, suite, &text, console)?;
-    let script = file.with_file_name(POSTGRES_SCRIPT.0);
-    if !services.is_empty() && write_new(&script, POSTGRES_SCRIPT.1)? {
-        console.print(&format!("Wrote {}, which creates the database.\n\n", visible(&script.to_string_lossy())));
+    let Proposal { text, has_mariadb, .. } = Proposal::of(translation, &programs);
+    write_settings((file, heading), suite, &text, console)?;
+    for ((name, text), is_needed) in [(POSTGRES_SCRIPT, !services.is_empty()), (MARIADB_SCRIPT, has_mariadb)] {
+        let script = file.with_file_name(name);
+        if is_needed && write_new(&script, text)? {
+            console.print(&format!("Wrote {}, which creates the database.\n\n", visible(&script.to_string_lossy())));
+        }
     }
     let at_image = |name: &String, why: &str| translation.project.places.error(&format!("services.{name}.image"), why);
     Ok(services.iter().filter_map(|name| Some(placed(at_image(name, postgres.as_ref().err()?), None))).collect())
