@@ -268,6 +268,7 @@ impl SqlCalls {
             answer: database_answer(response),
             is_empty: is_empty == Some(true) && !response.is_error(),
             writes,
+            ..Reply::default()
         })
     }
 }
