@@ -18,6 +18,10 @@ static STOP: AtomicBool = AtomicBool::new(false);
 /// Whether no command looks at the flag yet.
 static IS_UNPOLLED: AtomicBool = AtomicBool::new(true);
 
+/// Whether a further signal ends the program. `timeout` sends its signal twice, to the process and to its group, so
+/// this is set only a moment after the first.
+static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+
 /// How long a command may take to end after a signal.
 const GRACE: Duration = Duration::from_millis(2_500);
 
@@ -27,6 +31,7 @@ pub(super) fn install() -> Ticker {
     install_handlers();
     let mut stopped_at = None;
     Ticker::start(POLL_INTERVAL, move || {
+        IS_STOPPING.store(STOP.load(Ordering::Relaxed) && stopped_at.is_some(), Ordering::Relaxed);
         if STOP.load(Ordering::Relaxed) && stopped_at.get_or_insert_with(Instant::now).elapsed() >= GRACE {
             pending_files::publish_before_exit();
             std::process::exit(Exit::Interrupted.code().into());
@@ -43,9 +48,8 @@ fn install_handlers() {
     let taken = taken_signals();
     let code = Exit::Interrupted.code().into();
     for signal in [SIGHUP, SIGINT, SIGTERM].into_iter().filter(|signal| taken >> (signal - 1) & 1 == 0) {
-        // The flag is set last: only the next signal finds it set.
         let _ = register_conditional_shutdown(signal, code, &IS_UNPOLLED)
-            .and_then(|_| Ok([register_conditional_shutdown(signal, code, &STOP)?, register(signal, &STOP)?]))
+            .and_then(|_| Ok([register_conditional_shutdown(signal, code, &IS_STOPPING)?, register(signal, &STOP)?]))
             .map(|handlers| (signal == SIGINT).then(|| CTRL_C.set(handlers)));
     }
 }
