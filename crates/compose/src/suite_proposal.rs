@@ -28,7 +28,12 @@ const TESTS: &Rules = &[
     ("requirements.txt", "pytest", "pytest"),
     ("manage.py", "django", "python3 manage.py test"),
     (".rspec", "", "bundle exec rspec"),
+    ("phpunit.xml", "", "vendor/bin/phpunit"),
+    ("phpunit.xml.dist", "", "vendor/bin/phpunit"),
+    ("phpunit.dist.xml", "", "vendor/bin/phpunit"),
 ];
+const SCRIPTS: &Rules = &[("pnpm-lock.yaml", "", "pnpm test"), ("yarn.lock", "", "yarn test")];
+
 const SETUPS: &Rules = &[
     ("alembic.ini", "", "alembic upgrade head"),
     ("prisma/schema.prisma", "", "npx prisma migrate deploy"),
@@ -61,7 +66,7 @@ pub fn test_command(directory: &Path) -> Option<&'static str> {
         name.starts_with("test_") && name.ends_with(".py")
     });
     first_match(directory, TESTS)
-        .or(has_script.then_some("npm test"))
+        .or(has_script.then(|| first_match(directory, SCRIPTS).unwrap_or("npm test")))
         .or(has_python_tests.then_some("pytest"))
         .or_else(|| first_match(directory, &[("Makefile", "test:", "make test")]))
 }

@@ -144,7 +144,8 @@ fn propose_without_compose(args: &Args, console: &mut Console) -> Result<Option<
     } else {
         write_settings(target, &suite, "", console)?;
     }
-    let words = format!("test -f {}", quote(&file.to_string_lossy()));
+    let rest = if compose::test_command(directory).is_some() { "" } else { " -- YOUR_TEST_COMMAND" };
+    let words = format!("test -f {}{rest}", quote(&file.to_string_lossy()));
     console.print(&format!("Now run the tests:\n    {}\n", visible(&command(&words))));
     Ok(Some(Exit::Holds))
 }
