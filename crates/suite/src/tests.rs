@@ -307,3 +307,12 @@ fn go_and_cargo_report_tests_as_they_print_them() {
         assert_eq!(progress_after(&mut reader, output), expected);
     }
 }
+
+#[test]
+fn stestr_names_its_tests() {
+    let output = "{0} a.B.test_c [0.1s] ... FAILED\n\nCaptured traceback:\n~~~~\n    KeyError: 'd'\n\n\
+                  {1} a.B.test_e [0.2s] ... ok\n{0} a.B.test_f ... SKIPPED: slow\n{x} other ... ok\n";
+    let found = listed(reader_of(output));
+    assert!(found.starts_with("Failed a.B.test_c | ") && found.contains("KeyError: 'd'"), "{found}");
+    assert!(found.ends_with("\nPassed a.B.test_e\nSkipped a.B.test_f\n"), "{found}");
+}

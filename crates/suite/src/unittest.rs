@@ -1,4 +1,4 @@
-//! Reads the output of Python's unittest, which Django's runner prints too.
+//! Reads the output of Python's unittest, which Django's runner prints too, and that of stestr.
 
 use crate::reason::Reason;
 use crate::results::{Results, Status};
@@ -19,6 +19,19 @@ fn name_in(text: &str) -> Option<String> {
     Some(format!("{}.{method}", id.strip_suffix(&format!(".{method}")).unwrap_or(id)))
 }
 
+/// The test and its result in a line of stestr, such as `{0} shop.Orders.test_a [0.1s] ... ok`.
+fn result_of_stestr(line: &str) -> Option<(&str, Status)> {
+    let (worker, rest) = line.strip_prefix('{')?.split_once("} ")?;
+    let (test, result) = rest.split_once(" ... ").filter(|_| worker.parse::<u32>().is_ok())?;
+    let status = match cut(result, ":").0 {
+        "ok" => Status::Passed,
+        "FAILED" => Status::Failed,
+        "SKIPPED" => Status::Skipped,
+        _ => return None,
+    };
+    Some((cut(test, " [").0, status))
+}
+
 impl Unittest {
     pub(crate) fn read(&mut self, line: &str, results: &mut Results) {
         let is_rule = |of: u8| line.len() == 70 && line.bytes().all(|byte| byte == of);
@@ -29,6 +42,12 @@ impl Unittest {
             results.begin_report(&name_in(title).unwrap_or_else(|| title.to_owned()));
             if line.starts_with('U') {
                 results.add_to_report("unexpected success");
+            }
+        } else if let Some((name, status)) = result_of_stestr(line) {
+            results.end_report();
+            results.end(name, status, Reason::default());
+            if status == Status::Failed {
+                results.begin_report(name);
             }
         } else if let Some(total) = line.strip_prefix("Ran ").and_then(number_at).filter(|_| line.contains(" test")) {
             results.end_report();
