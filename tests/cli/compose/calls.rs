@@ -74,6 +74,9 @@ fn the_server_error_of_one_test_does_not_excuse_a_parallel_one() {
         let report = check_pair(&lab, &["false_success PUT /notes/#"]);
         assert_has(&report, &["store is unreachable from api, at PUT /keys/#", "test TestNotes", "got 404"]);
         assert!(!calls(&lab).to_string().contains("\"kill\""));
+        // Like the fixed version, this one reports its failure only in the body.
+        expect_with(&lab, &[("FIXED", "page")], 0, &format!("{TEST} --jobs 2"));
+        assert!(calls(&lab).to_string().contains("failed_cleanly"));
     }
 }
 

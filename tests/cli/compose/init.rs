@@ -81,6 +81,7 @@ const WORKFLOW: &str = "jobs:
 fn it_proposes_mariadb_for_the_service_of_a_workflow() {
     if require("/usr/sbin/mariadbd") {
         let lab = crate::lab::Sandbox::new();
+        std::fs::create_dir_all(lab.path(".github/workflows")).unwrap();
         lab.write(".github/workflows/ci.yml", WORKFLOW);
         let check = "mariadb -h127.0.0.1 -uclerk \"-pit's\" shop -e 'CREATE TABLE a (b int)'
                      mariadb -h127.0.0.1 -uroot -ptop -e 'DROP TABLE shop.a'";
@@ -88,4 +89,20 @@ fn it_proposes_mariadb_for_the_service_of_a_workflow() {
         assert_has(&expect(&lab, 0, "init --installed").out, &["command: bash mariadb.seedstorm.sh"]);
         expect(&lab, 0, "test --seed 0 --recheck-every 0 -- sh -e check");
     }
+}
+
+#[test]
+fn a_build_context_above_the_project_keeps_its_path_on_the_host() {
+    let compose = "services: {test: {build: .., x-seedstorm: {command: sh -c bin/tool}}}";
+    let lab = project("", &[("tests/compose.yaml", compose), ("bin/tool", "")]);
+    std::os::unix::fs::symlink("/bin/sh", lab.path("bin/interpreter")).unwrap();
+    lab.write("bin/tool", &format!("#!{}\n", lab.path("bin/interpreter").display()));
+    expect(&lab, 0, "run tests/compose.yaml --faults none");
+}
+
+#[test]
+fn failures_before_the_tests_say_what_to_do() {
+    let lab = project("", &[("setup", "#!/bin/sh\nprintf '\\033[31mno table\\033[0m'; exit 1")]);
+    assert_has(&expect(&lab, 2, "test --no-compose --start true -- true").err, &["must stay in the foreground"]);
+    assert_has(&expect(&lab, 2, "test --no-compose --setup ./setup -- true").err, &["last output: no table"]);
 }

@@ -97,3 +97,28 @@ impl Readiness {
         is_any_late
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use seedstorm_base::ids::NodeId;
+    use seedstorm_base::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_port_that_nobody_has_waited_for_repeats_the_trial() {
+        let is_repeated = |start_order: Option<u32>, open: &[(u16, Time)]| {
+            let params = serde_json::json!({ "command": "app", "start_order": start_order, "fault_level": "none" });
+            let scenario =
+                serde_json::json!({ "seedstorm": 1, "protocol": "program", "nodes": { "app": 1 }, "params": params });
+            let application = Application::of(&json::from_value(&scenario).unwrap()).unwrap();
+            let mut report = TrialReport { tests_begin: Some(Time(1)), ready: Some(Time(5)), ..TrialReport::default() };
+            report.ports.0.entry(NodeId(0)).or_default().open.extend(open.iter().copied());
+            Readiness::default().learn(&application, &report).unwrap()
+        };
+        assert!(!is_repeated(Some(1), &[(80, Time(3))]));
+        assert!(is_repeated(None, &[(80, Time(3))]));
+        assert!(is_repeated(Some(1), &[(80, Time(6))]));
+        assert!(is_repeated(Some(1), &[(80, Time(3)), (81, Time(6))]));
+    }
+}

@@ -11,7 +11,7 @@ def put_notes(key):
         return call("store", f"PUT /keys/{key}")
     except OSError:
         state["has_failed"] = True
-        return 503 if FIXED else 200
+        return 200, {"": b"", "1": b'{"success": false}', "page": b"<p>Try again"}[os.environ["FIXED"]]
 
 
 def get_notes(key):

@@ -31,14 +31,15 @@ def answer(peer, handlers):
             status = handlers[f"{method.lower()}_{resource}"](*values)
         except Exception:
             status = 503
-        peer.send(b"HTTP/1.0 %d X\r\nContent-Length: 0\r\n\r\n" % status)
+        status, body = status if isinstance(status, tuple) else (status, b"")
+        peer.send(b"HTTP/1.0 %d X\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body))
     except (OSError, ValueError):
         pass
     peer.close()
 
 
 def serve(handlers):
-    """Answers `PUT /notes/7` with the status that `put_notes("7")` returns."""
+    """Answers `PUT /notes/7` with the status that `put_notes("7")` returns, with or without a body."""
     server = _socket.socket()
     server.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
     server.bind(("", 80))
