@@ -8,6 +8,7 @@ mod investigation;
 mod reaim;
 mod trunk;
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
@@ -56,6 +57,9 @@ struct Enumeration<'a> {
     /// The attempts of this shard, with their ranks.
     attempts: Vec<(u32, Attempt)>,
     started: AtomicUsize,
+    /// The steps and the indices of the attempts that are finished after all others.
+    postponed: Mutex<BTreeSet<(usize, usize)>>,
+    has_checked_dead_link: AtomicBool,
     finished: AtomicUsize,
     results: Mutex<CallResults>,
 }
@@ -133,8 +137,18 @@ fn prepare<'a>(
     let (index, count) = options.shard;
     let attempts: Vec<_> = (0_u32..).zip(all).filter(|(rank, _)| u64::from(*rank) % count == index).collect();
 
-    let (started, finished, results) = (AtomicUsize::new(0), AtomicUsize::new(0), Mutex::new(results));
-    Ok(Prepared::Attempts(Box::new(Enumeration { runs, options, reference, attempts, started, finished, results })))
+    let ((started, postponed, has_checked_dead_link, finished), results) = (Default::default(), Mutex::new(results));
+    Ok(Prepared::Attempts(Box::new(Enumeration {
+        runs,
+        options,
+        reference,
+        attempts,
+        started,
+        postponed,
+        has_checked_dead_link,
+        finished,
+        results,
+    })))
 }
 
 /// Long freezes expire sessions and leases. This shortens them if that saves many tests.
@@ -157,14 +171,29 @@ impl Enumeration<'_> {
         self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn postponed(&self) -> MutexGuard<'_, BTreeSet<(usize, usize)>> {
+        self.postponed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The index of the next attempt, and whether it is new.
+    fn next_attempt(&self) -> Option<(usize, bool)> {
+        let index = self.started.fetch_add(1, Ordering::Relaxed);
+        if index < self.attempts.len() { Some((index, true)) } else { Some((self.postponed().pop_first()?.1, false)) }
+    }
+
     fn work(&self) {
         let mut trunk = Trunk::new(&self.runs);
-        while let Some((rank, attempt)) = self.attempts.get(self.started.fetch_add(1, Ordering::Relaxed)) {
+        while let Some((index, is_new)) = self.next_attempt() {
+            let (rank, attempt) = &self.attempts[index];
             let result =
-                trunk.go_to(attempt.step).and_then(|()| Investigation::new(self, &trunk, *rank, attempt).run());
+                trunk.go_to(attempt.step).and_then(|()| Investigation::new(self, &trunk, *rank, attempt).run(is_new));
             let mut results = self.results();
             trunk.refusal.take().into_iter().for_each(|why| results.add_gap(Gap::NoSnapshot(why)));
             let (end, excused) = match result {
+                Ok((AttemptEnd::NotTried, _)) => {
+                    self.postponed().insert((attempt.step, index));
+                    continue;
+                }
                 Ok(result) => result,
                 Err(Halt::Stopped) => return,
                 Err(Halt::Failed(why)) => {

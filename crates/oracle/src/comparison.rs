@@ -88,6 +88,12 @@ impl<'a> Comparison<'a> {
         })
     }
 
+    /// Whether no call on that link has succeeded since the fault.
+    #[must_use]
+    pub fn has_dead_link(self) -> bool {
+        !self.record.steps.iter().flat_map(|step| &step.activity.calls).any(|call| self.shows_working_link(call))
+    }
+
     /// Whether the broken call was made again in the step, and has succeeded.
     #[must_use]
     pub fn has_repeated_call(self) -> bool {

@@ -1,5 +1,7 @@
 //! Makes one attempt: a cheap screening run, and further runs that confirm or dismiss what it has shown.
 
+use std::sync::atomic::Ordering;
+
 use seedstorm_base::time::Span;
 use seedstorm_kernel::sim::{Failure, FailureKind};
 use seedstorm_model::fault::FaultEntry;
@@ -48,8 +50,9 @@ impl<'a> Investigation<'a> {
         Self { shared, trunk, rank, first, fault, pending: Vec::new() }
     }
 
-    /// Reports the findings. Returns the result, and how many tests have failed with an excuse.
-    pub(super) fn run(mut self) -> Result<(AttemptEnd, u32), Halt> {
+    /// Reports the findings. Returns the result, and how many tests have failed with an excuse. The result is
+    /// [`AttemptEnd::NotTried`] if the attempt is postponed.
+    pub(super) fn run(mut self, may_postpone: bool) -> Result<(AttemptEnd, u32), Halt> {
         if self.first.procedure == Procedure::SendTwice {
             let in_sequence = self.control(&self.first, Course::default())?.comparison().and_then(Comparison::pair);
             let why = || Halt::Failed(format!("{} is too slow or too large to be sent twice", self.first.route));
@@ -72,6 +75,9 @@ impl<'a> Investigation<'a> {
         }
         ends.extend(self.report_pending()?);
         if is_suspect(comparison) {
+            if may_postpone && !self.is_urgent(comparison) {
+                return Ok((AttemptEnd::NotTried, 0));
+            }
             ends.extend(self.check_recovery(comparison)?);
         }
         let failed = comparison.failed_tests();
@@ -148,6 +154,13 @@ impl<'a> Investigation<'a> {
         let control = self.control(&run.experiment, run.comparison().map(Comparison::course).unwrap_or_default())?;
         let has_failed = |control: Comparison<'_>| found.test.as_ref().is_some_and(|test| control.has_failed(test));
         Ok(control.comparison().is_none_or(has_failed) || objection(&control, found.finding.rule).is_some())
+    }
+
+    /// The check of recovery runs the suite five times or more. If tests depend on each other, most faults would call
+    /// for it, and leave no time for other calls. So a long suite gets it at once only for its first dead link.
+    fn is_urgent(&self, screen: Comparison<'_>) -> bool {
+        self.first.usual.may_rerun
+            || screen.has_dead_link() && !self.shared.has_checked_dead_link.swap(true, Ordering::Relaxed)
     }
 
     fn check_recovery(&mut self, screen: Comparison<'_>) -> Result<Option<AttemptEnd>, Halt> {
