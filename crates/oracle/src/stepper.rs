@@ -33,6 +33,8 @@ const PATIENCE_WITH_CHANGE: Span = Span::secs(10);
 const ANSWER_WITHIN: Span = Span::secs(60);
 /// How long a step waits at most for the services to be quiet.
 const QUIET_WITHIN: Span = Span::ms(500);
+/// How long a step waits for background work while a server expects heartbeats of the frozen tests.
+const SETTLE_IN_SESSION: Span = Span::secs(1);
 /// How long the tests wait for services that are down.
 const UP_WITHIN: Span = Span::secs(300);
 /// How long a frozen test runs for a packet to one of its own servers, and at most for a request to one.
@@ -220,7 +222,7 @@ impl Stepper {
                 proxy.delay_writes(0, Span::ZERO);
                 proxy.prolong_outages(self.now);
 
-                let usual_end = self.now + self.time_to_settle();
+                let usual_end = self.now + self.time_to_settle(proxy);
                 self.phase = Phase::Settling(self.settle_after_fault(proxy).unwrap_or(usual_end));
                 true
             }
@@ -273,7 +275,7 @@ impl Stepper {
 
     /// A poller may pick up the work much later. Waiting for that after every request would be slow and would expire
     /// sessions, so only the first step of each kind waits, and the steps of routes that have shown such late work.
-    fn time_to_settle(&mut self) -> Span {
+    fn time_to_settle(&mut self, proxy: &Proxy) -> Span {
         let Some(step) = self.record.steps.last() else { return Span::ZERO };
         if !is_http(&step.request) && self.callers.is_empty() {
             return Span::ZERO;
@@ -283,6 +285,9 @@ impl Stepper {
         let has_queued =
             step.activity.commits.iter().any(|it| matches!(it.write.kind, WriteKind::Push | WriteKind::Insert));
         let may_start_work = step.is_mutating() && step.has_succeeded() || has_queued;
+        if may_start_work && proxy.has_live_session() {
+            return self.settle.min(SETTLE_IN_SESSION);
+        }
         // After the fault, nothing has to be learnt about a step.
         let is_new = may_start_work && self.record.strikes.count == 0 && self.settled_kinds.insert(kind);
         let waits = is_new || may_start_work && self.slow_routes.contains(step.route());

@@ -6,6 +6,7 @@
 
 use seedstorm_base::ids::NodeSet;
 use seedstorm_base::time::{Span, Time};
+use seedstorm_wire::{Protocol, Undecoded};
 
 use super::calls::PAUSE;
 use super::{Proxy, Timer};
@@ -79,6 +80,19 @@ impl Proxy {
             copy = proxy.send_copy(connection, index);
         });
         copy
+    }
+
+    /// Whether a test keeps a connection on which its server may expect heartbeats: a WebSocket, or a long poll.
+    #[must_use]
+    pub fn has_live_session(&self) -> bool {
+        self.connections.values().filter(|it| it.is_stepped && it.client.exists() && !it.client.has_sent_end).any(
+            |it| {
+                let is_upgraded = it.decoder.undecoded() == Some(Undecoded::Unsupported);
+                let is_polling =
+                    it.calls.iter().any(|call| call.gate == Gate::Free && call.is_active() && !call.has_reply);
+                it.decoder.protocol() == Some(Protocol::Http1) && (is_upgraded || is_polling)
+            },
+        )
     }
 
     /// Takes over a connection of a test, unless it is known to carry another protocol.

@@ -230,3 +230,18 @@ fn the_write_of_a_caller_that_has_reset_its_connection_is_reported() {
         net.assert_all_forgotten();
     });
 }
+
+#[test]
+fn a_long_poll_and_a_websocket_are_live_sessions() {
+    on_each_network(|net| {
+        let client = net.request(POST);
+        let server = net.admit(0, POST);
+        assert!(!net.proxy.has_live_session());
+        net.release(0, client);
+        assert!(net.proxy.has_live_session());
+        net.write(server, "HTTP/1.1 101 Switching Protocols\r\n\r\n");
+        assert!(!net.read(client).is_empty() && net.proxy.has_live_session());
+        net.close(client);
+        assert!(!net.proxy.has_live_session());
+    });
+}
