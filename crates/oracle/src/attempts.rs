@@ -18,6 +18,9 @@ use crate::results::{AttemptEnd, AttemptResult, CallResults, Injection, PointRes
 /// At one in this many points, all later tests run if the application hides the fault.
 const TO_END_EVERY: usize = 8;
 
+/// How many attempts of one step a pass makes. A request that migrates a database may have hundreds.
+const MOST_OF_STEP: usize = 16;
+
 /// One fault at one call of the reference run.
 #[derive(Clone, Debug)]
 pub struct Attempt {
@@ -37,6 +40,8 @@ enum Pass {
     OutagesOfWrites,
     CheapFaults,
     Rest,
+    /// What the others have had no room for.
+    Surplus,
 }
 
 #[derive(Default)]
@@ -50,6 +55,8 @@ impl Schedule {
         let results = &mut self.points[point].attempts;
         let attempt = Attempt { place: (point, results.len()), step, fault, call: call.clone(), nth };
         results.push(AttemptResult { fault, end: AttemptEnd::NotTried, excused: 0 });
+        let is_full = self.attempts.range((pass, step, 0)..(pass, step + 1, 0)).count() >= MOST_OF_STEP;
+        let pass = if is_full { Pass::Surplus } else { pass };
         self.attempts.insert((pass, step, self.attempts.len()), attempt);
     }
 

@@ -4,7 +4,7 @@ use seedstorm_campaign::accept::AcceptState;
 use seedstorm_campaign::campaign::answer::Answer;
 use seedstorm_campaign::campaign::call_summary::{CallCounts, FindingGroup, INTENDED, REPLAY, has_no_point};
 use seedstorm_campaign::campaign::{Artifacts, CoverageGap, ScenarioResults};
-use seedstorm_oracle::results::{CallResults, Gap, Rule};
+use seedstorm_oracle::results::{AttemptEnd, CallResults, Gap, Rule};
 
 use crate::report::TextFormat;
 use crate::report::run::{first_screen, message};
@@ -174,7 +174,12 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Option<String> {
     if points == 0 {
         return Some(format!("0 points tried; all remain, because the calls were still being recorded: {MORE_TIME}"));
     }
-    let mut line = format!("{} of {} tried; ", count(points - remaining), plural(points, "point"));
+    let tried = calls.points.iter().filter(|point| point.attempts.iter().any(|it| it.end != AttemptEnd::NotTried));
+    let mut line = format!(
+        "{} of {} tried; ",
+        count(if remaining == 0 { points } else { tried.count() as u64 }),
+        plural(points, "point")
+    );
     line += &plural(excused, "test failure");
     line += if excused == 1 { " was an expected error" } else { " were expected errors" };
     if inconclusive > 0 {
@@ -186,8 +191,9 @@ pub(super) fn coverage(scenario: &ScenarioResults) -> Option<String> {
             None if violations(scenario).is_empty() => MORE_TIME,
             None => "trying all takes a run without --fail-fast, and enough time with --for",
         };
-        let verb = if remaining == 1 { "remains" } else { "remain" };
-        line += &format!("; {} {verb} after {}: {remedy}", plural(remaining, "point"), plural(attempts, "run"));
+        let all: u64 = calls.points.iter().map(|point| point.attempts.len() as u64).sum();
+        let verb = if all - attempts == 1 { "remains" } else { "remain" };
+        line += &format!("; {} of {} {verb}: {remedy}", count(all - attempts), plural(all, "run"));
     }
     Some(line)
 }
