@@ -237,6 +237,7 @@ impl<W: World> Machine<W> {
         }
         if std::mem::take(&mut self.files.may_have_stores) {
             self.note_all_writes();
+            self.forget_unmapped();
         }
         self.fatal.take().map_or(Ok(wakes_at), Err)
     }

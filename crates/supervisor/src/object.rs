@@ -376,6 +376,8 @@ pub(crate) struct FileState {
     pub(crate) windows: BTreeMap<FileId, Window>,
     /// Whether a thread has run since the end of the last turn.
     pub(crate) may_have_stores: bool,
+    /// At the end of how many turns the mapped files were compared.
+    pub(crate) comparisons: u64,
     /// The files that programs have tried to lock.
     pub(crate) ever_locked: BTreeSet<FileId>,
     /// How many open file descriptions each file has, if any.
@@ -423,6 +425,7 @@ impl FileState {
             contents,
             windows: BTreeMap::new(),
             may_have_stores: self.may_have_stores,
+            comparisons: self.comparisons,
             ever_locked: self.ever_locked.clone(),
             open: self.open.clone(),
             closed: self.closed.clone(),

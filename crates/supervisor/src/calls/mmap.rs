@@ -3,7 +3,7 @@
 //! No system call tells of such a write. So the real kernel's copy of the file is compared with the disk whenever a
 //! difference could show: before a call on one of its descriptors, at `msync`, and at the end of a turn, after which
 //! the machine may crash. Each page that differs is a write that is not synced yet. Unmapping is not seen, so this goes
-//! on for as long as the file exists.
+//! on until a look at the mappings of all processes shows that none is left.
 
 use std::fs::File;
 use std::ops::Range;
@@ -21,6 +21,9 @@ use crate::world::World;
 
 /// Up to this length a file is compared as a whole. Of a longer one, only the parts that were ever touched are.
 const COMPARED_WHOLE: usize = 16 * PAGE;
+
+/// After how many turns it is checked whether the longer files are still mapped.
+const CHECK_EVERY: u64 = 256;
 
 /// Whether a page of memory has the bytes of a file, whose written part ends with `known`.
 fn is_same(page: &[u8], known: &[u8]) -> bool {
@@ -152,6 +155,31 @@ impl<W: World> Machine<W> {
     pub(crate) fn note_all_writes(&mut self) {
         let named: Vec<FileId> = self.files.mapped.iter().copied().filter(|&file| !self.is_unnamed(file)).collect();
         named.into_iter().for_each(|file| self.note_writes(file));
+    }
+
+    /// Stops comparing the long, named files that no process maps any more. Their writes must just have been noted.
+    pub(crate) fn forget_unmapped(&mut self) {
+        self.files.comparisons += 1;
+        if !self.files.comparisons.is_multiple_of(CHECK_EVERY) {
+            return;
+        }
+        let with_inode = |&file: &FileId| {
+            let status = self.files.contents.get(&file)?.metadata().ok()?;
+            (status.len() > COMPARED_WHOLE as u64 && !self.is_unnamed(file)).then(|| (file, status.ino()))
+        };
+        let mut unseen: Vec<(FileId, u64)> = self.files.mapped.iter().filter_map(with_inode).collect();
+        for &thread in self.processes.iter().filter_map(|process| process.threads.last()) {
+            if unseen.is_empty() {
+                return;
+            }
+            // Every process maps the clock, so the list is empty only if it could not be read.
+            let mappings = guest::mapped_memfds(self.threads[thread].real);
+            unseen.retain(|&(_, inode)| !mappings.is_empty() && mappings.iter().all(|it| it.inode != inode));
+        }
+        for (file, _) in unseen {
+            self.files.mapped.remove(&file);
+            self.files.windows.remove(&file);
+        }
     }
 
     /// Tells the disk what was written to this file through memory.
