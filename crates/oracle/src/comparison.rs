@@ -34,7 +34,8 @@ impl<'a> Comparison<'a> {
     /// Whether the step has got the same answer as without the fault.
     #[must_use]
     pub fn has_usual_answer(self) -> bool {
-        self.answer() == self.usual.answer && self.usual.outline.is_none_or(|outline| outline == self.step.outline)
+        self.answer() == self.usual.answer
+            && self.usual.outline.is_none_or(|outline| outline == self.step.content.outline)
     }
 
     /// Whether the step has told the test that its change was made.

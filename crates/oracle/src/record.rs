@@ -6,7 +6,7 @@ use std::sync::Arc;
 use seedstorm_base::ids::NodeId;
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{CallId, SeenCall};
-use seedstorm_wire::{Answer, CallKind, Protocol, Reply, Write, WriteKind};
+use seedstorm_wire::{Answer, CallKind, Content, Protocol, Reply, Write, WriteKind};
 
 use crate::experiment::{Course, InTest};
 
@@ -66,8 +66,7 @@ pub(crate) struct Step {
     /// Its place in its test, if only one was running.
     pub(crate) in_test: Option<InTest>,
     pub(crate) answer: Option<Answer>,
-    /// The [outline](seedstorm_wire::Content::outline) of that answer.
-    pub(crate) outline: u32,
+    pub(crate) content: Content,
     pub(crate) answered_at: Time,
     /// The copy that a `duplicate` fault has sent meanwhile, and its answer.
     pub(crate) duplicate: Option<(CallId, Option<Answer>)>,

@@ -130,7 +130,7 @@ impl Reference {
         let failing = self.record.steps.iter().filter(|it| it.answer.is_none_or(Answer::is_server_error));
         Usual {
             answer: step.answer.unwrap_or_default(),
-            outline: Some(step.outline),
+            outline: Some(step.content.outline),
             writes: self.writes_of(step),
             has_background_work: step.activity.calls.iter().any(|call| call.is_background && is_work(call)),
             repeats_push: pushes.any(|push| writes.iter().filter(|other| ***other == push.write).count() > 1),

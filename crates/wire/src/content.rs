@@ -52,12 +52,12 @@ pub(crate) fn of_body(body: &str, is_write: bool) -> Content {
         None => "text",
     };
     let is_failure = members.iter().any(|field| admits_failure(field, is_write));
-    Content { is_failure, outline: Digest::of(outline).0 as u32 }
+    Content { is_failure, is_markup: body.starts_with('<'), outline: Digest::of(outline).0 as u32 }
 }
 
 /// The content of a redirect to this location.
 pub(crate) fn of_redirect(location: &str) -> Content {
     let is_failure = location.split(['?', '&', '#']).skip(1).any(|it| it.split('=').next() == Some("error"));
     let route = Routes::default().route(location.split('#').next().unwrap_or_default());
-    Content { is_failure, outline: Digest::of(&route).0 as u32 }
+    Content { is_failure, is_markup: false, outline: Digest::of(&route).0 as u32 }
 }

@@ -81,6 +81,20 @@ fn the_server_error_of_one_test_does_not_excuse_a_parallel_one() {
 }
 
 #[test]
+fn a_page_on_which_the_test_sees_an_error_is_no_false_success() {
+    if require(PYTHON) {
+        let lab = with_store("page.py", ", x-seedstorm: {exempt: kill}");
+        let test = r"import web
+peer = web.connect('api', 80, 60)
+peer.send(b'PUT /pages/7 HTTP/1.0\r\n\r\n')
+assert b'Saved' in peer.recv(999)";
+        lab.write("page.py", test);
+        expect(&lab, 0, TEST);
+        assert!(calls(&lab).to_string().contains("failed_cleanly"));
+    }
+}
+
+#[test]
 fn a_leak_an_exit_and_a_wrong_status_are_found() {
     if require(PYTHON) {
         let lab = with_store("test.py uploads sessions reports", "");

@@ -1,5 +1,8 @@
 //! `false_success`: a mutating request gets its usual success status, and a test fails without having seen an error.
 
+use seedstorm_proxy::Origin;
+use seedstorm_wire::CallKind;
+
 use super::Objection;
 use crate::comparison::Comparison;
 use crate::experiment::Procedure;
@@ -10,11 +13,24 @@ use crate::results::Rule;
 const MOST_TESTS: usize = 3;
 
 pub(super) fn check(run: Comparison<'_>) -> Vec<Objection> {
-    let mut tests = if run.claims_success() { unexcused(run) } else { Vec::new() };
+    let mut tests = if run.claims_success() && !is_rejected_at_once(run) { unexcused(run) } else { Vec::new() };
     if let Procedure::Confirm(Some(name)) = &run.experiment.procedure {
         tests.retain(|test| test.name == *name);
     }
     tests.into_iter().take(MOST_TESTS).filter_map(|test| objection(run, test)).collect()
+}
+
+/// Whether the test has seen in the response itself that something went wrong, so that it was not deceived. That
+/// applies to a page, which shows errors under the status 200, and to any response whose writes are all committed.
+fn is_rejected_at_once(run: Comparison<'_>) -> bool {
+    let is_read = run.record.strikes.first.as_ref().is_some_and(|broken| broken.call.kind == CallKind::Read);
+    let has_all_writes = !run.expected_writes().is_empty() && run.missing_writes().is_empty();
+    let next = run.record.steps[1..].iter().find(|step| step.request.origin == Origin::Program);
+    let has_failed_first = |test: &&TestRun| next.is_none_or(|step| test.ended <= step.began);
+    (run.step.content.is_markup || is_read && has_all_writes)
+        && !run.step.is_read_directly
+        && run.step.activity.calls.iter().all(|call| call.seen.callee != run.step.request.caller)
+        && run.new_failures().iter().any(has_failed_first)
 }
 
 fn objection(run: Comparison<'_>, test: &TestRun) -> Option<Objection> {

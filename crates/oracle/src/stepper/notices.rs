@@ -2,7 +2,7 @@
 
 use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
-use seedstorm_wire::{Answer, CallKind, Reply, Undecoded, WriteKind};
+use seedstorm_wire::{Answer, CallKind, Content, Reply, Undecoded, WriteKind};
 
 use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper};
 use crate::experiment::InTest;
@@ -103,7 +103,7 @@ impl Stepper {
             tests,
             in_test,
             answer: None,
-            outline: 0,
+            content: Content::default(),
             answered_at: Time::MAX,
             duplicate: None,
             is_overlapped,
@@ -137,7 +137,7 @@ impl Stepper {
             self.record.errors.push(SeenError { at: self.now, step, answer: reply.answer });
         }
         if let Some(step) = own {
-            (step.answer, step.outline, step.answered_at) = (Some(reply.answer), reply.content.outline, self.now);
+            (step.answer, step.content, step.answered_at) = (Some(reply.answer), reply.content, self.now);
         }
         let Some(step) = steps.last_mut() else { return false };
         if seen.call.kind == CallKind::Push {

@@ -18,6 +18,14 @@ def get_notes(key):
     return call("store", f"GET /keys/{key}")
 
 
+def put_pages(key):
+    """Is correct: it shows an error on its page."""
+    try:
+        return call("store", f"PUT /keys/{key}"), b"<p>Saved"
+    except OSError:
+        return 200, b"<p>Try again"
+
+
 def get_alerts():
     """Gives the next client a server error after a failed call."""
     has_failed, state["has_failed"] = state["has_failed"], False
