@@ -155,6 +155,10 @@ impl Enumeration<'_> {
         let on_finding = |finding: &mut CallFinding, reproducer: &Reproducer| {
             let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
             self.report(finding, reproducer, &mut reported);
+            if let Some(limit) = limit.filter(|_| reported.has_violation) {
+                limit.note_finding();
+                timer.set_limit(limit.time_for_calls());
+            }
             timer.flag().fetch_or(options.fail_fast && reported.has_violation, Ordering::Relaxed);
         };
         let mut end_attempts = None;

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ const GRACE: Duration = Duration::from_millis(60);
 pub(super) struct StopTimer {
     start: Instant,
     over: Arc<AtomicBool>,
-    deadline: Arc<OnceLock<Instant>>,
+    deadline: Arc<Mutex<Option<Instant>>>,
     thread: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
@@ -28,12 +28,12 @@ impl StopTimer {
         let over = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&over);
         let deadline = time.and_then(|time| Instant::now().checked_add(time));
-        let deadline = Arc::new(deadline.map(OnceLock::from).unwrap_or_default());
+        let deadline = Arc::new(Mutex::new(deadline));
         let shared = Arc::clone(&deadline);
         let (done, wait) = channel::<()>();
         let thread = std::thread::spawn(move || {
             loop {
-                let deadline = shared.get().copied();
+                let deadline = *shared.lock().unwrap_or_else(PoisonError::into_inner);
                 let left =
                     deadline.map_or(POLL_INTERVAL, |deadline| deadline.saturating_duration_since(Instant::now()));
                 if wait.recv_timeout(left.min(POLL_INTERVAL)) != Err(RecvTimeoutError::Timeout) {
@@ -49,11 +49,9 @@ impl StopTimer {
         Self { start: Instant::now(), over, deadline, thread: Some((done, thread)) }
     }
 
-    /// Gives a timer without a limit this one, from now on.
+    /// Replaces the limit with this time from now.
     pub(super) fn set_limit(&self, time: Duration) {
-        if let Some(deadline) = Instant::now().checked_add(time) {
-            self.deadline.get_or_init(|| deadline);
-        }
+        *self.deadline.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now().checked_add(time);
     }
 
     /// Does some work, which gets the flag that ends it. Returns `None` if it has not ended soon after that was set; it

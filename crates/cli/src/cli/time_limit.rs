@@ -97,6 +97,11 @@ impl TimeLimit {
         self.state.steady_runs.fetch_sub(1, Ordering::Relaxed);
     }
 
+    /// A broken call has given a violation.
+    pub(super) fn note_finding(&self) {
+        self.state.has_finding.store(true, Ordering::Relaxed);
+    }
+
     pub(super) fn note_run(&self, has_failed: bool) {
         let earlier = self.state.steady_runs.fetch_add(1, Ordering::Relaxed);
         self.state.has_steady_run.fetch_or(earlier >= 0, Ordering::Relaxed);

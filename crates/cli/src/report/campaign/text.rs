@@ -278,7 +278,11 @@ pub(super) fn add_determinism(out: &mut TextReport, scenario: &ScenarioResults) 
         out.row("determinism", &format!("{repeated}: identical"));
     }
     if recheck.twice == 0 && !recheck.digests.is_empty() {
-        out.row_in(TextStyle::Warning, "determinism", "not checked, because the gate was interrupted");
+        out.row_in(
+            TextStyle::Warning,
+            "determinism",
+            "not checked, because time ran out or the command was interrupted",
+        );
     }
     recheck.differed.iter().for_each(|difference| add_difference(out, difference));
     recheck.cause().into_iter().for_each(|cause| out.row("likely cause", cause));
