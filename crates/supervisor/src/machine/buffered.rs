@@ -210,7 +210,7 @@ impl<W: World> Machine<W> {
         (r.orig_rax, [r.rdi, r.rsi, r.rdx, r.r10, r.r8, r.r9]) = (number, args);
         (self.now, self.scheduler.has_progressed) = (at, true);
         self.buffering.answered += 1;
-        self.busy.count_call(index);
+        self.busy.count_call(index, number.cast_signed());
         let is_futex = number == libc::SYS_futex as u64;
         if !is_futex {
             self.threads[index].buffer_tries = BUFFER_TRIES;

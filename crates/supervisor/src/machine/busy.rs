@@ -174,14 +174,17 @@ impl Busy {
         self.period.stamp_loops.get(&thread).copied()
     }
 
-    /// Counts a call after which the thread is in this loop.
-    pub(super) fn count_call_in(&mut self, thread: usize, stamp_loop: Option<StampLoop>) {
-        self.count_call(thread);
-        self.period.stamp_loops.extend(stamp_loop.map(|it| (thread, it)));
+    /// Counts the system call with this number.
+    pub(super) fn count_call(&mut self, thread: usize, number: i64) {
+        self.count_call_in(thread, self.stamp_loop(thread).filter(|_| number == libc::SYS_sched_yield));
     }
 
-    pub(super) fn count_call(&mut self, thread: usize) {
-        self.period.stamp_loops.remove(&thread);
+    /// Counts a call or a reading, after which the thread is in this loop.
+    pub(super) fn count_call_in(&mut self, thread: usize, stamp_loop: Option<StampLoop>) {
+        match stamp_loop {
+            Some(it) => self.period.stamp_loops.insert(thread, it),
+            None => self.period.stamp_loops.remove(&thread),
+        };
         self.period.slice.calls += 1;
         self.period.last_caller = thread;
         self.period.clock_loops.remove(&thread);
@@ -318,8 +321,7 @@ impl<W: World> Machine<W> {
         if reads_clock {
             self.count_clock_readings(thread);
         } else {
-            let yields = self.threads[thread].call_number() == libc::SYS_sched_yield;
-            self.busy.count_call_in(thread, self.busy.stamp_loop(thread).filter(|_| yields));
+            self.busy.count_call(thread, self.threads[thread].call_number());
         }
         reads_clock
     }

@@ -6,7 +6,7 @@ use crate::compiled;
 use crate::world::{Ran, command, finish, start};
 
 /// The run in which each call stops its thread.
-fn plain(command: &Command, seed: u64) -> Ran {
+pub(crate) fn plain(command: &Command, seed: u64) -> Ran {
     let mut machine = start(command, seed).unwrap();
     machine.stop_at_each_call();
     let ran = finish(&mut machine, |_| ()).unwrap();
