@@ -224,7 +224,7 @@ fn downtime_per_year(clients: &Availability) -> Measure {
     let reading = Reading::CountEach { total: total as u64, of: (u128::from(whole) / UNIT) as u64 };
     Measure::new(
         "downtime_per_year",
-        "minutes of downtime per year, including failovers, if failures are as frequent as in the scenario",
+        "minutes of downtime per year, if failures are as frequent as in the scenario",
         reading,
     )
 }

@@ -197,7 +197,9 @@ pub(crate) fn measured_otherwise<'a>(now: &Results, before: &'a Results) -> Vec<
     let is_changed =
         |name: &str| now.metric(name).zip(before.metric(name)).is_some_and(|(new, old)| new.about != old.about);
     let has_programs = matches!(now.header.design.scenario["protocol"].as_str(), Some("program" | "maelstrom") | None);
-    let missed_failovers = has_programs && is_changed("downtime_per_year");
+    let missed_failovers = has_programs
+        && ["0.3.", "0.4."].iter().any(|old| before.header.version.starts_with(old))
+        && (&now.header.version, &now.header.revision) != (&before.header.version, &before.header.revision);
     let is_affected = |&name: &&str| match name {
         "response_time" | "idle_traffic" => is_changed(name),
         "outage" => is_changed(name) || missed_failovers,

@@ -66,7 +66,11 @@ impl ServiceLog {
                 first_sent = request.sent;
                 first_answer = first_answer.min(request.answered.unwrap_or(Time::MAX));
             }
-            if first_answer < Time::MAX && first_answer.since(first_sent).0 > median.0.saturating_mul(UNUSUAL) {
+            // All clients may be waiting for the answers to their last requests before the failure.
+            let is_lost =
+                |it: &&Request| it.answered.is_none() && failed.since(it.sent).0 <= median.0.saturating_mul(UNUSUAL);
+            let since = if earlier.peek().is_some_and(is_lost) { failed } else { first_sent };
+            if first_answer < Time::MAX && first_answer.since(since).0 > median.0.saturating_mul(UNUSUAL) {
                 self.repairs.push(first_answer);
             }
         }
@@ -214,7 +218,10 @@ mod tests {
     fn a_failover_that_nobody_reports_ends_with_the_first_answer() {
         let lost = log(|sent| (!(300..=650).contains(&sent)).then_some(sent + 2));
         let late = log(|sent| Some(if (300..=650).contains(&sent) { 656 } else { sent + 2 }));
-        for (mut log, expected) in [(lost, 633), (late, 639), (log(|sent| Some(sent + 2)), 1000)] {
+        let mut pending = lost.clone();
+        pending.requests.retain(|request| request.answered.is_some());
+        pending.request(ms(294), None);
+        for (mut log, expected) in [(pending, 630), (lost, 633), (late, 639), (log(|sent| Some(sent + 2)), 1000)] {
             log.failure(ms(295));
             log.repair(ms(905));
             log.infer_repairs();
