@@ -264,7 +264,9 @@ fn stops_cleanly(options: &[&str], signals: &[&str]) {
     for signal in signals {
         std::thread::sleep(std::time::Duration::from_millis(200));
         assert!(child.try_wait().unwrap().is_none(), "the run has ended before {signal}");
-        assert!(Command::new("kill").args([*signal, &child.id().to_string()]).status().unwrap().success());
+        // Like `timeout`, this sends it twice.
+        let id = child.id().to_string();
+        assert!(Command::new("kill").args([*signal, &id, &id]).status().unwrap().success());
     }
     let said = ProgramOutput::of(&child.wait_with_output().unwrap());
     assert_eq!(said.code, 130);

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Starts an installed MariaDB in seedstorm, and creates the database at the first start. It reads MYSQL_DATABASE,
 # MYSQL_USER, MYSQL_PASSWORD, MYSQL_ROOT_PASSWORD, the same with MARIADB_, and /docker-entrypoint-initdb.d.
-set -e
+set -e -o pipefail
 database=${MARIADB_DATABASE:-$MYSQL_DATABASE} user=${MARIADB_USER:-$MYSQL_USER}
 mkdir -p /run/mysqld /var/lib/mysql
 # Small files and buffers make each run faster. An option that only MySQL has is ignored.
@@ -10,7 +10,7 @@ options=(--no-defaults --datadir=/var/lib/mysql --user="$(id -un)" --skip-name-r
     "${@/#--/--loose-}")
 
 sql() { MYSQL_PWD='' mariadb --no-defaults --host=localhost --socket=/tmp/first.sock --protocol=socket --user=root "$@"; }
-account() { echo "'$1'@'$2' IDENTIFIED BY '${3//\'/\'\'}'"; }
+account() { echo "'$1'@'$2' IDENTIFIED BY '$(printf %s "$3" | sed "s/[\\']/&&/g")'"; }
 
 if [ ! -e /var/lib/mysql/mysql ]; then
     mariadb-install-db "${options[@]}" --skip-test-db --auth-root-authentication-method=normal

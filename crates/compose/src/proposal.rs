@@ -39,7 +39,7 @@ fn image_name(service: &Service) -> &str {
 fn server_arguments<'a>(service: &'a Service, server: &str) -> Option<&'a [String]> {
     match service.command.as_deref().unwrap_or_default() {
         _ if service.entrypoint.is_some() => None,
-        [first, rest @ ..] if first == server => Some(rest),
+        [first, rest @ ..] if first == server || server == "mariadbd" && first == "mysqld" => Some(rest),
         [first, ..] if !first.starts_with('-') && !first.ends_with(".conf") => None,
         all => Some(all),
     }

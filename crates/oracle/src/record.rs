@@ -146,6 +146,8 @@ pub struct Record {
     pub(crate) exits: Vec<ServiceEnd>,
     /// The caller, the callee and the port of each link that is not decoded, and whether it uses TLS.
     pub(crate) undecoded: Vec<(NodeId, NodeId, u16, bool)>,
+    /// Whether a step has had less time to settle, because a test had a WebSocket or a long poll.
+    pub(crate) has_hurried: bool,
     pub(crate) strikes: Strikes,
     /// The services that the experiment has restarted.
     pub(crate) restarted: Vec<NodeId>,
@@ -202,9 +204,11 @@ impl Step {
         self.answer.is_some_and(Answer::is_success)
     }
 
-    /// Whether it has made calls, and all of them have worked.
-    pub(crate) fn has_only_working_calls(&self) -> bool {
-        !self.activity.calls.is_empty() && self.activity.calls.iter().all(|call| call.answer.is_success())
+    /// Whether all its calls have worked, including one on the link of this broken call.
+    pub(crate) fn is_unaffected_by(&self, broken: &SeenCall) -> bool {
+        let calls = || self.activity.calls.iter();
+        calls().all(|call| call.answer.is_success() && call.seen.id != broken.id)
+            && calls().any(|call| (call.seen.caller, call.seen.callee) == (broken.caller, broken.callee))
     }
 
     /// Whether the proxy can hold it and send it again.

@@ -169,6 +169,15 @@ impl Reference {
         self.routes_without(&|index, _| self.read_back_after(index).is_some())
     }
 
+    /// The routes that never succeed, although they commit writes under the status 200.
+    fn routes_with_failure_in_body(&self) -> Vec<Arc<str>> {
+        let steps = || self.record.steps.iter();
+        let writes = |step: &Step| step.activity.writes(&self.of_suite.bookkeeping).next().is_some();
+        let mut routes = distinct(steps().filter(|step| step.content.is_failure && writes(step)).map(Step::route));
+        routes.retain(|route| !steps().any(|step| step.route() == route && step.has_succeeded()));
+        routes
+    }
+
     /// What cannot be checked with this suite.
     pub(crate) fn gaps(&self, has_points: bool) -> Vec<Gap> {
         let names = &self.record.names;
@@ -187,6 +196,8 @@ impl Reference {
         gaps.extend(any(texts(&self.of_suite.failing_tests)).map(Gap::FailingTests));
         gaps.extend(any(texts(&self.of_suite.unrepeatable_tests)).map(Gap::UnrepeatableTests));
         gaps.extend(any(self.routes_without(&|_, step| !step.is_overlapped)).map(Gap::Overlapping));
+        gaps.extend((has_points && self.record.has_hurried).then_some(Gap::LiveSession));
+        gaps.extend(any(texts(&self.routes_with_failure_in_body())).map(Gap::FailureInBody));
         gaps
     }
 }

@@ -191,6 +191,10 @@ pub enum Gap {
     NoSnapshot(String),
     /// A run could not be finished, for this reason.
     FailedRun(String),
+    /// Background work is awaited only briefly while a test has a WebSocket or a long poll.
+    LiveSession,
+    /// These routes commit writes, but their bodies always seem to report a failure.
+    FailureInBody(Vec<String>),
 }
 
 /// The results of an enumeration, or of one shard of it.
@@ -315,7 +319,10 @@ Self::Overlapping(routes) => format!(
                 "a snapshot could not be taken, so some runs start earlier and take longer; allow more time with \
                  --for, or remove the cause: {why}"
             ),
-            Self::FailedRun(why) => format!("a run could not be finished, so its calls are not judged: {why}"),
+            Self::LiveSession => "while a test has a WebSocket or a long poll, background work is awaited for only 1s, \
+                 and messages on a WebSocket are not judged; test the same changes over plain HTTP too".to_owned(),
+Self::FailureInBody(routes) => format!("routes whose bodies seem to report a failure even without a fault are not judged: {}", some_of(routes)),
+Self::FailedRun(why) => format!("a run could not be finished, so its calls are not judged: {why}"),
         })
     }
 }

@@ -286,6 +286,7 @@ impl Stepper {
             step.activity.commits.iter().any(|it| matches!(it.write.kind, WriteKind::Push | WriteKind::Insert));
         let may_start_work = step.is_mutating() && step.has_succeeded() || has_queued;
         if may_start_work && proxy.has_live_session() {
+            self.record.has_hurried |= !self.settled_kinds.contains(&kind) || self.slow_routes.contains(step.route());
             return self.settle.min(SETTLE_IN_SESSION);
         }
         // After the fault, nothing has to be learnt about a step.

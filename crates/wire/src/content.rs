@@ -45,6 +45,8 @@ pub(crate) fn of_body(body: &str, is_write: bool) -> Content {
     members.retain(|field| field.is_top_level);
     let code = members.iter().find(|field| field.kind == Kind::Literal && is_among(&field.name, CODES));
     let outline = match code {
+        // A long code may be generated, such as a PIN.
+        Some(code) if code.value.len() > 3 => "a long code",
         Some(code) => &code.value,
         None if is_json(body) => "JSON",
         None if body.is_empty() => "empty",

@@ -5,6 +5,8 @@ use crate::shape::{is_among, is_value};
 
 /// The verbs in the names of procedures that only read.
 const READS: &str = "count describe download fetch find get has is list lookup query search show view";
+/// The words after such a verb that suggest a change, as in `findOneAndUpdate` and `list_add`.
+const WRITES: &str = "add and create delete edit insert or remove save set update";
 
 fn name_in<'a>(fields: &'a [Field], key: &str) -> Option<&'a str> {
     let name = &fields.iter().find(|field| field.is_top_level && field.name == key)?.value;
@@ -32,7 +34,7 @@ pub(crate) fn only_reads(name: &str) -> bool {
         spaced.push(char.to_ascii_lowercase());
     }
     let mut words = spaced.split(['_', '-']).filter(|word| !word.is_empty());
-    words.next().is_some_and(|verb| is_among(verb, READS)) && !matches!(words.next(), Some("and" | "or"))
+    words.next().is_some_and(|verb| is_among(verb, READS)) && !words.any(|word| is_among(word, WRITES))
 }
 
 /// Whether the body of a JSON-RPC response has an error.

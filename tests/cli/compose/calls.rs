@@ -76,7 +76,7 @@ fn the_server_error_of_one_test_does_not_excuse_a_parallel_one() {
         assert!(!calls(&lab).to_string().contains("\"kill\""));
         // Like the fixed version, this one reports its failure only in the body.
         expect_with(&lab, &[("FIXED", "page")], 0, &format!("{TEST} --jobs 2"));
-        assert!(calls(&lab).to_string().contains("failed_cleanly"));
+        assert!(calls(&lab)["points"][0].to_string().contains("failed_cleanly"));
     }
 }
 
@@ -91,6 +91,20 @@ assert b'Saved' in peer.recv(999)";
         lab.write("page.py", test);
         expect(&lab, 0, TEST);
         assert!(calls(&lab).to_string().contains("failed_cleanly"));
+    }
+}
+
+#[test]
+fn a_long_suite_gets_its_postponed_checks_of_recovery() {
+    if require(PYTHON) {
+        let lab = with_store("long.py", ", x-seedstorm: {exempt: kill}");
+        let test = "import web
+for request in ['PUT /locks/1'] + ['GET /alerts'] * 25:
+    assert web.call('api', request) == 200";
+        lab.write("long.py", test);
+        let report = expect(&lab, 1, TEST).out;
+        assert_eq!(findings(&lab), ["no_recovery PUT /locks/#"], "{report}");
+        assert!(!calls(&lab).to_string().contains("not_tried"), "{report}");
     }
 }
 

@@ -75,7 +75,7 @@ impl<'a> Investigation<'a> {
         }
         ends.extend(self.report_pending()?);
         if is_suspect(comparison) {
-            if may_postpone && !self.is_urgent(comparison) {
+            if may_postpone && !ends.contains(&AttemptEnd::Violated) && !self.is_urgent(comparison) {
                 return Ok((AttemptEnd::NotTried, 0));
             }
             ends.extend(self.check_recovery(comparison)?);

@@ -26,7 +26,9 @@ fn is_rejected_at_once(run: Comparison<'_>) -> bool {
     let is_read = run.record.strikes.first.as_ref().is_some_and(|broken| broken.call.kind == CallKind::Read);
     let has_all_writes = !run.expected_writes().is_empty() && run.missing_writes().is_empty();
     let next = run.record.steps[1..].iter().find(|step| step.request.origin == Origin::Program);
-    let has_failed_first = |test: &&TestRun| next.is_none_or(|step| test.ended <= step.began);
+    let has_failed_first = |test: &&TestRun| {
+        run.step.tests.iter().all(|name| *name == test.name) && next.is_none_or(|step| test.ended <= step.began)
+    };
     (run.step.content.is_markup || is_read && has_all_writes)
         && !run.step.is_read_directly
         && run.step.activity.calls.iter().all(|call| call.seen.callee != run.step.request.caller)

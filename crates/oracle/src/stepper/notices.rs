@@ -131,7 +131,9 @@ impl Stepper {
         let steps = &mut self.record.steps;
         let own = steps.iter_mut().rev().take(MOST_OVERLAPPING).find(|step| step.request.id == seen.id);
         // An error in a body does not say whose fault it is. If all calls have worked, it is taken for one like 404.
-        let is_refusal = reply.answer == Answer::Error && own.as_deref().is_some_and(Step::has_only_working_calls);
+        let after_fault = own.as_deref().zip(self.record.strikes.first.as_ref());
+        let is_refusal =
+            reply.answer == Answer::Error && after_fault.is_some_and(|(step, broken)| step.is_unaffected_by(broken));
         if is_http(seen) && seen.origin == Origin::Program && reply.answer.is_server_error() && !is_refusal {
             let step = own.as_ref().map(|step| (step.route().clone(), step.nth));
             self.record.errors.push(SeenError { at: self.now, step, answer: reply.answer });

@@ -75,7 +75,8 @@ impl HttpCalls {
             fields.append(&mut body::fields(query));
         }
         let action = rpc::action(query, &text).unwrap_or_default();
-        let is_search = method == "POST" && route.split('/').any(|word| word.trim_start_matches('_') == "search");
+        let is_search =
+            method == "POST" && route.rsplit('/').next().is_some_and(|word| matches!(word, "search" | "_search"));
         let (api, name, is_query) = match (graphql::operation(&route, &fields), rpc::json_method(&fields)) {
             (Some(operation), _) => (Api::Graphql, operation.name, operation.is_query),
             (None, Some(name)) => (Api::JsonRpc, name, rpc::only_reads(name)),

@@ -8,10 +8,10 @@ state = {"free": 5, "has_failed": False}
 
 def put_notes(key):
     try:
-        return call("store", f"PUT /keys/{key}")
+        return call("store", f"PUT /keys/{key}"), b"{}"
     except OSError:
         state["has_failed"] = True
-        return 200, {"": b"", "1": b'{"success": false}', "page": b"<p>Try again"}[os.environ["FIXED"]]
+        return 200, {"": b"{}", "1": b'{"success": false}', "page": b"<p>Try again"}[os.environ["FIXED"]]
 
 
 def get_notes(key):
@@ -52,6 +52,14 @@ def put_images(key):
         return call("store", f"PUT /keys/{key}")
     except OSError:
         return 503 if FIXED else os.abort()
+
+
+def put_locks(key):
+    """Keeps its lock after a failure, although the store is reachable again."""
+    was_locked, state["is_locked"] = state.get("is_locked"), True
+    status = call("store", f"PUT /keys/{key}")
+    state["is_locked"] = was_locked
+    return 503 if was_locked else status
 
 
 def put_uploads(key):
