@@ -66,10 +66,16 @@ impl Reference {
         let failed = |round: u32| record.tests.iter().filter(move |it| it.round == round && it.failure.is_some());
         let failing_tests = distinct(failed(0).map(|test| &test.name));
         let is_repeatable = record.tests.iter().any(|test| test.round == 1 && test.failure.is_none());
+        // A runner may stop at its first failure, or skip the tests that depend on it.
+        let names = |round: u32| record.tests.iter().filter(move |it| it.round == round).map(|test| &test.name);
+        let (repeated, has_failed) = (distinct(names(1)), failed(1).next().is_some());
+        let unreached = names(0).filter(|name| has_failed && repeated.binary_search(name).is_err());
         let of_suite = Usual {
             bookkeeping: distinct(incidental.map(|commit| &commit.write.shape)),
             exiting_services: distinct(record.exits.iter().map(|exit| record.names.of(exit.node))),
-            unrepeatable_tests: distinct(failed(1).map(|test| &test.name).filter(|it| !failing_tests.contains(it))),
+            unrepeatable_tests: distinct(
+                failed(1).map(|test| &test.name).chain(unreached).filter(|it| !failing_tests.contains(it)),
+            ),
             failing_tests,
             may_rerun: is_repeatable && record.steps.len() <= SHORT_SUITE,
             ..Usual::default()
