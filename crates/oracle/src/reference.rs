@@ -67,7 +67,9 @@ impl Reference {
         let failing_tests = distinct(failed(0).map(|test| &test.name));
         let is_repeatable = record.tests.iter().any(|test| test.round == 1 && test.failure.is_none());
         // A runner may stop at its first failure, or skip the tests that depend on it.
-        let names = |round: u32| record.tests.iter().filter(move |it| it.round == round).map(|test| &test.name);
+        let names = |round: u32| {
+            record.tests.iter().filter(move |it| it.round == round && !it.is_command).map(|test| &test.name)
+        };
         let (repeated, has_failed) = (distinct(names(1)), failed(1).next().is_some());
         let unreached = names(0).filter(|name| has_failed && repeated.binary_search(name).is_err());
         let of_suite = Usual {
