@@ -20,7 +20,7 @@ use seedstorm_campaign::campaign::{
 use seedstorm_campaign::diagnosis::SharedRuns;
 use seedstorm_kernel::runner::RunOptions;
 use seedstorm_kernel::scenario::Reproducer;
-use seedstorm_oracle::results::{CallFinding, CallResults, Gap};
+use seedstorm_oracle::results::{CallFinding, CallResults, Gap, Rule};
 
 use super::error::CliError;
 use super::exit::Exit;
@@ -227,6 +227,10 @@ impl Enumeration<'_> {
             // A warning must not fail the command in a read-only directory.
             Err(_) if finding.rule.is_warning() => {}
             Err(error) => reported.error = Some(error),
+        }
+        // Most of these are harmless, and an application without transactions has one in every route.
+        if finding.rule == Rule::PartialWrite && !finding.is_lasting {
+            return;
         }
         let known = reported.findings.findings.len();
         reported.findings.add_finding(finding.clone());
