@@ -158,7 +158,7 @@ fn only_top_level_errors_of_graphql_are_failures() {
     }
 }
 
-fn http_reply(request_body: &str, head: &str, body: &[u8]) -> seedstorm_wire::Reply {
+fn http_reply(request_body: &str, head: &str, body: &[u8]) -> Reply {
     let request = format!("POST /a HTTP/1.1\r\nContent-Length: {}\r\n\r\n{request_body}", request_body.len());
     let response = [format!("HTTP/1.1 {head}\r\nContent-Length: {}\r\n\r\n", body.len()).as_bytes(), body].concat();
     follow(&vec![(Client, request.into()), (Server, response)]).remove(0).1
