@@ -11,7 +11,7 @@ def put_notes(key):
         return call("store", f"PUT /keys/{key}"), b"{}"
     except OSError:
         state["has_failed"] = True
-        return 200, {"": b"{}", "1": b'{"success": false}', "page": b"<p>Try again"}[os.environ["FIXED"]]
+        return 200, {"1": b'{"success": false}', "page": b"<p>Try again"}.get(os.environ.get("FIXED"), b"{}")
 
 
 def get_notes(key):
