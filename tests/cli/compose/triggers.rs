@@ -122,7 +122,7 @@ fn a_stored_broken_call_is_compared_with_the_code_as_it_is_now() {
         let replay =
             format!("replay {}", found["scenarios"][0]["calls"]["findings"][0]["reproducer"].as_str().unwrap());
         // A comparison with the stored status would hide the false success.
-        shell(&lab, &format!("{CHANGES}; sed -i 's/or 200/or 201/; s/else 200/else 201/; s/== 200/== 201/' *.py"));
+        shell(&lab, &format!("{CHANGES}; sed -i 's/or 200/or 201/; s/n 200,/n 201,/; s/== 200/== 201/' *.py"));
         assert_has(&expect(&lab, 1, &replay).out, &["false_success"]);
         shell(&lab, "sed -i 's/TestNotes/TestOther/' test.py");
         let said = lab.run(&format!("{replay} --bisect").split(' ').collect::<Vec<_>>());
