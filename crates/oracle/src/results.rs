@@ -311,7 +311,7 @@ impl fmt::Display for Gap {
                 "after a broken call in {route}, the tests keep getting server errors, even after a restart; look for a \
                  lock or a job that is left behind, or else for data that the failed test has not removed"
             ),
-Self::Overlapping(routes) => format!(
+            Self::Overlapping(routes) => format!(
                 "writes are not judged for requests that overlap with others: {}; send each alone in one test",
                 some_of(routes)
             ),
@@ -319,10 +319,14 @@ Self::Overlapping(routes) => format!(
                 "a snapshot could not be taken, so some runs start earlier and take longer; allow more time with \
                  --for, or remove the cause: {why}"
             ),
-            Self::LiveSession => "while a test has a WebSocket or a long poll, background work is awaited for only 1s, \
-                 and messages on a WebSocket are not judged; test the same changes over plain HTTP too".to_owned(),
-Self::FailureInBody(routes) => format!("routes whose bodies seem to report a failure even without a fault are not judged: {}", some_of(routes)),
-Self::FailedRun(why) => format!("a run could not be finished, so its calls are not judged: {why}"),
+            Self::LiveSession => "while a test has a WebSocket or a long poll, background work is awaited for \
+                 only 1s, and messages on a WebSocket are not judged; test the same changes over plain HTTP too"
+                .to_owned(),
+            Self::FailureInBody(routes) => format!(
+                "routes whose bodies seem to report a failure even without a fault are not judged: {}",
+                some_of(routes)
+            ),
+            Self::FailedRun(why) => format!("a run could not be finished, so its calls are not judged: {why}"),
         })
     }
 }
