@@ -19,7 +19,7 @@ use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::fault::FaultPlan;
 
-use crate::calls::{Reaimed, reaim};
+use crate::calls::{Gone, Reaimed, reaim};
 use crate::campaign::{CorpusCase, CorpusStatus};
 use crate::runner::{RunOptions, Runner};
 use identity::StoredFailure;
@@ -79,6 +79,9 @@ pub fn check(
             Reaimed::Aimed(aimed) => {
                 is_reaimed = aimed.0 != stored.scenario || aimed.1 != stored.plan;
                 (stored.scenario, stored.plan) = *aimed;
+            }
+            Reaimed::Gone(gone @ (Gone::Blocked { .. } | Gone::Reference(_))) => {
+                return Err(ScenarioError::new("", gone.to_string()));
             }
             Reaimed::Gone(gone) => {
                 let now = CorpusStatus::Stale { reason: gone.to_string(), remedy: tally::REPLACE_FILE.to_owned() };

@@ -26,6 +26,13 @@ pub enum Gone {
     },
     /// The run without faults has no result, for this reason.
     Reference(String),
+    /// The call is missing, perhaps only because a test or the command fails without faults.
+    Blocked {
+        /// The test or the command.
+        test: String,
+        /// The first line of its message.
+        message: String,
+    },
 }
 
 impl fmt::Display for Gone {
@@ -35,6 +42,9 @@ impl fmt::Display for Gone {
             Self::Route(route) => write!(f, "the test no longer sends `{route}`"),
             Self::Call { route, call } => write!(f, "`{route}` no longer makes the call `{call}`"),
             Self::Reference(why) => write!(f, "there is no run without faults to compare with: {why}"),
+            Self::Blocked { test, message } => {
+                write!(f, "the stored call is not reached, and {test} fails without any fault: {message}")
+            }
         }
     }
 }
@@ -69,6 +79,17 @@ pub fn aim(
     stored: &Experiment,
     fault: &RequestFault,
 ) -> Result<(Experiment, RequestFault), Gone> {
+    find(reference, stored, fault).map_err(|gone| {
+        let first_round = reference.record.tests.iter().filter(|test| test.round == 0);
+        let failed = first_round.rev().find_map(|test| Some((&test.name, test.failure.as_ref()?)));
+        failed.map_or(gone, |(test, failure)| Gone::Blocked {
+            test: test.to_string(),
+            message: failure.message.lines().next().unwrap_or_default().to_owned(),
+        })
+    })
+}
+
+fn find(reference: &Reference, stored: &Experiment, fault: &RequestFault) -> Result<(Experiment, RequestFault), Gone> {
     let (record, test) = (&reference.record, stored.test.as_ref());
     let judged = if let Procedure::Confirm(name) = &stored.procedure { name.as_ref() } else { None };
     let is_gone = |name: &&Arc<str>| record.tests.iter().all(|test| test.name != **name);

@@ -127,5 +127,9 @@ fn a_stored_broken_call_is_compared_with_the_code_as_it_is_now() {
         shell(&lab, "sed -i 's/TestNotes/TestOther/' test.py");
         let said = lab.run(&format!("{replay} --bisect").split(' ').collect::<Vec<_>>());
         assert_has(&said.err, &["the test TestNotes no longer runs"]);
+        assert_has(&expect(&lab, 0, "gate --corpus failures").out, &["1 stale"]);
+        lab.write("test.py", "import a_missing_module");
+        assert_has(&expect(&lab, 2, "gate --corpus failures").out, &["the stored call is not reached"]);
+        assert_has(&expect(&lab, 2, &replay).err, &["fails without any fault"]);
     }
 }

@@ -1,14 +1,14 @@
 //! Lets `run` and `replay` judge a stored broken call by the code as it is now.
 
-use seedstorm_campaign::calls::{Reaimed, reaim};
+use seedstorm_campaign::calls::{Gone, Reaimed, reaim};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
 
 use super::interrupt;
 
-/// Renews the comparison of a broken call, if the scenario has one. Returns a note if the call is gone, or an
-/// error for `git bisect`, which must skip such a revision.
+/// Renews the comparison of a broken call, if the scenario has one. Returns a note if the call is gone. That is an
+/// error if tests fail without faults, and for `git bisect`, which must skip such a revision.
 pub(super) fn renew(
     runner: &dyn Runner,
     scenario: &mut Scenario,
@@ -17,7 +17,7 @@ pub(super) fn renew(
 ) -> Result<Option<String>, ScenarioError> {
     match reaim(runner, scenario, plan, interrupt::stop_flag())? {
         Reaimed::Aimed(run) => (*scenario, *plan) = *run,
-        Reaimed::Gone(gone) if is_bisecting => {
+        Reaimed::Gone(gone) if is_bisecting || matches!(gone, Gone::Blocked { .. }) => {
             return Err(ScenarioError::new("", format!("no call can be broken, because {gone}")));
         }
         Reaimed::Gone(gone) => {
