@@ -196,7 +196,10 @@ pub fn compare(now: &Results, before: &Results, tolerance: &Tolerance) -> Result
 pub(crate) fn measured_otherwise<'a>(now: &Results, before: &'a Results) -> Vec<&'a str> {
     let is_changed =
         |name: &str| now.metric(name).zip(before.metric(name)).is_some_and(|(new, old)| new.about != old.about);
-    let has_programs = matches!(now.header.design.scenario["protocol"].as_str(), Some("program" | "maelstrom") | None);
+    let design = &now.header.design;
+    let varied = design.vary.iter().flat_map(|axis| &axis.points).filter_map(|point| point.set.get("protocol"));
+    let mut protocols = varied.chain([&design.scenario["protocol"]]);
+    let has_programs = protocols.any(|it| matches!(it.as_str(), Some("program" | "maelstrom") | None));
     let missed_failovers = has_programs
         && ["0.3.", "0.4."].iter().any(|old| before.header.version.starts_with(old))
         && (&now.header.version, &now.header.revision) != (&before.header.version, &before.header.revision);
