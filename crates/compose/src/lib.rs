@@ -6,6 +6,7 @@
 
 mod build;
 mod compile;
+mod dockerfile;
 mod documents;
 mod dotenv;
 mod environment;

@@ -1,13 +1,16 @@
 //! Proposes the settings with which the services of a project run as installed programs.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 use seedstorm_application::secrets::replace_placeholders;
 use serde_json::Value;
 
-use crate::build::{Build, dockerfile_text};
+use crate::build::dockerfile_text;
+use crate::dockerfile::Stage;
 use crate::model::Service;
+use crate::paths::clean;
 use crate::toolchain::PROGRAM_DIRECTORIES;
 use crate::translation::Translation;
 
@@ -15,6 +18,9 @@ use crate::translation::Translation;
 pub const POSTGRES_SCRIPT: (&str, &str) = ("postgres.seedstorm.sh", include_str!("postgres.sh"));
 /// The same for MariaDB, which also stands in for MySQL.
 pub const MARIADB_SCRIPT: (&str, &str) = ("mariadb.seedstorm.sh", include_str!("mariadb.sh"));
+
+/// The directory whose files the image of a database runs at its first start.
+const INIT_DIRECTORY: &str = "/docker-entrypoint-initdb.d";
 
 /// The settings with which the services that have an image run installed programs instead.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,8 +36,8 @@ pub struct Proposal {
 }
 
 /// The last part of an image's name, without its tag.
-fn image_name(service: &Service) -> &str {
-    let name = service.image.as_deref().unwrap_or_default().rsplit('/').next().unwrap_or_default();
+fn image_name(image: &str) -> &str {
+    let name = image.rsplit('/').next().unwrap_or_default();
     name.split([':', '@']).next().unwrap_or_default()
 }
 
@@ -45,36 +51,91 @@ fn server_arguments<'a>(service: &'a Service, server: &str) -> Option<&'a [Strin
     }
 }
 
-/// The words of the last instruction with this name in a stage of a Dockerfile, by default the last one, or else in the
-/// stages that it is based on.
-fn instruction(dockerfile: &str, target: Option<&str>, name: &str) -> Option<Vec<String>> {
-    let text = dockerfile.replace("\\\n", " ");
-    let (mut wanted, mut found) = (target, None);
-    for (word, rest) in text.lines().rev().filter_map(|line| line.trim().split_once([' ', '\t'])) {
-        if word.eq_ignore_ascii_case(name) {
-            found.get_or_insert(rest);
-        } else if word.eq_ignore_ascii_case("FROM") {
-            let words: Vec<&str> = rest.split_whitespace().filter(|word| !word.starts_with("--")).collect();
-            let is_wanted = wanted.is_none_or(|stage| words.get(2) == Some(&stage));
-            if let Some(rest) = found.take().filter(|_| is_wanted) {
-                return Some(
-                    serde_json::from_str(rest).unwrap_or_else(|_| ["sh", "-c", rest.trim()].map(str::to_owned).into()),
-                );
-            }
-            wanted = if is_wanted { Some(words.first()?) } else { wanted };
-        }
-    }
-    None
+/// A service whose Dockerfile is on this machine.
+struct Built<'a> {
+    service: &'a Service,
+    stage: Stage,
+    /// The directory of the project, and the build context as seen from there.
+    directory: &'a Path,
+    context: &'a str,
 }
 
-/// The command of a service that is built, if its Dockerfile has a part of it.
-fn built_command(service: &Service, directory: &Path) -> Option<Vec<String>> {
-    let build @ Build { target, .. } = service.build.as_ref()?;
-    let text = dockerfile_text(build, directory)?;
-    let entrypoint = instruction(&text, target.as_deref(), "ENTRYPOINT");
-    let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());
-    let command = service.command.clone().or_else(|| instruction(&text, target.as_deref(), "CMD"));
-    Some(entrypoint.into_iter().chain(command).flatten().collect()).filter(|it: &Vec<_>| is_needed && !it.is_empty())
+impl<'a> Built<'a> {
+    fn of(service: &'a Service, directory: &'a Path) -> Option<Self> {
+        let build = service.build.as_ref()?;
+        let stage = Stage::read(&dockerfile_text(build, directory)?, build.target.as_deref());
+        Some(Self { service, stage, directory, context: &build.context })
+    }
+
+    fn in_context(&self, path: &str) -> PathBuf {
+        self.directory.join(self.context).join(path.trim_start_matches('/'))
+    }
+
+    /// Whether it starts the server of a database's official image.
+    fn is_database(&self) -> bool {
+        matches!(image_name(&self.stage.base), "postgres" | "mariadb" | "mysql")
+            && ["ENTRYPOINT", "CMD"].iter().all(|name| self.stage.command(name).is_none())
+    }
+
+    /// The lines that give an installed database the variables and the initial files of the image.
+    fn database_settings(&self) -> String {
+        let is_needed = |(name, _): &(String, String)| {
+            ["POSTGRES_", "MARIADB_", "MYSQL_"].iter().any(|prefix| name.starts_with(prefix))
+                && !self.service.environment.contains_key(name)
+        };
+        let (mut variables, mut volumes, mut comments) = (String::new(), String::new(), String::new());
+        for (name, value) in self.stage.variables().into_iter().filter(is_needed).collect::<BTreeMap<_, _>>() {
+            let _ = if value.contains('$') {
+                writeln!(comments, "    # The image sets {}. Add it under `environment`.", scalar(&name))
+            } else {
+                writeln!(variables, "      - {}", scalar(&format!("{name}={value}")))
+            };
+        }
+        for (source, target) in self.stage.copies() {
+            let _ = match self.init_volume(&source, &target) {
+                Some(volume) => writeln!(volumes, "      - {}", scalar(&volume)),
+                None => writeln!(comments, "    # The image also has {}, which is left out.", scalar(&source)),
+            };
+        }
+        let list = |key: &str, lines: String| if lines.is_empty() { lines } else { format!("    {key}:\n{lines}") };
+        comments + &list("environment", variables) + &list("volumes", volumes)
+    }
+
+    /// The bind mount that replaces a copy into the directory of initial files.
+    fn init_volume(&self, source: &str, target: &str) -> Option<String> {
+        let (file, mut target) = (self.in_context(source), clean(&format!("/{target}")));
+        if file.is_file() && target == INIT_DIRECTORY {
+            target = format!("{target}/{}", file.file_name()?.to_str()?);
+        }
+        let source = Path::new(".").join(clean(&format!("{}/{source}", self.context)));
+        (file.exists() && target.starts_with(INIT_DIRECTORY)).then(|| format!("{}:{target}", source.display()))
+    }
+
+    /// The lines with its command, if its Dockerfile has a part of that.
+    fn command_lines(&self) -> Option<String> {
+        let (service, entrypoint) = (self.service, self.stage.command("ENTRYPOINT"));
+        let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());
+        let command = service.command.clone().or_else(|| self.stage.command("CMD"));
+        let mut words: Vec<String> = entrypoint.into_iter().chain(command).flatten().collect();
+        let (program, mut comment) = (words.first_mut().filter(|_| is_needed)?, "");
+        if program.starts_with('/') && !Path::new(program).exists() {
+            match self.find_program(program) {
+                Some(path) => *program = format!("./{path}"),
+                None => {
+                    comment = "    # This program is only in the image. Build or install it, and correct its path.\n"
+                }
+            }
+        }
+        Some(comment.to_owned() + &command_line(words.iter().map(String::as_str)))
+    }
+
+    /// The file in the build context that probably becomes this program of the image.
+    fn find_program(&self, path: &str) -> Option<String> {
+        let name = path.rsplit('/').next()?;
+        let endings = path.match_indices('/').map(|(at, _)| path[at + 1..].to_owned());
+        let outputs = ["bin", "target/release", "target/debug"].map(|directory| format!("{directory}/{name}"));
+        endings.chain(outputs).find(|it| self.in_context(it).is_file())
+    }
 }
 
 /// A text in YAML, in which Compose substitutes nothing but the variables of secrets.
@@ -127,7 +188,11 @@ impl Proposal {
     }
 
     fn lines_of(&mut self, name: &str, translation: &Translation) -> Option<String> {
-        let (service, image) = (&translation.project.services[name], image_name(&translation.project.services[name]));
+        let service = &translation.project.services[name];
+        let built = Built::of(service, &translation.project.directory);
+        let database = built.as_ref().filter(|it| it.is_database());
+        let image = image_name(database.map(|it| &*it.stage.base).or(service.image.as_deref()).unwrap_or_default());
+        let settings = database.map(Built::database_settings).unwrap_or_default();
         let server = match image {
             "postgres" => image.to_owned(),
             "mariadb" | "mysql" => format!("{image}d"),
@@ -139,20 +204,20 @@ impl Proposal {
         match (image, arguments) {
             ("postgres", Some(arguments)) => {
                 self.postgres.push(name.to_owned());
-                Some(command_line(["sh", &script(POSTGRES_SCRIPT.0)].into_iter().chain(arguments)))
+                Some(settings + &command_line(["sh", &script(POSTGRES_SCRIPT.0)].into_iter().chain(arguments)))
             }
             ("mariadb" | "mysql", Some(arguments))
                 if ["/usr/sbin", "/usr/bin"].iter().any(|it| Path::new(it).join("mariadbd").is_file()) =>
             {
                 self.has_mariadb = true;
-                Some(command_line(["bash", &script(MARIADB_SCRIPT.0)].into_iter().chain(arguments)))
+                Some(settings + &command_line(["bash", &script(MARIADB_SCRIPT.0)].into_iter().chain(arguments)))
             }
             ("redis" | "valkey", Some(arguments)) => {
                 let command = command_line([&*server].into_iter().chain(arguments).chain(["--protected-mode", "no"]));
                 Some(if service.working_dir.is_none() { format!("    working_dir: /data\n{command}") } else { command })
             }
-            _ => match built_command(service, &translation.project.directory) {
-                Some(words) => Some(command_line(words.iter().map(String::as_str))),
+            _ => match built.as_ref().and_then(Built::command_lines) {
+                Some(lines) => Some(lines),
                 None => {
                     self.has_installed |= service.whole_command().is_some();
                     None

@@ -106,3 +106,23 @@ fn failures_before_the_tests_say_what_to_do() {
     assert_has(&expect(&lab, 2, "test --no-compose --start true -- true").err, &["must stay in the foreground"]);
     assert_has(&expect(&lab, 2, "test --no-compose --setup ./setup -- true").err, &["last output: no table"]);
 }
+
+#[test]
+fn it_proposes_stand_ins_for_a_built_database_and_a_compiled_program() {
+    if require("/usr/lib/postgresql") {
+        let compose = "services:
+  db: {build: db, healthcheck: {test: pg_isready -h db, interval: 1s}}
+  test: {build: ., depends_on: {db: {condition: service_healthy}}}";
+        let database = "FROM postgres:15@sha256:00\r\nENV POSTGRES_USER=shop \\\r\n LANG=de\r\nENV POSTGRES_DB orders
+COPY --chown=1 schema.sql /docker-entrypoint-initdb.d/\nCOPY tuning.conf /etc/";
+        let files = [
+            ("db/Dockerfile", database),
+            ("db/schema.sql", "CREATE TABLE orders (id int)"),
+            ("Dockerfile", "FROM scratch\nENTRYPOINT [\"/check-orders\"]"),
+            ("bin/check-orders", "#!/bin/sh\npsql -h db -U shop orders -c 'INSERT INTO orders VALUES (1)'"),
+        ];
+        let said = expect(&project(compose, &files), 0, "init --installed");
+        assert_has(&said.out, &["tuning.conf, which is left out", "./bin/check-orders", "passed test:"]);
+        assert_has(&expect(&project(compose, &files[..3]), 2, "init --installed").out, &["only in the image"]);
+    }
+}
