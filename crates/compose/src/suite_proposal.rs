@@ -65,9 +65,11 @@ pub fn test_command(directory: &Path) -> Option<&'static str> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         name.starts_with("test_") && name.ends_with(".py")
     });
+    let has_go_tests = files.iter().any(|file| file.to_string_lossy().ends_with("_test.go"));
     first_match(directory, TESTS)
         .or(has_script.then(|| first_match(directory, SCRIPTS).unwrap_or("npm test")))
         .or(has_python_tests.then_some("pytest"))
+        .or(has_go_tests.then_some("go test ./..."))
         .or_else(|| first_match(directory, &[("Makefile", "test:", "make test")]))
 }
 

@@ -277,9 +277,9 @@ impl fmt::Display for Gap {
             Self::NoCalls => "no service calls another one while it serves the tests, so there is no call to break; \
                 run the application's dependencies as services of their own"
                 .to_owned(),
-            Self::InProcess => "the tests send no HTTP or gRPC request to a service, so they seem to call the \
-                application in-process, where only resent Redis pushes can be judged; to break other calls, run the \
-                application as a service or with --start, and test it over the network"
+            Self::InProcess => "the tests send no HTTP or gRPC request to another machine, so they seem to call the \
+                application in-process or to start it themselves, and only resent Redis pushes can be judged; to \
+                break other calls, run the application as a service or with --start, and test it over the network"
                 .to_owned(),
             Self::Undecoded { caller, callee, is_tls: true } => format!(
                 "{caller} reaches {callee} over TLS, which hides its requests and writes; turn TLS off for the tests, \

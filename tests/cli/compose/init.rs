@@ -126,3 +126,12 @@ COPY --chown=1 schema.sql /docker-entrypoint-initdb.d/\nCOPY tuning.conf /etc/";
         assert_has(&expect(&project(compose, &files[..3]), 2, "init --installed").out, &["only in the image"]);
     }
 }
+
+#[test]
+fn it_proposes_a_test_command_or_asks_for_one() {
+    let lab = project("services: {idle: {command: sleep 999}}", &[]);
+    assert_has(&expect(&lab, 0, "init").out, &["test -f compose.yaml -- YOUR_TEST_COMMAND"]);
+    lab.write("Makefile", "test:\n\tdocker compose up");
+    lab.write("api_test.go", "");
+    assert_has(&expect(&lab, 0, "init").out, &["command: go test ./..."]);
+}

@@ -272,7 +272,8 @@ fn check(
         Some(_) => ("It fails without any fault. The logs show why", format!("run {file} --faults none --logs")),
         None if suite.is_some() => ("Now run the tests", format!("test -f {file}{}", suite.unwrap_or_default())),
         None if outcome.assertions.is_empty() && outcome.by_operation.is_empty() => {
-            ("There is no test yet. This page shows how to add one", "guide programs/tests".to_owned())
+            suggest("No test was found. If you have a suite, run it", &format!("test -f {file} -- YOUR_TEST_COMMAND"));
+            ("Otherwise this page shows how to add a test", "guide programs/tests".to_owned())
         }
         None if outcome.assertions.values().any(|it| it.kind == AssertionKind::Test) => {
             suggest("Tests that tolerate errors can run under random faults", &format!("gate {file}"));

@@ -7,5 +7,5 @@ case "$tool $1" in
     exec go "$@"
     ;;
 esac
-echo "$tool cannot compile inside the simulation; run \`seedstorm test -- $tool test\` directly, pass variables with -e, and build an application beforehand and run it with --start" >&2
+echo "$tool cannot compile inside the simulation; run \`seedstorm test -- $tool test\` directly, pass variables with -e, and build an application beforehand and run it with --start; a script can run test binaries that you have built" >&2
 exit 127
