@@ -44,7 +44,7 @@ fn shards_give_the_findings_of_one_run_which_can_then_be_accepted() {
     let services = ["store", "api", "test"].map(|name| format!("  {name}: {{command: {PYTHON} -S s.py {name}}}\n"));
     let lab = project(&format!("services:\n{}", services.concat()), &[("s.py", SERVICES)]);
     let said = expect(&lab, 1, "test --recheck-every 0 --results all.json --report r.html --junit r.xml");
-    assert_has(&said.out, &["seeds 4: 0 to 3", "VIOLATED: false_success in PUT /flag", "2 of 2 points tried"]);
+    assert_has(&said.out, &["seeds 4 (0 to 3)", "VIOLATED: false_success in PUT /flag", "2 of 2 points tried"]);
     assert_has(&lab.read("r.html"), &["✗ violated", "failed cleanly", "api → store"]);
     assert_eq!(lab.read("r.xml").matches("<failure").count(), 1);
     assert_eq!(lab.files_in("failures").len(), 3, "a reproducer, a report and a shrunk scenario");

@@ -196,7 +196,11 @@ fn scenario_name(scenario: &ScenarioResults) -> String {
 pub(super) fn add_runs(out: &mut TextReport, scenario: &ScenarioResults) {
     let tally = &scenario.tally;
     let ranges: Vec<String> = scenario.seeds.iter().map(|&[from, to]| seed_range(from, to)).collect();
-    let seeds = if ranges.is_empty() { String::new() } else { format!(": {}", ranges.join(", ")) };
+    let seeds = match tally.runs {
+        _ if ranges.is_empty() => String::new(),
+        1 => format!(" (seed {})", ranges.join(", ")),
+        _ => format!(" ({})", ranges.join(", ")),
+    };
     out.row("seeds", &format!("{}{seeds}", count(tally.runs)));
     let length = format!("{} of virtual time, {}", short_duration(tally.lasted), plural(tally.events, "event"));
     out.row("simulated", &length);
@@ -379,6 +383,7 @@ pub fn confidence_text(failures: u64, runs: u64) -> String {
     let [low, high] = interval(failures, runs);
     match (failures, runs) {
         (_, 0) => "no seed was run".to_owned(),
+        (0, 1) => "no failure in 1 seed".to_owned(),
         (0, _) => format!(
             "no failure in {}, which means a failure rate below {} at 95% confidence",
             plural(runs, "seed"),
@@ -466,10 +471,7 @@ mod tests {
             confidence_text(0, 10_000),
             "no failure in 10,000 seeds, which means a failure rate below 0.030% at 95% confidence"
         );
-        assert_eq!(
-            confidence_text(0, 1),
-            "no failure in 1 seed, which means a failure rate below 95% at 95% confidence"
-        );
+        assert_eq!(confidence_text(0, 1), "no failure in 1 seed");
         assert_eq!(
             confidence_text(10, 100),
             "10 failures in 100 seeds, which means a failure rate from 4.9% to 18% at 95% confidence"
