@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::thread;
 use std::time::Instant;
 
 use seedstorm_base::rng::{RngKey, Seed};
@@ -117,15 +118,33 @@ impl Enumeration<'_> {
     }
 
     /// Compares the first few violations with a passing run, and writes their reports, unless `stop` comes first.
-    pub(super) fn explain(&self, results: &mut ScenarioResults, stop: &AtomicBool) -> Result<(), CliError> {
+    pub(super) fn explain(
+        &self,
+        results: &mut ScenarioResults,
+        jobs: NonZeroUsize,
+        stop: &AtomicBool,
+    ) -> Result<(), CliError> {
         let (saved, shared) = (self.saved.lock().unwrap_or_else(PoisonError::into_inner), SharedRuns::default());
         let groups = FindingGroup::of_violations(&results.new_call_findings());
         let paths: Vec<String> = groups.iter().filter_map(|group| group.0[0].reproducer.clone()).collect();
-        for path in paths.iter().take(if self.files.no_reports { 0 } else { MOST_REPORTS }) {
-            let Some(saved) = saved.iter().find(|saved| saved.path.as_os_str() == &**path) else { continue };
-            self.progress.show_activity("; comparing a broken call with a passing run");
-            match self.write_report(saved, &shared, stop) {
-                Err(error) if error.exit == Exit::Interrupted => break,
+        let first = paths.iter().take(if self.files.no_reports { 0 } else { MOST_REPORTS });
+        let tasks: Vec<(&Saved, OnceLock<_>)> = first
+            .filter_map(|path| Some((saved.iter().find(|it| it.path.as_os_str() == &**path)?, OnceLock::new())))
+            .collect();
+        let started = AtomicUsize::new(0);
+        let work = || {
+            while let Some((saved, report)) = tasks.get(started.fetch_add(1, Ordering::Relaxed)) {
+                self.progress.show_activity("; comparing a broken call with a passing run");
+                report.get_or_init(|| self.write_report(saved, &shared, stop));
+            }
+        };
+        thread::scope(|scope| {
+            (1..jobs.get().min(tasks.len())).for_each(|_| _ = scope.spawn(work));
+            work();
+        });
+        for report in tasks.into_iter().filter_map(|(_, report)| report.into_inner()) {
+            match report {
+                Err(error) if error.exit == Exit::Interrupted => {}
                 kept => results.call_reports.push(kept?),
             }
         }
@@ -156,7 +175,8 @@ impl Enumeration<'_> {
             let mut reported = reported.lock().unwrap_or_else(PoisonError::into_inner);
             self.report(finding, reproducer, &mut reported);
             if let Some(limit) = limit.filter(|_| reported.has_violation) {
-                limit.note_finding();
+                let violations = reported.findings.findings.iter().filter(|it| !it.rule.is_warning()).count();
+                limit.note_findings(violations.min(MOST_REPORTS) as u32);
                 timer.set_limit(limit.time_for_calls());
             }
             timer.flag().fetch_or(options.fail_fast && reported.has_violation, Ordering::Relaxed);

@@ -102,7 +102,7 @@ impl ScenarioCampaign<'_> {
         found(&results);
         let stop = limit.map_or(interrupt, TimeLimit::final_flag);
         if !interrupted {
-            errors.extend(enumeration.and_then(|it| it.explain(&mut results, stop).err()));
+            errors.extend(enumeration.and_then(|it| it.explain(&mut results, self.options.jobs, stop).err()));
             let of_calls = enumeration.and_then(|it| Some(it.saved.lock().ok()?.clone())).unwrap_or_default();
             let saved = saved.map(|of_seeds| [of_seeds, of_calls].concat());
             errors.extend(self.follow_up(job, &mut results, &saved.unwrap_or_default(), limit, progress));

@@ -3,7 +3,7 @@
 //! The search ends early enough to leave time for the determinism check, and for reports and shrinking if it has found
 //! something. Nothing is cancelled before one run has finished, because a gate needs a result.
 
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -32,11 +32,11 @@ pub(super) struct Allowance {
 
 impl Allowance {
     /// When the search ends and when all work does, if the first run has taken this long.
-    fn ends(self, first_run: Duration, has_finding: bool) -> [Duration; 2] {
+    fn ends(self, first_run: Duration, findings: u32) -> [Duration; 2] {
         let mut reserved = first_run * RUNS_TO_RECHECK;
         let mut end = self.total.max(first_run) + GRACE;
-        if has_finding {
-            reserved += first_run * RUNS_TO_EXPLAIN + self.shrinking;
+        if findings > 0 {
+            reserved += first_run * RUNS_TO_EXPLAIN * findings + self.shrinking;
             end += self.extra;
         }
         [(self.total + GRACE).saturating_sub(reserved).max(self.total / 2), end]
@@ -46,7 +46,8 @@ impl Allowance {
 #[derive(Default)]
 struct State {
     first_run: OnceLock<Duration>,
-    has_finding: AtomicBool,
+    has_failed_run: AtomicBool,
+    findings_of_calls: AtomicU32,
     /// The number of runs in which no accepted flaky test has failed.
     steady_runs: AtomicI64,
     has_steady_run: AtomicBool,
@@ -57,9 +58,10 @@ struct State {
 }
 
 impl State {
-    /// An accepted flaky test that has never passed must also run without faults.
-    fn needs_explanation(&self) -> bool {
-        self.has_finding.load(Ordering::Relaxed) || !self.has_steady_run.load(Ordering::Relaxed)
+    /// All failed runs count as one. An accepted flaky test that has never passed must also run without faults.
+    fn findings_to_explain(&self) -> u32 {
+        let of_seeds = self.has_failed_run.load(Ordering::Relaxed) || !self.has_steady_run.load(Ordering::Relaxed);
+        self.findings_of_calls.load(Ordering::Relaxed) + u32::from(of_seeds)
     }
 }
 
@@ -78,7 +80,7 @@ impl TimeLimit {
         let ticker = Ticker::start(POLL_INTERVAL, move || {
             let [search_ends, all_ends] = match shared.first_run.get() {
                 _ if interrupt::stop_flag().load(Ordering::Relaxed) => [Duration::ZERO; 2],
-                Some(&first_run) => allowance.ends(first_run, shared.needs_explanation()),
+                Some(&first_run) => allowance.ends(first_run, shared.findings_to_explain()),
                 None => return POLL_INTERVAL,
             };
             if started.elapsed() >= search_ends {
@@ -97,22 +99,22 @@ impl TimeLimit {
         self.state.steady_runs.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// A broken call has given a violation.
-    pub(super) fn note_finding(&self) {
-        self.state.has_finding.store(true, Ordering::Relaxed);
+    /// This many violations with a broken call need a report.
+    pub(super) fn note_findings(&self, count: u32) {
+        self.state.findings_of_calls.store(count, Ordering::Relaxed);
     }
 
     pub(super) fn note_run(&self, has_failed: bool) {
         let earlier = self.state.steady_runs.fetch_add(1, Ordering::Relaxed);
         self.state.has_steady_run.fetch_or(earlier >= 0, Ordering::Relaxed);
-        self.state.has_finding.fetch_or(has_failed, Ordering::Relaxed);
+        self.state.has_failed_run.fetch_or(has_failed, Ordering::Relaxed);
         self.state.first_run.get_or_init(|| self.started.elapsed());
     }
 
     /// How long an enumeration of calls may take from now. It leaves at most a fifth of the time to what follows it.
     pub(super) fn time_for_calls(&self) -> Duration {
         let (total, first_run) = (self.allowance.total, self.state.first_run.get().copied().unwrap_or_default());
-        let [search_ends, _] = self.allowance.ends(first_run, self.state.needs_explanation());
+        let [search_ends, _] = self.allowance.ends(first_run, self.state.findings_to_explain());
         search_ends.clamp(total / 5 * 4, total).saturating_sub(self.started.elapsed())
     }
 
@@ -156,14 +158,15 @@ mod tests {
 
     #[test]
     fn the_search_leaves_time_for_what_follows_it() {
-        let ends = |[total, shrinking, extra]: [u64; 3], first_run, has_finding| {
+        let ends = |[total, shrinking, extra]: [u64; 3], first_run, findings| {
             let [total, shrinking, extra, first_run] = [total, shrinking, extra, first_run].map(Duration::from_secs);
-            Allowance { total, shrinking, extra }.ends(first_run, has_finding).map(|end| end.as_secs())
+            Allowance { total, shrinking, extra }.ends(first_run, findings).map(|end| end.as_secs())
         };
-        assert_eq!(ends([300, 120, 0], 5, false), [294, 304]);
-        assert_eq!(ends([300, 120, 0], 5, true), [159, 304]);
-        assert_eq!(ends([60, 120, 0], 5, true), [30, 64]);
-        assert_eq!(ends([60, 0, 600], 5, true), [39, 664]);
-        assert_eq!(ends([10, 120, 0], 100, false), [5, 104]);
+        assert_eq!(ends([300, 120, 0], 5, 0), [294, 304]);
+        assert_eq!(ends([300, 120, 0], 5, 1), [159, 304]);
+        assert_eq!(ends([900, 120, 0], 30, 3), [454, 904]);
+        assert_eq!(ends([60, 120, 0], 5, 1), [30, 64]);
+        assert_eq!(ends([60, 0, 600], 5, 1), [39, 664]);
+        assert_eq!(ends([10, 120, 0], 100, 0), [5, 104]);
     }
 }
