@@ -122,7 +122,7 @@ impl<'a> Built<'a> {
             match self.find_program(program) {
                 Some(path) => *program = format!("./{path}"),
                 None => {
-                    comment = "    # This program is only in the image. Build or install it, and correct its path.\n"
+                    comment = "    # This program is only in the image. Build or install it, and correct its path.\n";
                 }
             }
         }
