@@ -225,9 +225,9 @@ impl Step {
         call.is_background && call.ended > self.answered_at + QUIET
     }
 
-    /// Whether a poller has found work for it, or anything but a frequent timer has changed state well after its
-    /// answer.
-    pub(crate) fn has_late_work(&self) -> bool {
+    /// The calls with which a poller has found work for it, or anything but a frequent timer has changed state well
+    /// after its answer.
+    pub(crate) fn late_work(&self) -> Vec<&StepCall> {
         const FREQUENT: usize = 3;
         const STEADY_SECONDS: u64 = 20;
         let calls = self.activity.calls.iter().filter(|it| it.is_background && it.seen.call.kind != CallKind::Setup);
@@ -235,7 +235,7 @@ impl Step {
         for call in calls.clone() {
             seconds.entry((&call.seen.call.shape, call.is_empty)).or_default().insert(call.ended.0 / Span::secs(1).0);
         }
-        calls.filter(|call| !call.is_empty && call.seen.id > self.request.id).any(|call| {
+        let is_work = |call: &&StepCall| {
             let what = &call.seen.call;
             let lasts = |times: &BTreeSet<u64>| times.first().zip(times.last()).map_or(0, |(first, last)| last - first);
             let is_frequent = |is_empty| {
@@ -245,7 +245,8 @@ impl Step {
             };
             let may_write = what.kind == CallKind::Opaque || is_mutating(what.kind) && !is_frequent(false);
             is_frequent(true) || may_write && self.is_late(call)
-        })
+        };
+        calls.filter(|call| !call.is_empty && call.seen.id > self.request.id).filter(is_work).collect()
     }
 
     /// Whether the same test may have sent both.

@@ -4,6 +4,7 @@
 //! an experiment takes the same steps at the same times as the reference run, so it can branch from any run without
 //! faults. `procedure` decides what happens after that.
 
+mod late_work;
 mod notices;
 mod procedure;
 mod suite;
@@ -22,6 +23,7 @@ use crate::comparison::Comparison;
 use crate::experiment::{Experiment, Stepping};
 use crate::record::{QUIET, Record, ServiceEnd, ServiceNames, Step, is_http};
 use crate::rules::judge;
+use late_work::LateWork;
 use procedure::Stage;
 use suite::Suite;
 
@@ -70,6 +72,18 @@ enum Phase {
     Settling(Time),
 }
 
+/// Whether the current step may stop settling before its time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Wait {
+    /// It may not.
+    #[default]
+    Whole,
+    /// It may when the usual work of its route is done.
+    ForUsualWork,
+    /// It has.
+    Shortened,
+}
+
 /// Paces the tests of one run, and carries out its experiment.
 #[derive(Clone, Default)]
 pub struct Stepper {
@@ -93,7 +107,8 @@ pub struct Stepper {
     requests_of_tests: BTreeMap<[Arc<str>; 2], u32>,
     /// Hashes of the kinds of steps that have had the whole time to settle, and the routes that have needed it.
     settled_kinds: BTreeSet<u64>,
-    slow_routes: BTreeSet<Arc<str>>,
+    slow_routes: BTreeMap<Arc<str>, LateWork>,
+    wait: Wait,
     /// The mutating requests of the tests that have no answer yet, and when each was sent.
     open_changes: BTreeMap<CallId, Time>,
     /// When a service has last done any work.
@@ -232,6 +247,9 @@ impl Stepper {
                 let is_up = are_services_up || self.record.strikes.count == 0;
                 let has_settled = self.has_come(quiet_at) && (is_up || self.has_come(until + UP_WITHIN));
                 if has_settled {
+                    if self.wait == Wait::ForUsualWork {
+                        self.wait = Wait::Whole;
+                    }
                     self.on_settled(proxy);
                 }
                 has_settled
@@ -286,13 +304,28 @@ impl Stepper {
             step.activity.commits.iter().any(|it| matches!(it.write.kind, WriteKind::Push | WriteKind::Insert));
         let may_start_work = step.is_mutating() && step.has_succeeded() || has_queued;
         if may_start_work && proxy.has_live_session() {
-            self.record.has_hurried |= !self.settled_kinds.contains(&kind) || self.slow_routes.contains(step.route());
+            self.record.has_hurried |=
+                !self.settled_kinds.contains(&kind) || self.slow_routes.contains_key(step.route());
             return self.settle.min(SETTLE_IN_SESSION);
         }
         // After the fault, nothing has to be learnt about a step.
         let is_new = may_start_work && self.record.strikes.count == 0 && self.settled_kinds.insert(kind);
-        let waits = is_new || may_start_work && self.slow_routes.contains(step.route());
-        if waits { self.settle } else { QUIET }
+        let late_work = self.slow_routes.get(step.route()).filter(|_| may_start_work);
+        if !is_new && late_work.is_some_and(LateWork::is_known) {
+            self.wait = Wait::ForUsualWork;
+        }
+        if is_new || late_work.is_some() { self.settle } else { QUIET }
+    }
+
+    /// Stops waiting if the step has done the usual work of its route, and has got no fault. Returns whether it has.
+    fn shorten_wait(&mut self) -> bool {
+        let is_done = |step: &Step| self.slow_routes.get(step.route()).is_some_and(|work| work.is_done_in(step));
+        let may_end =
+            self.wait == Wait::ForUsualWork && !self.stage.freezes_tests() && self.step().is_some_and(is_done);
+        if may_end {
+            (self.wait, self.phase) = (Wait::Shortened, Phase::Settling(self.now));
+        }
+        may_end
     }
 
     fn release(&mut self, proxy: &mut Proxy) {

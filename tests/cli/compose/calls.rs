@@ -157,3 +157,21 @@ fn the_rules_on_writes_find_their_bugs_in_postgres() {
         check_pair(&application(&[POSTGRES, &api, &test]), &expected);
     }
 }
+
+#[test]
+fn many_requests_with_background_work_are_held_only_until_it_is_done() {
+    if require(PYTHON) {
+        let lab = with_store("many.py", ", x-seedstorm: {exempt: kill}");
+        // A hold stops only the monotonic clock. The test fails if the holds are too short or too long.
+        let test = "import time, web
+for key in range(40):
+    wall, own = time.time(), time.monotonic()
+    assert web.call('api', f'PUT /letters/{key}') == 202
+    held = time.time() - wall - (time.monotonic() - own)
+    assert held < 0.01 or key < 5 or 0.9 < held - key % 7 < 2, (key, held)";
+        lab.write("many.py", test);
+        let report = expect(&lab, 0, TEST).out;
+        assert_eq!(calls(&lab)["gaps"].as_array().map_or(0, Vec::len), 0, "{report}");
+        assert_has(&report, &["1 of 1 point"]);
+    }
+}

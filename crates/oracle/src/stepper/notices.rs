@@ -4,7 +4,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Content, Reply, Undecoded, WriteKind};
 
-use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper};
+use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper, Wait};
 use crate::experiment::InTest;
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
@@ -35,7 +35,7 @@ impl Stepper {
             Notice::Answered { seen, reply, .. } if !self.is_from_test(&seen) => {
                 let was_callback = self.open_callbacks.remove(&seen.id);
                 self.on_call_end(seen, reply);
-                return was_callback;
+                return self.shorten_wait() || was_callback;
             }
             _ if !self.suite.has_begun() => return false,
             Notice::Waiting(seen) => self.waiting.push_back(seen.id),
@@ -115,7 +115,7 @@ impl Stepper {
         }
         proxy.delay_writes(if step.is_mutating() { DELAYED_WRITES } else { 0 }, WRITE_DELAY);
         self.record.steps.push(step);
-        (self.phase, self.is_struck) = (Phase::Serving, false);
+        (self.phase, self.wait, self.is_struck) = (Phase::Serving, Wait::Whole, false);
         self.steps_begun += 1;
         self.aim(proxy);
     }

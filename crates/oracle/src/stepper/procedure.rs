@@ -4,7 +4,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Proxy, SeenCall};
 use seedstorm_wire::Answer;
 
-use super::{Command, Phase, Stepper};
+use super::{Command, Phase, Stepper, Wait};
 use crate::comparison::Comparison;
 use crate::experiment::{Course, Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
 use crate::record::{QUIET, TestRun};
@@ -18,6 +18,8 @@ const FAILED_REPETITIONS: u32 = 3;
 const LOOK_EVERY: Span = Span::secs(20);
 /// How many later tests a screening run waits for at most, unless it runs to the end.
 const LATER_TESTS: usize = 20;
+/// How many later requests of one long test it waits for, if the application has not hidden the fault.
+const LATER_STEPS: usize = 100;
 
 /// How far a run has got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -85,9 +87,10 @@ impl Stepper {
     /// The next request of a test begins. Nothing is kept of the steps before an experiment.
     pub(super) fn leave_step(&mut self, proxy: &mut Proxy) {
         if let Some(step) =
-            self.record.steps.last().filter(|step| self.record.strikes.count == 0 && step.has_late_work())
+            self.record.steps.last().filter(|_| self.record.strikes.count == 0 && self.wait != Wait::Shortened)
+            && let late @ [_, ..] = &step.late_work()[..]
         {
-            self.slow_routes.insert(step.route().clone());
+            self.slow_routes.entry(step.route().clone()).or_default().learn(step, late);
         }
         // The second run of the command only shows which tests can be repeated.
         self.record.steps.pop_if(|step| self.stage == Stage::Reference && step.round > 0);
@@ -256,9 +259,16 @@ impl Stepper {
                 let is_at_limit = later >= LATER_TESTS && !(*runs_to_end && run.hides_fault());
                 // Some runners report nothing before their end.
                 let has_no_results = run.step.tests.is_empty() && tests.is_empty() && !run.claims_success();
+                let is_long_test = !runs_to_end
+                    && self
+                        .record
+                        .steps
+                        .get(LATER_STEPS)
+                        .is_some_and(|it| it.tests.len() == 1 && it.tests == run.step.tests);
                 !run.usual.may_rerun
                     && (have_ended && (is_harmless && later > 0 || is_at_limit || has_later_failure())
-                        || has_no_results && is_harmless && self.record.steps.len() > LATER_TESTS)
+                        || has_no_results && is_harmless && self.record.steps.len() > LATER_TESTS
+                        || is_long_test && is_harmless)
             }
             _ => have_ended,
         }

@@ -1,5 +1,7 @@
 """Each route mishandles a failed call in one way, unless FIXED is set."""
+import _thread
 import os
+import time
 
 from web import FIXED, call, serve
 
@@ -60,6 +62,21 @@ def put_locks(key):
     status = call("store", f"PUT /keys/{key}")
     state["is_locked"] = was_locked
     return 503 if was_locked else status
+
+
+def put_letters(key):
+    """Is correct: it stores each letter after a delay that varies, and tries until that works."""
+    def store():
+        time.sleep(1 + int(key) % 7)
+        while True:
+            try:
+                if call("store", f"PUT /keys/{key}") == 200:
+                    return
+            except OSError:
+                time.sleep(1)
+
+    _thread.start_new_thread(store, ())
+    return 202
 
 
 def put_uploads(key):
