@@ -244,3 +244,18 @@ fn a_failed_call_and_a_removed_file_come_before_other_calls() {
         ["eio", "fsync /log", "unlink /base"]
     );
 }
+
+#[test]
+fn a_write_before_the_one_with_the_broken_call_is_not_called_lost() {
+    let run = |links: &str| {
+        vec![
+            request(TEST, [1, 5], "POST /users example", "saved"),
+            request(TEST, [10, 19], "PUT /page", "saved"),
+            request(TEST, [20, 29], "GET /page", links),
+        ]
+    };
+    let mut broken = fault("outage", [12, 15], Harm::Breaks);
+    broken.impact.as_mut().unwrap().is_at_request = true;
+    let lines = story([run("none"), vec![broken]].concat(), run("example")).join("\n");
+    assert!(lines.contains("PUT /page") && !lines.contains("Acknowledged"), "{lines}");
+}

@@ -114,7 +114,13 @@ impl Selection<'_> {
             let has_value = words(&write.text).any(|word| lost.contains(&word) && (is_related || word.len() > 3));
             (has_value, is_related)
         };
-        let writes = (0..read).rev().filter(|&it| is_candidate(&entries[it])).take(2_000);
+        let writes = || (0..read).rev().filter(|&it| is_candidate(&entries[it])).take(2_000);
+        // A broken call within one write does not undo those that had ended before.
+        let faults: Vec<_> = entries.iter().filter_map(|it| Some((it.at, it.impact.as_ref()?))).collect();
+        let are_calls = faults.iter().all(|(_, impact)| impact.is_at_request && !impact.stops_nodes);
+        let is_in_write = |at: &_| writes().any(|it| entries[it].at <= *at && entries[it].until >= Some(*at));
+        let struck = faults.first().map(|(at, _)| *at).filter(|at| are_calls && is_in_write(at));
+        let writes = writes().filter(|&it| entries[it].until >= struck);
         if let Some(((has_value, _), write)) = writes.map(|it| (signs(it), it)).max().filter(|(it, _)| it.0 || it.1) {
             self.add(write, if has_value { Difference::Acknowledged } else { Difference::Context }, rank);
         }
