@@ -144,7 +144,9 @@ pub(crate) fn without_colours(line: &[u8]) -> Vec<u8> {
 fn without_stacks(log: &str) -> Vec<&str> {
     let is_frame = |line: &str| {
         let of_go = line.starts_with('\t') && (line.contains(".go:") || line.contains(".s:"));
-        of_go || ["\tat ", "\t... ", "    at "].iter().any(|start| line.starts_with(start))
+        let of_php =
+            line.starts_with('#') && [".php(", " [internal function]", " {main}"].iter().any(|it| line.contains(it));
+        of_go || of_php || ["\tat ", "\t... ", "    at "].iter().any(|start| line.starts_with(start))
     };
     // Go's zap puts the stack into the last field of a line of JSON.
     let lines = log.lines().filter_map(|line| line.split(r#","stacktrace":""#).next());
@@ -189,6 +191,7 @@ mod tests {
         let java = format!("java.io.EOFException\n{}Exiting\n", "\tat a.B.c(B.java:1)\n".repeat(9));
         assert_eq!(last_words(&java), "java.io.EOFException; Exiting");
         assert_eq!(last_words("errors:\n\tbad setting\n"), "errors:; bad setting");
+        assert_eq!(last_words("DBError: gone\n#0 /a/b.php(3): f()\n#1 {main}\n"), "DBError: gone");
         let go = format!("panic: no log\n\ngoroutine 1 [running]:\n{}", "main.f()\n\tmain.go:9 +0x53\n".repeat(9));
         assert_eq!(last_words(&go), "panic: no log");
         assert_eq!(last_words(&format!("{go}a\nb\n  c\nd")), "a; b; c; d", "it has been started again");

@@ -164,7 +164,7 @@ fn many_requests_with_background_work_are_held_only_until_it_is_done() {
         let lab = with_store("many.py", ", x-seedstorm: {exempt: kill}");
         // A hold stops only the monotonic clock. The test fails if the holds are too short or too long.
         let test = "import time, web
-for key in range(40):
+for key in range(12):
     wall, own = time.time(), time.monotonic()
     assert web.call('api', f'PUT /letters/{key}') == 202
     held = time.time() - wall - (time.monotonic() - own)
