@@ -148,6 +148,8 @@ pub struct Record {
     pub(crate) undecoded: Vec<(NodeId, NodeId, u16, bool)>,
     /// Whether a step has had less time to settle, because a test had a WebSocket or a long poll.
     pub(crate) has_hurried: bool,
+    /// The background writes of steps whose hold has ended early. More of them may follow during a later step.
+    pub(crate) unawaited_writes: BTreeSet<Arc<str>>,
     pub(crate) strikes: Strikes,
     /// The services that the experiment has restarted.
     pub(crate) restarted: Vec<NodeId>,

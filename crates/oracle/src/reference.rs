@@ -62,7 +62,9 @@ impl Reference {
                 }
             }
         }
-        let incidental = reads.map(|step| &step.activity).chain([&record.idle]).flat_map(|it| it.writes(&[]));
+        let of_reads = reads.flat_map(|step| step.activity.writes(&[]));
+        let incidental =
+            of_reads.filter(|it| !record.unawaited_writes.contains(&it.write.shape)).chain(record.idle.writes(&[]));
         let failed = |round: u32| record.tests.iter().filter(move |it| it.round == round && it.failure.is_some());
         let failing_tests = distinct(failed(0).map(|test| &test.name));
         let is_repeatable = record.tests.iter().any(|test| test.round == 1 && test.failure.is_none());

@@ -75,12 +75,12 @@ enum Phase {
 /// Whether the current step may stop settling before its time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Wait {
-    /// It may not.
+    /// The step waits for the whole time.
     #[default]
     Whole,
-    /// It may when the usual work of its route is done.
+    /// The wait ends when the usual work of its route is done.
     ForUsualWork,
-    /// It has.
+    /// The wait has ended early.
     Shortened,
 }
 
@@ -311,19 +311,21 @@ impl Stepper {
         // After the fault, nothing has to be learnt about a step.
         let is_new = may_start_work && self.record.strikes.count == 0 && self.settled_kinds.insert(kind);
         let late_work = self.slow_routes.get(step.route()).filter(|_| may_start_work);
-        if !is_new && late_work.is_some_and(LateWork::is_known) {
+        if !is_new && self.settled_kinds.contains(&kind) && late_work.is_some_and(LateWork::is_known) {
             self.wait = Wait::ForUsualWork;
         }
         if is_new || late_work.is_some() { self.settle } else { QUIET }
     }
 
-    /// Stops waiting if the step has done the usual work of its route, and has got no fault. Returns whether it has.
+    /// Ends the wait of a step without a fault that has done its route's usual work. Returns whether the wait has ended.
     fn shorten_wait(&mut self) -> bool {
         let is_done = |step: &Step| self.slow_routes.get(step.route()).is_some_and(|work| work.is_done_in(step));
         let may_end =
             self.wait == Wait::ForUsualWork && !self.stage.freezes_tests() && self.step().is_some_and(is_done);
         if may_end {
             (self.wait, self.phase) = (Wait::Shortened, Phase::Settling(self.now));
+            let commits = self.record.steps.last().into_iter().flat_map(|step| &step.activity.commits);
+            self.record.unawaited_writes.extend(commits.filter(|it| it.is_background).map(|it| it.write.shape.clone()));
         }
         may_end
     }

@@ -169,7 +169,7 @@ for key in range(12):
     wall, own = time.time(), time.monotonic()
     assert web.call('api', f'PUT /letters/{key}') == 202
     holds.append(round(time.time() - wall - (time.monotonic() - own)))
-assert holds[:4] != [35] * 4 or holds[4:] == [5, 6, 7, 1, 2, 3, 4, 5], holds";
+assert holds[0] != 35 or holds == [35] * 8 + [2, 3, 4, 5], holds";
         lab.write("many.py", test);
         let report = expect(&lab, 0, TEST).out;
         assert_eq!(calls(&lab)["gaps"].as_array().map_or(0, Vec::len), 0, "{report}");

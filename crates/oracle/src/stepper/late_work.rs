@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crate::record::{Step, StepCall};
 
-/// How many steps of a route show their late work, before the next ones wait only for the same work.
-const EXAMPLES: u32 = 4;
+/// After this many full holds in a row with the same late work, the holds of a route may end early.
+const EXAMPLES: u32 = 8;
 
 /// The work that has followed the answers of one route.
 #[derive(Clone, Default)]
@@ -29,7 +29,8 @@ impl LateWork {
     /// Adds a step that has made these late calls.
     pub(super) fn learn(&mut self, step: &Step, late: &[&StepCall]) {
         let counts = background_calls(step);
-        self.examples += 1;
+        let is_same = self.calls.iter().all(|(shape, most)| counts.get(&**shape) == Some(most));
+        self.examples = if is_same { self.examples + 1 } else { 0 };
         for shape in late.iter().map(|call| &call.seen.call.shape) {
             let most = self.calls.entry(shape.clone()).or_insert(1);
             *most = counts.get(&**shape).map_or(*most, |&count| count.max(*most));

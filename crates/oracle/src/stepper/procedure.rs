@@ -8,6 +8,7 @@ use super::{Command, Phase, Stepper, Wait};
 use crate::comparison::Comparison;
 use crate::experiment::{Course, Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
 use crate::record::{QUIET, TestRun};
+use crate::reference::is_sql;
 use crate::results::Injection;
 
 /// How long an outage lasts at most while its step has no answer.
@@ -18,7 +19,7 @@ const FAILED_REPETITIONS: u32 = 3;
 const LOOK_EVERY: Span = Span::secs(20);
 /// How many later tests a screening run waits for at most, unless it runs to the end.
 const LATER_TESTS: usize = 20;
-/// How many later requests of one long test it waits for, if the application has not hidden the fault.
+/// How many later requests of one long test a screening run waits for, if the application has not hidden the fault.
 const LATER_STEPS: usize = 100;
 
 /// How far a run has got.
@@ -259,7 +260,11 @@ impl Stepper {
                 let is_at_limit = later >= LATER_TESTS && !(*runs_to_end && run.hides_fault());
                 // Some runners report nothing before their end.
                 let has_no_results = run.step.tests.is_empty() && tests.is_empty() && !run.claims_success();
+                // A successful retry may have doubled an effect that only the end of the test checks.
+                let may_be_doubled = run.claims_success()
+                    && (run.experiment.fault != Injection::Outage || !run.step.activity.calls.iter().all(is_sql));
                 let is_long_test = !runs_to_end
+                    && !may_be_doubled
                     && self
                         .record
                         .steps
