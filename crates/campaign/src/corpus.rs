@@ -19,7 +19,7 @@ use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_kernel::sim::{Failure, Outcome};
 use seedstorm_model::fault::FaultPlan;
 
-use crate::calls::{Gone, Reaimed, reaim};
+use crate::calls::{Reaimed, reaim};
 use crate::campaign::{CorpusCase, CorpusStatus};
 use crate::runner::{RunOptions, Runner};
 use identity::StoredFailure;
@@ -80,7 +80,7 @@ pub fn check(
                 is_reaimed = aimed.0 != stored.scenario || aimed.1 != stored.plan;
                 (stored.scenario, stored.plan) = *aimed;
             }
-            Reaimed::Gone(gone @ (Gone::Blocked { .. } | Gone::Reference(_))) => {
+            Reaimed::Gone(gone) if gone.is_error() => {
                 return Err(ScenarioError::new("", gone.to_string()));
             }
             Reaimed::Gone(gone) => {

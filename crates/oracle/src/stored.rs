@@ -35,6 +35,14 @@ pub enum Gone {
     },
 }
 
+impl Gone {
+    /// Whether the call may still exist, so that the bug may too.
+    #[must_use]
+    pub fn is_error(&self) -> bool {
+        matches!(self, Self::Blocked { .. } | Self::Reference(_))
+    }
+}
+
 impl fmt::Display for Gone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -80,8 +88,11 @@ pub fn aim(
     fault: &RequestFault,
 ) -> Result<(Experiment, RequestFault), Gone> {
     find(reference, stored, fault).map_err(|gone| {
-        let first_round = reference.record.tests.iter().filter(|test| test.round == 0);
-        let failed = first_round.rev().find_map(|test| Some((&test.name, test.failure.as_ref()?)));
+        let first_round = || reference.record.tests.iter().filter(|test| test.round == 0);
+        let own = first_round().find(|test| stored.test.as_ref().is_some_and(|it| it.name == test.name));
+        let newly_failed =
+            first_round().find(|it| it.failure.is_some() && !stored.usual.failing_tests.contains(&it.name));
+        let failed = own.or(newly_failed).and_then(|test| Some((&test.name, test.failure.as_ref()?)));
         failed.map_or(gone, |(test, failure)| Gone::Blocked {
             test: test.to_string(),
             message: failure.message.lines().next().unwrap_or_default().to_owned(),

@@ -1,6 +1,6 @@
 //! Lets `run` and `replay` judge a stored broken call by the code as it is now.
 
-use seedstorm_campaign::calls::{Gone, Reaimed, reaim};
+use seedstorm_campaign::calls::{Reaimed, reaim};
 use seedstorm_campaign::runner::Runner;
 use seedstorm_kernel::scenario::{Scenario, ScenarioError};
 use seedstorm_model::fault::FaultPlan;
@@ -17,7 +17,7 @@ pub(super) fn renew(
 ) -> Result<Option<String>, ScenarioError> {
     match reaim(runner, scenario, plan, interrupt::stop_flag())? {
         Reaimed::Aimed(run) => (*scenario, *plan) = *run,
-        Reaimed::Gone(gone) if is_bisecting || matches!(gone, Gone::Blocked { .. }) => {
+        Reaimed::Gone(gone) if is_bisecting || gone.is_error() => {
             return Err(ScenarioError::new("", format!("no call can be broken, because {gone}")));
         }
         Reaimed::Gone(gone) => {
