@@ -176,7 +176,8 @@ impl Enumeration<'_> {
             self.report(finding, reproducer, &mut reported);
             if let Some(limit) = limit.filter(|_| reported.has_violation) {
                 let violations = reported.findings.findings.iter().filter(|it| !it.rule.is_warning()).count();
-                limit.note_findings(violations.min(MOST_REPORTS) as u32);
+                let reports = violations.min(if self.files.no_reports { 1 } else { MOST_REPORTS });
+                limit.note_findings(reports.div_ceil(options.jobs.get()) as u32);
                 timer.set_limit(limit.time_for_calls());
             }
             timer.flag().fetch_or(options.fail_fast && reported.has_violation, Ordering::Relaxed);

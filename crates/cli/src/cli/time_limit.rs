@@ -99,7 +99,7 @@ impl TimeLimit {
         self.state.steady_runs.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// This many violations with a broken call need a report.
+    /// Each thread has this many violations with a broken call to explain.
     pub(super) fn note_findings(&self, count: u32) {
         self.state.findings_of_calls.store(count, Ordering::Relaxed);
     }
