@@ -3,7 +3,7 @@
 /// A stage of a Dockerfile, together with the stages that it is based on.
 #[derive(Debug, Default)]
 pub(crate) struct Stage {
-    /// The image that the first of them is based on.
+    /// The base image of the earliest stage.
     pub(crate) base: String,
     /// The name of each instruction in upper case, and its arguments. The last instruction comes first.
     instructions: Vec<(String, String)>,
@@ -16,7 +16,9 @@ fn words(arguments: &str) -> Vec<String> {
 impl Stage {
     /// Reads the stage with this name, or by default the last one.
     pub(crate) fn read(dockerfile: &str, target: Option<&str>) -> Self {
-        let text = dockerfile.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace("\\\n", " ");
+        let lines = dockerfile.trim_start_matches('\u{feff}').lines().map(str::trim);
+        let lines: Vec<&str> = lines.filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+        let text = lines.join("\n").replace("\\\n", " ");
         let (mut stage, mut wanted, mut pending) = (Self::default(), target, Vec::new());
         for (name, arguments) in text.lines().rev().filter_map(|line| line.trim().split_once([' ', '\t'])) {
             if !name.eq_ignore_ascii_case("FROM") {
@@ -24,7 +26,10 @@ impl Stage {
                 continue;
             }
             let words: Vec<&str> = arguments.split_whitespace().filter(|word| !word.starts_with("--")).collect();
-            if let Some(&base) = words.first().filter(|_| wanted.is_none_or(|name| words.get(2) == Some(&name))) {
+            if let Some(&base) = words
+                .first()
+                .filter(|_| wanted.is_none_or(|name| words.get(2).is_some_and(|it| it.eq_ignore_ascii_case(name))))
+            {
                 stage.instructions.append(&mut pending);
                 (stage.base, wanted) = (base.to_owned(), Some(base));
             }
@@ -58,14 +63,20 @@ impl Stage {
         variables
     }
 
-    /// The source and the destination of everything that is copied from the build context.
+    /// The source and the destination of everything that is copied. A source in another stage begins with `--from`.
     pub(crate) fn copies(&self) -> Vec<(String, String)> {
         let mut copies = Vec::new();
-        for arguments in self.arguments(&["COPY", "ADD"]).into_iter().filter(|it| !it.contains("--from=")) {
+        for mut arguments in self.arguments(&["COPY", "ADD"]) {
+            let mut origin = String::new();
+            while let Some((option, rest)) = arguments.split_once(' ').filter(|_| arguments.starts_with("--")) {
+                if option.starts_with("--from") {
+                    origin = format!("{option} ");
+                }
+                arguments = rest.trim_start();
+            }
             let mut paths = words(arguments);
-            paths.retain(|path| !path.starts_with("--"));
             let destination = paths.pop().unwrap_or_default();
-            copies.extend(paths.into_iter().map(|source| (source, destination.clone())));
+            copies.extend(paths.into_iter().map(|source| (origin.clone() + &source, destination.clone())));
         }
         copies
     }

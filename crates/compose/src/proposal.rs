@@ -13,6 +13,7 @@ use crate::model::Service;
 use crate::paths::clean;
 use crate::toolchain::PROGRAM_DIRECTORIES;
 use crate::translation::Translation;
+use crate::working_tree::entries;
 
 /// The script that starts an installed PostgreSQL: its name beside the Compose file, and its text.
 pub const POSTGRES_SCRIPT: (&str, &str) = ("postgres.seedstorm.sh", include_str!("postgres.sh"));
@@ -92,26 +93,45 @@ impl<'a> Built<'a> {
             };
         }
         for (source, target) in self.stage.copies() {
-            let _ = match self.init_volume(&source, &target) {
-                Some(volume) => writeln!(volumes, "      - {}", scalar(&volume)),
-                None => writeln!(comments, "    # The image also has {}, which is left out.", scalar(&source)),
-            };
+            let files = self.initial_files(&source, &clean(&format!("/{target}")));
+            if files.is_empty() {
+                let _ = writeln!(comments, "    # The image also has {}, which is left out.", scalar(&source));
+            }
+            for (file, target) in files {
+                if !self.service.mounts.iter().any(|own| Path::new(&target).starts_with(&own.target)) {
+                    let _ = writeln!(volumes, "      - {}", scalar(&format!("{}:{target}", file.display())));
+                }
+            }
         }
         let list = |key: &str, lines: String| if lines.is_empty() { lines } else { format!("    {key}:\n{lines}") };
         comments + &list("environment", variables) + &list("volumes", volumes)
     }
 
-    /// The bind mount that replaces a copy into the directory of initial files.
-    fn init_volume(&self, source: &str, target: &str) -> Option<String> {
-        let (file, mut target) = (self.in_context(source), clean(&format!("/{target}")));
-        if file.is_file() && target == INIT_DIRECTORY {
-            target = format!("{target}/{}", file.file_name()?.to_str()?);
+    /// The files of the project that a copy puts into the directory of initial files, each with its path there.
+    fn initial_files(&self, source: &str, target: &str) -> Vec<(PathBuf, String)> {
+        let (directory, pattern) = if self.in_context(source).is_dir() {
+            (source, "*")
+        } else {
+            source.rsplit_once('/').unwrap_or((".", source))
+        };
+        let matches = |name: &str| {
+            pattern
+                .split_once('*')
+                .map_or(name == pattern, |(start, end)| name.starts_with(start) && name.ends_with(end))
+        };
+        let mut files = Vec::new();
+        for file in entries(&self.in_context(directory)).iter().filter(|_| target.starts_with(INIT_DIRECTORY)) {
+            let name = file.file_name().unwrap_or_default().to_string_lossy();
+            if matches(&name) {
+                let is_renamed = name == pattern && target != INIT_DIRECTORY;
+                let path = Path::new(".").join(clean(&format!("{}/{directory}/{name}", self.context)));
+                files.push((path, if is_renamed { target.to_owned() } else { format!("{target}/{name}") }));
+            }
         }
-        let source = Path::new(".").join(clean(&format!("{}/{source}", self.context)));
-        (file.exists() && target.starts_with(INIT_DIRECTORY)).then(|| format!("{}:{target}", source.display()))
+        files
     }
 
-    /// The lines with its command, if its Dockerfile has a part of that.
+    /// The YAML lines for the command, if `ENTRYPOINT` or `CMD` contributes to it.
     fn command_lines(&self) -> Option<String> {
         let (service, entrypoint) = (self.service, self.stage.command("ENTRYPOINT"));
         let is_needed = service.entrypoint.is_none() && (entrypoint.is_some() || service.command.is_none());

@@ -65,7 +65,9 @@ pub fn test_command(directory: &Path) -> Option<&'static str> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         name.starts_with("test_") && name.ends_with(".py")
     });
-    let has_go_tests = files.iter().any(|file| file.to_string_lossy().ends_with("_test.go"));
+    let is_in_module =
+        || std::path::absolute(directory).is_ok_and(|it| it.ancestors().any(|above| above.join("go.mod").is_file()));
+    let has_go_tests = files.iter().any(|file| file.to_string_lossy().ends_with("_test.go")) && is_in_module();
     first_match(directory, TESTS)
         .or(has_script.then(|| first_match(directory, SCRIPTS).unwrap_or("npm test")))
         .or(has_python_tests.then_some("pytest"))

@@ -113,8 +113,9 @@ fn it_proposes_stand_ins_for_a_built_database_and_a_compiled_program() {
         let compose = "services:
   db: {build: db, healthcheck: {test: pg_isready -h db, interval: 1s}}
   test: {build: ., depends_on: {db: {condition: service_healthy}}}";
-        let database = "FROM postgres:15@sha256:00\r\nENV POSTGRES_USER=shop \\\r\n LANG=de\r\nENV POSTGRES_DB orders
-COPY --chown=1 schema.sql /docker-entrypoint-initdb.d/\nCOPY tuning.conf /etc/";
+        let database =
+            "FROM postgres:15@sha256:00\r\nENV LANG=de \\\r\n# who\n POSTGRES_USER=shop\r\nENV POSTGRES_DB orders
+COPY --chown=1 *.sql /docker-entrypoint-initdb.d/\nCOPY tuning.conf /etc/";
         let files = [
             ("db/Dockerfile", database),
             ("db/schema.sql", "CREATE TABLE orders (id int)"),
@@ -131,7 +132,6 @@ COPY --chown=1 schema.sql /docker-entrypoint-initdb.d/\nCOPY tuning.conf /etc/";
 fn it_proposes_a_test_command_or_asks_for_one() {
     let lab = project("services: {idle: {command: sleep 999}}", &[]);
     assert_has(&expect(&lab, 0, "init").out, &["test -f compose.yaml -- YOUR_TEST_COMMAND"]);
-    lab.write("Makefile", "test:\n\tdocker compose up");
-    lab.write("api_test.go", "");
-    assert_has(&expect(&lab, 0, "init").out, &["command: go test ./..."]);
+    let lab = project("", &[("go.mod", ""), ("api/Makefile", "test:\n\tdocker compose up"), ("api/a_test.go", "")]);
+    assert_has(&expect(&lab, 0, "init api").out, &["command: go test ./..."]);
 }
