@@ -317,7 +317,7 @@ impl Stepper {
         if is_new || late_work.is_some() { self.settle } else { QUIET }
     }
 
-    /// Ends the wait of a step without a fault that has done its route's usual work. Returns whether the wait has ended.
+    /// Ends the wait of a step that has no fault and has done the usual work. Returns whether the wait has ended.
     fn shorten_wait(&mut self) -> bool {
         let is_done = |step: &Step| self.slow_routes.get(step.route()).is_some_and(|work| work.is_done_in(step));
         let may_end =
