@@ -71,6 +71,8 @@ pub(crate) struct Step {
     /// The copy that a `duplicate` fault has sent meanwhile, and its answer.
     pub(crate) duplicate: Option<(CallId, Option<Answer>)>,
     pub(crate) is_overlapped: bool,
+    /// Whether its hold has ended early, so that more of its background writes may follow during later steps.
+    pub(crate) is_shortened: bool,
     /// Whether the test has then queried a database itself.
     pub(crate) is_read_directly: bool,
     pub(crate) activity: Activity,
@@ -148,8 +150,6 @@ pub struct Record {
     pub(crate) undecoded: Vec<(NodeId, NodeId, u16, bool)>,
     /// Whether a step has had less time to settle, because a test had a WebSocket or a long poll.
     pub(crate) has_hurried: bool,
-    /// The background writes of steps whose hold has ended early. More of them may follow during a later step.
-    pub(crate) unawaited_writes: BTreeSet<Arc<str>>,
     pub(crate) strikes: Strikes,
     /// The services that the experiment has restarted.
     pub(crate) restarted: Vec<NodeId>,

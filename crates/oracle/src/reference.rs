@@ -6,7 +6,7 @@ use std::sync::Arc;
 use seedstorm_wire::{Answer, CallKind, Protocol, WriteKind};
 
 use crate::experiment::{Usual, UsualWrite};
-use crate::record::{Record, Step, StepCall, is_http};
+use crate::record::{Commit, Record, Step, StepCall, is_http};
 use crate::results::Gap;
 
 /// A suite with at most this many steps is run again after each fault.
@@ -47,6 +47,27 @@ pub(crate) fn is_sql(call: &StepCall) -> bool {
     matches!(call.seen.call.protocol, Some(Protocol::Postgres | Protocol::Mysql))
 }
 
+/// The statements that timers or reading requests commit, unless they may be late work of a step just before.
+fn bookkeeping(record: &Record) -> Vec<Arc<str>> {
+    let mut all = BTreeSet::new();
+    for commit in record.idle.writes(&[]) {
+        all.insert(&commit.write.shape);
+    }
+    for (index, step) in record.steps.iter().enumerate() {
+        if step.is_mutating() || step.is_overlapped {
+            continue;
+        }
+        let earlier = &record.steps[index.saturating_sub(READ_WITHIN)..index];
+        for commit in step.activity.writes(&[]) {
+            let is_same = |other: &Commit| other.is_background && other.write.shape == commit.write.shape;
+            if !earlier.iter().any(|it| it.is_shortened && it.activity.commits.iter().any(is_same)) {
+                all.insert(&commit.write.shape);
+            }
+        }
+    }
+    all.into_iter().cloned().collect()
+}
+
 impl Reference {
     /// Evaluates the record of a reference run.
     #[must_use]
@@ -54,7 +75,7 @@ impl Reference {
         record.steps.retain(|step| step.round == 0);
         let reads = record.steps.iter().filter(|step| !step.is_mutating() && !step.is_overlapped);
         let (mut first_routes, mut common_calls) = (BTreeMap::new(), BTreeSet::new());
-        for step in reads.clone() {
+        for step in reads {
             for shape in step.activity.calls.iter().filter(|call| !call.is_background).map(|call| &call.seen.call.shape)
             {
                 if *first_routes.entry(shape).or_insert(step.route()) != step.route() {
@@ -62,9 +83,6 @@ impl Reference {
                 }
             }
         }
-        let of_reads = reads.flat_map(|step| step.activity.writes(&[]));
-        let incidental =
-            of_reads.filter(|it| !record.unawaited_writes.contains(&it.write.shape)).chain(record.idle.writes(&[]));
         let failed = |round: u32| record.tests.iter().filter(move |it| it.round == round && it.failure.is_some());
         let failing_tests = distinct(failed(0).map(|test| &test.name));
         let is_repeatable = record.tests.iter().any(|test| test.round == 1 && test.failure.is_none());
@@ -75,7 +93,7 @@ impl Reference {
         let (repeated, has_failed) = (distinct(names(1)), failed(1).next().is_some());
         let unreached = names(0).filter(|name| has_failed && repeated.binary_search(name).is_err());
         let of_suite = Usual {
-            bookkeeping: distinct(incidental.map(|commit| &commit.write.shape)),
+            bookkeeping: bookkeeping(&record),
             exiting_services: distinct(record.exits.iter().map(|exit| record.names.of(exit.node))),
             unrepeatable_tests: distinct(
                 failed(1).map(|test| &test.name).chain(unreached).filter(|it| !failing_tests.contains(it)),

@@ -72,18 +72,6 @@ enum Phase {
     Settling(Time),
 }
 
-/// Whether the current step may stop settling before its time.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Wait {
-    /// The step waits for the whole time.
-    #[default]
-    Whole,
-    /// The wait ends when the usual work of its route is done.
-    ForUsualWork,
-    /// The wait has ended early.
-    Shortened,
-}
-
 /// Paces the tests of one run, and carries out its experiment.
 #[derive(Clone, Default)]
 pub struct Stepper {
@@ -108,7 +96,8 @@ pub struct Stepper {
     /// Hashes of the kinds of steps that have had the whole time to settle, and the routes that have needed it.
     settled_kinds: BTreeSet<u64>,
     slow_routes: BTreeMap<Arc<str>, LateWork>,
-    wait: Wait,
+    /// Whether the current step settles only until the usual work of its route is done.
+    awaits_usual_work: bool,
     /// The mutating requests of the tests that have no answer yet, and when each was sent.
     open_changes: BTreeMap<CallId, Time>,
     /// When a service has last done any work.
@@ -247,9 +236,7 @@ impl Stepper {
                 let is_up = are_services_up || self.record.strikes.count == 0;
                 let has_settled = self.has_come(quiet_at) && (is_up || self.has_come(until + UP_WITHIN));
                 if has_settled {
-                    if self.wait == Wait::ForUsualWork {
-                        self.wait = Wait::Whole;
-                    }
+                    self.awaits_usual_work = false;
                     self.on_settled(proxy);
                 }
                 has_settled
@@ -311,23 +298,20 @@ impl Stepper {
         // After the fault, nothing has to be learnt about a step.
         let is_new = may_start_work && self.record.strikes.count == 0 && self.settled_kinds.insert(kind);
         let late_work = self.slow_routes.get(step.route()).filter(|_| may_start_work);
-        if !is_new && self.settled_kinds.contains(&kind) && late_work.is_some_and(LateWork::is_known) {
-            self.wait = Wait::ForUsualWork;
-        }
+        self.awaits_usual_work =
+            !is_new && self.settled_kinds.contains(&kind) && late_work.is_some_and(LateWork::is_known);
         if is_new || late_work.is_some() { self.settle } else { QUIET }
     }
 
     /// Ends the wait of a step that has no fault and has done the usual work. Returns whether the wait has ended.
     fn shorten_wait(&mut self) -> bool {
-        let is_done = |step: &Step| self.slow_routes.get(step.route()).is_some_and(|work| work.is_done_in(step));
-        let may_end =
-            self.wait == Wait::ForUsualWork && !self.stage.freezes_tests() && self.step().is_some_and(is_done);
-        if may_end {
-            (self.wait, self.phase) = (Wait::Shortened, Phase::Settling(self.now));
-            let commits = self.record.steps.last().into_iter().flat_map(|step| &step.activity.commits);
-            self.record.unawaited_writes.extend(commits.filter(|it| it.is_background).map(|it| it.write.shape.clone()));
+        let may_end = self.awaits_usual_work && !self.stage.freezes_tests();
+        let Some(step) = self.record.steps.last_mut().filter(|_| may_end) else { return false };
+        step.is_shortened = self.slow_routes.get(step.route()).is_some_and(|work| work.is_done_in(step));
+        if step.is_shortened {
+            (self.awaits_usual_work, self.phase) = (false, Phase::Settling(self.now));
         }
-        may_end
+        step.is_shortened
     }
 
     fn release(&mut self, proxy: &mut Proxy) {

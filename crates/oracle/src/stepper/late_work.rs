@@ -29,7 +29,8 @@ impl LateWork {
     /// Adds a step that has made these late calls.
     pub(super) fn learn(&mut self, step: &Step, late: &[&StepCall]) {
         let counts = background_calls(step);
-        let is_same = self.calls.iter().all(|(shape, most)| counts.get(&**shape) == Some(most));
+        let is_same = self.calls.iter().all(|(shape, most)| counts.get(&**shape) == Some(most))
+            && (self.calls.is_empty() || late.iter().all(|call| self.calls.contains_key(&call.seen.call.shape)));
         self.examples = if is_same { self.examples + 1 } else { 0 };
         for shape in late.iter().map(|call| &call.seen.call.shape) {
             let most = self.calls.entry(shape.clone()).or_insert(1);

@@ -4,7 +4,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Notice, Origin, Proxy, SeenCall};
 use seedstorm_wire::{Answer, CallKind, Content, Reply, Undecoded, WriteKind};
 
-use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper, Wait};
+use super::{ANSWER_WITHIN, PATIENCE, Phase, Stage, Stepper};
 use crate::experiment::InTest;
 use crate::experiment::Procedure;
 use crate::record::{Activity, SeenError, Step, is_http, is_mutating};
@@ -107,6 +107,7 @@ impl Stepper {
             answered_at: Time::MAX,
             duplicate: None,
             is_overlapped,
+            is_shortened: false,
             is_read_directly: false,
             activity: Activity::default(),
         };
@@ -115,7 +116,7 @@ impl Stepper {
         }
         proxy.delay_writes(if step.is_mutating() { DELAYED_WRITES } else { 0 }, WRITE_DELAY);
         self.record.steps.push(step);
-        (self.phase, self.wait, self.is_struck) = (Phase::Serving, Wait::Whole, false);
+        (self.phase, self.awaits_usual_work, self.is_struck) = (Phase::Serving, false, false);
         self.steps_begun += 1;
         self.aim(proxy);
     }

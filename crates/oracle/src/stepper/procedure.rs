@@ -4,7 +4,7 @@ use seedstorm_base::time::{Span, Time};
 use seedstorm_proxy::{Proxy, SeenCall};
 use seedstorm_wire::Answer;
 
-use super::{Command, Phase, Stepper, Wait};
+use super::{Command, Phase, Stepper};
 use crate::comparison::Comparison;
 use crate::experiment::{Course, Experiment, FULL_FREEZE, Procedure, REPEATED_OUTAGES};
 use crate::record::{QUIET, TestRun};
@@ -87,8 +87,7 @@ impl Stepper {
 
     /// The next request of a test begins. Nothing is kept of the steps before an experiment.
     pub(super) fn leave_step(&mut self, proxy: &mut Proxy) {
-        if let Some(step) =
-            self.record.steps.last().filter(|_| self.record.strikes.count == 0 && self.wait != Wait::Shortened)
+        if let Some(step) = self.record.steps.last().filter(|step| self.record.strikes.count == 0 && !step.is_shortened)
             && let late @ [_, ..] = &step.late_work()[..]
         {
             self.slow_routes.entry(step.route().clone()).or_default().learn(step, late);
