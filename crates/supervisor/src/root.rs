@@ -101,7 +101,7 @@ pub(crate) struct Root {
     named: Vec<String>,
     /// Other paths of the same files: without symbolic links, or as the host knows them. Listings do not lead to them.
     aliases: Vec<String>,
-    /// The paths in `/etc` that the command mentions.
+    /// The paths in `/etc` and `/usr` that the command mentions.
     mentioned: Vec<String>,
     pub(crate) container: Rc<Container>,
     cache: Rc<RefCell<BTreeMap<String, Option<Entry>>>>,
@@ -158,7 +158,8 @@ impl Root {
         let is_wanted = |alias: &str| !OWN.contains(&alias) || is_in(&command.program, alias);
         aliases.retain(|alias| !named.contains(alias) && is_wanted(alias));
         aliases.dedup();
-        let mentioned = words.filter(|word| word.starts_with("/etc/")).map(str::to_owned).collect();
+        let may_be_hidden = |word: &&str| word.starts_with("/etc/") || word.starts_with("/usr/");
+        let mentioned = words.chain([program]).filter(may_be_hidden).map(str::to_owned).collect();
         let (cache, used, opened, archived_times, mounted_times, ordered) = Default::default();
         Self { named, aliases, mentioned, container, cache, used, opened, archived_times, mounted_times, ordered }
     }
@@ -250,7 +251,7 @@ impl Root {
         // The host would follow a link that the machine has replaced with a directory.
         let is_reached = || {
             let parent = folder_of(path);
-            parent == path || !self.contains(parent) || matches!(self.entry(parent), Some(Entry::Directory { .. }))
+            parent == path || !self.contains(parent) || self.shows_entries(parent)
         };
         let entry = match sdk::file(path) {
             Some((_, length)) => Some(Entry::File { mode: libc::S_IFREG | 0o755, length }),
@@ -265,6 +266,21 @@ impl Root {
         };
         self.cache.borrow_mut().insert(path.to_owned(), entry.clone());
         entry
+    }
+
+    /// Whether this is an installed directory whose entries are visible.
+    fn shows_entries(&self, directory: &str) -> bool {
+        matches!(self.entry(directory), Some(Entry::Directory { mode }) if !self.is_closed(directory, mode))
+    }
+
+    /// Whether a package has closed a directory with this mode to other users. It then looks empty to all users, so
+    /// that root gets the same run as they do.
+    fn is_closed(&self, directory: &str, mode: u32) -> bool {
+        mode & libc::S_IXOTH == 0
+            && is_in(directory, "/usr")
+            && !is_in(directory, "/usr/local")
+            && !self.is_named(directory)
+            && !self.named.iter().chain(&self.mentioned).any(|path| is_in(path, directory))
     }
 
     /// Whether this is the host's path of the project. Editable installs and compiled tests use it, and must find the
@@ -370,8 +386,8 @@ impl Root {
             let is_listed = |(name, _): &(String, u8)| !is_filtered || self.is_listed(&format!("{directory}/{name}"));
             let aspect = if is_filtered { Aspect::FilteredEntries } else { Aspect::Entries };
             inputs::note(aspect, &self.on_host(directory), &[]);
-            let exists = matches!(self.entry(directory), Some(Entry::Directory { .. }));
-            let entries = exists.then(|| fs::read_dir(self.on_host(directory)).ok()).into_iter().flatten().flatten();
+            let is_open = self.shows_entries(directory);
+            let entries = is_open.then(|| fs::read_dir(self.on_host(directory)).ok()).into_iter().flatten().flatten();
             let mounted = self.container.mounts.iter().filter_map(|mount| self.child(directory, &mount.target));
             return entries.flatten().filter_map(typed).filter(is_listed).chain(mounted).collect();
         }
@@ -521,5 +537,15 @@ mod tests {
         assert!(root.contains("/var/tmp/server") && root.contains("/home/user/app/a.jar"));
         assert!(!root.contains("/var/lib/dpkg") && !root.contains("/home/user/letter"));
         assert!(root.is_own_directory("/var/lib") && root.is_own_directory("/home/user"));
+    }
+
+    #[test]
+    fn a_private_directory_of_a_package_is_closed_unless_the_command_names_it() {
+        let (read_only, args) = (vec!["/usr/lib/named/key".to_owned()], vec!["--in=/usr/lib/mentioned".to_owned()]);
+        let root = Root::new("/usr/lib/own/server", &Command { read_only, args, ..Command::default() });
+        assert!(root.is_closed("/usr/lib/other", 0o750) && !root.is_closed("/usr/lib/other", 0o755));
+        for directory in ["/usr/lib/named", "/usr/lib/mentioned", "/usr/lib/own", "/usr/local/app", "/opt/app"] {
+            assert!(!root.is_closed(directory, 0o700), "{directory}");
+        }
     }
 }
