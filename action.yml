@@ -15,7 +15,7 @@ runs:
       shell: bash
       working-directory: ${{ github.action_path }}
       run: |
-        hash=$(find Cargo.* crates src scenarios docs/src tools -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
+        hash=$(find Cargo.* crates src scenarios docs/src skills tools -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
         echo "hash=${hash%% *}" >>"$GITHUB_OUTPUT"
     - id: cache
       if: inputs.tarball == ''

@@ -7,13 +7,15 @@ use seedstorm::runner::{BUILT_IN, Runner};
 
 static SCENARIOS: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
 static GUIDE: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/docs/src");
+const SKILL: &str = include_str!("../skills/seedstorm/SKILL.md");
 
 fn main() -> ExitCode {
     #[cfg_attr(not(feature = "programs"), expect(unused_mut, reason = "nothing is added"))]
     let mut runners: Vec<&dyn Runner> = BUILT_IN.to_vec();
     #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
     runners.extend([seedstorm_program::RUNNER, seedstorm_maelstrom::RUNNER]);
-    seedstorm::cli::ship([texts("scenarios", &SCENARIOS), texts("guide", &GUIDE)].concat());
+    let skill = vec![("SKILL.md".to_owned(), SKILL)];
+    seedstorm::cli::ship([texts("scenarios", &SCENARIOS), texts("guide", &GUIDE), skill].concat());
     seedstorm::cli::run_built_from(option_env!("SEEDSTORM_REVISION"), &runners)
 }
 

@@ -29,6 +29,7 @@ mod first_steps;
 mod gate;
 mod guide;
 mod heartbeat;
+mod help;
 mod history;
 #[cfg(all(feature = "images", target_os = "linux", target_arch = "x86_64"))]
 mod images;
@@ -60,6 +61,7 @@ mod schema;
 mod shard;
 mod shell;
 mod shrink;
+mod skill;
 mod spinner;
 mod stop_timer;
 mod stored_call;
@@ -120,6 +122,7 @@ enum Command {
     Pack(pack::Args),
     New(new::Args),
     Guide(guide::Args),
+    Skill(skill::Args),
     Schema(schema::Args),
     Completions(completions::Args),
 }
@@ -139,7 +142,8 @@ pub fn run_built_from(revision: Option<&'static str>, runners: &[&dyn Runner]) -
 }
 
 /// Gives the program texts to carry with it, before [`run`]. Those with paths such as `scenarios/raft/flapping.json`
-/// run under names such as `raft/flapping`, and `guide` prints those such as `guide/tutorials/ci.md`.
+/// run under names such as `raft/flapping`, `guide` prints those such as `guide/tutorials/ci.md`, and `skill` prints
+/// `SKILL.md`.
 pub fn ship(files: Vec<(String, &'static str)>) {
     shipped::set(files.into_iter().collect());
 }
@@ -198,7 +202,7 @@ pub fn run_captured(runners: &[&dyn Runner], args: &[String], patience: Duration
 }
 
 fn command() -> clap::Command {
-    Cli::command().after_help(exit::table())
+    help::with_groups(Cli::command())
 }
 
 /// Prints the help, the version or a usage error, and returns the exit code.
@@ -240,6 +244,7 @@ impl Command {
             | Self::Init(_)
             | Self::New(_)
             | Self::Guide(_)
+            | Self::Skill(_)
             | Self::Schema(_)
             | Self::Completions(_) => Console::new(false),
         }
@@ -278,6 +283,7 @@ impl Command {
             Self::Pack(args) => pack::execute(args, runners, console),
             Self::New(args) => new::execute(args, runners, console),
             Self::Guide(args) => guide::execute(args, console),
+            Self::Skill(args) => skill::execute(args, console),
             Self::Completions(args) => Ok(completions::execute(args, runners, console)),
         }
     }

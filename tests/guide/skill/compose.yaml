@@ -1,0 +1,4 @@
+services:
+  db:
+    command: redis-server --protected-mode no --save ""
+    ports: ["6379:6379"]
